@@ -80,7 +80,10 @@ async function keepChanging(cluster: BenchCluster, perMinute: number): Promise<n
 
 /** Gives the speakers the chart's list of excluded interfaces, in this mount namespace only. */
 function mountExclusions(): void {
-  const template = fs.readFileSync(new URL("../deploy/chart/templates/exclude-interfaces.yaml", import.meta.url), "utf8")
+  const template = fs.readFileSync(
+    new URL("../deploy/chart/templates/exclude-interfaces.yaml", import.meta.url),
+    "utf8",
+  )
   fs.mkdirSync("/run/etc/metallb", { recursive: true })
   fs.writeFileSync("/run/etc/metallb/excludel2.yaml", /announcedInterfacesToExclude:[^{]*/.exec(template)?.[0] ?? "")
   execFileSync("mount", ["-t", "overlay", "none", "-o", "lowerdir=/run/etc:/etc", "/etc"])
@@ -142,7 +145,9 @@ async function runSetups(): Promise<number> {
   await bundle(directory)
   console.log(`${describeMachine()}; working set: median (minimum–maximum); CPU: percent of one core, by process`)
   const isolate = ["--net", "--mount", "sh", "-c", 'mount -t tmpfs none /run && exec "$@"', "sh", ...process.argv]
-  const setups = options.only.flatMap((mode) => (options.metallb && mode !== "delays" ? [mode, `${mode},metallb`] : [mode]))
+  const setups = options.only.flatMap((mode) =>
+    options.metallb && mode !== "delays" ? [mode, `${mode},metallb`] : [mode],
+  )
   const children = setups.map((setup) =>
     spawn("unshare", [...isolate, "--bundle", directory, "--setup", setup], { stdio: "inherit" }),
   )

@@ -20,7 +20,15 @@ import { pollUntil } from "../lab/wait.ts"
 import { get } from "../test/support/cli/get.ts"
 import { describeMachine, printTable, formatMedianAndRange } from "./bgp/statistics.ts"
 import { buildPeering, startRouter } from "./footprint/routing.ts"
-import { apiAddress, type BenchCluster, ip, nodeAddress, readToken, serviceAddress, startBenchCluster } from "./scale/cluster.ts"
+import {
+  apiAddress,
+  type BenchCluster,
+  ip,
+  nodeAddress,
+  readToken,
+  serviceAddress,
+  startBenchCluster,
+} from "./scale/cluster.ts"
 import { bundledTroupe, type Daemon, type Program, startDaemon } from "./scale/daemon.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 
@@ -117,9 +125,16 @@ async function bgp(cluster: BenchCluster): Promise<void> {
       await recordAdding(cluster, size, daemon, () => count++)
       const headers = { authorization: `Bearer ${readToken(cluster.kubeconfig)}` }
       const scrape = async () => {
-        const request = https.get({ host: nodeAddress(0), port: 9120, path: "/metrics", headers, rejectUnauthorized: false })
+        const request = https.get({
+          host: nodeAddress(0),
+          port: 9120,
+          path: "/metrics",
+          headers,
+          rejectUnauthorized: false,
+        })
         const [response] = (await once(request, "response")) as [IncomingMessage]
-        if (response.statusCode !== 200) throw new Error(`${program.name} answered a scrape with ${response.statusCode}.`)
+        if (response.statusCode !== 200)
+          throw new Error(`${program.name} answered a scrape with ${response.statusCode}.`)
         await once(response.resume(), "end")
       }
       await scrape()

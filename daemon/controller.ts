@@ -29,7 +29,8 @@ import { startHistory } from "./history.ts"
 import { ensureGossipKey } from "./gossip-key.ts"
 import { exportDeadNodeMetrics, readDeadNodeOptions } from "./dead-nodes.ts"
 import { restrictStore, restrictToLeader, createLeadership } from "./leadership.ts"
-import { exportCommonMetrics, exportEventMetrics, scrape } from "./metrics/metrics.ts"
+import { exportCommonMetrics, exportEventMetrics } from "./metrics/metrics.ts"
+import { scrape } from "./metrics/prometheus-text.ts"
 import { runUntilStopped, connectToCluster } from "./run.ts"
 import { requireToken } from "./http/debug-access.ts"
 import { jsonResponse } from "./http/serve.ts"
@@ -43,10 +44,10 @@ import { queryActor } from "./query-actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 
 /**
- * How often the controller checks its API server connection.
- * The interval is short, because a broken connection hides node failures.
+ * How often the controller checks its API server connection. For the leader, a broken connection hides node failures. A standby
+ * only has to notice it before the Lease expires.
  */
-const apiHealthCheckMs = 500
+const apiHealthCheckMs = { leader: 500, standby: 2_000 }
 /** How long the controller waits for its actors to stop after it loses leadership. This is enough for pending API writes. */
 const standByWithinMs = 20_000
 
@@ -62,7 +63,6 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
   const cluster = await connectToCluster(context)
   const gossipKey = ensureGossipKey(cluster, context)
   const api = createClusterApi(cluster, { namespace, podName: flags.text("pod-name"), log })
-  setInterval(() => api.checkConnection(), apiHealthCheckMs).unref()
   const system = startActorSystem({
     name: "controller",
     environment: createRealEnvironment(),
@@ -76,6 +76,11 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
   const isAllocator = mode !== "onlywebhook"
   let isSynced = false
   const leadership = createLeadership(cluster, context, () => isSynced)
+  const checkConnection = () => {
+    api.checkConnection()
+    setTimeout(checkConnection, apiHealthCheckMs[leadership.role()]).unref()
+  }
+  checkConnection()
   if (isAllocator) {
     // Standby controllers watch too, so that their cache is already filled when they become the leader.
     const synced = new Promise<void>((resolve) => {

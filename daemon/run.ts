@@ -1,4 +1,4 @@
-import fs from "node:fs"
+import { keepHeapCompact } from "../io/small-heap.ts"
 import { releaseUnusedMemory } from "../io/unused-memory.ts"
 import type { AccessCheck } from "../kubernetes/client/connection/access.ts"
 import type { ActorSystem } from "../supervision/system.ts"
@@ -54,7 +54,10 @@ export interface DaemonRunOptions {
 export async function runUntilStopped(options: DaemonRunOptions): Promise<number> {
   const { context, system } = options
   const { log } = context
-  if (process.platform === "linux" && context.simulation === undefined) releaseUnusedMemory()
+  if (process.platform === "linux" && context.simulation === undefined) {
+    keepHeapCompact()
+    releaseUnusedMemory()
+  }
   try {
     openPorts(options)
     const shutdown = await Promise.race([context.shutdownRequested, waitForFailure(system)])
@@ -90,11 +93,7 @@ function openPorts({ context, system, ...daemon }: DaemonRunOptions): void {
     const certDirectory = flags.text("metrics-cert-dir")
     const { access } = daemon
     const options = { host: "0.0.0.0", port, certDirectory, settings: tls, access, metrics, log }
-    const open = () => void ports.keepOpen("metrics", () => startMetricsServer(options))
-    // Without a certificate directory, the metrics server generates a self-signed certificate, which is CPU-intensive.
-    // Under a CPU limit, that work would delay the first announcements, so postpone it until after startup.
-    if (certDirectory === "" && hasCpuLimit()) runAfterStartup(open)
-    else open()
+    ports.keepOpen("metrics", () => startMetricsServer(options))
   }
   const socket = flags.text("debug-socket")
   if (socket !== "") {
@@ -108,30 +107,6 @@ function openPorts({ context, system, ...daemon }: DaemonRunOptions): void {
     const profiling = startProfiling()
     ports.keepOpen("profiling", async () => serveHttp(at.value, [(await profiling).handler]))
   }
-}
-
-/** Returns true if the cgroup of this process has a CPU quota. In a container, that cgroup is mounted as the root. */
-function hasCpuLimit(): boolean {
-  const read = (file: string) => (fs.existsSync(file) ? fs.readFileSync(file, "utf8") : "")
-  return ["cpu.max", "cpu/cpu.cfs_quota_us"].some((file) => /^\d/.test(read(`/sys/fs/cgroup/${file}`)))
-}
-
-const startCheckMs = 500
-const maxStartMs = 20_000
-/**
- * A daemon counts as still starting while it uses more than this fraction of a CPU core. The value is low enough to work
- * under a CPU limit of 50m.
- */
-const busyShare = 0.03
-
-/** Calls `action` once startup has finished, which is detected by a drop in the CPU usage of this process. */
-function runAfterStartup(action: () => void): void {
-  const before = process.cpuUsage()
-  setTimeout(() => {
-    const { user, system } = process.cpuUsage(before)
-    if ((user + system) / 1000 > busyShare * startCheckMs && performance.now() < maxStartMs) runAfterStartup(action)
-    else action()
-  }, startCheckMs).unref()
 }
 
 async function waitForFailure(system: ActorSystem): Promise<ShutdownCause> {

@@ -1,6 +1,7 @@
 import { UserError } from "../common/user-error.ts"
 import { exitCode } from "../common/exit-code.ts"
 import { printError } from "../common/output.ts"
+import { tuneV8 } from "../io/small-heap.ts"
 import { type DaemonContext, initializeDaemon, type DaemonDefinition } from "./context.ts"
 import { logFatalError } from "./fatal.ts"
 import type { Flag, FlagValues } from "./flags/parse.ts"
@@ -12,6 +13,7 @@ export interface DaemonProgram<F extends Flag> extends DaemonDefinition<F> {
 
 /** Runs the controller or the speaker, and then exits the process. The health port opens before most code is loaded. */
 export async function startDaemon<F extends Flag>(program: DaemonProgram<F>, args: readonly string[]): Promise<never> {
+  tuneV8()
   try {
     // Exit without waiting for open handles to close, because the Pod's termination grace period is short.
     process.exit(await logFatalError(runDaemon(program, args)))

@@ -1,25 +1,14 @@
 import fs from "node:fs"
-import { setFlagsFromString } from "node:v8"
 import { adviseMemory, mallocTrim } from "./system-calls.ts"
 
 const everyMs = 30_000
-/**
- * How long after process start V8's flag `--optimize-for-size` is set.
- * Setting the flag earlier would slow the start of threads, because it invalidates V8's code cache.
- */
-const optimizeForSizeDelayMs = 10_000
 
 // From asm-generic/mman-common.h.
 const MADV_DONTNEED = 4
 const MADV_COLD = 20
 
-/**
- * Every 30 seconds, releases the C library's free memory and unmaps the pages of the Node.js executable. See docs/sizing.md for
- * the savings. Also sets V8's flag `--optimize-for-size` after startup.
- */
+/** Every 30 seconds, releases the C library's free memory and unmaps the pages of the Node.js executable. Linux only. */
 export function releaseUnusedMemory(): void {
-  setTimeout(() => setFlagsFromString("--optimize-for-size"), optimizeForSizeDelayMs).unref()
-  if (process.platform !== "linux") return
   const pages = listCleanPages(fs.readFileSync("/proc/self/smaps", "utf8"), process.execPath)
   setInterval(() => {
     mallocTrim(0)

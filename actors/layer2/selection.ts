@@ -1,8 +1,9 @@
-import { RE2JS } from "re2js"
+import { createRequire } from "node:module"
 import type { NetworkInterface } from "../../common/host-network.ts"
 import { isIpv6LinkLocal, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { Verdict } from "../../decisions/verdict.ts"
+import type * as re2 from "./re2.ts"
 
 /** The protocols that this node answers on one interface. */
 export interface InterfaceProtocols {
@@ -63,6 +64,16 @@ export interface PatternError {
   readonly message: string
 }
 
+/** Lists of names and prefixes, such as the chart's `(^veth.*)|(^lo$)`, mean the same in JavaScript as in Go. */
+const isPlain = (pattern: string): boolean =>
+  pattern.split("|").every((part) => /^\^?[\w-]+(\.\*)?\$?$/.test(part.replace(/^\((.*)\)$/, "$1")))
+
+/** The library costs each thread about 1 MiB. */
+function loadRe2(): typeof re2.RE2JS {
+  const file = import.meta.url.endsWith(".ts") ? "./re2.ts" : "./re2.mjs"
+  return (createRequire(import.meta.url)(file) as typeof re2).RE2JS
+}
+
 /**
  * Compiles a pattern for interface names, which is an unanchored regular expression in Go's syntax. An empty pattern matches no
  * name, and compiles to undefined.
@@ -73,7 +84,7 @@ export function compileInterfacePattern(
 ): Result<NamePattern | undefined, PatternError> {
   if (pattern === undefined || pattern === "") return ok(undefined)
   try {
-    const compiled = RE2JS.compile(pattern)
+    const compiled = isPlain(pattern) ? new RegExp(pattern) : loadRe2().compile(pattern)
     return ok({ source: pattern, test: (name) => compiled.test(name) })
   } catch (error) {
     return err({ field, pattern, message: error instanceof Error ? error.message : String(error) })

@@ -23,7 +23,9 @@ export function startProgram(program: string, ...args: readonly string[]): Child
 /** Starts BIRD on the bridge. Returns a function that counts its BFD sessions that are up, and its routes. */
 export function startRouter(nodes: readonly number[], bfdMs?: number): () => { bfd: number; routes: number } {
   const sessions = nodes.map(
-    (node) => `protocol bgp { local as ${routerAsn}; neighbor ${nodeAddress(node)} as ${nodeAsn}; passive; bfd ${bfdMs ? "on" : "off"};
+    (
+      node,
+    ) => `protocol bgp { local as ${routerAsn}; neighbor ${nodeAddress(node)} as ${nodeAsn}; passive; bfd ${bfdMs ? "on" : "off"};
   ipv4 { import all; export none; }; }`,
   )
   const bfd = `protocol bfd { interface "lan" { interval ${bfdMs ?? 300} ms; multiplier ${getMultiplier(bfdMs)}; }; }`
@@ -40,7 +42,12 @@ export function startRouter(nodes: readonly number[], bfdMs?: number): () => { b
 export function buildPeering(bfdMs?: number): LabObject[] {
   const metadata = { name: "router", namespace: systemNamespace }
   const profile = { receiveInterval: bfdMs, transmitInterval: bfdMs, detectMultiplier: getMultiplier(bfdMs) }
-  const peer = { myASN: nodeAsn, peerASN: routerAsn, peerAddress: apiAddress, ...(bfdMs && { bfdProfile: metadata.name }) }
+  const peer = {
+    myASN: nodeAsn,
+    peerASN: routerAsn,
+    peerAddress: apiAddress,
+    ...(bfdMs && { bfdProfile: metadata.name }),
+  }
   return [
     ...(bfdMs ? [{ apiVersion: "metallb.io/v1beta1", kind: "BFDProfile", metadata, spec: profile }] : []),
     { apiVersion: "metallb.io/v1beta1", kind: "BGPAdvertisement", metadata, spec: {} },

@@ -177,7 +177,8 @@ export function createCgroups(name: string, milliCpu?: number) {
   return {
     directories,
     /** The most that counted against a memory limit. */
-    peakMib: (): number => numberIn(path.join(memory, isV2 ? "memory.peak" : "memory.max_usage_in_bytes"), "") / 2 ** 20,
+    peakMib: (): number =>
+      numberIn(path.join(memory, isV2 ? "memory.peak" : "memory.max_usage_in_bytes"), "") / 2 ** 20,
     /** As the kubelet computes it for `kubectl top`: usage minus inactive file pages. */
     workingSetMib: (): number =>
       (numberIn(path.join(memory, isV2 ? "memory.current" : "memory.usage_in_bytes"), "") -

@@ -1,13 +1,16 @@
 import http from "node:http"
 import type { Http2SecureServer } from "node:http2"
 import type { Server as HttpsServer } from "node:https"
+import type { Socket } from "node:net"
+import type { Server as TlsServer } from "node:tls"
 import type { KeyPair } from "../../kubernetes/certificates/certificates.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { TlsSettings } from "../flags/tls.ts"
 
 export interface ServerTls {
   readonly settings: TlsSettings
-  readonly pair: KeyPair
+  /** A function is called before each handshake. If it returns nothing, the connection is closed. */
+  readonly pair: KeyPair | (() => Promise<KeyPair | undefined>)
   readonly http2?: boolean
 }
 
@@ -34,6 +37,7 @@ export async function createHttpServer(
     // By default, Node itself answers requests with an unknown Expect header or without a Host header. Turn that off, so that our
     // request limits apply to these requests too.
     server.on("checkExpectation", listener)
+    if (tls && "setSecureContext" in server) delayHandshakes(server, tls)
     return ok(Object.assign(server, { requireHostHeader: false }))
   } catch (error) {
     // The error is safe to show, because OpenSSL's messages never contain the certificate or the private key.
@@ -68,11 +72,25 @@ async function createHttp2(tls: ServerTls, listener: http.RequestListener): Prom
   return server
 }
 
+/** Makes each connection wait for the certificate. Node's `SNICallback` cannot, because it skips clients that use an address. */
+function delayHandshakes(server: TlsServer, { settings, pair: getPair }: ServerTls): void {
+  if (typeof getPair !== "function") return
+  const handshakes = server.listeners("connection")
+  let used: KeyPair | undefined
+  server.removeAllListeners("connection").on("connection", async (socket: Socket) => {
+    socket.on("error", () => undefined)
+    const pair = await getPair()
+    if (pair === undefined || socket.destroyed) return void socket.destroy()
+    if (pair !== used) server.setSecureContext(toSecureOptions({ settings, pair }))
+    used = pair
+    for (const handshake of handshakes) handshake.call(server, socket)
+  })
+}
+
 /** Returns the options for Node's TLS server. They contain the private key. */
 export const toSecureOptions = ({ settings, pair }: ServerTls) => ({
   ...settings,
-  cert: pair.cert,
-  key: pair.key.reveal(),
+  ...(typeof pair !== "function" && { cert: pair.cert, key: pair.key.reveal() }),
   handshakeTimeout: handshakeTimeoutMs,
 })
 

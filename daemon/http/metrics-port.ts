@@ -1,18 +1,19 @@
 import { X509Certificate } from "node:crypto"
 import type { Log } from "../../common/log.ts"
-import { sleep, systemTime, type Time } from "../../kubernetes/client/connection/time.ts"
+import { systemTime, type Time } from "../../kubernetes/client/connection/time.ts"
 import type { AccessCheck } from "../../kubernetes/client/connection/access.ts"
 import { dayMs, type KeyPair } from "../../kubernetes/certificates/certificates.ts"
 import { spawnIssueSelfSigned } from "../../kubernetes/certificates/subprocess.ts"
-import { err, ok, type Result } from "../../common/result.ts"
+import { ok, type Result } from "../../common/result.ts"
 import type { TlsSettings } from "../flags/tls.ts"
-import { type CertificateWatcher, watchCertificateFiles, readCertificateFiles } from "./certificate-files.ts"
+import { watchCertificateFiles, readCertificateFiles } from "./certificate-files.ts"
+import type { ServerTls } from "./http-server.ts"
 import { type HandlerResponse, type HttpHandler, type HttpServer, serveHttp, textResponse } from "./serve.ts"
 
 export interface MetricsPort {
   readonly host: string
   readonly port: number
-  /** Directory with `tls.crt` and `tls.key`. If empty, a self-signed certificate is kept in memory. */
+  /** Directory with `tls.crt` and `tls.key`. If empty, a self-signed certificate is issued for the first client. */
   readonly certDirectory: string
   readonly settings: TlsSettings
   readonly access: AccessCheck
@@ -40,20 +41,22 @@ export async function startMetricsServer({
   time = systemTime,
   ...port
 }: MetricsPort): Promise<Result<HttpServer, string>> {
-  const pair = certDirectory === "" ? await issueSelfSigned(time) : readCertificateFiles(certDirectory)
+  const listen = (tls: ServerTls) =>
+    serveHttp({ host: port.host, port: port.port, tls }, [
+      authorizeMetrics(port.access, port.metrics, port.log),
+      ...(port.others ?? []),
+    ])
+  if (certDirectory === "") return listen({ settings, pair: createLazyIssuer(port.log, time) })
+  const pair = readCertificateFiles(certDirectory)
   if (!pair.ok) return pair
-  const handlers = [authorizeMetrics(port.access, port.metrics, port.log), ...(port.others ?? [])]
-  const served = await serveHttp({ host: port.host, port: port.port, tls: { settings, pair: pair.value } }, handlers)
+  const served = await listen({ settings, pair: pair.value })
   if (!served.ok) return served
   const server = served.value
-  const onRenewed = (pair: KeyPair) => {
-    server.use(pair)
+  const onRenewed = (renewed: KeyPair) => {
+    server.use(renewed)
     port.log.info("loaded a new certificate for /metrics", { op: "certificates", directory: certDirectory })
   }
-  const watcher =
-    certDirectory === ""
-      ? renewSelfSigned(pair.value, onRenewed, port.log, time)
-      : watchCertificateFiles(certDirectory, pair.value, onRenewed, port.log)
+  const watcher = watchCertificateFiles(certDirectory, pair.value, onRenewed, port.log)
   return ok({
     ...server,
     async close() {
@@ -63,32 +66,33 @@ export async function startMetricsServer({
   })
 }
 
-const validityCheckMs = 60_000
+/** Clients cannot make a failing issuer run more often than this. */
+const issueRetryMs = 10_000
 
-/** Replaces the certificate when it is not yet valid or about to expire, for example after the clock was corrected. */
-function renewSelfSigned(first: KeyPair, onRenewed: (pair: KeyPair) => void, log: Log, time: Time): CertificateWatcher {
-  const stopped = new AbortController()
-  async function run(): Promise<void> {
-    let certificate = new X509Certificate(first.cert)
-    for (; !stopped.signal.aborted; await sleep(time, validityCheckMs, stopped.signal)) {
-      const nowMs = time.wallMs()
-      if (certificate.validFromDate.getTime() <= nowMs && nowMs < certificate.validToDate.getTime() - dayMs) continue
-      const pair = await issueSelfSigned(time)
-      if (pair.ok) {
-        certificate = new X509Certificate(pair.value.cert)
-        onRenewed(pair.value)
-      } else log.warn("cannot renew the certificate for /metrics", { op: "certificates", error: pair.error })
+/**
+ * Returns a source of a self-signed certificate. Issuing takes a process and 0.3 s of CPU time, so it waits for the first client.
+ * It is repeated if the certificate is not yet valid or about to expire, for example after the clock was corrected.
+ */
+function createLazyIssuer(log: Log, time: Time): () => Promise<KeyPair | undefined> {
+  let current: { readonly pair: KeyPair; readonly fromMs: number; readonly untilMs: number } | undefined
+  let issuing: Promise<void> | undefined
+  let retryAtMs = Number.NEGATIVE_INFINITY
+  async function issue(): Promise<void> {
+    try {
+      const pair = await spawnIssueSelfSigned(time.wallMs())
+      const { validFromDate, validToDate } = new X509Certificate(pair.cert)
+      current = { pair, fromMs: validFromDate.getTime(), untilMs: validToDate.getTime() - dayMs }
+    } catch (error) {
+      retryAtMs = time.monotonicMs() + issueRetryMs
+      const reason = error instanceof Error ? error.message : "unknown error"
+      log.warn("cannot issue a certificate for /metrics", { op: "certificates", error: reason })
     }
   }
-  void run()
-  return { stop: async () => stopped.abort() }
-}
-
-async function issueSelfSigned(time: Time): Promise<Result<KeyPair, string>> {
-  try {
-    return ok(await spawnIssueSelfSigned(time.wallMs()))
-  } catch (error) {
-    return err(`no certificate: ${error instanceof Error ? error.message : "unknown error"}`)
+  return async () => {
+    const nowMs = time.wallMs()
+    const isValid = current !== undefined && current.fromMs <= nowMs && nowMs < current.untilMs
+    if (!isValid && time.monotonicMs() >= retryAtMs) await (issuing ??= issue().finally(() => (issuing = undefined)))
+    return current?.pair
   }
 }
 

@@ -84,7 +84,7 @@ export class HttpPort {
 
   async #open(): Promise<void> {
     const opened = await this.#opening.open().catch((error: unknown) => err(formatListenError(error)))
-    // `close` may have been called while the port was opening. Opening can take a minute if a certificate must be generated.
+    // `close` may have been called while the port was opening.
     if (this.#isClosed) return opened.ok ? opened.value.close() : undefined
     if (opened.ok) {
       this.#server = opened.value

@@ -5,11 +5,6 @@ import type { ActorSystem } from "../../supervision/system.ts"
 import { type MetricsExporter, toSingleSample, toSamplesByKey } from "./exporter.ts"
 import { exportRequestMetrics } from "./request.ts"
 
-/** Returns the metrics that `collect` exports, in Prometheus' text format. The first call loads prom-client. */
-export async function scrape(collect: (exporter: MetricsExporter) => Promise<void> | void): Promise<string> {
-  return (await import("./prometheus-text.ts")).renderMetricsText(collect)
-}
-
 /** Exports the metric `troupe_events_total`, which counts Kubernetes Events as written, suppressed, aggregated or lost. */
 export function exportEventMetrics(exporter: MetricsExporter, counts: EventCounts): void {
   exporter.counter(

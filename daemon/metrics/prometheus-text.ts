@@ -1,61 +1,69 @@
-import prom from "prom-client"
-import type { Histogram } from "../../common/work-meter.ts"
-import type { MetricsExporter } from "./exporter.ts"
-import { exportGoProcessMetrics, exportProcessMetrics } from "./process.ts"
+import type { MetricSamples, MetricsExporter } from "./exporter.ts"
+import { exportProcessMetrics } from "./process.ts"
 
-/** Renders the metrics from `collect` and those of the process in Prometheus' text format. */
-export async function renderMetricsText(collect: (exporter: MetricsExporter) => Promise<void> | void): Promise<string> {
-  const registry = new prom.Registry()
-  const toLabels = (names: readonly string[], values: readonly string[]) =>
-    Object.fromEntries(names.map((name, i) => [name, values[i] ?? ""]))
+/** Returns the metrics from `collect` and those of the process, in Prometheus' text format 0.0.4. */
+export async function scrape(collect: (exporter: MetricsExporter) => Promise<void> | void): Promise<string> {
+  const families: string[] = []
+  const addFamily = (type: string, name: string, help: string, lines: readonly string[]) =>
+    void families.push(`# HELP ${name} ${escapeText(help, /[\\\n]/g)}\n# TYPE ${name} ${type}\n${lines.join("")}`)
   const exporter: MetricsExporter = {
-    gauge(name, help, labels, samples) {
-      const gauge = new prom.Gauge({ name, help, labelNames: [...labels], registers: [registry] })
-      for (const [values, value] of samples) gauge.set(toLabels(labels, values), value)
-    },
-    counter(name, help, labels, samples) {
-      const counter = new prom.Counter({ name, help, labelNames: [...labels], registers: [registry] })
-      for (const [values, value] of samples) counter.inc(toLabels(labels, values), value)
-    },
+    gauge: (name, help, labels, samples) =>
+      addFamily(
+        "gauge",
+        name,
+        help,
+        formatSamples(name, labels, samples, (_, last) => last),
+      ),
+    counter: (name, help, labels, samples) =>
+      addFamily(
+        "counter",
+        name,
+        help,
+        formatSamples(name, labels, samples, (sum, value) => sum + value),
+      ),
     histogram(name, help, labels, samples) {
-      const all = [...samples].map(([values, value]) => [toLabels(labels, values), value] as const)
-      registry.registerMetric(new PrecomputedHistogram({ name, help, labelNames: [...labels], registers: [] }, all))
+      const lines = [...samples].flatMap(([values, { bounds, counts, sum }]) => {
+        let below = 0
+        const buckets = counts.map((count, i) => {
+          below += count
+          return formatLine(
+            formatSeries(`${name}_bucket`, [...labels, "le"], [...values, `${bounds[i] ?? "+Inf"}`]),
+            below,
+          )
+        })
+        const total = (suffix: string, value: number) => formatLine(formatSeries(name + suffix, labels, values), value)
+        return [...buckets, total("_sum", sum), total("_count", below)]
+      })
+      addFamily("histogram", name, help, lines)
     },
   }
   await collect(exporter)
-  exportGoProcessMetrics(exporter)
-  return `${await registry.metrics()}${await exportProcessMetrics()}`
+  exportProcessMetrics(exporter)
+  return families.join("\n")
 }
 
-/** A histogram with precomputed buckets. prom-client's `Histogram` accepts only individual observations. */
-class PrecomputedHistogram extends prom.Histogram {
-  readonly #options: prom.HistogramConfiguration<string>
-  readonly #samples: readonly (readonly [Labels, Histogram])[]
-
-  constructor(options: prom.HistogramConfiguration<string>, samples: readonly (readonly [Labels, Histogram])[]) {
-    super(options)
-    this.#options = options
-    this.#samples = samples
+/** Samples with equal labels are merged, because Prometheus refuses a series that appears twice. */
+function formatSamples(
+  name: string,
+  labels: readonly string[],
+  samples: MetricSamples,
+  merge: (earlier: number, value: number) => number,
+): string[] {
+  const bySeries = new Map<string, number>()
+  for (const [values, value] of samples) {
+    const series = formatSeries(name, labels, values)
+    bySeries.set(series, merge(bySeries.get(series) ?? 0, value))
   }
-
-  async getForPromString() {
-    const { name, help } = this.#options
-    const values = this.#samples.flatMap(([labels, value]) => toHistogramLines(name, labels, value))
-    return { name, help, type: "histogram", values }
-  }
+  return Array.from(bySeries, ([series, value]) => formatLine(series, value))
 }
-type Labels = Readonly<Record<string, string>>
 
-/** Converts a histogram to Prometheus samples, whose buckets are cumulative. */
-function toHistogramLines(name: string, labels: Labels, { bounds, counts, sum }: Histogram) {
-  let below = 0
-  const buckets = counts.map((count, i) => {
-    below += count
-    return { metricName: `${name}_bucket`, labels: { ...labels, le: String(bounds[i] ?? "+Inf") }, value: below }
-  })
-  return [
-    ...buckets,
-    { metricName: `${name}_sum`, labels, value: sum },
-    { metricName: `${name}_count`, labels, value: below },
-  ]
+function formatSeries(name: string, labels: readonly string[], values: readonly string[]): string {
+  if (labels.length === 0) return name
+  return `${name}{${labels.map((label, i) => `${label}="${escapeText(values[i] ?? "", /[\\\n"]/g)}"`).join()}}`
 }
+
+const formatLine = (series: string, value: number): string =>
+  `${series} ${Math.abs(value) === Number.POSITIVE_INFINITY ? (value > 0 ? "+Inf" : "-Inf") : value}\n`
+
+const escapeText = (text: string, special: RegExp): string =>
+  text.replace(special, (character) => (character === "\n" ? "\\n" : `\\${character}`))

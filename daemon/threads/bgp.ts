@@ -3,6 +3,7 @@ import { type BgpConfig, bgpActor } from "../../actors/session/bgp.ts"
 import { usePermittedCapabilities } from "../../io/capabilities.ts"
 import { createKernelRoutingApi } from "../../io/routing.ts"
 import { sendToAllNodes } from "../../io/link-messages.ts"
+import { keepHeapCompact } from "../../io/small-heap.ts"
 import { tcpWithOptions } from "../../io/tcp-socket.ts"
 import { createTcpConnector, createTcpListenFunction } from "../../supervision/real-tcp.ts"
 import { createRealEnvironment } from "../../supervision/real-environment.ts"
@@ -20,6 +21,7 @@ const network = {
   ...capabilities,
 }
 
+keepHeapCompact()
 serveThread(bgpActor, {
   environment() {
     usePermittedCapabilities()

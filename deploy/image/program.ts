@@ -25,6 +25,7 @@ export const entrypoint: readonly string[] = ["/start"]
 
 /** The entry points. Each is bundled separately, because loading shared chunks slowed a speaker's startup by a tenth. */
 const entries = [
+  "actors/layer2/re2.ts",
   "cli/main.ts",
   "daemon/programs/controller.ts",
   "daemon/programs/speaker.ts",

@@ -79,6 +79,7 @@ for (const [architecture, triplet, loader, node] of [
         ),
         ...["index.js", "package.json", `linux_${node}/koffi.node`].map((file) => `${native}/${file}`),
         "app/address-probe.mjs",
+        "app/re2.mjs",
         "app/page.json",
         "app/log-call-sites.json",
         "bin/node",

@@ -92,6 +92,8 @@ async function opened(t: ExecutionContext, certDirectory = "") {
   if (!served.ok) throw new Error(served.error)
   const server = served.value
   t.teardown(() => server.close())
+  // The first client waits for the certificate. That must not count against curl's time limit.
+  await run("curl", ["-sSk", `https://localhost:${server.port}/`])
   const curl = async (at: string, ...args: readonly string[]) => {
     const { stdout } = await run("curl", [
       ..."-sS -k --max-time 20 -w \n%{http_code}".split(" "),

@@ -89,6 +89,7 @@ test("the pattern matches anywhere in the name, and leading Go flags apply", (t)
 
 test("Go's own syntax matches the same names as in MetalLB", (t) => {
   const rows = [
+    ["(^veth.*)|(^lo$)|(^kube-ipvs.*)", "kube-ipvs0", "lo0"],
     ["^eth[[:digit:]]+$", "eth10", "ethd]"],
     ["^[^[:upper:][:punct:]]+$", "eth0", "eth0.5"],
     ["\\Aeth0\\z", "eth0", "Aeth0z"],

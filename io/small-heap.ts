@@ -1,0 +1,62 @@
+// The tuning of V8 for a small footprint. bench/README.md has the measurements. V8 reads one more flag before any code runs, so
+// that is in deploy/image/program.ts.
+import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8"
+import { runInNewContext } from "node:vm"
+
+const checkEveryMs = 30_000
+/** `--optimize-for-size` makes V8 collect more often, which would slow the start. */
+const optimizeForSizeDelayMs = 10_000
+/** A larger heap is left to V8's incremental collector, because the pause of a compaction grows with the heap. */
+const maxHeapBytes = 24 * 2 ** 20
+const minGrowthBytes = 2 ** 20
+
+/** Sets V8's flags for all threads. Call it before most code is loaded. */
+export function tuneV8(): void {
+  // The baseline compiler fills each thread with machine code for functions that run once a second. Hot ones are still optimized.
+  setFlagsFromString("--no-sparkplug")
+  setTimeout(() => setFlagsFromString("--optimize-for-size"), optimizeForSizeDelayMs).unref()
+}
+
+/**
+ * Frees the bytecode that this thread has run so far, about 1.5 MiB. V8 compiles a function again at its next call. This pauses
+ * the thread, so one that answers packets calls it before it opens a socket.
+ */
+export function dropStartupCode(): void {
+  // By default, bytecode is kept until it has not run during six collections.
+  setFlagsFromString("--bytecode-old-age=1")
+  compactHeap()
+  setFlagsFromString("--bytecode-old-age=6")
+}
+
+/**
+ * Compacts this thread's heap whenever it has grown by 1 MiB. V8 would let several MiB of garbage and free pages lie in each
+ * thread. The layer 2 and BFD threads must not call this, because of the pauses.
+ */
+export function keepHeapCompact(): void {
+  let compactBytes: number | undefined
+  setInterval(() => {
+    const bytes = readOldBytes()
+    if (bytes > maxHeapBytes || bytes < (compactBytes ?? 0) + minGrowthBytes) return
+    if (compactBytes === undefined) dropStartupCode()
+    else compactHeap()
+    compactBytes = readOldBytes()
+  }, checkEveryMs).unref()
+}
+
+/** Returns the size of the heap without its young generation, which fills and empties all the time. */
+const readOldBytes = (): number =>
+  getHeapSpaceStatistics().reduce(
+    (sum, space) => sum + (space.space_name.startsWith("new_") ? 0 : space.physical_space_size),
+    0,
+  )
+
+let collect: NodeJS.GCFunction | undefined
+
+/** Takes 15 to 20 ms in a worker, and up to 45 ms in the main thread. An ordinary collection would keep the freed pages. */
+function compactHeap(): void {
+  if (collect === undefined) {
+    setFlagsFromString("--expose-gc")
+    collect = globalThis.gc ?? (runInNewContext("gc") as NodeJS.GCFunction)
+  }
+  collect({ type: "major", execution: "sync", flavor: "last-resort" })
+}
