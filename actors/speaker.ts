@@ -342,7 +342,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
 }
 
 const noRoutes: RoutesReport = { kind: "routes-report", nextHops: {}, groups: [], refused: [] }
-const emptyPeersStatus: PeersStatus = { sessions: [], bfd: [] }
+const unknownPeersStatus: PeersStatus = { sessions: [], bfd: [], sessionsUnknown: true }
 /** How long to wait for the BGP session states from the `peers` actor when answering a status request. */
 const peersTimeoutMs = 500
 
@@ -360,8 +360,7 @@ async function forwardWithPeersStatus(
     (replyTo) => ({ kind: "status", replyTo }),
     peersTimeoutMs,
   )
-  // If the BGP session states did not arrive in time, forward the request without them.
-  context.send(announcer, { ...request, bgp: reply.ok ? reply.value : emptyPeersStatus })
+  context.send(announcer, { ...request, bgp: reply.ok ? reply.value : unknownPeersStatus })
 }
 
 const withThread = (

@@ -15,7 +15,11 @@ import type { AnnouncerState } from "./state.ts"
 import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 
 /** Computes the progress of a drain. On a node that is not drained, it predicts the effect of a drain. */
-export function computeDrainStatus(state: AnnouncerState, { sessions }: PeersStatus, nowMs: number): DrainStatus {
+export function computeDrainStatus(
+  state: AnnouncerState,
+  { sessions, sessionsUnknown }: PeersStatus,
+  nowMs: number,
+): DrainStatus {
   const { config, drain, view, cache } = state
   const node = config.nodeName
   // Count this node as drained even if it is not, to predict where its Services would move.
@@ -36,7 +40,7 @@ export function computeDrainStatus(state: AnnouncerState, { sessions }: PeersSta
     ineligibleReason: view && findIneligibleReason(view, node),
     services: services.sort((a, b) => (`${a.service} ${a.protocol}` < `${b.service} ${b.protocol}` ? -1 : 1)),
     routes,
-    done: isEmpty && drain.waitingFor === undefined && Object.keys(routes).length === 0,
+    done: isEmpty && drain.waitingFor === undefined && Object.keys(routes).length === 0 && !sessionsUnknown,
   })
 }
 

@@ -62,6 +62,8 @@ export interface ThreadDemand {
 /** The status of this node's BGP and BFD sessions, as last reported by the BGP and BFD threads. */
 export interface PeersStatus extends Pick<BgpReport, "listeners" | "kernel" | "problem"> {
   readonly sessions: readonly BgpSessionReport[]
+  /** Set if the `peers` actor did not answer in time. The empty lists then say nothing. */
+  readonly sessionsUnknown?: true
   /** The peers that do not have all of this node's routes. Absent until the node's peers are known. */
   readonly awaitedPeers?: readonly string[]
   /** The BFD sessions. BGP peers that differ only in their TCP port share one BFD session. */

@@ -105,7 +105,7 @@ interface Session {
 async function readSessions({ name: node, component, at }: Daemon): Promise<readonly Session[]> {
   if (component !== "speaker") return []
   const status = await fetchSpeakerStatus(at)
-  if (status?.synced !== true) throw new UserError(`The speaker on ${node} is not ready.`)
+  if (status?.synced !== true || status.sessionsUnknown) throw new UserError(`The speaker on ${node} is not ready.`)
   return status.sessions.flatMap(({ name, state, sinceMs }) =>
     state === "established" ? { node, peer: name, sinceMs } : [],
   )

@@ -34,7 +34,7 @@ export function listSessions(
   statuses: readonly SpeakerStatus[],
   written: readonly ReportedSession[],
 ): readonly SessionHealth[] {
-  const asked = new Set(statuses.map(({ node }) => node))
+  const asked = new Set(statuses.flatMap(({ node, sessionsUnknown }) => (sessionsUnknown ? [] : [node])))
   const live = statuses.flatMap(listSessionViews).map(({ node, session, bfd }): SessionHealth => {
     const {
       name: peer,
@@ -131,6 +131,11 @@ export function checkSpeakers(
   if (starting.length > 0) {
     const message = `${formatList(starting)}: the speaker has not synced with the API server yet`
     findings.push({ kind: "api-unreachable", result: "unknown", message, nodes: starting })
+  }
+  const unsure = statuses.flatMap(({ node, sessionsUnknown }) => (sessionsUnknown ? node : []))
+  if (unsure.length > 0) {
+    const message = `the state of the BGP sessions on ${formatList(unsure)} is unknown`
+    findings.push({ kind: "unchecked", result: "unknown", message, nodes: unsure })
   }
   const mute = [...silent].filter(([node]) => !down.has(node) && !lost.includes(node))
   const nodes = mute.map(([node]) => node)

@@ -19,11 +19,11 @@ export interface LiveSpeakerState {
 export function collectLiveState(statuses: readonly SpeakerStatus[]): LiveSpeakerState | undefined {
   if (statuses.length === 0) return undefined
   const byNode = new Map(
-    statuses.map(({ node, services, sessions }) => [
+    statuses.map(({ node, services, sessions, sessionsUnknown }) => [
       node,
       {
         verdicts: new Map(services.map(({ key, verdict }) => [key, verdict])),
-        peers: sessions.map(({ name }) => name),
+        peers: sessionsUnknown ? undefined : sessions.map(({ name }) => name),
       },
     ]),
   )

@@ -90,8 +90,16 @@ export function describeSpeaker(status: SpeakerStatus): string {
     ...(policies === undefined ? [] : toKeyValueTableRows("elections", describePolicies(policies))),
     ...(witness === undefined ? [] : toKeyValueTableRows("witness", describeWitness(witness))),
     ["layer 2", `${counts.layer2} Services announced, interfaces ${status.interfaces.join(", ") || "none"}`],
-    ["BGP", `${counts.bgp} Services announced, ${up} of ${sessions.length} sessions established`],
-    ["BFD", `${status.bfd.filter(({ state }) => state === "up").length} of ${status.bfd.length} sessions up`],
+    [
+      "BGP",
+      `${counts.bgp} Services announced, ${status.sessionsUnknown ? "sessions unknown" : `${up} of ${sessions.length} sessions established`}`,
+    ],
+    [
+      "BFD",
+      status.sessionsUnknown
+        ? "unknown"
+        : `${status.bfd.filter(({ state }) => state === "up").length} of ${status.bfd.length} sessions up`,
+    ],
   ]
   return `${node}\n${formatTable(items.map(([label = "", text = ""]) => [`  ${label}`, text]))}`
 }

@@ -16,7 +16,7 @@ export function formatSpeakerTable(statuses: readonly SpeakerStatus[]): string {
       node,
       String(status.counts.layer2),
       String(status.counts.bgp),
-      sessions.length === 0 ? "-" : `${up} of ${sessions.length} up`,
+      status.sessionsUnknown ? "unknown" : sessions.length === 0 ? "-" : `${up} of ${sessions.length} up`,
       String(aliveMembers),
     ]
   })

@@ -127,6 +127,8 @@ interface SpeakerError {
 async function querySpeaker({ name, at }: Daemon, service: string): Promise<Answer> {
   try {
     const status = await fetchSpeakerStatus(at, { service })
+    if (status?.sessionsUnknown && status.services.some(({ key, bgp }) => key === service && bgp.announced))
+      return { speaker: name, failure: "the state of its BGP sessions is unknown" }
     return status === null ? { speaker: name, failure: "the request timed out" } : { status }
   } catch (thrown) {
     return { speaker: name, failure: thrown instanceof Error ? thrown.message : String(thrown) }

@@ -201,6 +201,9 @@ export async function runStatusBgpCommand(peer: string | undefined, options: Sta
         views.push(routes === null ? view : { ...view, routes })
       }
     }
+    const unknown = responses.flatMap(({ status }) => (status.sessionsUnknown ? [status.node] : []))
+    if (unknown.length > 0 && views.length === 0)
+      throw new UserError(`The state of the BGP sessions on ${unknown.join(", ")} is unknown. Try again.`)
     if (peer !== undefined && views.length === 0) {
       const nodes = responses.map(({ status }) => status.node).join(", ")
       throw new UserError(`No BGP session to peer ${peer} found on ${nodes}.`)
@@ -211,7 +214,9 @@ export async function runStatusBgpCommand(peer: string | undefined, options: Sta
     else print(views.length === 0 ? "no BGP sessions" : describeSessions(views, nowMs))
     return checkStatuses(responses.map(({ status }) => status)).filter(
       (finding) =>
-        finding.kind === "frr-not-applied" || (finding.peer !== undefined && finding.peer === (peer ?? finding.peer)),
+        finding.kind === "frr-not-applied" ||
+        finding.kind === "unchecked" ||
+        (finding.peer !== undefined && finding.peer === (peer ?? finding.peer)),
     )
   })
 }
