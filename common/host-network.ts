@@ -206,12 +206,26 @@ export interface HostNetworkConfigReader {
   neighbors(limit: number): NetworkResult<readonly NeighborTableEntry[]>
   /** Lists IPv4 unicast routes of all tables. */
   listRoutes(limit: number): NetworkResult<readonly HostRoutingTableEntry[]>
+  /** Lists the next hops of the default routes in the main table, or in the table of a VRF. */
+  defaultRoutes(family: "ipv4" | "ipv6", vrf?: string): NetworkResult<readonly DefaultRoute[]>
+  /** Lists the addresses of the interfaces that are up, in the kernel's order. */
+  addresses(): readonly HostAddress[]
   /** Returns true if a packet from `from` to the local address `to` passes the interface's reverse path filter (rp_filter). */
   accepts(from: string, to: string, interfaceIndex: number): NetworkResult<boolean>
   /** Looks up the route to an address, like `ip route get`. Fails for a local address. */
   reach(address: string, vrf?: string): NetworkResult<RouteLookupResult>
   /** Returns the kernel's `TcpExt` counters by name. */
   tcpCounters(): ReadonlyMap<string, number>
+}
+/** One next hop of a default route. */
+export interface DefaultRoute {
+  readonly gateway: string
+  readonly device: string
+  readonly metric: number
+}
+export interface HostAddress {
+  readonly address: string
+  readonly device: string
 }
 /** An entry of the kernel's ARP or NDP table. */
 interface NeighborTableEntry {

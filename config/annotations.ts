@@ -19,6 +19,14 @@ export const troupeAnnotations: { readonly [Kind in ConfigurationKind]?: Readonl
     [`${apiGroup}/as-path-prepend`]: "Sets how many times the local ASN is prepended to the AS path.",
   },
   BGPPeer: {
+    [`${apiGroup}/peer-address-from`]:
+      "Each node takes peerAddress from default-gateway, default-gateway:INTERFACE, label:KEY or annotation:KEY.",
+    [`${apiGroup}/source-address-from`]:
+      "Each node takes sourceAddress from subnet:CIDR, interface:NAME, label:KEY or annotation:KEY.",
+    [`${apiGroup}/my-asn-from`]: "Each node takes myASN from label:KEY or annotation:KEY.",
+    [`${apiGroup}/peer-asn-from`]: "Each node takes peerASN from label:KEY or annotation:KEY.",
+    [`${apiGroup}/router-id-from`]:
+      "Each node takes routerID from subnet:CIDR, interface:NAME, label:KEY or annotation:KEY.",
     [`${apiGroup}/ttl-security-hops`]: "Limits the number of hops to the BGP peer (TTL security, RFC 5082).",
     [`${apiGroup}/passive`]: "If true, the speaker waits for the BGP peer to open the connection.",
     [`${apiGroup}/listen-port`]: "Sets the TCP port on which the speaker listens for the BGP peer.",

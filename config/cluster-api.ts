@@ -8,6 +8,7 @@ import type {
   ServiceKey,
   ParsedSpeakerPod,
 } from "./objects.ts"
+import type { ResolvedFields } from "./resolve-peers.ts"
 
 /**
  * The actors' interface to Kubernetes. Watches are level-triggered: a callback gives the current state, may be late or
@@ -280,6 +281,7 @@ export interface SessionState {
   /** The peer's address, or the interface name for an unnumbered peer. */
   readonly peer: string
   readonly vrf?: string
+  readonly resolved?: ResolvedFields
   readonly bgpStatus: "Idle" | "Connect" | "Active" | "OpenSent" | "OpenConfirm" | "Established"
   readonly bfdStatus: "up" | "down" | "init" | "adminDown" | "N/A"
   /** When the session was established, in Unix milliseconds. Absent unless it is established now. */

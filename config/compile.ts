@@ -17,6 +17,7 @@ import type { TypedSchema } from "./resources/schema.ts"
 import { specSchemas } from "./resources/specs.ts"
 import { matchesAnySelector, validateSelector } from "./selector.ts"
 import type { ConfigSnapshot } from "./snapshot.ts"
+import { bindToNode } from "./peer-sources.ts"
 
 export interface CompileOptions {
   /**
@@ -35,10 +36,10 @@ export function compileConfiguration(
   { nodeName, namespace = "metallb-system", mode = "native" }: CompileOptions = {},
 ): Result<ConfigSnapshot, readonly ValidationError[]> {
   const errors: ValidationError[] = []
-  const labels = resources.nodes.find(({ name }) => name === nodeName)?.labels
+  const node = resources.nodes.find(({ name }) => name === nodeName)
   const selectForNode = <S extends { readonly nodeSelectors?: readonly LabelSelector[] }>(
     all: readonly ParsedResource<S>[],
-  ) => (nodeName === undefined ? all : all.filter(({ spec }) => appliesToNode(spec.nodeSelectors ?? [], labels)))
+  ) => (nodeName === undefined ? all : all.filter(({ spec }) => appliesToNode(spec.nodeSelectors ?? [], node?.labels)))
   const sorted: ConfigResources = {
     ...resources,
     pools: filterWellTyped("IPAddressPool", resources.pools, errors),
@@ -72,7 +73,7 @@ export function compileConfiguration(
     pools: new Map(finished.map((pool) => [pool.name, pool])),
     peers: peers.map((peer) => {
       const spec = specs.get(peer.name)
-      return spec === undefined ? peer : { ...peer, frr: toFrrPeer(spec, profiles) }
+      return bindToNode(spec === undefined ? peer : { ...peer, frr: toFrrPeer(spec, profiles) }, node)
     }),
   })
 }

@@ -8,6 +8,7 @@ import type { BFDProfileSpec, BGPPeerSpec, ConfigResources, ParsedNode, ParsedRe
 import type { ValidationError } from "./validation-error.ts"
 import { selectorsAllow } from "./selector.ts"
 import type { FrrPeerSettings } from "./snapshot.ts"
+import { getSourceText, sourcedFields } from "./peer-sources.ts"
 
 type BgpPeerResource = ParsedResource<BGPPeerSpec>
 
@@ -21,6 +22,13 @@ interface PairRule {
 /** Returns the key by which FRR identifies a neighbor: its address or interface, and its VRF. The port is ignored. */
 const getNeighborKey = ({ peerAddress, interface: device, vrf }: BGPPeerSpec): string =>
   `${peerAddress || device || ""}${vrf ? `-${vrf}` : ""}`
+
+/** Returns the spec with the source of the peer's address in place of the placeholder, so that two sources can be compared. */
+function withAddressSource(peer: BgpPeerResource): BGPPeerSpec {
+  const source = getSourceText(peer, "peerAddress")
+  if (source === undefined) return peer.spec
+  return { ...peer.spec, peerAddress: `${source} (${peer.spec.peerAddress?.includes(":") ? "IPv6" : "IPv4"})` }
+}
 
 const pairRules: readonly PairRule[] = [
   {
@@ -52,7 +60,7 @@ export function* validateFrrPeers({ peers, nodes }: ConfigResources): Iterable<V
     for (const q of peers.slice(0, i)) {
       if (!haveCommonNode(p, q, nodes)) continue
       for (const { field, validate } of pairRules) {
-        const text = validate(p.spec, q.spec)
+        const text = validate(withAddressSource(p), withAddressSource(q))
         if (text !== undefined) yield { object: { kind: "BGPPeer", name: p.name }, field, text }
       }
     }
@@ -60,9 +68,10 @@ export function* validateFrrPeers({ peers, nodes }: ConfigResources): Iterable<V
 
 /** Warns if two BGPPeers name the same router and select a common node. The built-in speaker opens a session for each. */
 export function* findDuplicatePeers({ peers, nodes }: ConfigResources): Iterable<BackendWarning> {
-  const byRouter = Map.groupBy(peers, ({ spec }) =>
-    getNeighborKey({ ...spec, peerAddress: parseIp(spec.peerAddress ?? "") ?? "" }),
-  )
+  const byRouter = Map.groupBy(peers, (peer) => {
+    const { peerAddress = "", ...spec } = withAddressSource(peer)
+    return getNeighborKey({ ...spec, peerAddress: parseIp(peerAddress) ?? peerAddress })
+  })
   byRouter.delete("")
   for (const [router, group] of byRouter)
     for (const [index, peer] of group.entries()) {
@@ -112,10 +121,12 @@ const omittedByFrrK8s = ["sourceAddress", "localASN"] as const satisfies readonl
 
 const prependAnnotation = `${apiGroup}/as-path-prepend`
 
+const sourceAnnotations = Object.values(sourcedFields).map(({ annotation }) => annotation)
+
 /** Troupe's annotations that work with each FRR backend. An FRRConfiguration has no field for MED or TTL security. */
 const supportedAnnotations = {
-  frr: [`${apiGroup}/med`, prependAnnotation, `${apiGroup}/ttl-security-hops`],
-  "frr-k8s": [prependAnnotation],
+  frr: [`${apiGroup}/med`, prependAnnotation, `${apiGroup}/ttl-security-hops`, ...sourceAnnotations],
+  "frr-k8s": [prependAnnotation, ...sourceAnnotations],
 }
 
 /** A warning about a valid setting that may not work with the BGP backend. */

@@ -75,6 +75,8 @@ export interface ServiceEndpoints {
 export interface ParsedNode {
   readonly name: string
   readonly labels: Readonly<Record<string, string>>
+  /** The annotations that BGPPeers read. A speaker knows only those of its own Node, and only in `ConfigResources`. */
+  readonly annotations?: Readonly<Record<string, string>>
   /** True if the Node's condition NetworkUnavailable is True. */
   readonly networkUnavailable: boolean
   /** The reason and message of the condition Ready, if its status is False. */

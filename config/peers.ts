@@ -9,6 +9,7 @@ import { readConnectSeconds, parsePeerTimers } from "./peer-timers.ts"
 import type { SecretText } from "./secret-text.ts"
 import { findDuplicateSelector } from "./selector.ts"
 import type { Peer, PeerSession } from "./snapshot.ts"
+import { parsePeerSources } from "./peer-sources.ts"
 
 type BgpPeerResource = ParsedResource<BGPPeerSpec>
 
@@ -39,11 +40,12 @@ export function parsePeers(
  * source address of the wrong family, are reported when the session starts.
  */
 function readPeer(
-  { name, spec, annotations }: BgpPeerResource,
+  resource: BgpPeerResource,
   namespace: string,
   addError: AddError,
   secrets: readonly ParsedSecret[] | undefined,
 ): Peer | undefined {
+  const { name, spec, annotations } = resource
   const { myASN, peerASN = 0, dynamicASN = "", peerAddress = "", interface: device = "", nodeSelectors = [] } = spec
   if (myASN === 0) addError("myASN", "missing local ASN")
   if (peerASN === 0 && dynamicASN === "") addError("peerASN", "missing peer ASN and dynamicASN")
@@ -72,6 +74,7 @@ function readPeer(
 
   const connectSeconds = readConnectSeconds(spec, addError)
   const { isPasswordUnread, ...extras } = parsePeerAnnotations(annotations, spec, secrets, addError)
+  const from = parsePeerSources(resource, addError)
   const password = getPassword(spec, secrets)
   if (address === undefined && device === "") return undefined
   const session: PeerSession = omitUndefined({
@@ -98,6 +101,7 @@ function readPeer(
     name,
     nodeSelectors,
     session,
+    from,
     isPasswordUnread: isPasswordUnread ?? ((password === undefined && Boolean(spec.passwordSecret?.name)) || undefined),
     multihop: spec.ebgpMultiHop || undefined,
   })

@@ -3,6 +3,8 @@ import type { Prefix } from "../protocols/prefix.ts"
 import type { ElectionPolicy } from "./election-policy.ts"
 import type { BFDProfileSpec, LabelSelector } from "./objects.ts"
 import type { SecretText } from "./secret-text.ts"
+import type { PeerSources } from "./peer-sources.ts"
+import type { ResolvedFields } from "./resolve-peers.ts"
 
 /** A validated, immutable configuration. */
 export interface ConfigSnapshot {
@@ -84,6 +86,10 @@ export interface Peer {
   /** Selects the nodes that open this session. An empty list selects all. */
   readonly nodeSelectors: readonly LabelSelector[]
   readonly session: PeerSession
+  /** The fields that differ by node. `session` holds the spec's placeholders until `resolvePeers` has replaced them. */
+  readonly from?: PeerSources
+  /** The values that `resolvePeers` found for them. */
+  readonly resolved?: ResolvedFields
   /** Set if the password or key is in a Secret that was not read. The session must not start then. */
   readonly isPasswordUnread?: true
   /** Set if the BGPPeer has `ebgpMultiHop`. */
@@ -116,9 +122,11 @@ export interface PeerSession {
   readonly peerASN: number | "internal" | "external"
   /** The peer's IP address, or the interface name for an unnumbered peer. */
   readonly address: string
+  /** Why this node cannot have the session. The address is empty then. */
+  readonly unresolved?: string
   readonly port: number
   readonly sourceAddress?: string
-  /** The node's interface to an unnumbered peer. */
+  /** The node's interface to an unnumbered or link-local peer. */
   readonly interface?: string
   /** The name of the Linux VRF device in which the session runs. */
   readonly vrf?: string

@@ -146,6 +146,7 @@ export const diagnosisCauses = [
   "bgp-bfd-down",
   "bgp-protocol-error",
   "bgp-source-address-missing",
+  "bgp-peer-unresolved",
   "bgp-session-down",
   "bgp-family-missing",
   // The following causes explain why ARP, NDP or routing fails to deliver traffic to the announcing node.

@@ -14,7 +14,7 @@ export const alertsByKind = {
   "webhook-unreachable": [],
   "configuration-invalid": ["MetalLBStaleConfig", "MetalLBConfigNotLoaded"],
   "frr-not-applied": ["TroupePrefixesNotSent"],
-  "session-down": ["MetalLBBGPSessionDown"],
+  "session-down": ["MetalLBBGPSessionDown", "TroupeBGPPeerUnresolved"],
   "bfd-down": ["TroupeBFDSessionDown"],
   "witness-down": ["TroupeWitnessDown"],
   "split-brain": ["TroupeSplitBrain", "TroupeAddressAnnouncedTwice"],

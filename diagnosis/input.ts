@@ -26,6 +26,8 @@ export interface DiagnosisInput {
   readonly pool?: Pool
   /** The BGP sessions of the announcing nodes. Absent if their state is unknown. */
   readonly sessions?: readonly NodeSession[]
+  /** The names of the BGPPeers whose address is each node's default gateway. */
+  readonly gatewayPeers?: readonly string[]
   /** Validation errors of the current configuration. Empty if it is valid. */
   readonly configurationErrors: readonly string[]
   readonly controller: "runs" | "does-not-run" | "not-known"

@@ -21,6 +21,7 @@ interface FailedSession {
   readonly address: string
   readonly port?: number
   readonly failure?: SessionFailure
+  readonly lastError?: string
   readonly state?: ObservedBgpSession["state"]
 }
 
@@ -51,8 +52,15 @@ export function classifyFailure({
   port = 179,
   failure,
   state,
-}: Pick<FailedSession, "port" | "failure" | "state">): SessionCause {
+  lastError = "",
+}: Pick<FailedSession, "port" | "failure" | "state" | "lastError">): SessionCause {
   const { kind = "other", notification } = failure ?? {}
+  if (kind === "unresolved")
+    return {
+      cause: "bgp-peer-unresolved",
+      reason: lastError,
+      remedy: "Correct the value on the node or the BGPPeer's annotation, or leave the node out with nodeSelectors",
+    }
   const notified = notification && classifyNotification(notification)
   const isOpenError = notification?.code === errorCode.open
   // A session passes OpenSent within milliseconds, so one that is seen there is stuck.

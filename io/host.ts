@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs"
+import { networkInterfaces } from "node:os"
 import type { HostNetworkConfigReader } from "../common/host-network.ts"
 import { errno, addressFamily, netlinkType } from "./linux.ts"
 import { listNeighbors } from "./neighbors.ts"
@@ -7,6 +8,7 @@ import { encodeInputRouteLookup, decodeUnicastRoute, encodeRouteDump } from "./n
 import { type SyscallResult, syscallError } from "./outcome.ts"
 import { createKernelRoutingApi } from "./routing.ts"
 import { readTcpCounters } from "./tcp-counters.ts"
+import { listDefaultRoutes } from "./default-routes.ts"
 
 /** Reads the host's network configuration. Needs no capability. */
 export const hostNetworkReader: HostNetworkConfigReader = {
@@ -41,6 +43,11 @@ export const hostNetworkReader: HostNetworkConfigReader = {
         limit,
       )
     }),
+  defaultRoutes: listDefaultRoutes,
+  addresses: () =>
+    Object.entries(networkInterfaces()).flatMap(([device, all = []]) =>
+      all.map(({ address }) => ({ address, device })),
+    ),
   accepts,
   reach: (address, vrf) => createKernelRoutingApi(anyProtocol).reach(address, vrf),
   tcpCounters: readTcpCounters,

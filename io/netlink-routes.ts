@@ -102,12 +102,13 @@ export function encodeRuleRequest(
     : encodeMessage(netlinkType.delRule, 0, parts)
 }
 
-/** Encodes a dump request for the routes of one family and protocol. Kernels before 4.20 ignore the protocol. */
-export function encodeRouteDump(family: number, protocol: number): Uint8Array {
+/** Encodes a dump request for the routes of one family, protocol and table. Kernels before 4.20 use only the family. */
+export function encodeRouteDump(family: number, protocol: number, table?: number): Uint8Array {
   const body = Buffer.alloc(bodyLength)
   body.writeUInt8(family, 0)
   body.writeUInt8(protocol, 5)
-  return encodeMessage(netlinkType.getRoute, netlinkFlag.dump, [body])
+  const filter = table === undefined ? [] : [encodeAttribute(routeAttribute.table, encodeNumber(table))]
+  return encodeMessage(netlinkType.getRoute, netlinkFlag.dump, [body, ...filter])
 }
 
 export function encodeRuleDump(family: number): Uint8Array {

@@ -29,7 +29,7 @@ import {
   withContestedAddresses,
   withMembership,
 } from "./members.ts"
-import { findGateways, gatewayScanMs } from "./gateways.ts"
+import { findGateways, listAnnotatedRouters, gatewayScanMs } from "./gateways.ts"
 import { checkOwnNode, onHealthCheck, onReturned, restoreHealth } from "./node-health.ts"
 import { type AnnouncerState, createAnnouncerState } from "./state.ts"
 import { collectSpeakerMetrics, buildSpeakerStatus } from "./status.ts"
@@ -300,7 +300,9 @@ function configure(state: AnnouncerState, context: ActorContext<AnnouncerMessage
   const hasChanged = condition !== configuration.reported
   if (config.history !== undefined && (hasChanged || verdict.kind === "accepted"))
     context.send(config.history, { kind: "configuration-checked", atMs: context.environment.clock.wallMs(), condition })
-  if (hasChanged) reportConfiguration(state)
+  const hasNewRouters =
+    listAnnotatedRouters(next.snapshot).join() !== listAnnotatedRouters(configuration.snapshot).join()
+  if (hasChanged || hasNewRouters) reportConfiguration(state)
 }
 
 function updateGateways(state: AnnouncerState, { environment }: ActorContext<AnnouncerMessage>): void {
@@ -310,8 +312,11 @@ function updateGateways(state: AnnouncerState, { environment }: ActorContext<Ann
   reportConfiguration(state)
 }
 
-function reportConfiguration({ config, configuration: { reported: condition }, gateways }: AnnouncerState): void {
+function reportConfiguration({ config, configuration, gateways: found }: AnnouncerState): void {
+  const { reported: condition, snapshot } = configuration
   if (condition === undefined) return
+  const routers = listAnnotatedRouters(snapshot)
+  const gateways = routers.length === 0 ? found : [...new Set([...routers, ...(found ?? [])])]
   config.api.reportConfiguration({
     component: "speaker",
     nodeName: config.nodeName,

@@ -1,6 +1,7 @@
 import type { HostNetworkConfigReader } from "../../common/host-network.ts"
 import { maxGateways, type ParsedNode } from "../../config/objects.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
+import type { ConfigSnapshot } from "../../config/snapshot.ts"
 
 export const gatewayScanMs = 60_000
 const maxRoutes = 1_000
@@ -25,3 +26,9 @@ export function findGateways(
     .slice(0, maxGateways)
     .sort()
 }
+
+/** Returns the BGP peers that this Node's annotations name. The controller must not assign them, and caches no annotations. */
+export const listAnnotatedRouters = (snapshot: ConfigSnapshot | undefined): readonly Ip[] =>
+  (snapshot?.peers ?? []).flatMap(({ from: { peerAddress: source } = {} }) =>
+    source?.kind === "annotation" ? (parseIp(source.value ?? "") ?? []) : [],
+  )

@@ -26,14 +26,15 @@ export function buildFrrConfiguration(peers: readonly DesiredBgpPeer[]): FrrConf
   const routers = new Map<string, FrrRouter & { readonly neighbors: FrrNeighborConfig[] }>()
   const profiles = new Map(peers.flatMap(({ frr }) => frr?.bfdProfiles ?? []).map((profile) => [profile.name, profile]))
   for (const peer of peers) {
-    const { routerId: id, vrf, authentication, passive } = peer.session
+    const { routerId: id, vrf, authentication, passive, unresolved } = peer.session
     const neighbor = buildNeighbor(peer)
     const reason =
-      authentication !== undefined
+      unresolved ??
+      (authentication !== undefined
         ? `${apiGroup}/tcp-ao-secret cannot be used because FRR does not support TCP-AO`
         : passive === true
           ? `${apiGroup}/passive cannot be used because the FRR backends do not accept inbound connections`
-          : validateFrrNeighbor(neighbor, peer.session)
+          : validateFrrNeighbor(neighbor, peer.session))
     if (reason !== undefined) {
       skippedPeers.set(peer.name, reason)
       continue
@@ -58,11 +59,12 @@ export const findRemovedFrrRouters = (before: FrrConfiguration, next: FrrConfigu
     // Otherwise graceful restart would keep the routes.
     .map((router) => ({ ...router, neighbors: [] }))
 
-function buildNeighbor({ session, frr, routes }: DesiredBgpPeer): FrrNeighborConfig {
+function buildNeighbor({ session, frr, routes, from }: DesiredBgpPeer): FrrNeighborConfig {
   const { address, families } = session
   const neighbor: Omit<FrrNeighborConfig, "routes"> = omitUndefined({
     at: address,
     unnumbered: address === session.interface,
+    zone: address === session.interface ? undefined : session.interface,
     asn: session.peerASN,
     localAsn: frr === undefined || frr.myASN === session.myASN ? undefined : session.myASN,
     port: session.port,
@@ -71,6 +73,7 @@ function buildNeighbor({ session, frr, routes }: DesiredBgpPeer): FrrNeighborCon
     password: session.password,
     passwordSecret: frr?.passwordSecret,
     sourceAddress: session.sourceAddress,
+    isSourceRequired: from?.sourceAddress && true,
     bfdProfile: frr?.bfdProfile,
     gracefulRestart: session.gracefulRestart !== undefined,
     multihop: frr?.multihop === true,

@@ -44,9 +44,9 @@ export function updateHistories(
 }
 
 const findFrrSession = (
-  { session: { address, vrf } }: DesiredBgpPeer,
+  { session: { address, vrf, interface: device = address } }: DesiredBgpPeer,
   { sessions }: FrrStatus,
-): FrrSession | undefined => sessions.get(formatNeighborId(address, vrf))
+): FrrSession | undefined => sessions.get(formatNeighborId(address, vrf)) ?? sessions.get(formatNeighborId(device, vrf))
 
 export function buildFrrSessionReports(
   peers: readonly DesiredBgpPeer[],
@@ -75,7 +75,12 @@ export function buildFrrSessionReports(
       sinceMs,
       lastError,
       // FRR does not report how its latest attempt ended.
-      failure: state === "established" ? undefined : notification && { kind: "other", notification },
+      failure:
+        session.unresolved !== undefined
+          ? { kind: "unresolved" }
+          : state === "established"
+            ? undefined
+            : notification && { kind: "other", notification },
       blockedFamilies:
         state === "established" && disabled.length > 0
           ? disabled.map((family) => ({ family, reason: "disabled" as const }))

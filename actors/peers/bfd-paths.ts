@@ -22,7 +22,7 @@ export function selectBfdSessions(
   const bfdSessions = new Map<string, DesiredBfdSession>()
   for (const { name, session, bfd, nodeSelectors, multihop = false } of peers) {
     const { sourceAddress, interface: device, vrf, myASN, peerASN } = session
-    const address = device === undefined ? session.address : routerAddresses.get(name)
+    const address = device === session.address ? routerAddresses.get(name) : session.address
     if (bfd === undefined || address === undefined || !selectorsAllow(nodeSelectors, labels)) continue
     const isInternal = peerASN === "internal" || peerASN === myASN
     const desired: DesiredBfdSession = omitUndefined({

@@ -4,6 +4,7 @@ import type { PeerList } from "../session/messages.ts"
 
 export type PeerChange =
   | { readonly kind: "added"; readonly name: string; readonly address: string }
+  | { readonly kind: "unresolved"; readonly name: string; readonly reason: string }
   | {
       readonly kind: "removed"
       readonly name: string
@@ -23,7 +24,7 @@ export function diffPeers(
   const hasSameSession = (a: PeerList[number], b: PeerList[number] | undefined) =>
     isDeepStrictEqual(a.session, b?.session)
   const removed = before
-    .filter((peer) => !hasSameSession(peer, wanted.get(peer.name)))
+    .filter((peer) => peer.session.unresolved === undefined && !hasSameSession(peer, wanted.get(peer.name)))
     .map(({ name, session: { address } }): PeerChange => {
       const isForOtherNodes = !wanted.has(name) && configured.has(name)
       return {
@@ -35,7 +36,10 @@ export function diffPeers(
     })
   const added = after
     .filter((peer) => !hasSameSession(peer, known.get(peer.name)))
-    .map(({ name, session: { address } }): PeerChange => ({ kind: "added", name, address }))
+    .map(
+      ({ name, session: { address, unresolved: reason } }): PeerChange =>
+        reason === undefined ? { kind: "added", name, address } : { kind: "unresolved", name, reason },
+    )
   return [...removed, ...added]
 }
 
@@ -43,6 +47,12 @@ export function diffPeers(
  * Logs that a BGP peer was added or removed, with the same text as MetalLB. An unnumbered peer is identified by its interface.
  */
 export function logPeerChange(log: Log, change: PeerChange): void {
+  if (change.kind === "unresolved")
+    return log.warn("this node has no BGP session for a BGPPeer", {
+      event: "peerUnresolved",
+      name: change.name,
+      error: change.reason,
+    })
   const { kind, name, address: peer } = change
   if (kind === "added") return log.info("peer configured, starting BGP session", { event: "peerAdded", peer, name })
   const { reason } = change

@@ -28,6 +28,11 @@ import type {
 } from "./messages.ts"
 import { selectDesiredPeers, type PasswordReader } from "./sessions.ts"
 import { summarizeSessionStates, type SessionStates, buildSessionStates } from "./session-states.ts"
+import { dependsOnHost } from "../../config/peer-sources.ts"
+import { hostScanMs, readHostFacts } from "./host-facts.ts"
+import { resolvePeers } from "../../config/resolve-peers.ts"
+import { selectorsAllow } from "../../config/selector.ts"
+import type { Peer } from "../../config/snapshot.ts"
 
 export interface PeersConfig {
   readonly nodeName: string
@@ -45,12 +50,14 @@ export interface PeersConfig {
   readonly secrets?: PasswordReader
 }
 
-type Message = PeersCommand | { readonly kind: "write-session-states" | "check-versions" | "bfd-exited" }
+type Message = PeersCommand | { readonly kind: "write-session-states" | "check-versions" | "bfd-exited" | "scan-host" }
 
 interface PeersState {
   readonly config: PeersConfig
   readonly running: ReadonlySet<PeeringThreadName>
   readonly advertised: DesiredStateReplica<BgpSettings, string, PrefixRoutes>
+  /** The peers in `advertised` that select this node, with its own values. Undefined until the first settings arrive. */
+  readonly resolved: readonly Peer[] | undefined
   /** The desired peers and routes, which are replicated to the BGP thread. */
   readonly desired: DesiredState<PeerList, string, PrefixRoutes>
   /**
@@ -81,6 +88,7 @@ export const peersActor: Actor<PeersConfig, PeersState, Message> = {
       running: new Set(),
       advertised: new DesiredStateReplica(),
       desired: new DesiredState(context.self, "peers"),
+      resolved: undefined,
       bfdSessions: undefined,
       routerAddresses: new Map(),
       paths: {},
@@ -100,6 +108,8 @@ export const peersActor: Actor<PeersConfig, PeersState, Message> = {
         publish(state, state.desired.commit(message.saved.header), context)
         publishThreadDemand(state, context)
         return scheduleWrite(state, context)
+      case "scan-host":
+        return publishPeers(resolve(state, context), context)
       case "resync":
         publish(state, state.desired.fullUpdate(), context)
         return state
@@ -150,14 +160,36 @@ export const peersActor: Actor<PeersConfig, PeersState, Message> = {
 }
 
 function advertise(state: PeersState, { update }: RoutesUpdate, context: ActorContext<Message>): PeersState {
-  const { advertised, desired, config } = state
-  const restored = advertised.header === undefined ? [...desired.entries.keys()] : []
+  const { advertised, desired } = state
+  const before = advertised.header
+  const restored = before === undefined ? [...desired.entries.keys()] : []
   const previous = advertised.apply(update, context)
   const settings = advertised.header
   if (previous === undefined || settings === undefined) return state
   for (const prefix of [...restored, ...previous.keys()]) desired.set(prefix, advertised.entries.get(prefix))
+  return publishPeers(settings === before ? state : resolve(state, context), context)
+}
+
+/** Finds this node's values for its peers, and schedules the next scan if one depends on a route or an address. */
+function resolve(state: PeersState, context: ActorContext<Message>): PeersState {
+  const { advertised, desired, bgp } = state
+  if (advertised.header === undefined) return state
+  const { peers, labels } = advertised.header
+  const own = peers.filter(({ nodeSelectors }) => selectorsAllow(nodeSelectors, labels))
+  if (own.some(dependsOnHost)) context.timers.set("scan-host", hostScanMs, { kind: "scan-host" })
+  // After a restart of this actor, the sessions go on before their first report arrives.
+  const isUp = (peer: string) =>
+    bgp?.sessions.some(({ name, state }) => name === peer && state === "established") ?? true
+  const last = new Map(desired.header?.map((peer) => [peer.name, { ...peer, isUp: isUp(peer.name) }]))
+  return { ...state, resolved: resolvePeers(own, readHostFacts(own, context.environment.host), last) }
+}
+
+function publishPeers(state: PeersState, context: ActorContext<Message>): PeersState {
+  const { advertised, desired, config, resolved } = state
+  const settings = advertised.header
+  if (settings === undefined || resolved === undefined) return state
   const before = desired.header
-  const peers = selectDesiredPeers(settings, config.nodeName, config.secrets)
+  const peers = selectDesiredPeers({ ...settings, peers: resolved }, config.nodeName, config.secrets)
   publish(state, desired.commit(peers), context)
   if (desired.header === before) return publishBfdSessions(state, context)
   for (const change of diffPeers(before ?? [], peers, settings.configured)) logPeerChange(context.log, change)
@@ -192,10 +224,10 @@ function publishThreadDemand({ config, desired, bfdSessions }: PeersState, conte
 
 /** Sends the desired sessions to the BFD thread if they changed. */
 function publishBfdSessions(state: PeersState, context: ActorContext<Message>): PeersState {
-  const { routerAddresses, config, running } = state
+  const { routerAddresses, config, running, resolved } = state
   const advertised = state.advertised.header
-  if (advertised === undefined) return state
-  const bfdSessions = selectBfdSessions(advertised.peers, advertised.labels, routerAddresses)
+  if (advertised === undefined || resolved === undefined) return state
+  const bfdSessions = selectBfdSessions(resolved, advertised.labels, routerAddresses)
   if (isDeepStrictEqual(bfdSessions, state.bfdSessions)) return state
   const next = { ...state, bfdSessions }
   if (running.has("bfd")) context.send(config.bfd, { kind: "sessions", sessions: listBfdSessions(bfdSessions) })
@@ -274,7 +306,9 @@ function hasAllRoutes(peer: string, report: BgpReport | undefined): boolean {
 const buildStatus = ({ bgp, bfd, desired }: PeersState): PeersStatus =>
   omitUndefined({
     sessions: bgp?.sessions ?? [],
-    awaitedPeers: desired.header?.flatMap(({ name }) => (hasAllRoutes(name, bgp) ? [] : name)),
+    awaitedPeers: desired.header?.flatMap(({ name, session }) =>
+      session.unresolved !== undefined || hasAllRoutes(name, bgp) ? [] : name,
+    ),
     bfd: bfd?.sessions ?? [],
     bfdDropped: bfd?.dropped,
     listeners: bgp?.listeners,

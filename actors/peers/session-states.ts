@@ -34,7 +34,7 @@ export function buildSessionStates(
 ): SessionStates {
   const byName = new Map(reports.map((report) => [report.name, report]))
   return new Map(
-    peers.map(({ name, session: { address, vrf } }) => {
+    peers.map(({ name, session: { address, vrf }, resolved }) => {
       const { state = "idle", sinceMs, lastError, failure, blockedFamilies, bfd: reportedBfd } = byName.get(name) ?? {}
       const path = bfdSessions?.get(name)
       const bfdState =
@@ -43,6 +43,7 @@ export function buildSessionStates(
       const status: SessionState = omitUndefined({
         peer: address,
         vrf,
+        resolved,
         bgpStatus: bgpStatuses[state],
         bfdStatus: bfdState !== undefined ? bfdStatuses[bfdState] : path === undefined ? "N/A" : "down",
         establishedSinceMs: state === "established" ? sinceMs : undefined,
@@ -56,10 +57,12 @@ export function buildSessionStates(
 }
 
 /**
- * Summarizes each peer as its name, whether its BGP session is Established, and its BFD status. Callers compare two summaries to
- * detect that a session went up or down.
+ * Summarizes each peer by what must be written soon: whether its sessions are up, and which values the node has found.
  */
-export const summarizeSessionStates = (
-  sessions: SessionStates,
-): readonly (readonly [peerName: string, isEstablished: boolean, bfdStatus: SessionState["bfdStatus"]])[] =>
-  [...sessions].map(([name, { bgpStatus, bfdStatus }]) => [name, bgpStatus === "Established", bfdStatus])
+export const summarizeSessionStates = (sessions: SessionStates): readonly unknown[] =>
+  [...sessions].map(([name, { bgpStatus, bfdStatus, resolved }]) => [
+    name,
+    bgpStatus === "Established",
+    bfdStatus,
+    resolved,
+  ])

@@ -31,6 +31,8 @@ export function selectDesiredPeers(
           session: buildSessionSettings(peer.session, nodeName),
           isDrained: isDrained || undefined,
           frr: peer.frr,
+          from: peer.from,
+          resolved: peer.resolved,
         }),
       )
   )

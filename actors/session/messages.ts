@@ -1,4 +1,4 @@
-import type { FrrPeerSettings, PeerSession } from "../../config/snapshot.ts"
+import type { FrrPeerSettings, Peer, PeerSession } from "../../config/snapshot.ts"
 import type { AdvertisedRoute } from "../../decisions/announcement/route.ts"
 import type { BlockedFamily, SessionFailure } from "../../protocols/bgp/failure.ts"
 import type { ImportRejection } from "../../protocols/bgp/rib-in.ts"
@@ -38,7 +38,7 @@ export type PeerList = readonly Omit<DesiredBgpPeer, "routes">[]
 export type PrefixRoutes = readonly AdvertisedRoute[]
 
 /** A BGP session to run, with its routes. */
-export interface DesiredBgpPeer {
+export interface DesiredBgpPeer extends Pick<Peer, "from" | "resolved"> {
   /** Name of the BGPPeer object. */
   readonly name: string
   readonly session: BgpPeerSettings

@@ -35,7 +35,7 @@ export function buildSessionReport(state: PeerState, desired: DesiredBgpPeer): B
     lostMs: state.lostMs,
     passwordChangedMs: state.passwordChangedMs,
     lastError: session?.state === "established" ? lastError : (listenError ?? lastError),
-    failure: state.failure,
+    failure: desired.session.unresolved === undefined ? state.failure : { kind: "unresolved" },
     blockedFamilies: listBlockedFamilies(state),
     // While the session is not established, the number of prefixes is only an estimate. A prefix with two sets of path
     // attributes may be counted twice.

@@ -26,6 +26,7 @@ export function resolveBgpSession(
   network: SocketApi,
 ): Result<ResolvedBgpSession, string> {
   const { myASN, peerASN, holdSeconds, keepaliveSeconds, connectSeconds, routerId, fallbackRouterId } = settings
+  if (settings.unresolved !== undefined) return err(settings.unresolved)
   const target = resolveTcpTarget(settings, network)
   if (!target.ok) return target
   if (routerId !== undefined && !isIpv4(routerId)) return err(`router ID "${routerId}" is not an IPv4 address`)

@@ -73,6 +73,9 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
     nodes: parsedObjects.nodes,
     pools: [...(active.clusterWide?.pools.values() ?? [])],
     peers: parsedObjects.configuration.peers.map(({ name }) => name),
+    gatewayPeers: (active.clusterWide?.peers ?? []).flatMap(({ name, from }) =>
+      from?.peerAddress?.kind === "default-gateway" ? [name] : [],
+    ),
     missingHistories: gathered.missingHistories ?? [],
     misplaced: gathered.misplaced ?? [],
     configurationErrors,

@@ -21,6 +21,7 @@ import { type JsonObject, getObjectAt, asStringMap, asString } from "../../kuber
 import { convertBGPPeer } from "../../kubernetes/resources/convert.ts"
 import { findLastResortTaints, ignoresExcludeLabel } from "./load-balancer-class.ts"
 import { getObjectId, isMetalLBResource, type ObjectId, type ObjectSet } from "./objects.ts"
+import { listAnnotationKeys, withAnnotations } from "../../config/peer-sources.ts"
 
 /** A snapshot of the cluster data that determines which addresses Services get and which nodes announce them. */
 export interface ParsedCluster {
@@ -54,6 +55,8 @@ export function parseClusterObjects(
   const speakers = new Set<string>()
   const gateways: NodeGateways[] = []
   const readSecret = createSecretParser()
+  const { configuration, unreadable } = readResources(objects, installNamespace)
+  const keys = listAnnotationKeys(configuration.peers)
   for (const object of objects.values()) {
     const { kind, namespace, name } = getObjectId(object, installNamespace)
     const whole = { ...object, metadata: { ...getObjectAt(object, "metadata"), namespace } }
@@ -64,13 +67,16 @@ export function parseClusterObjects(
     else if (kind === "EndpointSlice") {
       const slice = parseEndpointSlice(whole)
       if (slice) endpoints.set(slice.service, [...(endpoints.get(slice.service) ?? []), ...slice.endpoints])
-    } else if (kind === "Node") nodes.set(name, parseNode(object))
+    } else if (kind === "Node")
+      nodes.set(
+        name,
+        withAnnotations(parseNode(object), asStringMap(getObjectAt(object, "metadata")["annotations"]), keys),
+      )
     else if (kind === "Namespace") namespaces.push(parseNamespace(object))
     else if (kind === "Secret" && namespace === installNamespace) secrets.push(readSecret(encodePassword(object)))
     else if (kind === "Pod" && namespace === installNamespace && isSpeaker(object))
       speakers.add(asString(getObjectAt(object, "spec")["nodeName"]))
   }
-  const { configuration, unreadable } = readResources(objects, installNamespace)
   return {
     services,
     endpoints: new Map([...endpoints].map(([key, all]) => [key, { key, endpoints: all }])),

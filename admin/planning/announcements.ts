@@ -17,6 +17,9 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ParsedCluster } from "../manifests/parse-objects.ts"
 import type { LiveSpeakerState } from "./live-state.ts"
 import { listCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
+import { dependsOnHost, hasSources } from "../../config/peer-sources.ts"
+import { resolvePeers } from "../../config/resolve-peers.ts"
+import { formatList } from "../../diagnosis/text.ts"
 
 /** The configuration that each node's speaker should be running, compiled from the resources. Used to predict announcements. */
 export interface ActiveConfiguration extends Pick<ParsedCluster, "ignoresExcludeLabel" | "lastResortTaints"> {
@@ -43,7 +46,8 @@ export function compileActiveConfig(
 ): ActiveConfiguration {
   const snapshots = new Map<string, ConfigSnapshot>()
   const { peers, bgpAdvertisements } = parsedObjects.configuration
-  const variesByNode = [...peers, ...bgpAdvertisements].some(({ spec }) => (spec.nodeSelectors ?? []).length > 0)
+  const variesByNode =
+    peers.some(hasSources) || [...peers, ...bgpAdvertisements].some(({ spec }) => (spec.nodeSelectors ?? []).length > 0)
   const everywhere = compileConfiguration(parsedObjects.configuration, { namespace })
   // If some resources are invalid and there is no previous configuration, compile only the valid resources.
   const validSubset =
@@ -82,6 +86,30 @@ function createSharerLookup({ services, endpoints }: ParsedCluster): ActiveConfi
       const service = services.get(key)
       return service === undefined || key === own.key ? [] : [{ service, endpoints: endpoints.get(key) }]
     })
+}
+
+/** Removes from each node's configuration the BGPPeers that its labels and annotations leave without a session, and says why. */
+export function omitUnresolvedPeers(
+  active: ActiveConfiguration,
+): ActiveConfiguration & { readonly notes: readonly string[] } {
+  const missing: { readonly node: string; readonly name: string; readonly reason: string }[] = []
+  const snapshots = new Map(
+    active.snapshots.entries().map(([node, snapshot]) => {
+      const peers = resolvePeers(snapshot.peers, undefined).filter(({ name, session: { unresolved: reason } }) => {
+        if (reason !== undefined) missing.push({ node, name, reason })
+        return reason === undefined
+      })
+      return [node, peers.length === snapshot.peers.length ? snapshot : { ...snapshot, peers }]
+    }),
+  )
+  const notes = [...Map.groupBy(missing, ({ name, reason }) => `${name} ${reason}`).values()].map(
+    (same) =>
+      `BGPPeer ${same[0]?.name} has no session on ${formatList(same.map(({ node }) => node))}, because ${same[0]?.reason}`,
+  )
+  const unchecked = (active.clusterWide?.peers ?? [])
+    .filter(dependsOnHost)
+    .map(({ name }) => `BGPPeer ${name} reads each node's routes or addresses, which \`troupe plan\` cannot see`)
+  return { ...active, snapshots, notes: [...notes, ...unchecked] }
 }
 
 /** Removes invalid MetalLB resources until the rest compiles. Returns undefined if no valid configuration remains. */

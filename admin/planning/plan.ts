@@ -17,6 +17,7 @@ import {
   type ActiveConfiguration,
   compileActiveConfig,
   noAnnouncements,
+  omitUnresolvedPeers,
   type SpeakerContext,
 } from "./announcements.ts"
 import { type AnnouncementChange, compareAnnouncements } from "./announcement-change.ts"
@@ -89,8 +90,8 @@ export function planChanges(present: ObjectSet, manifests: readonly Manifest[], 
   }
   reconciles.push(...allocation.settle())
   const planned = parseClusterObjects(applying.objects, installNamespace)
-  const before = compileActiveConfig(current, installNamespace)
-  const after = compileActiveConfig(planned, installNamespace, before)
+  const before = omitUnresolvedPeers(compileActiveConfig(current, installNamespace))
+  const after = omitUnresolvedPeers(compileActiveConfig(planned, installNamespace, before))
   const errors = [
     ...applying.errors,
     ...[...after.errors, ...refused]
@@ -134,6 +135,7 @@ export function planChanges(present: ObjectSet, manifests: readonly Manifest[], 
       ),
       ...(current.speakers === "off" ? ["no speaker Pod was found, so every node is assumed to run one"] : []),
       ...applying.notes,
+      ...after.notes,
       ...findOrderDependence(present, current, applying, allocation, options),
     ],
   }

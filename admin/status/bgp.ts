@@ -35,7 +35,7 @@ export function describeSessions(sessions: readonly SessionView[], nowMs: number
   const rows = sessions.map(({ node, session, bfd }) => [
     node,
     session.name,
-    session.port === 179 ? session.address : formatHostPort(session),
+    session.address === "" ? "-" : session.port === 179 ? session.address : formatHostPort(session),
     session.state,
     formatElapsed(nowMs - session.sinceMs),
     session.downs === 0 ? "-" : `${session.downs}x`,
@@ -56,7 +56,7 @@ export function describeSession({ node, session, bfd, routes }: SessionView, now
   const { name, state, sinceMs } = session
   const lines = [`${name} on ${node}: ${state} for ${formatElapsed(nowMs - sinceMs)}, since ${formatTime(sinceMs)}`, ""]
   const items = [
-    ...describePeer(session),
+    ...(session.failure?.kind === "unresolved" ? [] : describePeer(session)),
     ["came up", `${formatCount(session.ups)}, lost ${formatCount(session.downs)}`],
     ...(session.lastError === undefined ? [] : [["last error", session.lastError]]),
     ...describeLastNotification(session),

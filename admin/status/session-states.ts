@@ -33,7 +33,14 @@ export function describeSessionStates(states: readonly SessionStateFields[], now
   const sorted = [...states].sort((a, b) => (`${a.node} ${a.peerName}` < `${b.node} ${b.peerName}` ? -1 : 1))
   const rows = sorted.map(({ node, peerName, peer, bgpStatus, bfdStatus, establishedSince }) => {
     const sinceMs = Date.parse(establishedSince)
-    return [node, peerName, peer, bgpStatus, Number.isNaN(sinceMs) ? "-" : formatElapsed(nowMs - sinceMs), bfdStatus]
+    return [
+      node,
+      peerName,
+      peer || "-",
+      bgpStatus,
+      Number.isNaN(sinceMs) ? "-" : formatElapsed(nowMs - sinceMs),
+      bfdStatus,
+    ]
   })
   const errors = sorted.flatMap(({ node, peerName, bgpStatus, lastError }) =>
     lastError === "" ? [] : [`${peerName} on ${node}${isSessionUp(bgpStatus) ? " (resolved)" : ""}: ${lastError}`],

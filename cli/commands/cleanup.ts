@@ -18,6 +18,8 @@ import { detectInstallation } from "../migrate/installed.ts"
 import { printError, print } from "../../common/output.ts"
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
 import { controllerConfigMaps } from "../../kubernetes/client/writers/config-map-store.ts"
+import { variesByNode } from "../../admin/manifests/resolved-peers.ts"
+import { getName } from "../../kubernetes/client/connection/metadata.ts"
 import { configurationCollections } from "../../kubernetes/client/watch/parse/configuration.ts"
 
 export interface CleanupOptions extends ClusterOptions {
@@ -43,6 +45,7 @@ const staleMs = 60_000
 export function runCleanupCommand({ yes = false, ...options }: CleanupOptions): Promise<number> {
   return withCluster(options, async (cluster) => {
     await warnOfRefusedServices(cluster, options.troupeNamespace)
+    await warnOfVaryingPeers(cluster, options.troupeNamespace)
     const left = await listLeftovers(cluster, options.troupeNamespace)
     if (left.length === 0) {
       print("Troupe has left nothing behind in this cluster.")
@@ -71,6 +74,16 @@ async function warnOfRefusedServices(cluster: Pick<ApiClient, "request">, namesp
   ]
   for (const line of listRefusedServices(parseClusterObjects(createObjectSet(objects, namespace), namespace)))
     printError(line)
+}
+
+/** This also prints while Troupe runs, because only its speakers know the values. */
+async function warnOfVaryingPeers(cluster: Pick<ApiClient, "request">, namespace: string): Promise<void> {
+  const listed = await listCollection(cluster, configurationCollections(namespace).peers)
+  const names = "objects" in listed ? listed.objects.filter(variesByNode).map(getName) : []
+  if (names.length === 0) return
+  printError(`Warning: MetalLB ignores the values by node in BGPPeer ${names.join(", ")}.
+Before you go back, while Troupe's speakers run, replace them with plain ones:
+  troupe get peers --resolved -o yaml | kubectl apply -f -`)
 }
 
 async function listLeftovers(cluster: Pick<ApiClient, "request">, namespace: string): Promise<readonly Leftover[]> {

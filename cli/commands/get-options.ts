@@ -7,12 +7,14 @@ export function addGetCommand(program: TroupeCommand, exit: (code: number) => vo
     .description("List services, pools, peers or nodes")
     .addOption(classOption())
     .option("--no-headers", "Omit the header line")
+    .option("--resolved", "Print peers that differ by node as plain BGPPeers, which MetalLB understands")
     .addOption(outputOption())
     .notes(`
   troupe get services -A -l team=payments
   troupe get svc/web -n shop -o yaml
   troupe get 192.0.2.200
   troupe get peers -o wide
+  troupe get peers --resolved -o yaml
 
 As in kubectl, Services are those of the current namespace unless you use -n or -A. Reads only the cluster's objects. A value
 that your permissions do not allow is <unknown>, and a warning names the missing permission.

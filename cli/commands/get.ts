@@ -1,7 +1,7 @@
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
 import { fetchServices, type ServiceScope, createScopeFilter } from "../../admin/connect/select-services.ts"
 import { parseCommandTarget, type ResourceType, unknownTypeError } from "../../admin/connect/target.ts"
-import { listCollection } from "../../admin/manifests/cluster.ts"
+import { listCollection, requireCollection } from "../../admin/manifests/cluster.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 import { createObjectSet } from "../../admin/manifests/objects.ts"
 import { listStatusCollections } from "../../admin/manifests/reported-status.ts"
@@ -15,6 +15,7 @@ import {
   nodeCollection,
   podCollection,
   serviceCollection,
+  sessionStateCollection,
   silentNodeCollection,
 } from "../../kubernetes/client/connection/collections.ts"
 import { configurationCollections } from "../../kubernetes/client/watch/parse/configuration.ts"
@@ -24,11 +25,13 @@ import { buildViewModel } from "../../ui/model/build-view-model.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printStructured } from "../output.ts"
 import { resourceListings } from "./get-tables.ts"
+import { expandPeers } from "../../admin/manifests/resolved-peers.ts"
 
 export interface GetOptions extends ClusterOptions, ServiceScope {
   readonly troupeNamespace: string
   readonly lbClass?: string
   readonly headers: boolean
+  readonly resolved?: boolean
   readonly output: OutputFormat
 }
 
@@ -44,6 +47,11 @@ export function runGetCommand(words: readonly string[], options: GetOptions): Pr
   const isQualified = name !== undefined && (name.includes("/") || parseIp(name) !== undefined)
   if (named === undefined && !isQualified) throw unknownTypeError(name ?? "", types)
   const type = named ?? "service"
+  if (options.resolved === true) {
+    if (type !== "peer" || name !== undefined || options.selector)
+      throw new UserError("--resolved applies to all peers together: troupe get peers --resolved")
+    return withCluster(options, (cluster) => printResolved(cluster, options))
+  }
   return withCluster(options, async (cluster) => {
     const spansNamespaces = options.allNamespaces === true || isQualified
     const scope = spansNamespaces
@@ -99,6 +107,16 @@ export function runGetCommand(words: readonly string[], options: GetOptions): Pr
     }
     return exitCode.ok
   })
+}
+
+async function printResolved(cluster: ApiClient, { troupeNamespace, output }: GetOptions): Promise<number> {
+  const { peers, bgpAdvertisements } = configurationCollections(troupeNamespace)
+  const collections = [peers, bgpAdvertisements, nodeCollection, sessionStateCollection(troupeNamespace)]
+  const objects = await Promise.all(collections.map((collection) => requireCollection(cluster, collection)))
+  const { items, warnings } = expandPeers(objects.flat())
+  for (const warning of warnings) printError(`Warning: ${warning}`)
+  printStructured(output === "json" ? "json" : "yaml", { apiVersion: "v1", kind: "List", items })
+  return exitCode.ok
 }
 
 /**

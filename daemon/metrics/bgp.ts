@@ -10,7 +10,15 @@ export type BgpSessionCounters = Pick<
 const labels = ["peer", "vrf"]
 
 /** Exports the BGP metrics of MetalLB's native and FRR modes, so that either dashboard works. `peer` is `<address>:<port>`. */
-export function exportBgpMetrics(exporter: MetricsExporter, sessions: readonly BgpSessionReport[]): void {
+export function exportBgpMetrics(exporter: MetricsExporter, all: readonly BgpSessionReport[]): void {
+  const isUnresolved = ({ failure }: BgpSessionReport) => failure?.kind === "unresolved"
+  exporter.gauge(
+    "troupe_bgp_peer_unresolved",
+    "1 if this node has no session for a BGPPeer, because a value that differs by node is missing or unusable",
+    ["name"],
+    all.filter(isUnresolved).map(({ name }) => [[name], 1]),
+  )
+  const sessions = all.filter((session) => !isUnresolved(session))
   exportBgpSessionMetrics(exporter, sessions)
   const { samples, sum } = groupByPeer(sessions)
   exporter.gauge(

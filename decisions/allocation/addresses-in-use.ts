@@ -2,6 +2,7 @@ import type { ConfigResources, ParsedService } from "../../config/objects.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import { type Ip, ipFromNumber, parseIp } from "../../protocols/ip.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
+import { getSourceText } from "../../config/peer-sources.ts"
 
 /** What else uses an address. */
 export interface AddressUse {
@@ -34,9 +35,15 @@ export function findConfiguredAddresses(resources: ConfigResources): AddressesIn
   const uses = new Map<Ip, AddressUse>()
   for (const { node, addresses } of gateways.toSorted((a, b) => (a.node < b.node ? 1 : -1)))
     addUse(uses, "router", addresses, `the gateway of node ${node}`)
-  for (const { name, spec } of peers) {
-    addUse(uses, "router", [spec.peerAddress], `the address of BGPPeer ${name}`)
-    addUse(uses, "host", [spec.sourceAddress], `the source address of BGPPeer ${name}`)
+  for (const peer of peers) {
+    // The speakers report the routers that only they know with their gateways.
+    const listValues = (field: "peerAddress" | "sourceAddress") => {
+      const source = getSourceText(peer, field)
+      if (source === undefined) return [peer.spec[field]]
+      return source.startsWith("label:") ? nodes.map(({ labels }) => labels[source.slice("label:".length)]) : []
+    }
+    addUse(uses, "router", listValues("peerAddress"), `the address of BGPPeer ${peer.name}`)
+    addUse(uses, "host", listValues("sourceAddress"), `the source address of BGPPeer ${peer.name}`)
   }
   // Nodes come last, because a node that is also a gateway or BGP peer is no router.
   for (const { name, internalIPs, externalIPs = [] } of nodes)

@@ -11,6 +11,11 @@ import { listServiceAddresses, pluralize, describeUnreachable } from "../text.ts
 
 type SessionFinding = SessionCause & Partial<Pick<DiagnosisFinding, "evidence" | "candidates" | "fix" | "commands">>
 
+const unanswered = new Set<DiagnosisCause>(["bgp-port-closed", "bgp-filtered", "bgp-router-silent"])
+const virtualGateway: Advice = {
+  text: "The default gateway is a VRRP or anycast address, which often does not speak BGP. Take the router's own address from a label or an annotation",
+}
+
 /** Builds the finding for a Service whose BGP sessions are all down. The cause is derived from `firstSession` alone. */
 export function explainSessionsDown(input: DiagnosisInput, firstSession: NodeSession): DiagnosisFinding {
   const { sessions = [], nowMs, installNamespace, announced } = input
@@ -27,6 +32,10 @@ export function explainSessionsDown(input: DiagnosisInput, firstSession: NodeSes
     candidates: listCandidates(finding.cause, edit),
     commands: [{ run: `troupe status bgp ${peer}` }, { run: edit }],
     ...finding,
+    ...(input.gatewayPeers?.includes(peer) &&
+      unanswered.has(finding.cause) && {
+        candidates: [virtualGateway, ...(finding.candidates ?? listCandidates(finding.cause, edit))],
+      }),
     effect:
       announced.layer2 === undefined
         ? describeUnreachable(input.service.key, listServiceAddresses(input))

@@ -29,6 +29,8 @@ export interface ClusterApiOptions {
   readonly readExtras?: (text: string) => void
   /** True for a speaker, which never updates Services and caches only LoadBalancer Services and their endpoints. */
   readonly isSpeaker?: boolean
+  /** A speaker's own Node, whose annotations BGPPeers can read. */
+  readonly nodeName?: string
   readonly log: Log
   readonly time?: Time
 }
@@ -67,6 +69,7 @@ export function createClusterApi(cluster: ApiClient, options: ClusterApiOptions)
     cluster,
     namespace,
     isSpeaker,
+    nodeName: options.nodeName,
     readExtras,
     onServiceChange: (key, object) => writer.observe(key, object),
     onPool: (pool) => poolStatuses.observe(pool),

@@ -14,6 +14,14 @@ const status = objectSchema("The state of the BGP session.", {
   peer: stringSchema("Address of the peer, or the interface of an unnumbered peer."),
   vrf: stringSchema("The VRF in which the session runs, if any."),
   peerName: stringSchema("Name of the BGPPeer."),
+  resolved: objectSchema("This node's values for the fields that the BGPPeer's annotations replace.", {
+    peerAddress: stringSchema("Address of the peer."),
+    interface: stringSchema("The interface to a link-local gateway."),
+    sourceAddress: stringSchema("Source address of the session."),
+    myASN: integerSchema({ format: "int64", description: "Local AS number." }),
+    peerASN: integerSchema({ format: "int64", description: "AS number of the peer." }),
+    routerID: stringSchema("BGP identifier."),
+  }),
   establishedSince: stringSchema({
     format: "date-time",
     description: "The time at which the session was established. Absent while it is down.",

@@ -3,7 +3,7 @@ import type { SessionDownReason } from "./down-reason.ts"
 import { ceaseSubcode, errorCode } from "./iana.ts"
 
 /** How the latest attempt of a session ended. */
-export const failureKinds = ["notification", "refused", "closed", "no-source-address", "other"] as const
+export const failureKinds = ["notification", "refused", "closed", "no-source-address", "unresolved", "other"] as const
 
 /** Why a session is down. It covers only the time since the session was last established or its settings changed. */
 export interface SessionFailure {

@@ -20,6 +20,8 @@ export interface FrrNeighborConfig {
   /** The neighbor's address or, if it is `unnumbered`, the name of its interface. */
   readonly at: string
   readonly unnumbered: boolean
+  /** The interface to a link-local address. frr-k8s has no field for it, and gets an unnumbered neighbor instead. */
+  readonly zone?: string
   readonly asn: number | "internal" | "external"
   /** The AS number presented to this neighbor instead of the router's (`local-as`). */
   readonly localAsn?: number
@@ -31,6 +33,8 @@ export interface FrrNeighborConfig {
   /** The Secret from which frr-k8s reads the password. It is used in place of `password`. */
   readonly passwordSecret?: { readonly name: string; readonly namespace?: string }
   readonly sourceAddress?: string
+  /** Passes the source address to frr-k8s too, which MetalLB does not. */
+  readonly isSourceRequired?: true
   readonly bfdProfile?: string
   readonly gracefulRestart: boolean
   readonly multihop: boolean

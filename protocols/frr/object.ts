@@ -29,6 +29,7 @@ interface RouterSpec {
 
 interface NeighborSpec {
   readonly address?: string
+  readonly sourceaddress?: string
   readonly interface?: string
   readonly asn?: number
   readonly dynamicASN?: "internal" | "external"
@@ -92,9 +93,11 @@ const createNeighborSortKey =
 
 function buildNeighborSpec(neighbor: FrrNeighborConfig, routerAsn: number): NeighborSpec {
   const { at, unnumbered, asn, port, password, passwordSecret, timers, connectSeconds, bfdProfile, routes } = neighbor
+  const device = unnumbered ? at : neighbor.zone
   return omitUndefined({
-    interface: unnumbered ? at : undefined,
-    address: unnumbered ? undefined : at,
+    interface: device,
+    address: device === undefined ? at : undefined,
+    sourceaddress: neighbor.isSourceRequired && neighbor.sourceAddress,
     asn: typeof asn === "number" ? asn : undefined,
     dynamicASN: typeof asn === "number" ? undefined : asn,
     port,

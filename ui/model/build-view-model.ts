@@ -24,6 +24,7 @@ import { assessHealth, isLarge, listFindings } from "./health.ts"
 import type { PolledHealth } from "./poll.ts"
 import { getIngressAddresses } from "../../admin/connect/select-services.ts"
 import { memoize } from "../../common/collections.ts"
+import { getSourceText } from "../../config/peer-sources.ts"
 
 export interface ViewModelOptions {
   readonly cluster: string
@@ -337,10 +338,10 @@ function findAnnouncementProblem(
 
 const buildRouterModels = ({ configuration: { peers } }: ParsedCluster): readonly RouterModel[] =>
   peers
-    .map(({ name, spec }) => ({
+    .map(({ name, spec, ...peer }) => ({
       name,
-      address: spec.peerAddress || spec.interface || "",
-      asn: String(spec.peerASN || spec.dynamicASN || ""),
+      address: getSourceText(peer, "peerAddress") ?? (spec.peerAddress || spec.interface || ""),
+      asn: getSourceText(peer, "peerASN") === undefined ? String(spec.peerASN || spec.dynamicASN || "") : "varies",
     }))
     .sort(compareBy(({ name }) => name))
 

@@ -40,7 +40,10 @@ async function probeSession(session: BgpSessionReport, context: ProbeContext): P
     vrf: transport.vrf,
     lastError,
     failure,
-    attempts: state === "established" ? undefined : await probePeer(findRouterPath(session, context), port, context),
+    attempts:
+      state === "established" || failure?.kind === "unresolved"
+        ? undefined
+        : await probePeer(findRouterPath(session, context), port, context),
   })
 }
 

@@ -150,6 +150,14 @@ groups:
           summary: The BGP session from {{ or $labels.node $labels.instance }} to {{ $labels.peer }} is flapping
           description: >-
             The session was lost more than three times in 15 minutes. `troupe status bgp` shows the last error.
+      - alert: TroupeBGPPeerUnresolved
+        expr: troupe_bgp_peer_unresolved == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ or $labels.node $labels.instance }} has no session for BGPPeer {{ $labels.name }}"
+          description: >-
+            The BGPPeer takes a value from each node, and this node has no usable one. `troupe status bgp` names it.
       - alert: TroupeBFDSessionDown
         expr: metallb_bfd_session_up == 0
         for: 1m

@@ -31,6 +31,7 @@ import { parseServiceReport, parseSilentNodeReport } from "./parse/reports.ts"
 import type { Time } from "../connection/time.ts"
 import { createEndpointsFeed, createObjectFeed, type ClusterChangeFeed, createDebouncedFeed } from "./change-feeds.ts"
 import { subscribeToFeeds } from "./watch.ts"
+import { trackOwnAnnotations } from "./own-annotations.ts"
 
 export interface SharedWatchOptions {
   readonly cluster: ApiClient
@@ -38,6 +39,8 @@ export interface SharedWatchOptions {
   readonly namespace: string
   /** True for a speaker, which caches only LoadBalancer Services and their endpoints. */
   readonly isSpeaker: boolean
+  /** A speaker's own Node. */
+  readonly nodeName?: string | undefined
   /** Receives the text of the ConfigMap `bgpextras`, which holds raw FRR configuration. */
   readonly readExtras: ((text: string) => void) | undefined
   /**
@@ -66,12 +69,19 @@ export class SharedClusterWatches {
   readonly #changeFeeds = new Map<string, ClusterChangeFeed>()
   #serviceInformer: Informer<CachedService> | undefined
   readonly #getResourceInformers = once(() => this.#startResourceInformers())
-  readonly #getNodeInformer = once(() => this.startInformer(nodeCollection, parseNode))
+  readonly #getNodeInformer = once(() =>
+    this.startInformer(nodeCollection, (node) => {
+      this.#ownAnnotations.observe(node)
+      return parseNode(node)
+    }),
+  )
+  readonly #ownAnnotations: ReturnType<typeof trackOwnAnnotations>
   readonly #getNamespaceInformer = once(() => this.startInformer(namespaceCollection, parseNamespace))
   readonly #getSecretInformer = once(() => this.#startSecretInformer())
 
   constructor(options: SharedWatchOptions) {
     this.#options = options
+    this.#ownAnnotations = trackOwnAnnotations(options.nodeName)
   }
 
   /** The cached Services by `namespace/name`. The map is empty until a subscriber has selected Services. */
@@ -185,13 +195,15 @@ export class SharedClusterWatches {
     return createDebouncedFeed(
       [
         ...Object.values(resources),
-        nodes,
+        this.#ownAnnotations.extend(nodes),
         namespaces,
         ...(secrets ? [secrets] : []),
         ...(gateways ? [makeOptional(gateways)] : []),
       ],
       () => {
-        const configuration = collectResources(resources, nodes, namespaces, secrets, gateways)
+        const configuration = this.#ownAnnotations.addTo(
+          collectResources(resources, nodes, namespaces, secrets, gateways),
+        )
         return (on) => on.configuration?.(configuration)
       },
       this.#options.time,

@@ -49,12 +49,15 @@ export function createSessionStateWriter(context: WriterContext) {
     const present = getObjectAt(object, "status")
     if (isDeepStrictEqual({ ...present }, status)) return ok(object)
     const removed = Object.fromEntries(Object.keys(present).map((field) => [field, null]))
+    // A merge patch would keep nested fields that the new status lacks.
+    const stale = Object.fromEntries(Object.keys(getObjectAt(present, "resolved")).map((field) => [field, null]))
+    const nested = "resolved" in status ? { resolved: { ...stale, ...getObjectAt(status, "resolved") } } : {}
     return send({
       verb: "patch",
       path: `${path}/${name}/status`,
       resource: `${resource}/status`,
       contentType: mergePatch,
-      body: { metadata: { resourceVersion: getResourceVersion(object) }, status: { ...removed, ...status } },
+      body: { metadata: { resourceVersion: getResourceVersion(object) }, status: { ...removed, ...status, ...nested } },
     })
   }
 
@@ -122,6 +125,7 @@ function buildStatus(node: string, peerName: string, session: SessionState): Jso
     peer,
     vrf,
     peerName,
+    resolved: session.resolved,
     establishedSince: establishedSinceMs === undefined ? undefined : formatTimestamp(establishedSinceMs),
     lastError: lastError?.slice(0, maxErrorLength),
     failure: failure?.kind,

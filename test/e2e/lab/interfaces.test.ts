@@ -3,11 +3,11 @@ import * as actions from "../../../lab/actions.ts"
 import { type TestLab, startTestLab } from "../../../lab/lab.ts"
 import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
 import { type Host, createLabLayout } from "../../../lab/layout.ts"
-import { speakerSelector, systemNamespace } from "../../../lab/objects.ts"
-import type { Program } from "../../../lab/processes.ts"
+import { systemNamespace } from "../../../lab/objects.ts"
 import { runIpBatch, runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest, withoutStandIn } from "../../support/lab/support.ts"
+import { defineMetallbSpeaker } from "../../support/lab/metallb.ts"
 
 // A lab with a second segment, and advertisements that name interfaces. With TROUPE_TEST_METALLB, the path of MetalLB's own
 // speaker, half of the nodes run that one.
@@ -38,7 +38,7 @@ test(`after a take-over, the address is answered only on the interfaces of its a
     const ours = lab.layout.nodes.slice(0, metallb === undefined ? 4 : 2)
     const start = (host: Host) => {
       if (ours.includes(host) || metallb === undefined) lab.startSpeaker(host.name)
-      else lab.processes.start(metallbSpeaker(lab, host, metallb))
+      else lab.processes.start(defineMetallbSpeaker(lab, host, metallb))
     }
     for (const host of lab.layout.nodes) {
       if (ours.includes(host)) continue
@@ -154,23 +154,5 @@ async function configure(lab: TestLab): Promise<void> {
   for (const [node, interfaces] of Object.entries(announcesOn)) {
     const nodeSelectors = [{ matchLabels: { "kubernetes.io/hostname": node } }]
     await object("L2Advertisement", node, { nodeSelectors, interfaces })
-  }
-}
-
-function metallbSpeaker({ layout }: TestLab, { name, namespace, address }: Host, program: string): Program {
-  return {
-    name,
-    namespace,
-    command: "env",
-    args: [
-      `KUBECONFIG=${layout.directory}/node.kubeconfig`,
-      program,
-      `--namespace=${systemNamespace}`,
-      `--node-name=${name}`,
-      `--pod-name=speaker-${name}`,
-      `--ml-bindaddr=${address}`,
-      `--ml-labels=${speakerSelector}`,
-      "--port=0",
-    ],
   }
 }

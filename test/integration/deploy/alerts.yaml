@@ -218,6 +218,7 @@ tests:
       - {series: 'troupe_kernel_changes_failed{instance="a"}', values: "0x20"}
       - {series: 'troupe_kernel_routes_unreachable{instance="b"}', values: "0x20"}
       - {series: 'troupe_kernel_changes_failed{instance="b"}', values: "0x20"}
+      - {series: 'troupe_bgp_peer_unresolved{name="a"}', values: "1x20"}
       - {series: 'troupe_witness_up{instance="a"}', values: "0x20"}
       - {series: 'troupe_witness_up{instance="b"}', values: "1x20"}
     promql_expr_test:
@@ -227,6 +228,7 @@ tests:
         exp_samples:
           - {labels: 'ALERTS{alertname="TroupeServicesWaiting", alertstate="firing", instance="a", severity="warning", state="waiting"}', value: 1}
           - {labels: 'ALERTS{alertname="TroupePrefixesNotSent", alertstate="firing", peer="a", severity="warning"}', value: 1}
+          - {labels: 'ALERTS{alertname="TroupeBGPPeerUnresolved", alertstate="firing", name="a", severity="warning"}', value: 1}
           - {labels: 'ALERTS{alertname="TroupeBFDSessionDown", alertstate="firing", peer="a", severity="warning"}', value: 1}
           - {labels: 'ALERTS{alertname="TroupeImportedRoutesUnreachable", alertstate="firing", instance="a", severity="warning"}', value: 1}
           - {labels: 'ALERTS{alertname="TroupeWitnessDown", alertstate="firing", instance="a", severity="warning"}', value: 1}

@@ -242,3 +242,12 @@ test("a last-resort taint moves the address, and lowers the preference of the no
   })
   t.deepEqual([bgp.starts, bgp.stops, bgp.preferences], [[], [], [{ node: name, preference: "lowest" }]])
 })
+
+test("a node without the annotation that a BGPPeer reads gets no route, and the plan says why", (t) => {
+  const annotations = { "troupe.dev/peer-address-from": "annotation:tor" }
+  const byNode = { ...peer("tor"), metadata: { name: "tor", namespace: options.installNamespace, annotations } }
+  const annotated = { ...node("n1"), metadata: { name: "n1", annotations: { tor: "192.0.2.7" } } }
+  const planned = change([...everything, annotated, resource("BGPAdvertisement", "bgp")], byNode)
+  t.deepEqual(only(t, planned.services).announcements.bgp.starts[0]?.nodes, ["n1"])
+  t.regex(planned.notes.join(), /^BGPPeer tor has no session on n2.* n3, because the Node has no annotation tor$/)
+})

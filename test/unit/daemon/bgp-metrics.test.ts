@@ -45,3 +45,10 @@ test("sessions with one address and port share a series, which is up only if bot
   ])
     t.true(lines.includes(line), `${line} in\n${lines.join("\n")}`)
 })
+
+test("a BGPPeer without a value on this node is exported by name, and as no session", async (t) => {
+  const unresolved = { ...session("racks", "idle", 0), address: "", failure: { kind: "unresolved" } } as const
+  const text = await scrape((to) => exportBgpMetrics(to, [unresolved]))
+  t.true(text.includes('troupe_bgp_peer_unresolved{name="racks"} 1'))
+  t.false(text.includes("metallb_bgp_session_up{"))
+})

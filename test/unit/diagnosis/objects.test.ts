@@ -68,6 +68,7 @@ const down = (failure: string, notification?: JsonObject) => [
   ...routed,
   ...nodes.map((name) => session(name, "Active", { failure, notification })),
 ]
+const unresolved = { peer: "", failure: "unresolved", lastError: "the Node has no label rack" }
 const received = (code: number, subcode: number) => ({ direction: "received", code, subcode })
 const withoutIpv4 = (reason: string) =>
   nodes.map((name) => session(name, "Established", { blockedFamilies: [{ family: "ipv4", reason }] }))
@@ -322,6 +323,11 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonO
     down("closed"),
     "does not answer at 192.0.2.200: the BGP session to tor (192.0.2.1) is down, probably because the router closes or resets the speaker's TCP connection",
   ],
+  "nodes without the label that a BGPPeer reads": [
+    "bgp-peer-unresolved",
+    [...routed, ...nodes.map((name) => session(name, "Idle", unresolved))],
+    "does not answer at 192.0.2.200: the BGP session to tor is down, because the Node has no label rack",
+  ],
   "a router that refuses the port": [
     "bgp-port-closed",
     down("refused"),
@@ -394,6 +400,13 @@ for (const [name, [cause, objects, line]] of Object.entries(failures))
     t.is(found.state, "broken")
     t.true(found.fix.length + found.candidates.length > 0)
   })
+
+test("a default gateway that refuses BGP may be a virtual address", (t) => {
+  const annotations = { "troupe.dev/peer-address-from": "default-gateway" }
+  const byGateway = { ...peer("tor"), metadata: { name: "tor", namespace: installNamespace, annotations } }
+  t.regex(verdictOf([...down("refused"), byGateway]).candidates[0]?.text ?? "", /VRRP or anycast/)
+  t.notRegex(JSON.stringify(verdictOf(down("refused")).candidates), /VRRP/)
+})
 
 test("each NOTIFICATION has a cause and advice, in both directions", (t) => {
   const codes = Object.entries({ ...notificationNames, 99: { subcodes: {} } }).flatMap(([code, { subcodes }]) =>

@@ -7,6 +7,7 @@ import { installNamespace, plannedCluster } from "../../support/cli/planned-clus
 
 const expectedAddresses = {
   "bfd.yaml": { "default/web-bfd": "203.0.113.20" },
+  "bgp-racks.yaml": { "default/web-racks": "203.0.113.40" },
   "bgp.yaml": { "default/web-bgp": "203.0.113.10" },
   "dual-stack.yaml": { "default/web-dual-stack": "192.0.2.245 2001:db8::f0" },
   "layer2.yaml": { "default/web-layer2": "192.0.2.240" },

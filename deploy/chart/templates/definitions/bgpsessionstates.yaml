@@ -83,6 +83,30 @@ spec:
                 peerName:
                   type: string
                   description: Name of the BGPPeer.
+                resolved:
+                  type: object
+                  description: This node's values for the fields that the BGPPeer's annotations replace.
+                  properties:
+                    peerAddress:
+                      type: string
+                      description: Address of the peer.
+                    interface:
+                      type: string
+                      description: The interface to a link-local gateway.
+                    sourceAddress:
+                      type: string
+                      description: Source address of the session.
+                    myASN:
+                      type: integer
+                      format: int64
+                      description: Local AS number.
+                    peerASN:
+                      type: integer
+                      format: int64
+                      description: AS number of the peer.
+                    routerID:
+                      type: string
+                      description: BGP identifier.
                 establishedSince:
                   type: string
                   format: date-time
@@ -92,7 +116,7 @@ spec:
                   description: Why the BGP session is not established, or why it last went down.
                 failure:
                   type: string
-                  description: "How the latest attempt ended: notification, refused, closed, no-source-address, other. Absent while the session is established."
+                  description: "How the latest attempt ended: notification, refused, closed, no-source-address, unresolved, other. Absent while the session is established."
                 notification:
                   type: object
                   description: The latest NOTIFICATION since the session was established or its settings changed.

@@ -143,7 +143,10 @@ test("every field is covered", (t) => {
   t.deepEqual(Object.keys(peerFields), Object.keys(bgpPeerSchema.properties ?? {}))
   t.deepEqual(Object.keys(advertisementFields).sort(), Object.keys(bgpAdvertisementSchema.properties ?? {}).sort())
   const shown = Object.keys(annotations).map((name) => name.replace("…", ""))
-  const own = Object.keys({ ...troupeAnnotations.BGPPeer, ...troupeAnnotations.BGPAdvertisement })
+  // ../../config/peer-sources.test.ts covers the annotations that replace a field.
+  const own = Object.keys({ ...troupeAnnotations.BGPPeer, ...troupeAnnotations.BGPAdvertisement }).filter(
+    (name) => !name.endsWith("-from"),
+  )
   t.deepEqual(
     own.filter((name) => !shown.some((one) => name.startsWith(one))),
     [],

@@ -1,0 +1,86 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
+import type { LabelSelector } from "../../config/objects.ts"
+import { hasSources, sourcedFields } from "../../config/peer-sources.ts"
+import { selectorsAllow } from "../../config/selector.ts"
+import {
+  asString,
+  asStringArray,
+  asStringMap,
+  getObjectAt,
+  type JsonObject,
+} from "../../kubernetes/client/connection/json.ts"
+import { getName } from "../../kubernetes/client/connection/metadata.ts"
+
+const hostnameLabel = "kubernetes.io/hostname"
+const droppedAnnotations: readonly string[] = [
+  ...Object.values(sourcedFields).map(({ annotation }) => annotation),
+  "kubectl.kubernetes.io/last-applied-configuration",
+]
+
+const readMap = (object: JsonObject, field: "labels" | "annotations") =>
+  asStringMap(getObjectAt(object, "metadata")[field])
+
+/** Returns true for a BGPPeer that takes a value from each node. */
+export const variesByNode = (peer: JsonObject): boolean => hasSources({ annotations: readMap(peer, "annotations") })
+
+/**
+ * Turns BGPPeers that vary by node into plain ones, with the values in the BGPSessionStates. Nodes with equal values share a
+ * BGPPeer. The first keeps the name, so that applying it replaces the original.
+ * @returns The BGPAdvertisements that must name the new BGPPeers, and then the BGPPeers.
+ */
+export function expandPeers(objects: readonly JsonObject[]): { items: JsonObject[]; warnings: string[] } {
+  const listKind = (kind: string) => objects.filter((object) => object["kind"] === kind)
+  const states = listKind("BGPSessionState").map((state) => getObjectAt(state, "status"))
+  const nodes = listKind("Node").toSorted((a, b) => (getName(a) < getName(b) ? -1 : 1))
+  const taken = new Set(listKind("BGPPeer").map(getName))
+  const warnings: string[] = []
+  const added = new Map<string, string[]>()
+  const peers = listKind("BGPPeer").flatMap((peer) => {
+    const [name, spec] = [getName(peer), getObjectAt(peer, "spec")]
+    if (!variesByNode(peer)) return [toManifest(peer, name, spec)]
+    const byNode = new Map(states.flatMap((state) => (state["peerName"] === name ? [[state["node"], state]] : [])))
+    const known = nodes.flatMap((node) => {
+      const labels = readMap(node, "labels")
+      if (!selectorsAllow((spec["nodeSelectors"] ?? []) as readonly LabelSelector[], labels)) return []
+      const { resolved, lastError } = byNode.get(getName(node)) ?? {}
+      const hostname = labels[hostnameLabel]
+      if (resolved !== undefined && hostname !== undefined) return [{ hostname, values: getObjectAt(resolved) }]
+      const reason = resolved === undefined ? asString(lastError) : `the Node has no label ${hostnameLabel}`
+      warnings.push(`BGPPeer ${name} leaves out ${getName(node)}: ${reason || "no speaker reports its values"}`)
+      return []
+    })
+    const groups = Map.groupBy(known, ({ values }) => JSON.stringify(Object.entries(values).sort()))
+    return [...groups.values()].map((group, index) => {
+      const own = index === 0 ? name : reserveName(name, taken)
+      if (index > 0) added.set(name, [...(added.get(name) ?? []), own])
+      const values = group.map(({ hostname }) => hostname)
+      const nodeSelectors = [{ matchExpressions: [{ key: hostnameLabel, operator: "In", values }] }]
+      const plain: JsonObject = { ...spec, ...group[0]?.values, nodeSelectors }
+      // MetalLB reaches a link-local router only by its interface.
+      return toManifest(peer, own, plain["interface"] ? omitUndefined({ ...plain, peerAddress: undefined }) : plain)
+    })
+  })
+  const advertisements = listKind("BGPAdvertisement").flatMap((advertisement) => {
+    const spec = getObjectAt(advertisement, "spec")
+    const named = asStringArray(spec["peers"])
+    const more = named.flatMap((name) => added.get(name) ?? [])
+    const all = [...new Set([...named, ...more])]
+    return more.length === 0 ? [] : [toManifest(advertisement, getName(advertisement), { ...spec, peers: all })]
+  })
+  return { items: [...advertisements, ...peers], warnings }
+}
+
+function reserveName(base: string, taken: Set<string>): string {
+  let number = 2
+  while (taken.has(`${base}-${number}`)) number++
+  taken.add(`${base}-${number}`)
+  return `${base}-${number}`
+}
+
+function toManifest(object: JsonObject, name: string, spec: JsonObject): JsonObject {
+  const { namespace, labels } = getObjectAt(object, "metadata")
+  const kept = Object.entries(readMap(object, "annotations")).filter(([key]) => !droppedAnnotations.includes(key))
+  const annotations = kept.length === 0 ? undefined : Object.fromEntries(kept)
+  const metadata = omitUndefined({ name, namespace, labels, annotations })
+  return { apiVersion: object["apiVersion"], kind: object["kind"], metadata, spec }
+}
