@@ -56,10 +56,15 @@ export function selectBgpBackend(type = "native", flags: SpeakerFlags, ownNamesp
 }
 
 /** Runs the FRR actor on the main thread, because its work is not time-critical. */
-export const createFrrEntry = (frrBackend: FrrHost): ThreadEntry<BgpCommand> => ({
+export const createFrrEntry = (host: FrrHost, takenOver = Promise.resolve()): ThreadEntry<BgpCommand> => ({
   kind: "inline",
   actor: frrActor as unknown as Actor<unknown, unknown, BgpCommand>,
-  config: { host: frrBackend },
+  config: {
+    host: {
+      desire: (configuration) => void takenOver.then(() => host.desire(configuration)),
+      follow: (changed) => host.follow(changed),
+    } satisfies FrrHost,
+  },
 })
 
 /** The default debounce time of FRR reloads. It batches a burst of configuration changes, as a reload takes a second or more. */

@@ -59,6 +59,7 @@ import type { AddressProbeThreadConfig } from "./threads/address-probe.ts"
 import { conflictDetectorActor } from "../actors/address-probe/conflict-detector.ts"
 import { exportRealtimeMetrics, exportGossipMetrics } from "./metrics/components.ts"
 import { queryActor } from "./query-actor.ts"
+import { takeOverFromFrrK8s } from "./frr/hand-over.ts"
 
 /**
  * The interval between health checks of the connection to the API server. An extra check runs when a node stops answering this
@@ -102,17 +103,18 @@ export async function runSpeaker(context: DaemonContext<SpeakerFlags>): Promise<
       namespace,
       podName: flags.text("pod-name"),
       isSpeaker: true,
+      nodeName,
       readExtras: sidecar && ((text) => sidecar.extras(text)),
       log,
     }),
   )
   setInterval(() => api.checkConnection(), apiHealthCheckMs).unref()
   const frr = backend.kind === "frr-k8s" ? api.frrK8s({ namespace: backend.namespace, nodeName }) : sidecar
-  // Delete any FRRConfiguration that the frr-k8s backend left behind. Otherwise FRR and this speaker would both try to open the
-  // same BGP session.
-  const frrK8sNamespace = flags.text("frrk8s-namespace")
-  if (backend.kind !== "frr-k8s" && frrK8sNamespace !== "")
-    api.frrK8s({ namespace: frrK8sNamespace, nodeName }).desire(undefined)
+  const previous = { namespace: flags.text("frrk8s-namespace"), nodeName }
+  const takenOver =
+    backend.kind !== "frr-k8s" && previous.namespace !== ""
+      ? takeOverFromFrrK8s(cluster, api.frrK8s(previous), previous, log)
+      : undefined
   const system = startActorSystem({
     name: "speaker",
     environment: context.simulation?.environment ?? createRealEnvironment({ host: hostNetworkReader }),
@@ -130,7 +132,7 @@ export async function runSpeaker(context: DaemonContext<SpeakerFlags>): Promise<
     api,
     threads: omitUndefined({
       ...threads,
-      ...configureBgpThreads(frr, context.logLevel),
+      ...configureBgpThreads(frr, context.logLevel, takenOver),
       gossip: gossip && createThreadEntry("gossip", gossipWithKey),
     }),
     frr: backend.kind === "native" ? undefined : { mode: backend.kind, secrets: backend.secrets },
@@ -291,15 +293,20 @@ const configureDetectorThread = (logLevel: LogLevel) =>
 function configureBgpThreads(
   frr: FrrHost | undefined,
   logLevel: LogLevel,
+  /** The backend starts when this resolves. */
+  takenOver: Promise<void> | undefined,
 ): Pick<SpeakerConfig["threads"], "bgp" | "bfd"> {
-  if (frr !== undefined) return { bgp: createFrrEntry(frr) }
+  if (frr !== undefined) return { bgp: createFrrEntry(frr, takenOver) }
   const bgp: BgpThreadConfig = { logLevel }
   const bfd: BfdThreadConfig = {
     logLevel,
     descriptors: createDescriptorTable(),
     stepDowns: stepDowns.bfd,
   }
-  return { bgp: createThreadEntry("bgp", bgp), bfd: createThreadEntry("bfd", bfd) }
+  return {
+    bgp: createThreadEntry("bgp", takenOver?.then(() => bgp) ?? bgp),
+    bfd: createThreadEntry("bfd", takenOver?.then(() => bfd) ?? bfd),
+  }
 }
 
 function configureThreads(

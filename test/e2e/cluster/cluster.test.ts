@@ -27,6 +27,7 @@ import {
   restartSpeakers,
   runTroupe,
 } from "../../../dev-cluster/troupe.ts"
+import type { SessionView } from "../../../admin/status/bgp.ts"
 
 // All tests share one cluster and run in order. Each depends on the state that the previous one left.
 
@@ -226,13 +227,16 @@ test("switching BGP to frr-k8s and back loses no request", 6, async (t) => {
   await installFrrK8s(cluster)
   const namespace = `frrk8s.namespace=${frrK8sNamespace}`
   await switchBackendAndBack(t, `frrk8s.external=true,${namespace}`, "frrk8s.external=false")
+  const { command, args } = buildTroupeCommand("status", "bgp", "--output=json", `--kubeconfig=${cluster.kubeconfig}`)
+  const views = JSON.parse((await runProgram(command, args, { timeoutMs: 60_000 })).out) as readonly SessionView[]
+  // The alert for a flapping session fires above three losses.
+  for (const { node, session } of views) t.true(session.downs <= 3, `${node} lost its session ${session.downs} times`)
   const configurations = ["get", "frrconfigurations", "--all-namespaces", "--output=name"]
   await pollUntil(
     "waiting for frr-k8s to forget the router",
     30_000,
     async () => (await cluster.kubectl(configurations)) === "",
   )
-  t.pass()
   await cluster.kubectl(["--namespace", frrK8sNamespace, "delete", "daemonset", "--all"])
 })
 
