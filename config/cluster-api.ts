@@ -8,7 +8,7 @@ import type {
   ServiceKey,
   ParsedSpeakerPod,
 } from "./objects.ts"
-import type { ResolvedFields } from "./resolve-peers.ts"
+import type { ResolvedFields } from "./snapshot.ts"
 
 /**
  * The actors' interface to Kubernetes. Watches are level-triggered: a callback gives the current state, may be late or

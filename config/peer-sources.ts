@@ -6,17 +6,8 @@ import { parsePrefix } from "../protocols/prefix.ts"
 import { quoteGoString } from "./go-text.ts"
 import { validateLabelKey } from "./name-syntax.ts"
 import type { BGPPeerSpec, ParsedNode, ParsedResource } from "./objects.ts"
-import type { Peer } from "./snapshot.ts"
+import type { Peer, PeerSources, SourcedField, ValueSource } from "./snapshot.ts"
 import type { AddError } from "./validation-error.ts"
-
-/** Where a node finds its own value for a field of a BGPPeer. */
-export interface ValueSource {
-  readonly kind: "default-gateway" | "subnet" | "interface" | "label" | "annotation"
-  /** The interface, prefix or key. Empty for the default gateway on any interface. */
-  readonly name: string
-  /** The Node's label or annotation. Absent if it has none, or if the configuration is not compiled for a node. */
-  readonly value?: string
-}
 
 const onNode = ["label", "annotation"] as const
 const ownAddress = ["subnet", "interface", ...onNode] as const
@@ -30,8 +21,6 @@ export const sourcedFields = {
   routerID: { annotation: `${apiGroup}/router-id-from`, kinds: ownAddress },
 } as const
 
-export type SourcedField = keyof typeof sourcedFields
-export type PeerSources = { readonly [Field in SourcedField]?: ValueSource }
 type Annotated = Pick<ParsedResource, "annotations">
 
 const fields = Object.keys(sourcedFields) as readonly SourcedField[]

@@ -4,31 +4,14 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 import { err, ok, type Result } from "../common/result.ts"
 import { getIpFamily, type IpFamily, isIpv6LinkLocal, isLinkLocal, parseIp } from "../protocols/ip.ts"
 import { parsePrefix, prefixContains } from "../protocols/prefix.ts"
-import {
-  dependsOnHost,
-  isOnNode,
-  listSources,
-  type PeerSources,
-  type SourcedField,
-  type ValueSource,
-} from "./peer-sources.ts"
-import type { Peer, PeerSession } from "./snapshot.ts"
+import { dependsOnHost, isOnNode, listSources } from "./peer-sources.ts"
+import type { Peer, PeerSession, PeerSources, ResolvedFields, SourcedField, ValueSource } from "./snapshot.ts"
 
 /** The part of a host's network configuration that BGPPeers read. */
 export interface HostFacts {
   /** The default routes by the name of the BGPPeer, because its family and VRF select the table. */
   readonly routes: ReadonlyMap<string, Result<readonly DefaultRoute[], { readonly message: string }>>
   readonly addresses: readonly HostAddress[]
-}
-
-/** One node's values for the fields that annotations replace. `interface` is that of a link-local gateway. */
-export interface ResolvedFields {
-  readonly peerAddress?: string
-  readonly interface?: string
-  readonly sourceAddress?: string
-  readonly myASN?: number
-  readonly peerASN?: number
-  readonly routerID?: string
 }
 
 /** The values with which a session was last configured. */
@@ -53,6 +36,7 @@ export function resolvePeers(
   host: HostFacts | undefined,
   last: ReadonlyMap<string, LastValues> = new Map(),
 ): readonly Peer[] {
+  if (peers.every(({ from }) => from === undefined)) return peers
   const running: Peer[] = []
   return peers.map((peer) => {
     const result = resolvePeer(peer, host, last.get(peer.name))
@@ -90,11 +74,19 @@ function resolvePeer(peer: Peer, host: HostFacts | undefined, last: LastValues |
   }
   const { session, frr } = peer
   const { peerAddress: address = session.address, routerID, ...same } = resolved
-  const next: PeerSession = Object.assign(
-    { ...session, address },
-    same,
-    routerID === undefined ? {} : { routerId: routerID },
-  )
+  // FRR 8.4 never dials a link-local address, and frr-k8s has no field for its interface. Unnumbered BGP makes FRR send Router
+  // Advertisements, which would mislead the other hosts of a shared segment, so the user must ask for it.
+  const device = frr && same.interface
+  if (device !== undefined && peer.from.peerAddress?.name === "")
+    return err(
+      `FRR reaches the link-local gateway ${address} only by unnumbered BGP. If ${device} leads to no other host, use default-gateway:${device}`,
+    )
+  const next: PeerSession = {
+    ...session,
+    ...same,
+    ...(device === undefined ? { address } : { address: device, families: ["ipv4", "ipv6"] }),
+    ...(routerID === undefined ? {} : { routerId: routerID }),
+  }
   if (peer.multihop && next.myASN === next.peerASN)
     return err(`both AS numbers are ${next.myASN} on this node, and ebgpMultiHop is not valid for iBGP`)
   return ok(omitUndefined({ ...peer, session: next, resolved, frr: frr && { ...frr, myASN: same.myASN ?? frr.myASN } }))
@@ -175,8 +167,7 @@ function findConflict({ from, session, frr }: Peer, earlier: Peer): string | und
   if (from === undefined && earlier.from === undefined) return undefined
   const { name, session: other } = earlier
   const isSameVrf = session.vrf === other.vrf
-  // FRR names a neighbor by its address alone.
-  if (isSameVrf && session.address === other.address && (frr !== undefined || session.interface === other.interface))
+  if (isSameVrf && session.address === other.address && session.interface === other.interface)
     return `BGPPeer ${name} already connects to ${session.address} from this node`
   if (frr === undefined) return undefined
   if (session.routerId !== other.routerId) return `FRR needs the same routerID as in BGPPeer ${name}`

@@ -3,8 +3,6 @@ import type { Prefix } from "../protocols/prefix.ts"
 import type { ElectionPolicy } from "./election-policy.ts"
 import type { BFDProfileSpec, LabelSelector } from "./objects.ts"
 import type { SecretText } from "./secret-text.ts"
-import type { PeerSources } from "./peer-sources.ts"
-import type { ResolvedFields } from "./resolve-peers.ts"
 
 /** A validated, immutable configuration. */
 export interface ConfigSnapshot {
@@ -99,6 +97,28 @@ export interface Peer {
   /** Additional settings for FRR. Absent with the built-in BGP. */
   readonly frr?: FrrPeerSettings
 }
+
+/** Where a node finds its own value for a field of a BGPPeer. */
+export interface ValueSource {
+  readonly kind: "default-gateway" | "subnet" | "interface" | "label" | "annotation"
+  /** The interface, prefix or key. Empty for the default gateway on any interface. */
+  readonly name: string
+  /** The Node's label or annotation. Absent if it has none, or if the configuration is not compiled for a node. */
+  readonly value?: string
+}
+
+/** One node's values for the fields that annotations replace. `interface` is that of a link-local gateway. */
+export interface ResolvedFields {
+  readonly peerAddress?: string
+  readonly interface?: string
+  readonly sourceAddress?: string
+  readonly myASN?: number
+  readonly peerASN?: number
+  readonly routerID?: string
+}
+
+export type SourcedField = Exclude<keyof ResolvedFields, "interface">
+export type PeerSources = { readonly [Field in SourcedField]?: ValueSource }
 
 /** The BGPPeer settings that only the FRR backends need. */
 export interface FrrPeerSettings {

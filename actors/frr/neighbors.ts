@@ -64,7 +64,6 @@ function buildNeighbor({ session, frr, routes, from }: DesiredBgpPeer): FrrNeigh
   const neighbor: Omit<FrrNeighborConfig, "routes"> = omitUndefined({
     at: address,
     unnumbered: address === session.interface,
-    zone: address === session.interface ? undefined : session.interface,
     asn: session.peerASN,
     localAsn: frr === undefined || frr.myASN === session.myASN ? undefined : session.myASN,
     port: session.port,

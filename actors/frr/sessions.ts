@@ -44,9 +44,9 @@ export function updateHistories(
 }
 
 const findFrrSession = (
-  { session: { address, vrf, interface: device = address } }: DesiredBgpPeer,
+  { session: { address, vrf } }: DesiredBgpPeer,
   { sessions }: FrrStatus,
-): FrrSession | undefined => sessions.get(formatNeighborId(address, vrf)) ?? sessions.get(formatNeighborId(device, vrf))
+): FrrSession | undefined => sessions.get(formatNeighborId(address, vrf))
 
 export function buildFrrSessionReports(
   peers: readonly DesiredBgpPeer[],

@@ -49,14 +49,17 @@ export function expandPeers(objects: readonly JsonObject[]): { items: JsonObject
       warnings.push(`BGPPeer ${name} leaves out ${getName(node)}: ${reason || "no speaker reports its values"}`)
       return []
     })
-    const groups = Map.groupBy(known, ({ values }) => JSON.stringify(Object.entries(values).sort()))
+    const groups = Map.groupBy(known, ({ values }) => JSON.stringify(values, Object.keys(values).sort()))
     return [...groups.values()].map((group, index) => {
       const own = index === 0 ? name : reserveName(name, taken)
       if (index > 0) added.set(name, [...(added.get(name) ?? []), own])
       const values = group.map(({ hostname }) => hostname)
       const nodeSelectors = [{ matchExpressions: [{ key: hostnameLabel, operator: "In", values }] }]
       const plain: JsonObject = { ...spec, ...group[0]?.values, nodeSelectors }
-      // MetalLB reaches a link-local router only by its interface.
+      if (group[0]?.values["interface"] !== undefined)
+        warnings.push(
+          `BGPPeer ${own} has a link-local gateway, so it becomes unnumbered. That needs a point-to-point link`,
+        )
       return toManifest(peer, own, plain["interface"] ? omitUndefined({ ...plain, peerAddress: undefined }) : plain)
     })
   })

@@ -138,13 +138,12 @@ async function resolveTargetAddress(
   return first
 }
 
-/** Returns the peer's address from the first speaker that has a session with it. */
+/** Returns the peer's address from the first speaker that has a session with it, and warns if others use another. */
 async function findPeerAddress(name: string, speakers: readonly Daemon[]): Promise<string | undefined> {
-  for (const { at } of speakers) {
-    const status = await fetchSpeakerStatus(at).catch(() => null)
-    const session = status?.sessions.find((session) => session.name === name)
-    const address = session && parseIp(session.transport.remote.address)
-    if (address !== undefined) return address
-  }
-  return undefined
+  const statuses = await Promise.all(speakers.map(({ at }) => fetchSpeakerStatus(at).catch(() => null)))
+  const sessions = statuses.flatMap((status) => status?.sessions.filter((session) => session.name === name) ?? [])
+  const [first, ...others] = new Set(sessions.flatMap(({ transport }) => parseIp(transport.remote.address) ?? []))
+  if (others.length > 0)
+    printError(`Capturing ${first}. To capture ${others.join(" or ")}, pass that address as the argument.`)
+  return first
 }

@@ -20,8 +20,6 @@ export interface FrrNeighborConfig {
   /** The neighbor's address or, if it is `unnumbered`, the name of its interface. */
   readonly at: string
   readonly unnumbered: boolean
-  /** The interface to a link-local address. frr-k8s has no field for it, and gets an unnumbered neighbor instead. */
-  readonly zone?: string
   readonly asn: number | "internal" | "external"
   /** The AS number presented to this neighbor instead of the router's (`local-as`). */
   readonly localAsn?: number

@@ -93,10 +93,9 @@ const createNeighborSortKey =
 
 function buildNeighborSpec(neighbor: FrrNeighborConfig, routerAsn: number): NeighborSpec {
   const { at, unnumbered, asn, port, password, passwordSecret, timers, connectSeconds, bfdProfile, routes } = neighbor
-  const device = unnumbered ? at : neighbor.zone
   return omitUndefined({
-    interface: device,
-    address: device === undefined ? at : undefined,
+    interface: unnumbered ? at : undefined,
+    address: unnumbered ? undefined : at,
     sourceaddress: neighbor.isSourceRequired && neighbor.sourceAddress,
     asn: typeof asn === "number" ? asn : undefined,
     dynamicASN: typeof asn === "number" ? undefined : asn,

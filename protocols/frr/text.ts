@@ -231,7 +231,6 @@ function renderSession(neighbor: FrrNeighborConfig, routerAsn: number): string[]
   const isIpv6Only = !unnumbered && listNeighborFamilies(neighbor).every((family) => family === "ipv6")
   return [
     `${unnumbered ? "interface " : ""}remote-as ${asn}`,
-    ...(neighbor.zone === undefined ? [] : [`interface ${neighbor.zone}`]),
     ...(ttlSecurityHops !== undefined
       ? [`ttl-security hops ${ttlSecurityHops}`]
       : neighbor.multihop

@@ -10,10 +10,10 @@ const isWord = (text: string): boolean => /^[!-~]+$/.test(text)
  * returns undefined.
  */
 export function validateFrrNeighbor(
-  { at, zone, password, bfdProfile }: Pick<FrrNeighborConfig, "at" | "zone" | "password" | "bfdProfile">,
+  { at, password, bfdProfile }: Pick<FrrNeighborConfig, "at" | "password" | "bfdProfile">,
   { vrf }: Pick<FrrRouter, "vrf">,
 ): string | undefined {
-  const words = { interface: zone ?? at, vrf, bfdProfile }
+  const words = { interface: at, vrf, bfdProfile }
   for (const [field, text] of Object.entries(words))
     if (text !== undefined && !isWord(text))
       return `FRR requires ${field} ${JSON.stringify(text)} to be printable ASCII without spaces`

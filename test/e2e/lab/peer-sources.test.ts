@@ -2,11 +2,11 @@ import fs from "node:fs"
 import type { ExecutionContext } from "ava"
 import { fetchSpeakerStatus } from "../../../admin/connect/debug-client.ts"
 import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
-import { addService } from "../../../lab/actions.ts"
+import { addDualStackService, addService } from "../../../lab/actions.ts"
 import type { LabObject } from "../../../lab/kube.ts"
 import { startTestLab } from "../../../lab/lab.ts"
 import { createLabLayout, getKubeconfigPath, type Host } from "../../../lab/layout.ts"
-import { buildLabConfiguration, systemNamespace } from "../../../lab/objects.ts"
+import { buildLabConfiguration, buildService, systemNamespace } from "../../../lab/objects.ts"
 import { parseRoutes } from "../../../lab/router.ts"
 import { runIpBatch, runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
@@ -29,13 +29,13 @@ async function startRacks(t: ExecutionContext, bgp: "native" | "frr") {
   const [one, two] = layout.nodes as readonly [Host, Host]
   const birdc = async (name: string, ...args: readonly string[]) =>
     (await runProgram("birdc", ["-s", `${layout.directory}/${name}.ctl`, ...args])).out
-  function startBird(name: string, { namespace, address }: Host, sessions: readonly string[]): void {
+  function startBird(name: string, { namespace, address }: Host, sessions: readonly string[], more = ""): void {
     const path = `${layout.directory}/${name}`
     const channels = "ipv4 { import all; export none; }; ipv6 { import all; export none; };"
     const protocols = sessions.map(
       (session, i) => `protocol bgp s${i} { ${session} error wait time 1, 1; ${channels} }`,
     )
-    fs.writeFileSync(`${path}.conf`, [`router id ${address};`, "protocol device {}", ...protocols].join("\n"))
+    fs.writeFileSync(`${path}.conf`, [`router id ${address};`, "protocol device {}", more, ...protocols].join("\n"))
     processes.start({ name, namespace, command: "bird", args: ["-f", "-c", `${path}.conf`, "-s", `${path}.ctl`] })
   }
   const accept = (asn: number, address: string, local = "") =>
@@ -46,21 +46,28 @@ async function startRacks(t: ExecutionContext, bgp: "native" | "frr") {
     )
 
   await processes.kill("router")
-  await runIpBatch(layout.router.namespace, ["addr add fe80::1/64 dev eth0 nodad"])
+  await runIpBatch(layout.router.namespace, ["addr flush dev eth0 scope link", "addr add fe80::1/64 dev eth0 nodad"])
   await runIpBatch(one.namespace, ["addr flush dev eth0 scope link", "addr add fe80::11/64 dev eth0 nodad"])
   const common = [one.address, two.address, "192.0.2.51"]
-  startBird("a", layout.router, [
-    ...common.map((address) => accept(64601, address)),
-    accept(64601, "fe80::11%eth0", "fe80::1"),
-  ])
+  startBird(
+    "a",
+    layout.router,
+    [...common.map((address) => accept(64601, address)), accept(64601, "fe80::11%eth0", "fe80::1")],
+    'protocol radv { interface "eth0" { max ra interval 4; min delay 1; default lifetime 0; }; }',
+  )
   startBird("b", layout.client, [accept(64602, two.address)])
   for (const object of buildLabConfiguration(layout))
-    if (object.kind === "BGPAdvertisement") await kube.apply({ ...object, spec: { peers: ["racks"] } })
+    if (object.kind === "BGPAdvertisement") await kube.apply({ ...object, spec: { peers: ["racks", "six"] } })
     else if (object.metadata.name === "routed")
-      await kube.apply({ ...object, spec: { addresses: ["198.51.100.8/30"] } })
-  const prefix = `${await addService(lab, "web", "routed")}/32`
+      await kube.apply({ ...object, spec: { addresses: ["198.51.100.8/32", "2001:db8:2::8/128"] } })
+  const prefix = `${(await addDualStackService(lab, "web", "routed")).ipv4}/32`
   return {
-    ...{ lab, one, two, birdc, startBird, readSession },
+    lab,
+    one,
+    two,
+    birdc,
+    startBird,
+    readSession,
     setGateway: (node: Host, { address }: Host) => runIpBatch(node.namespace, [`route replace default via ${address}`]),
     patchNode: ({ name }: Host, metadata: object) =>
       kube.apply({ apiVersion: "v1", kind: "Node", metadata: { name, ...metadata } }),
@@ -78,7 +85,7 @@ async function startRacks(t: ExecutionContext, bgp: "native" | "frr") {
       }),
     expectRoute: (rack: string, ...hops: readonly string[]) =>
       pollUntil(
-        `waiting for rack ${rack} to route via [${hops}]`,
+        `waiting for rack ${rack} to route via [${hops.join()}]`,
         90_000,
         async () => {
           const output = await birdc(rack, "show", "route")
@@ -130,11 +137,15 @@ async function changeGateway(racks: Racks): Promise<void> {
   await racks.expectRoute("b", two.address)
 }
 
-async function useLinkLocal(racks: Racks): Promise<void> {
+async function useLinkLocal(racks: Racks, source: string): Promise<void> {
   await runIpBatch(racks.one.namespace, ["route add default via fe80::1 dev eth0"])
-  await racks.applyPeer("six", byRack, { peerAddress: "2001:db8::1" })
-  const isUp = async () => (await racks.readSession(racks.one, "six"))?.state === "established"
-  await pollUntil("waiting for a session with fe80::1", 90_000, isUp, 200)
+  await racks.applyPeer(
+    "six",
+    { ...byRack, "peer-address": source },
+    { peerAddress: "2001:db8::1", nodeSelectors: [{ matchLabels: { "kubernetes.io/hostname": racks.one.name } }] },
+  )
+  const hasRoute = async () => (await racks.birdc("a", "show", "route")).includes("2001:db8:2::8/128")
+  await pollUntil("waiting for a route at fe80::1", 90_000, hasRoute, 200)
 }
 
 labTest("bird")(`one BGPPeer serves two racks, and has a way back${metallb ? " to MetalLB" : ""}`, async (t) => {
@@ -149,6 +160,7 @@ labTest("bird")(`one BGPPeer serves two racks, and has a way back${metallb ? " t
   await connectRacks(racks, async () => {
     await expectState("node-2.racks", "no label")
     t.regex(await run("status"), /racks is down on node-2, because the Node has no label example.com\/router-asn/)
+    t.regex(await run("explain", "web"), /node-2 does not announce: .*racks is down .*the Node has no label/)
     t.regex(await run("get", "peers"), /racks default-gateway varies/)
   })
   const before = await racks.readSession(one)
@@ -160,7 +172,7 @@ labTest("bird")(`one BGPPeer serves two racks, and has a way back${metallb ? " t
   await runIpBatch(one.namespace, ["route del default"])
   await racks.expectReason(one, "the node has no IPv4 default gateway on eth0", "second")
   await racks.setGateway(one, layout.router)
-  await useLinkLocal(racks)
+  await useLinkLocal(racks, "default-gateway")
   t.like(await racks.readSession(one), { state: "established", sinceMs: before?.sinceMs, downs: 0 })
   const toPeer = (name: string) => ({
     apiVersion: "metallb.io/v1beta2",
@@ -204,7 +216,15 @@ labTest("bird")(`one BGPPeer serves two racks, and has a way back${metallb ? " t
   await racks.expectRoute("a")
   await racks.expectRoute("b")
   await kube.remove(toPeer("racks"))
-  // MetalLB's native mode refuses connectTime.
+  // MetalLB's native mode refuses IPv6 and connectTime.
+  await kube.remove(buildService("web"))
+  await kube.apply({
+    ...toPeer("routed"),
+    apiVersion: "metallb.io/v1beta1",
+    kind: "IPAddressPool",
+    spec: { addresses: ["198.51.100.8/32"] },
+  })
+  await addService(lab, "plain", "routed")
   for (const item of items) await kube.apply({ ...item, spec: { ...(item["spec"] as object), connectTime: undefined } })
   for (const node of layout.nodes)
     if (metallb === undefined) lab.startSpeaker(node.name)
@@ -219,7 +239,7 @@ requires(namespaces, frrSidecar, nightly).serial(
     const racks = await startRacks(t, "frr")
     await connectRacks(racks)
     await changeGateway(racks)
-    await useLinkLocal(racks)
-    t.like(await racks.readSession(racks.one, "six"), { address: "fe80::1", transport: { interface: "eth0" } })
+    await useLinkLocal(racks, "default-gateway:eth0")
+    t.like(await racks.readSession(racks.one, "six"), { address: "eth0", transport: { interface: "eth0" } })
   },
 )

@@ -53,10 +53,9 @@ test("the webhook names the annotation and the rule", (t) => {
   ]
   for (const [object, expected] of cases)
     t.regex(
-      JSON.stringify(reviewAdmission({ kind: "BGPPeer", operation: "CREATE", object }, {}, "lb")).replaceAll(
-        '\\"',
-        '"',
-      ),
+      JSON.stringify(
+        reviewAdmission({ kind: "BGPPeer", operation: "CREATE", namespace: "lb", object }, {}, "lb"),
+      ).replaceAll('\\"', '"'),
       expected,
     )
 })
@@ -71,9 +70,9 @@ test("labels and annotations give values, or a reason", (t) => {
   })
   t.is(resolve(peer({ "my-asn": "label:constructor" })), "the Node has no label constructor")
   t.is(resolve(peer({ "my-asn": "label:zero" })), `the Node's label zero is "0", but myASN must be 1 to 4294967295`)
-  t.regex(String(resolve(peer({ "peer-address": "annotation:six" }))), /peerAddress must be an IPv4 address/)
+  t.regex(JSON.stringify(resolve(peer({ "peer-address": "annotation:six" }))), /peerAddress must be an IPv4 address/)
   t.regex(
-    String(resolve(peer({ "my-asn": "label:asn" }, { peerASN: 65001, ebgpMultiHop: true }))),
+    JSON.stringify(resolve(peer({ "my-asn": "label:asn" }, { peerASN: 65001, ebgpMultiHop: true }))),
     /not valid for iBGP/,
   )
 })
@@ -84,7 +83,7 @@ test("the gateway is the only next hop with the lowest metric", (t) => {
   const both = host([...routes, via("10.0.0.3", 100, "eth2")])
   t.is(resolve(peer(gateway), both), "the default route has several next hops: 10.0.0.1 on eth0, 10.0.0.3 on eth2")
   t.deepEqual(resolve(peer({ "peer-address": "default-gateway:eth1" }), both), { peerAddress: "10.0.0.2" })
-  t.regex(String(resolve(peer(gateway), host([via("fe80::1")]))), /fe80::1 is not an IPv4 address/)
+  t.regex(JSON.stringify(resolve(peer(gateway), host([via("fe80::1")]))), /fe80::1 is not an IPv4 address/)
 })
 
 test("an established session keeps a value that vanishes, unless its source was changed", (t) => {
@@ -116,7 +115,12 @@ test("pairs of BGPPeers are judged by their sources, and then by their values", 
 })
 
 test("BFD and frr-k8s get the node's values, and nothing for a peer without them", (t) => {
-  const from = { ...gateway, "my-asn": "label:asn", "router-id": "label:router", "source-address": "subnet:fd00::/64" }
+  const from = {
+    "peer-address": "default-gateway:eth0",
+    "my-asn": "label:asn",
+    "router-id": "label:router",
+    "source-address": "subnet:fd00::/64",
+  }
   const compiled = compile([peer(from, { peerAddress: "fd00::1", bfdProfile: "quick" })], "frr-k8s")
   const toRouters = (peers: readonly Peer[]) => {
     const desired = selectDesiredPeers({ peers, labels: {}, isDrained: false }, "n").map((one) => ({
@@ -129,7 +133,11 @@ test("BFD and frr-k8s get the node's values, and nothing for a peer without them
   t.like(toRouters(resolved), [
     { asn: 65001, id: "10.0.0.9", neighbors: [{ interface: "eth0", sourceaddress: "fd00::5" }] },
   ])
-  t.like(selectBfdSessions(resolved, {}, new Map()).get("p"), { peer: "fe80::1", interface: "eth0", local: "fd00::5" })
+  const linkLocal = host([via("fe80::1")], "fd00::5")
+  const [unnamed] = resolvePeers(compile([peer(gateway, { peerAddress: "fd00::1" })], "frr"), linkLocal)
+  t.regex(unnamed?.session.unresolved ?? "", /only by unnumbered BGP.* use default-gateway:eth0$/)
+  const native = resolvePeers(compile([peer(from, { peerAddress: "fd00::1", bfdProfile: "quick" })]), linkLocal)
+  t.like(selectBfdSessions(native, {}, new Map()).get("p"), { peer: "fe80::1", interface: "eth0", local: "fd00::5" })
   const unresolved = resolvePeers(compiled, host([]))
   t.is(toRouters(unresolved), undefined)
   t.is(selectBfdSessions(unresolved, {}, new Map()).size, 0)
