@@ -13,6 +13,7 @@ import { findMisplacedResource } from "../misplaced.ts"
 import { buildFailedCheck, buildPassedCheck } from "../checks.ts"
 import type { DiagnosisInput } from "../input.ts"
 import { listServiceAddresses, formatList, deduplicate, inflect } from "../text.ts"
+import { apiGroup } from "../../common/api-group.ts"
 
 /** Checks that the Service has usable addresses, and explains why the controller assigns none. */
 export function checkAddress(input: DiagnosisInput): readonly ServiceCheck[] {
@@ -235,7 +236,7 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Caus
         fix: [
           {
             text: refusal.addresses.some(isHostPart)
-              ? "A host part needs a pool with the annotation troupe.dev/keep-host-bits, and must lie in that pool's ranges"
+              ? `A host part needs a pool with the annotation ${apiGroup}/keep-host-bits, and must lie in that pool's ranges`
               : "Request another address, or add it to a pool",
             run: `kubectl -n ${installNamespace} edit ipaddresspools`,
           },

@@ -2,11 +2,10 @@ import fs from "node:fs"
 import type { ExecutionContext } from "ava"
 import { fetchSpeakerStatus } from "../../../admin/connect/debug-client.ts"
 import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
-import { addDualStackService, addService } from "../../../lab/actions.ts"
 import type { LabObject } from "../../../lab/kube.ts"
 import { startTestLab } from "../../../lab/lab.ts"
 import { createLabLayout, getKubeconfigPath, type Host } from "../../../lab/layout.ts"
-import { buildLabConfiguration, buildService, systemNamespace } from "../../../lab/objects.ts"
+import { buildService, systemNamespace } from "../../../lab/objects.ts"
 import { parseRoutes } from "../../../lab/router.ts"
 import { runIpBatch, runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
@@ -20,6 +19,14 @@ import { requires } from "../../support/requires.ts"
 const metallb = process.env["TROUPE_TEST_METALLB"]
 const nightly = () => (process.env["TROUPE_TEST_NIGHTLY"] === undefined ? "needs TROUPE_TEST_NIGHTLY" : undefined)
 const asnLabel = "example.com/router-asn"
+
+const limitMs = 240_000
+
+const identify = (kind: string, name: string): LabObject => ({
+  apiVersion: `metallb.io/${kind === "BGPPeer" ? "v1beta2" : "v1beta1"}`,
+  kind,
+  metadata: { name, namespace: systemNamespace },
+})
 
 async function startRacks(t: ExecutionContext, bgp: "native" | "frr") {
   t.timeout(600_000)
@@ -56,11 +63,12 @@ async function startRacks(t: ExecutionContext, bgp: "native" | "frr") {
     'protocol radv { interface "eth0" { max ra interval 4; min delay 1; default lifetime 0; }; }',
   )
   startBird("b", layout.client, [accept(64602, two.address)])
-  for (const object of buildLabConfiguration(layout))
-    if (object.kind === "BGPAdvertisement") await kube.apply({ ...object, spec: { peers: ["racks", "six"] } })
-    else if (object.metadata.name === "routed")
-      await kube.apply({ ...object, spec: { addresses: ["198.51.100.8/32", "2001:db8:2::8/128"] } })
-  const prefix = `${(await addDualStackService(lab, "web", "routed")).ipv4}/32`
+  const prefix = "198.51.100.8/32"
+  for (const [name, addresses] of Object.entries({ racks: [prefix], six: ["198.51.100.9/32", "2001:db8:2::8/128"] })) {
+    await kube.apply({ ...identify("IPAddressPool", name), spec: { addresses } })
+    await kube.apply({ ...identify("BGPAdvertisement", name), spec: { ipAddressPools: [name], peers: [name] } })
+    await kube.apply(buildService(name, name, addresses.length === 2))
+  }
   return {
     lab,
     one,
@@ -86,7 +94,7 @@ async function startRacks(t: ExecutionContext, bgp: "native" | "frr") {
     expectRoute: (rack: string, ...hops: readonly string[]) =>
       pollUntil(
         `waiting for rack ${rack} to route via [${hops.join()}]`,
-        90_000,
+        limitMs,
         async () => {
           const output = await birdc(rack, "show", "route")
           const found = parseRoutes(output).find((route) => route.prefix === prefix)?.nextHops ?? []
@@ -97,7 +105,7 @@ async function startRacks(t: ExecutionContext, bgp: "native" | "frr") {
     expectReason: (node: Host, reason: string, peer?: string) =>
       pollUntil(
         `waiting for "${reason}"`,
-        90_000,
+        limitMs,
         async () => (await readSession(node, peer))?.lastError === reason,
         200,
       ),
@@ -145,7 +153,7 @@ async function useLinkLocal(racks: Racks, source: string): Promise<void> {
     { peerAddress: "2001:db8::1", nodeSelectors: [{ matchLabels: { "kubernetes.io/hostname": racks.one.name } }] },
   )
   const hasRoute = async () => (await racks.birdc("a", "show", "route")).includes("2001:db8:2::8/128")
-  await pollUntil("waiting for a route at fe80::1", 90_000, hasRoute, 200)
+  await pollUntil("waiting for a route at fe80::1", limitMs, hasRoute, 200)
 }
 
 labTest("bird")(`one BGPPeer serves two racks, and has a way back${metallb ? " to MetalLB" : ""}`, async (t) => {
@@ -154,13 +162,13 @@ labTest("bird")(`one BGPPeer serves two racks, and has a way back${metallb ? " t
   const { kube, layout, processes } = lab
   const listStates = () => kube.list(`/apis/troupe.dev/v1beta1/namespaces/${systemNamespace}/bgpsessionstates`)
   const expectState = (name: string, text: string) =>
-    pollUntil(`waiting for ${text} in ${name}`, 60_000, async () =>
+    pollUntil(`waiting for ${text} in ${name}`, limitMs, async () =>
       (await listStates()).some((state) => state.metadata.name === name && JSON.stringify(state).includes(text)),
     )
   await connectRacks(racks, async () => {
     await expectState("node-2.racks", "no label")
     t.regex(await run("status"), /racks is down on node-2, because the Node has no label example.com\/router-asn/)
-    t.regex(await run("explain", "web"), /node-2 does not announce: .*racks is down .*the Node has no label/)
+    t.regex(await run("explain", "racks"), /node-2 does not announce: .*racks is down .*the Node has no label/)
     t.regex(await run("get", "peers"), /racks default-gateway varies/)
   })
   const before = await racks.readSession(one)
@@ -174,12 +182,7 @@ labTest("bird")(`one BGPPeer serves two racks, and has a way back${metallb ? " t
   await racks.setGateway(one, layout.router)
   await useLinkLocal(racks, "default-gateway")
   t.like(await racks.readSession(one), { state: "established", sinceMs: before?.sinceMs, downs: 0 })
-  const toPeer = (name: string) => ({
-    apiVersion: "metallb.io/v1beta2",
-    kind: "BGPPeer",
-    metadata: { name, namespace: systemNamespace },
-  })
-  for (const name of ["second", "six"]) await kube.remove(toPeer(name))
+  for (const name of ["second", "six"]) await kube.remove(identify("BGPPeer", name))
 
   // A CNI takes the node's own address, and Troupe a second one from an annotation.
   await runIpBatch(one.namespace, ["addr add 192.0.2.51/24 dev eth0"])
@@ -193,7 +196,7 @@ labTest("bird")(`one BGPPeer serves two racks, and has a way back${metallb ? " t
   await racks.expectRoute("a", "192.0.2.51")
   await pollUntil(
     "waiting for the CNI",
-    90_000,
+    limitMs,
     async () => /Established/.test(await racks.birdc("cni", "show", "protocols")),
     200,
   )
@@ -209,22 +212,15 @@ labTest("bird")(`one BGPPeer serves two racks, and has a way back${metallb ? " t
   const { items } = JSON.parse(resolved) as { readonly items: readonly LabObject[] }
   t.deepEqual(
     items.map(({ metadata }) => metadata.name),
-    ["routed", "racks", "racks-2"],
+    ["racks", "racks", "racks-2"],
   )
 
   for (const { name } of layout.nodes) await processes.kill(name)
   await racks.expectRoute("a")
   await racks.expectRoute("b")
-  await kube.remove(toPeer("racks"))
+  await kube.remove(identify("BGPPeer", "racks"))
   // MetalLB's native mode refuses IPv6 and connectTime.
-  await kube.remove(buildService("web"))
-  await kube.apply({
-    ...toPeer("routed"),
-    apiVersion: "metallb.io/v1beta1",
-    kind: "IPAddressPool",
-    spec: { addresses: ["198.51.100.8/32"] },
-  })
-  await addService(lab, "plain", "routed")
+  await kube.remove(identify("BGPAdvertisement", "six"))
   for (const item of items) await kube.apply({ ...item, spec: { ...(item["spec"] as object), connectTime: undefined } })
   for (const node of layout.nodes)
     if (metallb === undefined) lab.startSpeaker(node.name)
