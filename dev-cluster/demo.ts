@@ -5,6 +5,7 @@ import { curlFromClient } from "../lab/client.ts"
 import { pollUntil } from "../lab/wait.ts"
 import type { DevCluster } from "./cluster.ts"
 import { type PollingClient, startPollingClient } from "./polling-client.ts"
+import { runShellOnHost } from "./stacked.ts"
 import { addClusterService, restartSpeakers } from "./troupe.ts"
 
 /**
@@ -34,9 +35,16 @@ export async function runClusterDemo(cluster: DevCluster, report: (line: string)
 
 /**
  * Sends HTTP requests to `ip` until the demo web server on each node has responded, and returns the node names.
- * @throws {UserError} after 60 s.
+ * @throws {UserError} if a step takes more than 60 s.
  */
-export function waitForAllBackends(cluster: DevCluster, ip: string): Promise<string> {
+export async function waitForAllBackends(cluster: DevCluster, ip: string): Promise<string> {
+  // A SYN that precedes kube-proxy's rule leaves a conntrack entry without DNAT. For two minutes, a connection from the same
+  // port then circles between node and router, and fails with EHOSTUNREACH.
+  const family = ip.includes(":") ? "ip6" : "ip"
+  for (const node of cluster.layout.nodes)
+    await pollUntil(`waiting for kube-proxy on ${node.name} to forward ${ip}`, 60_000, async () =>
+      (await runShellOnHost(node, `nft list map ${family} kube-proxy service-ips || true`)).includes(`${ip} . `),
+    )
   const nodes = cluster.layout.nodes.map(({ name }) => name)
   const responders = new Set<string>()
   return pollUntil(`waiting for the Pods on ${nodes.join(", ")} to answer HTTP requests to ${ip}`, 60_000, async () => {

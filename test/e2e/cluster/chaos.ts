@@ -34,9 +34,7 @@ export async function checkChaos(t: ExecutionContext, cluster: DevCluster): Prom
   t.is(refused.code, 1, refused.out)
   t.regex(refused.out, /the Role troupe-chaos grants it/)
   await kubectl(`create rolebinding tester --role=troupe-chaos ${subject}`)
-  const first = await run()
-  t.log(first.out)
-  // A node gives this error while kube-proxy rewrites its rules. The same seed repeats the same kills.
-  const { code, out } = /First failure .*EHOSTUNREACH/.test(first.out) ? await run() : first
+  const { code, out } = await run()
+  t.log(out)
   t.is(code, 0, out)
 }
