@@ -121,7 +121,7 @@ export function createLeadership(
         },
         async stopped(reason) {
           role = "standby"
-          log.warn("leadership lost", { op: "leaderElection", identity, reason })
+          log[stopping.signal.aborted ? "info" : "warn"]("leadership lost", { op: "leaderElection", identity, reason })
           await on.stopped()
         },
       },

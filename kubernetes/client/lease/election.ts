@@ -6,7 +6,7 @@ import type { ApiClient } from "../connection/api-client.ts"
 import { type ApiFailure, isNotFound } from "../connection/failure.ts"
 import { type JsonObject, getObjectAt } from "../connection/json.ts"
 import { buildClaimedLeaseSpec, type LeaseRecord, parseLeaseRecord, buildReleasedLeaseSpec } from "./record.ts"
-import { formatMicroTimestamp, sleep, systemTime, type Time } from "../connection/time.ts"
+import { apiStartMs, formatMicroTimestamp, sleep, systemTime, type Time } from "../connection/time.ts"
 
 /**
  * Options for leader election, which works as in client-go.
@@ -71,6 +71,7 @@ export class Election {
   readonly #key: string
   readonly #stopping = new AbortController()
   readonly #finished: Promise<void>
+  readonly #quietUntilMs: number
   #observed: Observed | undefined
   #isLeader = false
   #deadlineMs = 0
@@ -92,6 +93,7 @@ export class Election {
     this.#on = on
     this.#log = log
     this.#time = time
+    this.#quietUntilMs = time.monotonicMs() + apiStartMs
     this.#key = `${options.namespace}/${options.name}`
     this.#finished = this.#run()
   }
@@ -232,9 +234,12 @@ export class Election {
     if (error?.kind === "refused" && error.status === 403) this.#forbiddenSinceMs ??= this.#time.monotonicMs()
     else this.#forbiddenSinceMs = undefined
     if (attempt.kind === "held") this.#lastLoggedError = ""
-    if (error === undefined || error.message === this.#lastLoggedError) return
-    this.#lastLoggedError = error.message
-    this.#log.warn(`cannot ${this.#isLeader ? "renew" : "read or take"} the lease ${this.#key}`, {
+    if (error === undefined) return
+    const isStarting = this.#observed === undefined && this.#time.monotonicMs() < this.#quietUntilMs
+    const level = isStarting && this.#forbiddenSinceMs === undefined ? "info" : "warn"
+    if (`${level} ${error.message}` === this.#lastLoggedError) return
+    this.#lastLoggedError = `${level} ${error.message}`
+    this.#log[level](`cannot ${this.#isLeader ? "renew" : "read or take"} the lease ${this.#key}`, {
       reason: error.message,
     })
   }

@@ -3,7 +3,7 @@ import type { ApiClient } from "../connection/api-client.ts"
 import type { Collection } from "../connection/collections.ts"
 import type { JsonObject } from "../connection/json.ts"
 import { Reflector } from "./reflector.ts"
-import type { Time } from "../connection/time.ts"
+import { apiStartMs, type Time } from "../connection/time.ts"
 
 /** A cached collection with one watch and many listeners, like client-go's shared informer. */
 export interface Informer<T> {
@@ -45,8 +45,7 @@ export function startInformer<T>({ cluster, collection, keep, log, time }: Infor
   let isCrdMissing = false
   let hasWarnedOfCrd = false
   let hasWarnedOfWatch = false
-  // After a reboot, the API server often starts later than this daemon.
-  const quietUntilMs = time.monotonicMs() + 30_000
+  const quietUntilMs = time.monotonicMs() + apiStartMs
   let wasStarting = false
   let connection: InformerConnection = { kind: "connecting" }
   const { resource, kind, apiVersion, installedBy } = collection

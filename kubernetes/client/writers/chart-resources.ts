@@ -124,7 +124,7 @@ export class ChartResourceWatcher {
     const desired = new Map([...listed].filter(([id]) => !foreign.has(id)))
     const errors = this.#validate(desired, foreign)
     if (errors.length > 0)
-      return ok({ errors: ["The custom resources in the Helm values are invalid. Nothing was changed.", ...errors] })
+      return ok({ errors: errors.with(0, `Nothing was changed, because the Helm values are invalid: ${errors[0]}`) })
 
     // Write the new resources before deleting the old ones, so that renaming an advertisement does not interrupt announcements. A
     // renamed IPAddressPool is rejected at first, because it overlaps the old pool until that pool is deleted.

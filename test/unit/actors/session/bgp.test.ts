@@ -235,6 +235,21 @@ test.serial("a killed session actor restarts with its routes, and other sessions
   second.close()
 })
 
+test.serial("a deleted peer ends its session without a warning", async (t) => {
+  const fake = await startFakePeer()
+  const speaker = startSpeaker()
+  speaker.want(peer("a", fake, []))
+  await speaker.reached("a", "established")
+  speaker.want()
+  await until("the log line", () => speaker.lines.some(({ message }) => message === "BGP session down"))
+  await speaker.system.stop()
+  fake.close()
+  t.deepEqual(
+    speaker.lines.filter(({ level }) => level === "warn" || level === "error"),
+    [],
+  )
+})
+
 test.serial("the peer's NOTIFICATION is decoded in the log and in lastError, and the session retries", async (t) => {
   const fake = await startFakePeer()
   const speaker = startSpeaker()
