@@ -4,7 +4,8 @@ import os from "node:os"
 import path from "node:path"
 import test from "ava"
 import { parse, stringify } from "yaml"
-import { getPanelQuery, listDashboardQueries } from "../../support/deploy/dashboard-queries.ts"
+import dashboard from "../../../deploy/chart/files/dashboard.json" with { type: "json" }
+import { getPanelQuery, listDashboardQueries, type Panel } from "../../support/deploy/dashboard-queries.ts"
 import { requires } from "../../support/requires.ts"
 
 const rulesFile = new URL("../../../deploy/chart/files/alerts.yaml", import.meta.url)
@@ -88,4 +89,13 @@ test("docs/alerts.md has a section for each alert of Troupe, in the same order, 
     sections,
     alerts.map(({ alert }) => alert).filter((alert) => alert.startsWith("Troupe")),
   )
+})
+
+test("each graph of the dashboard has a legend, and the rows for BGP and BFD fold away", (t) => {
+  const panels = (dashboard.panels as readonly Panel[]).flatMap((panel) => [panel, ...(panel.panels ?? [])])
+  const graphs = panels.filter(({ type }) => type === "timeseries")
+  t.true(graphs.length > 0)
+  for (const { title, options } of graphs) t.true(options?.legend?.showLegend, title)
+  const rows = panels.flatMap(({ type, title }) => (type === "row" ? title : []))
+  for (const name of ["BGP", "BFD"]) t.true(rows.some((title) => title.includes(name)), name)
 })

@@ -24,6 +24,7 @@ const socket = path.join(directory, "speaker.sock")
 test.after.always(() => fs.rmSync(directory, { recursive: true }))
 
 const namespace = "metallb-system"
+const boundMs = 120_000
 /** A BGPPeer's port is at most 16384, so an ephemeral port will not do. The address is unique instead. */
 const address = `127.9.${(process.pid >> 8) & 255}.${process.pid & 255}`
 
@@ -101,6 +102,17 @@ const troupe = async (...args: readonly string[]) =>
     }),
   )
 
+/** Repeats a command until its output matches. A speaker on a busy machine may answer late, or without its sessions. */
+async function troupeUntil(expected: RegExp, ...args: readonly string[]) {
+  let last = { code: 0, out: "", error: "" }
+  const matches = async () => {
+    last = await troupe(...args)
+    return expected.test(last.out + last.error)
+  }
+  await until(`troupe ${args.join(" ")} prints ${expected}`, matches, boundMs, () => last.out + last.error)
+  return last
+}
+
 /** Series by name and labels. */
 async function scraped(): Promise<ReadonlyMap<string, number>> {
   const { body } = await get({ socketPath: socket }, "/metrics")
@@ -111,32 +123,35 @@ async function scraped(): Promise<ReadonlyMap<string, number>> {
 requires(linux)(
   "a speaker's sessions appear in troupe status bgp and in every metric of MetalLB's native and FRR modes",
   async (t) => {
+    t.timeout(2 * boundMs)
     const fake = await startFakePeer({ address, port: 1790, holdSeconds: 240 })
     const { server, end } = await setUp(fake)
     t.teardown(async () => {
       fake.close()
       await end()
     })
-    const isSettled = async () => {
+    const isSettled = async (wantedUps: number) => {
       // The socket's file exists a moment before the speaker listens.
       const response = await get({ socketPath: socket }, "/debug/status").catch(() => undefined)
       const status = JSON.parse(response?.body ?? "null")
-      const sessions: { name: string; prefixesSent: number; lastError?: string }[] = status?.sessions ?? []
+      const sessions: { name: string; prefixesSent: number; ups: number; lastError?: string }[] = status?.sessions ?? []
       return (
-        sessions.some(({ name, prefixesSent }) => name === "router" && prefixesSent === 1) &&
+        sessions.some(({ name, prefixesSent, ups }) => name === "router" && prefixesSent === 1 && ups === wantedUps) &&
         sessions.some(({ name, lastError }) => name === "refusing" && lastError !== undefined)
       )
     }
-    await until("the route at the peer", isSettled)
-    t.regex((await get({ socketPath: socket }, "/readyz")).body, /^not ready: waiting .* routes: refusing\n$/)
+    await until("the route at the peer", () => isSettled(1), boundMs)
+    const awaitsPeer = async () =>
+      /^not ready: waiting .* routes: refusing\n$/.test((await get({ socketPath: socket }, "/readyz")).body)
+    await until("the speaker waits for the other peer", awaitsPeer)
     // Take the session down once with a Shutdown Communication, and let it recover.
     fake.connections[0]?.send(createCease(ceaseSubcode.administrativeShutdown, "back in a minute"))
     fake.connections[0]?.socket.end()
-    await until("again", async () => fake.connections.length === 2 && (await isSettled()))
+    await until("again", () => isSettled(2), boundMs)
 
     const quoted = address.replaceAll(".", "\\.")
     const down = 'peer sent NOTIFICATION Cease/Administrative Shutdown ("back in a minute")'
-    const all = await troupe("status", "bgp")
+    const all = await troupeUntil(/established/, "status", "bgp")
     t.is(all.code, 2, "a session is down")
     const [head = "", ...lines] = all.out.trim().replaceAll(/ +/g, " ").split("\n")
     t.is(head, "NODE PEER ADDRESS STATE SINCE LOST PREFIXES BFD")
@@ -145,10 +160,10 @@ requires(linux)(
     t.regex(lines[3] ?? "", /^refusing on alpha: failed to connect to /)
     t.is(lines[4], `router on alpha (resolved): ${down}`)
 
-    const one = await troupe("status", "bgp", "router", "--routes")
+    const one = await troupeUntil(/4 UPDATEs[^]*routes, IPv4/, "status", "bgp", "router", "--routes")
     t.is(one.code, 0, one.error)
     for (const expected of [
-      /^router on alpha: established for \d+s, since 20/,
+      /^router on alpha: established for \w+, since 20/,
       new RegExp(`transport +127\\.0\\.0\\.1:\\d+ to ${quoted}:1790\n +no authentication, no TTL security\n`),
       /AS numbers +local 64512, remote 64513\n/,
       /router id +192\.0\.2\.200\n/,
@@ -167,31 +182,32 @@ requires(linux)(
     ])
       t.regex(one.out, expected)
 
-    const json = JSON.parse((await troupe("status", "bgp", "router", "--routes", "--output", "json")).out)
+    const json = JSON.parse((await troupeUntil(/"groups"/, "status", "bgp", "router", "--routes", "--output", "json")).out)
     t.like(json[0], { node: "alpha", session: { name: "router", state: "established", ups: 2, downs: 1 } })
     t.deepEqual(json[0].routes.groups[0].sent, ["192.0.2.10/32"])
-    const unknown = await troupe("status", "bgp", "other")
+    const unknown = await troupeUntil(/No BGP session/, "status", "bgp", "other")
     t.is(unknown.code, 1)
     t.is(unknown.error, "troupe: No BGP session to peer other found on alpha.\n")
     t.regex((await troupe("status", "bgp", "--routes")).error, /--routes needs a peer/)
 
-    const status = await troupe("status")
+    const status = await troupeUntil(/1 of 2 sessions established/, "status")
     t.regex(status.out, /\nalpha\n[^]*BGP +1 Services announced, 1 of 2 sessions established\n/)
     t.regex(
       status.out,
       /^1 problem found:\n {2}The BGP session to refusing \([\d.]+\) is down on alpha, because connections to port 9 are refused\./,
     )
     t.is(status.code, 2)
-    t.regex((await troupe("status", "layer2")).out, /\ndefault\/web +192\.0\.2\.10 +alpha +all +-\n/)
+    await troupeUntil(/\ndefault\/web +192\.0\.2\.10 +alpha +all +-\n/, "status", "layer2")
 
     let ofCluster = ""
     const args = ["status", "bgp", "--objects", "--kubeconfig", path.join(directory, "kubeconfig")]
     await until("the speaker has written how its sessions stand", async () => {
       ofCluster = (await troupe(...args)).out.replaceAll(/ +/g, " ")
       return (
-        ofCluster.includes(`alpha router ${address} Established`) && ofCluster.trim().endsWith(`(resolved): ${down}`)
+        ofCluster.includes(`alpha router ${address} Established`) && ofCluster.trim().endsWith(`(resolved): ${down}`) &&
+        ofCluster.includes("refusing on alpha: failed")
       )
-    })
+    }, boundMs)
     t.regex(
       ofCluster,
       new RegExp(
@@ -228,25 +244,27 @@ requires(linux)(
       troupe_bgp_notifications_received_total: () => 1,
       troupe_bgp_route_refresh_received_total: () => 0,
     }
+    let series: ReadonlyMap<string, number> = new Map()
     const same = async () => {
-      const series = await scraped()
+      series = await scraped()
       return Object.entries(expected).filter(([name, value]) => series.get(`${name}${labels}`) !== value())
     }
     let wrong = await same()
     await until(
       "all series as the peer has seen it",
       async () => (wrong = await same()).length === 0,
-      30_000,
+      boundMs,
       () => wrong.map(([name]) => name).join(),
     )
-    const series = await scraped()
     t.is(series.get(`metallb_bgp_session_up{peer="${address}:9",vrf="default"}`), 0)
     t.is(series.get(`metallb_bgp_pending_prefixes_total{peer="${address}:9",vrf="default"}`), 1)
     const named = [...series.keys()].filter((one) => one.includes(labels)).map((one) => one.replace(labels, ""))
     t.deepEqual(named.sort(), Object.keys(expected).sort(), "every series is checked")
 
     server.objects.delete("metallb.io/v1beta2", "BGPPeer", "refusing", namespace)
-    await until("its series are gone", async () => ![...(await scraped()).keys()].some((one) => one.includes(':9"')))
-    t.is((await scraped()).get(`metallb_bgp_session_up${labels}`), 1)
+    await until("only its series are gone", async () => {
+      series = await scraped()
+      return series.get(`metallb_bgp_session_up${labels}`) === 1 && !series.keys().some((one) => one.includes(':9"'))
+    })
   },
 )

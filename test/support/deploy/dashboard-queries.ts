@@ -1,6 +1,8 @@
 import dashboard from "../../../deploy/chart/files/dashboard.json" with { type: "json" }
 
-interface Panel {
+export interface Panel {
+  readonly type: string
+  readonly options?: { readonly legend?: { readonly showLegend?: boolean } }
   readonly title: string
   readonly targets?: readonly { readonly expr: string }[]
   readonly panels?: readonly Panel[]

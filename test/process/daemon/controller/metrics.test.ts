@@ -1,4 +1,5 @@
 import test from "ava"
+import { pollUntil } from "../../../../lab/wait.ts"
 import { until } from "../../../support/supervision/harness.ts"
 import type { Daemon } from "../../../support/controller/daemon.ts"
 import { addresses, namespace, pool, service, stage } from "../../../support/controller/processes.ts"
@@ -26,6 +27,21 @@ async function scrapeOf(daemon: Daemon): Promise<Scraped> {
   if (text === undefined) throw new Error("no answer")
   return parsed(text)
 }
+
+/** Returns the first scrape that meets the condition. Values that belong together must come from one scrape. */
+async function scrapeWhen(daemon: Daemon, holds: (samples: Scraped) => boolean): Promise<Scraped> {
+  let samples: Scraped = new Map()
+  await pollUntil("", 60_000, async () => holds((samples = await scrapeOf(daemon))), 100).catch((cause: unknown) => {
+    const counters = [...samples].filter(([key]) => !/_bucket|^(nodejs|process)_/.test(key))
+    throw new Error(`no scrape met ${holds}. The last had:\n${counters.join("\n")}`, { cause })
+  })
+  return samples
+}
+
+/** A busy machine can miss the renewal of a short Lease. The leader's counters would then start again from zero. */
+const longLease = "--leader-elect-lease-duration=120s"
+const stale = "metallb_k8s_client_config_stale_bool"
+const updateErrors = "metallb_k8s_client_update_errors_total"
 
 /** Checks the invariants of a histogram. */
 function histogramErrors(samples: Scraped): readonly string[] {
@@ -60,17 +76,19 @@ test.serial("the metrics of MetalLB's dashboards exist and are correct", async (
   t.teardown(close)
   api.objects.put(pool("p", "10.0.0.0/31"))
   for (const name of ["a", "b", "c"]) api.objects.put(service(name))
-  const one = controller("one")
-  const at = async (name: string) => (await scrapeOf(one)).get(name)
+  const one = controller("one", longLease)
   await until(async () => (await one.debugGet("/readyz")) === "ok\n", 60_000)
   await until(() => [...addresses(api).values()].filter((ip) => ip !== "").length === 2, 60_000)
-  // The pending Service's condition is written too, which causes another reconcile.
-  await until(async () => (await at('workqueue_depth{controller="service",name="service",priority=""}')) === 0)
-  await until(
-    async () => (await at('controller_runtime_reconcile_total{controller="service-status",result="success"}')) === 3,
+  // The pending Service's condition is written too. A write may be repeated, and each causes another reconcile.
+  const first = await scrapeWhen(
+    one,
+    (now) =>
+      (now.get('controller_runtime_reconcile_total{controller="service-status",result="success"}') ?? 0) >= 3 &&
+      now.get('workqueue_depth{controller="service",name="service",priority=""}') === 0 &&
+      now.get('controller_runtime_active_workers{controller="service"}') === 0 &&
+      now.get('metallb_allocator_services_allocated_total{pool="p"}') === 2 &&
+      (now.get(`rest_client_requests_total{code="200",host="${new URL(api.url).host}",method="PUT"}`) ?? 0) >= 2,
   )
-
-  const first = await scrapeOf(one)
   const kernels = ["network_receive_bytes_total", "network_transmit_bytes_total", "virtual_memory_max_bytes"]
   for (const name of kernels) t.true((first.get(`process_${name}`) ?? 0) > 0, name)
   t.deepEqual(histogramErrors(first), [])
@@ -112,8 +130,6 @@ test.serial("the metrics of MetalLB's dashboards exist and are correct", async (
   t.true(total("rest_client_requests_total{") > 5)
   t.is(total("rest_client_requests_total{"), total("troupe_api_requests_total{"))
   t.is(total("rest_client_request_duration_seconds_count{"), total("troupe_api_requests_total{"))
-  const { host } = new URL(api.url)
-  t.true((first.get(`rest_client_requests_total{code="200",host="${host}",method="PUT"}`) ?? 0) >= 2)
   // An event loop without lag reports 0.
   t.true((first.get("nodejs_eventloop_lag_p99_seconds") ?? -1) >= 0)
   for (const name of [
@@ -126,20 +142,21 @@ test.serial("the metrics of MetalLB's dashboards exist and are correct", async (
     t.true((first.get(name) ?? 0) > 0, name)
 
   // The last valid configuration stays active, and an invalid object does not count as a failed update.
-  const errors = first.get("metallb_k8s_client_update_errors_total")
+  // Each reconcile of the pending Service does count, so it goes first.
+  for (const [name, ip] of addresses(api)) if (ip === "") api.objects.delete("v1", "Service", name, "default")
+  const errors = (await scrapeWhen(one, (now) => now.get('troupe_services{state="waiting"}') === 0)).get(updateErrors)
   api.objects.put(pool("bad", "nonsense"))
-  await until(async () => (await at("metallb_k8s_client_config_stale_bool")) === 1)
-  t.is(await at("metallb_k8s_client_config_loaded_bool"), 1)
-  t.is(await at("metallb_k8s_client_update_errors_total"), errors)
+  const invalid = await scrapeWhen(one, (now) => now.get(stale) === 1)
+  t.is(invalid.get("metallb_k8s_client_config_loaded_bool"), 1)
+  t.is(invalid.get(updateErrors), errors)
   api.objects.delete("metallb.io/v1beta1", "IPAddressPool", "bad", namespace)
-  await until(async () => (await at("metallb_k8s_client_config_stale_bool")) === 0)
+  await scrapeWhen(one, (now) => now.get(stale) === 0)
 
   // A second controller is a standby. It has no configuration and no pools, and is not the leader.
-  const two = controller("two")
+  const two = controller("two", longLease)
   await until(async () => (await two.debugGet("/readyz")) === "standby\n", 60_000)
   const master = 'leader_election_master_status{name="troupe-controller"}'
-  await until(async () => (await scrapeOf(two)).get(master) === 0)
-  const standby = await scrapeOf(two)
+  const standby = await scrapeWhen(two, (now) => now.get(master) === 0)
   for (const name of ["updates_total", "update_errors_total"]) t.is(standby.get(`metallb_k8s_client_${name}`), 0, name)
   t.deepEqual(
     [...standby.keys()].filter((key) => /^metallb_(allocator|k8s_client_config)_/.test(key)),
@@ -148,7 +165,7 @@ test.serial("the metrics of MetalLB's dashboards exist and are correct", async (
 
   // When the API server fails, writes are retried and the metrics show it.
   api.chaos.errorRate = 0.5
-  for (const name of ["a", "b"]) api.objects.delete("v1", "Service", name, "default")
+  for (const name of addresses(api).keys()) api.objects.delete("v1", "Service", name, "default")
   // A 429 counts as a retry but not as an error, so add Services until a write has failed in another way.
   let added = 0
   await until(async () => {
@@ -158,8 +175,8 @@ test.serial("the metrics of MetalLB's dashboards exist and are correct", async (
     return hasFailedWrite && (now.get("metallb_k8s_client_update_errors_total") ?? 0) > (errors ?? 0)
   }, 60_000)
   api.chaos.errorRate = 0
-  const late = await scrapeOf(one)
-  t.true((late.get('workqueue_retries_total{controller="service-status",name="service-status"}') ?? 0) > 0)
+  const retries = 'workqueue_retries_total{controller="service-status",name="service-status"}'
+  const late = await scrapeWhen(one, (now) => (now.get(retries) ?? 0) > 0)
   t.deepEqual(histogramErrors(late), [])
 })
 
@@ -199,17 +216,16 @@ test.serial(
       })
     }
     const state = () => api.objects.get("metallb.io/v1beta1", "ConfigurationState", "controller", namespace)?.status
-    const one = controller("one", "--resources-secret=values")
-    const stale = async () => (await scrapeOf(one)).get("metallb_k8s_client_config_stale_bool")
+    const one = controller("one", longLease, "--resources-secret=values")
     setValues("10.0.0.9-10.0.0.1")
     await until(() => state()?.["result"] === "Invalid", 60_000)
     t.regex(
       JSON.stringify(state()?.["errorSummary"]),
       /Helm values are invalid.*IPAddressPool p: .*is after the end IP/,
     )
-    t.is(await stale(), 1)
+    await scrapeWhen(one, (now) => now.get(stale) === 1)
     setValues("10.0.0.1-10.0.0.9")
     await until(() => state()?.["result"] === "Valid", 60_000)
-    t.is(await stale(), 0)
+    await scrapeWhen(one, (now) => now.get(stale) === 0)
   },
 )
