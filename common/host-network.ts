@@ -62,6 +62,7 @@ export interface NetworkInterface {
   readonly hasMaster: boolean
   /** The interface index of the bridge, bond, team or VRF that this interface is a member of. */
   readonly masterIndex?: number
+  readonly mtu?: number
   readonly addresses: readonly {
     readonly address: string
     readonly prefixLength: number
@@ -204,7 +205,7 @@ export interface HostNetworkConfigReader {
   }>
   /** Lists entries of the ARP and NDP tables. */
   neighbors(limit: number): NetworkResult<readonly NeighborTableEntry[]>
-  /** Lists IPv4 unicast routes of all tables. */
+  /** Lists IPv4 unicast routes of all tables, and the routes of the main table that discard packets. */
   listRoutes(limit: number): NetworkResult<readonly HostRoutingTableEntry[]>
   /** Lists the next hops of the default routes in the main table, or in the table of a VRF. */
   defaultRoutes(family: "ipv4" | "ipv6", vrf?: string): NetworkResult<readonly DefaultRoute[]>
@@ -239,7 +240,8 @@ interface NeighborTableEntry {
 export interface HostRoutingTableEntry {
   /** The destination prefix, in canonical CIDR notation. */
   readonly prefix: string
-  readonly interfaceIndex: number
+  /** Absent if the route discards packets: blackhole, unreachable or prohibit. */
+  readonly interfaceIndex?: number
   /** The address of the next hop. Absent for a directly connected prefix. */
   readonly gateway?: string
 }

@@ -138,6 +138,8 @@ function describePartialEffect(
   const [first] = failed
   if (first === undefined || (first.step === "found" && first.peer === undefined) || first.step === "announced")
     return undefined
+  // The narrow link may be that of the probing node, so the failed checks do not count the affected nodes.
+  if (first.finding?.cause === "large-packets-lost") return undefined
   const field = first.peer === undefined ? "node" : "peer"
   const all =
     field === "node" ? nextHops.map(({ node }) => node) : deduplicate(checks.flatMap(({ peer }) => peer ?? []))

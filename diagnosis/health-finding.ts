@@ -7,6 +7,7 @@ export const alertsByKind = {
   "speaker-down": ["TroupeSpeakerDown"],
   "speaker-crashes": ["TroupeSpeakerDown"],
   "node-down": ["TroupeSpeakerDown"],
+  "no-net-raw": [],
   "api-unreachable": [],
   "gossip-cut": ["TroupeSpeakerCutOff"],
   "no-controller": ["TroupeControllerLeaders"],

@@ -227,6 +227,10 @@ export interface PortProbeResult extends Omit<ConnectionAttempt, "outcome">, Ser
     | "looped-back"
     /** No test packet was sent, because the interface has no source address of the right IP family. */
     | "no-source"
+  /** The Maximum Segment Size that the server announced. */
+  readonly mss?: number
+  /** The size of an IP packet that the path loses, although it passes small ones. Only one open port of a path is tested. */
+  readonly lostBytes?: number
 }
 
 /** A port probe that was sent through a router that has a BGP session with this node. */

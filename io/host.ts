@@ -4,7 +4,7 @@ import type { HostNetworkConfigReader } from "../common/host-network.ts"
 import { errno, addressFamily, netlinkType } from "./linux.ts"
 import { listNeighbors } from "./neighbors.ts"
 import { queryNetlink, dumpNetlink, enableStrictChecking, withNetlinkSocket } from "./netlink-socket.ts"
-import { encodeInputRouteLookup, decodeUnicastRoute, encodeRouteDump } from "./netlink-routes.ts"
+import { encodeInputRouteLookup, decodeHostRoute, encodeRouteDump } from "./netlink-routes.ts"
 import { type SyscallResult, syscallError } from "./outcome.ts"
 import { createKernelRoutingApi } from "./routing.ts"
 import { readTcpCounters } from "./tcp-counters.ts"
@@ -30,7 +30,6 @@ export const hostNetworkReader: HostNetworkConfigReader = {
     }
   },
   neighbors: (limit) => listNeighbors(undefined, limit),
-  /** Lists IPv4 unicast routes of all tables. */
   listRoutes: (limit) =>
     withNetlinkSocket((fd) => {
       enableStrictChecking(fd)
@@ -38,7 +37,7 @@ export const hostNetworkReader: HostNetworkConfigReader = {
         fd,
         encodeRouteDump(addressFamily.ipv4, anyProtocol),
         netlinkType.newRoute,
-        decodeUnicastRoute,
+        decodeHostRoute,
         "routes",
         limit,
       )

@@ -84,7 +84,7 @@ export const netlinkType = {
   delRule: 33,
   getRule: 34,
 } as const
-export const linkAttribute = { address: 1, name: 3, master: 10 } as const
+export const linkAttribute = { address: 1, name: 3, mtu: 4, master: 10 } as const
 export const addressAttribute = { address: 1, local: 2, flags: 8 } as const
 export const routeAttribute = {
   destination: 1,
@@ -97,7 +97,7 @@ export const routeAttribute = {
   table: 15,
   via: 18,
 } as const
-export const routeType = { unicast: 1, local: 2 } as const
+export const routeType = { unicast: 1, local: 2, blackhole: 6, unreachable: 7, prohibit: 8 } as const
 export const ruleAttribute = {
   source: 2,
   priority: 6,

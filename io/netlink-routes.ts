@@ -150,9 +150,13 @@ export function encodeInputRouteLookup(
   ])
 }
 
-/** Decodes a unicast route. Returns undefined for other types, such as local routes. */
-export function decodeUnicastRoute(body: DataView): HostRoutingTableEntry | undefined {
+const mainTable = 254
+const discardingTypes: readonly number[] = [routeType.blackhole, routeType.unreachable, routeType.prohibit]
+
+/** Decodes a unicast route, or a route of the main table that discards packets. Returns undefined for any other. */
+export function decodeHostRoute(body: DataView): HostRoutingTableEntry | undefined {
   const route = decodeRoute(body)
+  if (route?.table === mainTable && discardingTypes.includes(route.type)) return { prefix: route.prefix }
   if (route?.type !== routeType.unicast) return undefined
   const [hop] = route.nextHops
   const interfaceIndex = hop?.interfaceIndex ?? readOutputInterface(body)

@@ -68,6 +68,7 @@ export interface NetlinkLink {
   readonly loopback: boolean
   readonly hasMaster: boolean
   readonly masterIndex?: number
+  readonly mtu?: number
 }
 
 /** Decodes an ifinfomsg. Returns undefined if it is truncated or has no name. */
@@ -79,6 +80,7 @@ export function decodeLink(body: DataView): NetlinkLink | undefined {
   const flags = body.getUint32(8, true)
   const mac = attributes.get(linkAttribute.address)
   const master = attributes.get(linkAttribute.master)
+  const mtu = attributes.get(linkAttribute.mtu)
   return omitUndefined({
     index: body.getInt32(4, true),
     name: Buffer.from(name).toString("utf8").replace(/\0.*$/s, ""),
@@ -89,6 +91,7 @@ export function decodeLink(body: DataView): NetlinkLink | undefined {
     loopback: (flags & linkFlag.loopback) !== 0,
     hasMaster: master !== undefined,
     masterIndex: master?.length === 4 ? Buffer.from(master).readInt32LE() : undefined,
+    mtu: mtu?.length === 4 ? Buffer.from(mtu).readUInt32LE() : undefined,
   })
 }
 

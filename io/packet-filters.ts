@@ -100,21 +100,22 @@ const connections: readonly BpfInstruction[] = [
   accept,
 ]
 
-/** Accepts IPv6 TCP from or to `connectionPorts`, and ICMPv6 errors of type 1 and 3. Extension headers are not supported. */
+/** Accepts IPv6 TCP from or to `connectionPorts`, and ICMPv6 errors of type 1 to 3. Extension headers are not supported. */
 const connections6: readonly BpfInstruction[] = [
   [halfWordAt, 0, 0, 12],
-  [jumpIfEqual, 0, 12, 0x86dd],
+  [jumpIfEqual, 0, 13, 0x86dd],
   [byteAt, 0, 0, 20],
   [jumpIfEqual, 7, 0, 58],
-  [jumpIfEqual, 0, 9, 6],
+  [jumpIfEqual, 0, 10, 6],
   [halfWordAt, 0, 0, 54],
   [keepBits, 0, 0, connectionPorts.mask],
-  [jumpIfEqual, 7, 0, connectionPorts.value],
+  [jumpIfEqual, 8, 0, connectionPorts.value],
   [halfWordAt, 0, 0, 56],
   [keepBits, 0, 0, connectionPorts.mask],
-  [jumpIfEqual, 4, 3, connectionPorts.value],
+  [jumpIfEqual, 5, 4, connectionPorts.value],
   [byteAt, 0, 0, 54],
-  [jumpIfEqual, 2, 0, 1],
+  [jumpIfEqual, 3, 0, 1],
+  [jumpIfEqual, 2, 0, 2],
   [jumpIfEqual, 1, 0, 3],
   refuse,
   accept,

@@ -87,6 +87,8 @@ export interface SpeakerStatus extends PeersStatus {
   /** The reason why this speaker has not joined the gossip cluster. Absent if it has, or if gossip is off. */
   readonly missingToJoin?: string
   readonly interfaces: readonly string[]
+  /** True if the speaker may not open packet sockets, and so answers neither ARP nor NDP. */
+  readonly lacksNetRaw?: true
   /** The state of fast failover. Absent if it is not configured. */
   readonly liveness?: LivenessStatus
   /** Absent if no L2Advertisement sets an election policy. */

@@ -46,6 +46,7 @@ export function buildSpeakerStatus(state: AnnouncerState, bgp: PeersStatus, quer
     gossip: buildGossipStatus(state),
     missingToJoin: describeJoinBlocker(state),
     interfaces: layer2.report?.interfaces ?? [],
+    lacksNetRaw: layer2.report?.isDenied,
     liveness: buildLivenessStatus(state),
     policies: buildPoliciesStatus(state),
     witness: buildWitnessStatus(state),

@@ -21,7 +21,7 @@ import {
   getNextBurstDelayMs,
   takeDueAnnouncements,
 } from "./bursts.ts"
-import { type FrameCounts, FrameCounter } from "./counts.ts"
+import { type FrameCounts, FrameCounter, noFrameCounts } from "./counts.ts"
 import type { Layer2Address, LivenessConfig } from "./messages.ts"
 import { LinkActivity } from "./link-activity.ts"
 import type { SharedLayer2Resources } from "./node-resources.ts"
@@ -397,6 +397,9 @@ function ensureResponder(
         failed: onFailure,
       })
   if (!isReusable) responder.start()
+  // No frame will arrive to cause the report that shows this.
+  if (state.config.resources.isDenied)
+    context.send(state.config.parent, { kind: "frame-counts", counts: noFrameCounts })
   return responder.open ? responder : undefined
 }
 

@@ -120,6 +120,8 @@ export interface Layer2Report {
    * An address whose counter was deleted is listed with a count of 0.
    */
   readonly isPartial?: true
+  /** True if the process may not open packet sockets. */
+  readonly isDenied?: true
   readonly requestsReceived: Readonly<Record<string, number>>
   readonly responsesSent: Readonly<Record<string, number>>
   readonly gratuitousSent: Readonly<Record<string, number>>

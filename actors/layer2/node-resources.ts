@@ -31,6 +31,8 @@ export class SharedLayer2Resources {
    * just flushed its neighbors, its request would be lost, and it would hold back the clients' packets for a second.
    */
   flapping: ReadonlySet<string> = new Set()
+  /** True once the kernel has denied a packet socket, because the process lacks NET_RAW. */
+  isDenied = false
   readonly #clock: Environment["clock"]
   readonly #maxPacketsPerSecond: number | undefined
   /** A rate limiter for each switch port, keyed by interface MAC. VLAN interfaces share their parent's MAC and switch port. */

@@ -82,6 +82,7 @@ export function buildLayer2Report(state: Layer2State, counterScope: "all" | "cha
     kind: "layer2-report",
     ...summarizeLinks(state),
     ...totals.report(counterScope),
+    ...(state.resources.isDenied && { isDenied: true }),
     ...(livenessConfig === undefined
       ? {}
       : {

@@ -110,6 +110,7 @@ export class Responder {
       this.#socket = opened.value
       log.info(`created ${label} responder for interface`, { event: `create${label}Responder`, ...which })
     } else {
+      this.#setup.resources.isDenied ||= opened.error.code === "EPERM"
       const error = opened.error.message
       log.error(`failed to create ${label} responder`, { op: `create${label}Responder`, error, ...which })
     }

@@ -1,4 +1,5 @@
 import type { NetworkError, PacketSocket } from "../../common/host-network.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ConnectionAttempt, PortProbeResult, ProbeResult } from "../../diagnosis/observations.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
@@ -26,17 +27,22 @@ export interface HandshakeTarget {
   readonly isUdp?: boolean
   /** The destination MAC address. The probe is sent directly to this address, without a route lookup. */
   readonly mac: Uint8Array
+  /** How many zeros the SYN carries as data. A server discards them, because the handshake is never completed. */
+  readonly dataBytes?: number
 }
 
 export interface HandshakeResult extends Omit<ConnectionAttempt, "outcome"> {
   readonly outcome: ConnectionAttempt["outcome"] | "looped-back"
   /** The source MAC of the frame that answered the port probe. */
   readonly mac?: string
+  /** The Maximum Segment Size that the server announced. */
+  readonly mss?: number
 }
 
 interface Waiting {
   readonly segment: TcpSegment
   readonly isUdp: boolean
+  readonly dataBytes: number
   readonly end: (result: Omit<HandshakeResult, "afterMs">) => void
 }
 
@@ -58,7 +64,14 @@ export class HandshakeProber {
   }
 
   /** Sends one SYN or datagram, and repeats it once if there is no response. */
-  async probe({ source, destination, port, mac, isUdp = false }: HandshakeTarget): Promise<HandshakeResult> {
+  async probe({
+    source,
+    destination,
+    port,
+    mac,
+    isUdp = false,
+    dataBytes = 0,
+  }: HandshakeTarget): Promise<HandshakeResult> {
     const { clock, timers, random } = this.#environment
     const segment: TcpSegment = {
       source,
@@ -71,7 +84,9 @@ export class HandshakeProber {
       ack: false,
       rst: false,
     }
-    const frame = (isUdp ? buildEmptyUdpFrame : buildTcpFrame)(mac, this.#link.mac, segment)
+    const frame = isUdp
+      ? buildEmptyUdpFrame(mac, this.#link.mac, segment)
+      : buildTcpFrame(mac, this.#link.mac, segment, dataBytes)
     const sentMs = clock.monotonicMs()
     const result = await new Promise<HandshakeResult>((resolve) => {
       const end = (outcome: Omit<HandshakeResult, "afterMs">) => {
@@ -80,7 +95,7 @@ export class HandshakeProber {
         // late, because this thread's custom event loop runs no microtasks after a packet handler.
         this.#environment.immediate(() => resolve({ ...outcome, afterMs }))
       }
-      const waiting = { segment, isUdp, end }
+      const waiting = { segment, isUdp, dataBytes, end }
       this.#waiting.add(waiting)
       const transmit = () => {
         this.#socket.send(frame)
@@ -124,7 +139,7 @@ export function openHandshakeProber(
         const isUdp = answer.value.kind === "undelivered" && answer.value.isUdp === true
         for (const probe of waiting) {
           if (probe.isUdp !== isUdp) continue
-          const outcome = classifyResponse(probe.segment, answer.value)
+          const outcome = classifyResponse(probe.segment, answer.value, probe.dataBytes)
           if (outcome === undefined) continue
           waiting.delete(probe)
           probe.end(outcome)
@@ -169,21 +184,23 @@ export async function probePorts(
 export function classifyResponse(
   sent: TcpSegment,
   answer: ProbeResponse,
+  dataBytes = 0,
 ): Omit<HandshakeResult, "afterMs"> | undefined {
   if (answer.kind === "undelivered") {
     const { by, reason, flow } = answer
     return isSameFlow(sent, flow) ? { outcome: "unreachable", unreachable: { by, reason } } : undefined
   }
-  const { segment, mac } = answer
+  const { segment, mac, mss } = answer
   if (isSameFlow(sent, segment) && segment.syn && segment.sequence === sent.sequence) {
     return { outcome: "looped-back", mac: formatMac(mac) }
   }
   const { source, destination, sourcePort, destinationPort } = segment
   const back = { source: destination, destination: source, sourcePort: destinationPort, destinationPort: sourcePort }
   if (!isSameFlow(sent, back) || !segment.ack) return undefined
-  if (segment.acknowledgement !== (sent.sequence + 1) >>> 0) return undefined
+  // A response may acknowledge the SYN's data too.
+  if ((segment.acknowledgement - sent.sequence - 1) >>> 0 > dataBytes) return undefined
   if (segment.rst) return { outcome: "refused", mac: formatMac(mac) }
-  return segment.syn ? { outcome: "accepted", mac: formatMac(mac) } : undefined
+  return segment.syn ? omitUndefined({ outcome: "accepted", mac: formatMac(mac), mss }) : undefined
 }
 
 const isSameFlow = (a: TcpFlow, b: TcpFlow): boolean =>

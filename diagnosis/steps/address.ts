@@ -328,12 +328,17 @@ function explainExhaustedPools(
   const names = deduplicate((full.length > 0 ? full : lacking).map(({ pool }) => pool))
   const list = formatList(names)
   const run = `kubectl -n ${installNamespace} edit ipaddresspool ${names[0] ?? ""}`
+  const blocked = refusals.find(({ router }) => router !== undefined)
+  if (blocked !== undefined && names.length === 1 && names[0] === blocked.pool)
+    return {
+      cause: "address-of-a-router",
+      reason: `${blocked.router}, and pool ${list} has no other address to give`,
+      fix: [{ text: "Replace the router's address in the pool with unused addresses", run }],
+    }
   if (full.length > 0)
     return {
       cause: "pool-full",
-      reason:
-        inflect(names, `pool ${list} has no free address`, `pools ${list} have no free address`) +
-        (refusals.some(({ router }) => router !== undefined) ? " other than a router's" : ""),
+      reason: inflect(names, `pool ${list} has no free address`, `pools ${list} have no free address`),
       fix: [{ text: "Add addresses to the pool", run }],
     }
   const families = deduplicate(lacking.flatMap((entry) => entry.families.map((family) => ipFamilyNames[family])))
@@ -386,7 +391,7 @@ function explainNoPool(input: DiagnosisInput, reasons: readonly AllocationReason
 }
 
 const explainRouterAddress = ({ installNamespace }: DiagnosisInput): CauseExplanation => ({
-  cause: "address-taken",
+  cause: "address-of-a-router",
   reason: "the address belongs to a router",
   fix: [
     {

@@ -165,12 +165,32 @@ function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: Servic
       ["udp", name],
       `${name} returned no ICMP error, so the port is open or filtered`,
     )
+  const narrow = probes.find(({ lostBytes }) => lostBytes !== undefined)
+  if (narrow !== undefined) return buildFailedCheck(subject, explainLostSize(input, path, narrow))
   if (probes.length > 0) return buildPassedCheck(subject, `${name} accepts connections ${place}`)
   return buildUntestableCheck(
     subject,
     ["path", place],
     `${name} cannot be tested through router ${path.name}, because the router sent every test packet back to the probing node. That is normal if the probing node also advertises the address`,
   )
+}
+
+function explainLostSize({ service }: DiagnosisInput, { name }: Path, probe: Probe): DiagnosisFinding {
+  const { address, from, lostBytes } = probe
+  return {
+    cause: "large-packets-lost",
+    certainty: "probable",
+    effect: `${service.key} is unreliable at ${address}`,
+    reason: `packets of ${lostBytes} bytes from ${from} to ${name} are lost, probably because of an MTU mismatch`,
+    measured: `${formatPorts([probe])} answers small packets on ${name}, but none of ${lostBytes} bytes (probed from ${from})`,
+    evidence: ["Connections open, and hang at the first large request or TLS handshake."],
+    candidates: [
+      { text: `A switch port or virtual network between ${from} and ${name} has a smaller MTU than the nodes` },
+      { text: "The MTU of the Pod network leaves no room for the header of its tunnel" },
+    ],
+    fix: [],
+    commands: [{ text: "On the nodes, compare the MTUs", run: "ip link" }],
+  }
 }
 
 function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): DiagnosisFinding {
@@ -249,7 +269,11 @@ function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): Di
   const network = {
     text: "The switch or hypervisor drops packets to or from the Service's address, or a NetworkPolicy blocks the test traffic",
   }
-  return { ...uncertain, cause: "node-drops-traffic", candidates: [firewall, proxy, network] }
+  const forwarding = {
+    text: `IP forwarding is off on the interface of ${node} that receives the traffic`,
+    run: `grep . /proc/sys/net/${isIpv6 ? "ipv6" : "ipv4"}/conf/*/forwarding`,
+  }
+  return { ...uncertain, cause: "node-drops-traffic", candidates: [firewall, proxy, forwarding, network] }
 }
 
 /**

@@ -24,6 +24,10 @@ export function checkReturnPath(input: DiagnosisInput, { announcers, leader }: P
     !listServiceAddresses(input).some((address) => isSameFamily(address, input.client ?? ""))
   )
     return [buildUnknownCheck({}, `the Service has no address in the IP family of ${input.client}`)]
+  if (input.client?.includes(":")) {
+    const commands = [{ text: `On ${formatList(announcers)}`, run: `ip -6 route get ${input.client}` }]
+    return [buildUnknownCheck({}, "the route back to an IPv6 client is not checked", { commands })]
+  }
   const ipv4 = listServiceAddresses(input).filter((address) => !address.includes(":"))
   const checks = announcers.flatMap((node) => {
     if (ipv4.length === 0 || client?.address.includes(":")) return []

@@ -13,6 +13,8 @@ export type ProbeResponse =
       readonly segment: TcpSegment
       /** The source MAC of the response. It shares memory with the received frame. */
       readonly mac: Uint8Array
+      /** The Maximum Segment Size option, if the segment has one. */
+      readonly mss?: number
     }
   /** An ICMP error reports that the packet was not delivered. */
   | {
@@ -69,7 +71,21 @@ export function decodeProbeResponse(bytes: Uint8Array): Result<ProbeResponse, Pr
     ack: (flags & tcpFlagBits.ack) !== 0,
     rst: (flags & tcpFlagBits.rst) !== 0,
   }
-  return ok({ kind: "segment", segment, mac })
+  const mss = readMss(content.subarray(tcpHeaderLength, (view.getUint8(12) >> 4) * 4))
+  return ok({ kind: "segment", segment, mac, ...(mss !== undefined && { mss }) })
+}
+
+const optionKinds = { end: 0, padding: 1, mss: 2 }
+
+/** Finds the Maximum Segment Size among a segment's options (RFC 9293 §3.2). */
+function readMss(options: Uint8Array): number | undefined {
+  for (let at = 0; at + 4 <= options.length; ) {
+    const [kind, length = 0, high = 0, low = 0] = options.subarray(at, at + 4)
+    if (kind === optionKinds.end) break
+    if (kind === optionKinds.mss && length === 4) return (high << 8) | low
+    at += kind === optionKinds.padding ? 1 : Math.max(2, length)
+  }
+  return undefined
 }
 
 function decodePacket(bytes: Uint8Array): Result<Packet, ProbeResponseError> {
@@ -95,6 +111,7 @@ export const icmpReasons = {
   noRoute: "no route to the network",
   portClosed: "the destination port is closed",
   prohibited: "a firewall rejected the packet",
+  tooBig: "the packet is too big",
 } as const
 
 /** Descriptions of ICMP errors by type, then by code (https://www.iana.org/assignments/icmp-parameters and icmpv6-parameters). */
@@ -105,6 +122,7 @@ const reasonsIpv4: Reasons = {
     1: "the host does not answer",
     2: "protocol unreachable",
     3: icmpReasons.portClosed,
+    4: icmpReasons.tooBig,
     9: icmpReasons.prohibited,
     10: icmpReasons.prohibited,
     13: icmpReasons.prohibited,
@@ -120,6 +138,7 @@ const reasonsIpv6: Reasons = {
     4: icmpReasons.portClosed,
     other: "destination unreachable",
   },
+  2: { other: icmpReasons.tooBig },
   3: { other: "the TTL expired in transit" },
 }
 

@@ -25,9 +25,14 @@ export const tcpHeaderLength = 20
 const hopLimit = 255
 const window = 64_240
 
-/** Encodes a TCP segment in an Ethernet frame. Both MACs are six bytes. */
-export function buildTcpFrame(destinationMac: Uint8Array, sourceMac: Uint8Array, segment: TcpSegment): Uint8Array {
-  return buildIpFrame(destinationMac, sourceMac, segment, "tcp", encodeTcp)
+/** Encodes a TCP segment in an Ethernet frame, with `dataBytes` zeros as its data. Both MACs are six bytes. */
+export function buildTcpFrame(
+  destinationMac: Uint8Array,
+  sourceMac: Uint8Array,
+  segment: TcpSegment,
+  dataBytes = 0,
+): Uint8Array {
+  return buildIpFrame(destinationMac, sourceMac, segment, "tcp", (...parts) => encodeTcp(...parts, dataBytes))
 }
 
 /** Encodes a frame with a UDP datagram without data (RFC 768), between the addresses and ports of `flow`. */
@@ -66,8 +71,8 @@ function buildIpFrame<Packet extends AddressesAndPorts>(
   })
 }
 
-function encodeTcp(segment: TcpSegment, source: Uint8Array, destination: Uint8Array): Uint8Array {
-  const bytes = new Uint8Array(tcpHeaderLength)
+function encodeTcp(segment: TcpSegment, source: Uint8Array, destination: Uint8Array, dataBytes: number): Uint8Array {
+  const bytes = new Uint8Array(tcpHeaderLength + dataBytes)
   const view = new DataView(bytes.buffer)
   view.setUint16(0, segment.sourcePort)
   view.setUint16(2, segment.destinationPort)

@@ -1,7 +1,9 @@
+import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { PortProbeResult, ProbeResult } from "../../../diagnosis/observations.ts"
 import { formatMac, parseMac } from "../../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip, parseIp } from "../../../protocols/ip.ts"
 import { probePorts } from "../handshakes.ts"
+import { findLostSize } from "../packet-size.ts"
 import { toProbeFailure, type ProbeLink, type ProbeContext, toProbeSuccess, combineProbeResults } from "../context.ts"
 import { openNeighborResolver, findSourceAddress } from "../resolver.ts"
 import { resolveNextHopMac, findRouterPath, selectSourceAddress } from "../router-path.ts"
@@ -66,7 +68,16 @@ async function probeThrough(
     const source = selectSourceAddress(link, getIpFamily(address), address)
     const probed = await probePortsWithRetry(link, { source, destination: address, mac }, context)
     if (!("observation" in probed)) return probed
-    return toProbeSuccess(probed.observation.map((attempt) => ({ ...attempt, mac: formatMac(mac) })))
+    const open = probed.observation.find(({ mss }) => mss !== undefined)
+    const lostBytes =
+      open?.mss === undefined || source === undefined
+        ? undefined
+        : await findLostSize(link, { source, destination: address, mac, port: open.port }, open.mss, context)
+    return toProbeSuccess(
+      probed.observation.map((attempt) =>
+        omitUndefined({ ...attempt, mac: formatMac(mac), lostBytes: attempt === open ? lostBytes : undefined }),
+      ),
+    )
   })
   return combineProbeResults(probes)
 }

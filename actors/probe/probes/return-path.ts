@@ -86,7 +86,11 @@ function listSourceRoutes(
   checkReversePath: (from: string) => ReturnType<ProbeContext["host"]["accepts"]>,
 ): readonly SourceRoute[] {
   // The kernel lists the routes to a prefix by ascending metric. Reverse them, so that the Map keeps the preferred one.
-  const known = new Map(routes.toReversed().map((route) => [route.prefix, route]))
+  // A rule may lead to another table, so a route that discards packets counts only if its prefix has no other.
+  const { discarding = [], usable = [] } = Object.groupBy(routes.toReversed(), ({ interfaceIndex }) =>
+    interfaceIndex === undefined ? "discarding" : "usable",
+  )
+  const known = new Map([...discarding, ...usable].map((route) => [route.prefix, route]))
   const defaultRoute = "0.0.0.0/0"
   const prefixes = [...new Set([...known.keys(), defaultRoute])].flatMap((text) => parsePrefix(text) ?? [])
   const sources = prefixes.flatMap((prefix): SourceRoute[] => {
@@ -95,7 +99,7 @@ function listSourceRoutes(
     // Skip this route if the kernel could not be asked whether `rp_filter` accepts packets from its prefix.
     if (accepted?.ok !== true) return []
     const route = known.get(prefix.text)
-    const returnInterface = route && names.get(route.interfaceIndex)
+    const returnInterface = route?.interfaceIndex === undefined ? undefined : names.get(route.interfaceIndex)
     return [omitUndefined({ prefix: prefix.text, accepted: accepted.value, returnInterface, gateway: route?.gateway })]
   })
   return aggregateSourceRoutes(sources)

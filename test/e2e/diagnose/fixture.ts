@@ -70,6 +70,24 @@ export class Fixture {
     return port
   }
 
+  /** Makes the leader forward the address to an endpoint on another node, on a new segment, as kube-proxy does. */
+  async addProxy(): Promise<string> {
+    await this.addSegment()
+    const { nodes } = this.lab.layout
+    const index = (nodes.indexOf(this.leader) + 1) % nodes.length
+    const address = `10.${this.id}.0.${index + 1}`
+    await this.lab.kube.apply(slice(this.name, [{ address, node: `node-${index + 1}` }]))
+    await sh(
+      this.leader,
+      `sysctl -qw net.ipv4.conf.${this.link}.forwarding=1
+nft 'table ip proxy${this.id} {
+  chain to { type nat hook prerouting priority dstnat; ip daddr ${this.address} dnat to ${address}; }
+  chain from { type nat hook postrouting priority srcnat; ct original ip daddr ${this.address} masquerade; }
+}'`,
+    )
+    return address
+  }
+
   announceByLayer2(advertisement: object = {}, spec: object = {}): Promise<void> {
     const nodeSelectors = [{ matchLabels: { "kubernetes.io/hostname": this.leader.name } }]
     return this.#create(layer2(this.name, { nodeSelectors, ...advertisement }), spec)

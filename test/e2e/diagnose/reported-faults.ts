@@ -14,7 +14,15 @@ export interface ReportedFault {
   readonly build: (scenario: Fixture) => Promise<void>
 }
 
-const ownEndpoints = { selector: null }
+export const ownEndpoints = { selector: null }
+
+/** Builds a layer 2 Service with a firewall rule on a host. `ADDRESS` in the rule stands for the Service's address. */
+export const filtered =
+  (host: (s: Fixture) => LabLayout["client"], text: string, address?: string) => async (s: Fixture) => {
+    s.address = address ?? s.address
+    await s.filter(host(s), text.replace("ADDRESS", s.address))
+    await s.announceByLayer2()
+  }
 
 /** Services by name. They are independent, so that one lab can hold them all. */
 export function reportedFaults({
@@ -35,12 +43,6 @@ export function reportedFaults({
     await sh(s.leader, `sysctl -qw net.ipv4.conf.${s.link}b.rp_filter=1`)
     await s.announceByLayer2()
   }
-  const filtered =
-    (host: (s: Fixture) => LabLayout["client"], text: string, address?: string) => async (s: Fixture) => {
-      s.address = address ?? s.address
-      await s.filter(host(s), text.replace("ADDRESS", s.address))
-      await s.announceByLayer2()
-    }
   async function guarded(s: Fixture) {
     await s.filter(s.leader, `ip daddr ${s.address} ip saddr != ${client.address} drop`)
     await s.announceByLayer2({}, { loadBalancerSourceRanges: [`${client.address}/32`] })

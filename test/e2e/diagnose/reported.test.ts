@@ -1,4 +1,5 @@
 // Faults from users' bug reports, side by side in one lab. None may be called healthy or get a wrong certain cause.
+import type { ExecutionContext } from "ava"
 import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
 import * as actions from "../../../lab/actions.ts"
 import { type TestLab, startTestLab } from "../../../lab/lab.ts"
@@ -7,6 +8,7 @@ import { getServiceIps } from "../../../lab/observe.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 import { diagnoseLab } from "./diagnose-lab.ts"
+import { pathFaults } from "./path-faults.ts"
 import { reportedFaults } from "./reported-faults.ts"
 import { Fixture } from "./fixture.ts"
 
@@ -15,14 +17,15 @@ const test = labTest("bird", "birdc", "nft")
 const verdictOf = (found: Diagnosis | undefined) =>
   found?.state === "broken" ? `${found.certainty} ${found.cause}` : found?.state
 
-test("each reported fault gets the right verdict in the first run", async (t) => {
+/** Builds the faults in a new lab, and checks their verdicts. Returns the lab and the address of its Service `contested`. */
+async function checkFaults(t: ExecutionContext, listFaults: typeof reportedFaults, minReports: number) {
   t.timeout(240_000)
   const lab = await startTestLab(createLabLayout(`reported${process.pid}`, 3), { report: () => undefined })
   t.teardown(() => lab.stop())
   await actions.applyConfiguration(lab)
   await actions.waitForConvergence(lab)
-  const faults = Object.entries(reportedFaults(lab.layout))
-  t.true(faults.filter(([, { report }]) => report !== undefined).length >= 20)
+  const faults = Object.entries(listFaults(lab.layout))
+  t.true(faults.filter(([, { report }]) => report !== undefined).length >= minReports)
   for (const [i, [name, { build }]] of faults.entries()) {
     const scenario = new Fixture(lab, name, i + 1)
     t.teardown(() => scenario.servers.forEach((server) => void server.kill()))
@@ -44,6 +47,16 @@ test("each reported fault gets the right verdict in the first run", async (t) =>
     return verdictOf(found) === verdict && line.test(found?.line ?? "") ? [] : `${verdictOf(found)}: ${found?.line}`
   })
   t.deepEqual((await Promise.all(wrong)).flat(), [])
+  return { lab, last }
+}
+
+// These need a lab of their own, because gossip carries only 16 MACs of a node, and each segment adds one.
+test("each fault on the path gets the right verdict in the first run", async (t) => {
+  await checkFaults(t, pathFaults, 9)
+})
+
+test("each reported fault gets the right verdict in the first run", async (t) => {
+  const { lab, last } = await checkFaults(t, reportedFaults, 20)
 
   // `troupe diagnose` needs three recorded overwrites. The controller may not record an overwrite during its own write.
   for (let round = 0; round < 5; round++) {

@@ -97,5 +97,9 @@ test("each graph of the dashboard has a legend, and the rows for BGP and BFD fol
   t.true(graphs.length > 0)
   for (const { title, options } of graphs) t.true(options?.legend?.showLegend, title)
   const rows = panels.flatMap(({ type, title }) => (type === "row" ? title : []))
-  for (const name of ["BGP", "BFD"]) t.true(rows.some((title) => title.includes(name)), name)
+  for (const name of ["BGP", "BFD"])
+    t.true(
+      rows.some((title) => title.includes(name)),
+      name,
+    )
 })

@@ -182,7 +182,9 @@ requires(linux)(
     ])
       t.regex(one.out, expected)
 
-    const json = JSON.parse((await troupeUntil(/"groups"/, "status", "bgp", "router", "--routes", "--output", "json")).out)
+    const json = JSON.parse(
+      (await troupeUntil(/"groups"/, "status", "bgp", "router", "--routes", "--output", "json")).out,
+    )
     t.like(json[0], { node: "alpha", session: { name: "router", state: "established", ups: 2, downs: 1 } })
     t.deepEqual(json[0].routes.groups[0].sent, ["192.0.2.10/32"])
     const unknown = await troupeUntil(/No BGP session/, "status", "bgp", "other")
@@ -201,13 +203,18 @@ requires(linux)(
 
     let ofCluster = ""
     const args = ["status", "bgp", "--objects", "--kubeconfig", path.join(directory, "kubeconfig")]
-    await until("the speaker has written how its sessions stand", async () => {
-      ofCluster = (await troupe(...args)).out.replaceAll(/ +/g, " ")
-      return (
-        ofCluster.includes(`alpha router ${address} Established`) && ofCluster.trim().endsWith(`(resolved): ${down}`) &&
-        ofCluster.includes("refusing on alpha: failed")
-      )
-    }, boundMs)
+    await until(
+      "the speaker has written how its sessions stand",
+      async () => {
+        ofCluster = (await troupe(...args)).out.replaceAll(/ +/g, " ")
+        return (
+          ofCluster.includes(`alpha router ${address} Established`) &&
+          ofCluster.trim().endsWith(`(resolved): ${down}`) &&
+          ofCluster.includes("refusing on alpha: failed")
+        )
+      },
+      boundMs,
+    )
     t.regex(
       ofCluster,
       new RegExp(

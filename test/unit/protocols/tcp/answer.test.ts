@@ -77,6 +77,21 @@ test("arbitrary bytes never throw, and a truncated frame is an error", (t) => {
     t.false(decodeProbeResponse(whole.subarray(0, length)).ok, `${length} bytes`)
 })
 
+test("a SYN can carry zeros, and the Maximum Segment Size is read from any place among the options", (t) => {
+  const frame = buildTcpFrame(them, us, syn(), 1_460)
+  t.is(frame.length, 1_514)
+  t.is(computeInternetChecksum(6 + 1_480, frame.subarray(26, 34), frame.subarray(34)), 0)
+  const readMss = (...options: readonly number[]) => {
+    frame[14 + 20 + 12] = (5 + options.length / 4) << 4
+    frame.set(options, 54)
+    const answer = decodeProbeResponse(frame)
+    return answer.ok && answer.value.kind === "segment" ? answer.value.mss : answer
+  }
+  t.is(readMss(2, 4, 5, 180), 1_460)
+  t.is(readMss(1, 3, 3, 7, 2, 4, 5, 0), 1_280)
+  t.is(readMss(8, 0, 0, 0, 2, 4, 5, 0), undefined)
+})
+
 /** Builds a router's ICMP error (RFC 792, RFC 4443 §3.1). */
 function icmp(by: Ip, type: number, code: number, about: TcpSegment): Uint8Array {
   const six = by.includes(":")
