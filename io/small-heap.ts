@@ -3,7 +3,9 @@
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8"
 import { runInNewContext } from "node:vm"
 
-const checkEveryMs = 30_000
+const startMs = 30_000
+/** A compaction takes up to 0.1 s of CPU time on all threads. One every 30 s would double the cost of an idle controller. */
+const checkEveryMs = 180_000
 /** `--optimize-for-size` makes V8 collect more often, which would slow the start. */
 const optimizeForSizeDelayMs = 10_000
 /** A larger heap is left to V8's incremental collector, because the pause of a compaction grows with the heap. */
@@ -33,20 +35,22 @@ export function dropStartupCode(): void {
  * thread. The layer 2 and BFD threads must not call this, because of the pauses.
  */
 export function keepHeapCompact(): void {
-  let compactBytes: number | undefined
-  setInterval(() => {
+  let compactBytes = 0
+  const check = (compact: () => void) => {
     const bytes = readOldBytes()
-    if (bytes > maxHeapBytes || bytes < (compactBytes ?? 0) + minGrowthBytes) return
-    if (compactBytes === undefined) dropStartupCode()
-    else compactHeap()
-    compactBytes = readOldBytes()
-  }, checkEveryMs).unref()
+    if (bytes >= compactBytes + minGrowthBytes && bytes <= maxHeapBytes) {
+      compact()
+      compactBytes = readOldBytes()
+    }
+    setTimeout(check, checkEveryMs, compactHeap).unref()
+  }
+  setTimeout(check, startMs, dropStartupCode).unref()
 }
 
 /** Returns the size of the heap without its young generation, which fills and empties all the time. */
 const readOldBytes = (): number =>
   getHeapSpaceStatistics().reduce(
-    (sum, space) => sum + (space.space_name.startsWith("new_") ? 0 : space.physical_space_size),
+    (sum, space) => sum + (space.space_name.startsWith("new_") ? 0 : space.space_used_size),
     0,
   )
 

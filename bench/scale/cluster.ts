@@ -97,6 +97,14 @@ export async function startBenchCluster() {
     kubeconfig: server.kubeconfig,
     create,
     patch,
+    /** Counts the objects of one of MetalLB's resources. */
+    async count(resource: string): Promise<number> {
+      const path = `/apis/metallb.io/v1beta1/${resource}`
+      const answer = await client.request({ verb: "list", path, query: { limit: 1 }, resource })
+      if (!answer.ok) return 0
+      const { items, metadata } = answer.value as { items: unknown[]; metadata: { remainingItemCount?: number } }
+      return items.length + (metadata.remainingItemCount ?? 0)
+    },
     /** Adds a Service that waits for an address from a controller. */
     async requestService(index: number): Promise<void> {
       await create(sliceObject(index))

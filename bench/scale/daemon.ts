@@ -76,7 +76,7 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
     ...first,
     `--namespace=${systemNamespace}`,
     ...(role === "speaker"
-      ? [`--node-name=${netns}`, `--pod-name=pod-${node}`, "--boot-window-seconds=0"]
+      ? [`--node-name=${netns}`, `--pod-name=pod-${node}`, ...(program.isTroupe ? ["--boot-window-seconds=0"] : [])]
       : ["--webhook-mode=disabled"]),
     // Several controllers run side by side, and a standby would use less than a leader.
     ...(role === "controller" && program.isTroupe ? ["--leader-elect=false"] : []),
