@@ -129,7 +129,7 @@ spec:
           resources:
             requests:
               cpu: 50m
-              memory: 64Mi
+              memory: 80Mi
           # NET_RAW is for packet sockets: ARP and NDP.
           securityContext:
             allowPrivilegeEscalation: false

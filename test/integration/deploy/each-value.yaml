@@ -653,7 +653,7 @@
     - "DaemonSet metallb-speaker: pod.securityContext.runAsUser 1000, was 65534"
 - values: {speaker: {resources: {requests: {memory: 128Mi}}}}
   changes:
-    - "DaemonSet metallb-speaker: pod.containers[speaker].resources.requests.memory 128Mi, was 64Mi"
+    - "DaemonSet metallb-speaker: pod.containers[speaker].resources.requests.memory 128Mi, was 80Mi"
 - values: {speaker: {nodeSelector: {zone: a}}}
   changes:
     - "DaemonSet metallb-speaker: pod.nodeSelector.zone a new"
