@@ -71,9 +71,10 @@ async function startDaemons(cluster: BenchCluster, program: Program, log: (text:
 async function keepChanging(cluster: BenchCluster, perMinute: number): Promise<never> {
   for (let oldest = 0; ; oldest++) {
     const due = setTimeout(60_000 / perMinute)
-    await cluster.requestService(oldest + services)
-    await cluster.moveEndpoints(oldest + services / 2, oldest % nodes.length)
-    await cluster.deleteService(oldest)
+    // An API server that stalls on a busy machine must not end a long run.
+    await cluster.requestService(oldest + services).catch(console.error)
+    await cluster.moveEndpoints(oldest + services / 2, oldest % nodes.length).catch(console.error)
+    await cluster.deleteService(oldest).catch(console.error)
     await due
   }
 }

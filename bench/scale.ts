@@ -119,7 +119,12 @@ async function bgp(cluster: BenchCluster): Promise<void> {
       const daemon = await startDaemon(cluster, program, 0, { gossip: true, flags: ["--port=9120"] })
       await pollUntil("waiting for the routes", 300_000, async () => router().routes === count, 1000)
       for (const resource of ["servicel2statuses", "servicebgpstatuses"])
-        await pollUntil(`waiting for ${resource}`, 1_800_000, async () => (await cluster.count(resource)) >= count, 3000)
+        await pollUntil(
+          `waiting for ${resource}`,
+          1_800_000,
+          async () => (await cluster.count(resource)) >= count,
+          3000,
+        )
       await daemon.idle()
       record(`${size}: start, CPU ms`, daemon, daemon.cpuMs())
       record(`${size}: start, peak RSS, MiB`, daemon, daemon.memoryMib("VmHWM"))
