@@ -3,6 +3,7 @@ import { type MetricsExporter, type MetricSamples, toSingleSample, toSamplesByKe
 import type { Leadership } from "../leadership.ts"
 import { exportClientMetrics } from "./metrics.ts"
 import type { WorkQueueMetrics } from "./work.ts"
+import { apiGroup } from "../../common/api-group.ts"
 
 /** Metrics that only the leading controller has. */
 export interface LeaderMetrics {
@@ -95,7 +96,7 @@ export function exportAllocatorMetrics(
   )
   exporter.counter(
     "troupe_renumbered_addresses_total",
-    "Addresses that a pool with troupe.dev/keep-host-bits replaced, by host_part (kept or changed)",
+    `Addresses that a pool with ${apiGroup}/keep-host-bits replaced, by host_part (kept or changed)`,
     ["host_part"],
     toSamplesByKey(renumbered),
   )
