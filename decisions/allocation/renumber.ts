@@ -46,7 +46,7 @@ export const listSuccessors = (service: ParsedService, address: Ip, pools: Pools
     .map(([, rebased]) => rebased)
 
 /** Returns true if the address is in no pool, and a pool that the Service may use keeps the host bits of its family. */
-export const isRenumbered = (service: ParsedService, address: Ip, pools: Pools): boolean =>
+const isRenumbered = (service: ParsedService, address: Ip, pools: Pools): boolean =>
   findPool(pools, [address]) === undefined &&
   pools
     .values()

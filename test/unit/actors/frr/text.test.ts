@@ -202,4 +202,5 @@ test("the user's lines replace a route map entry with the opposite action, and t
 test("with graceful restart, the routes and their attributes are loaded before a session can start", (t) => {
   const text = textOf(withSession(exampleRouter, { gracefulRestart: { seconds: 120 } }))
   t.regex(text, /network 198[^]*-out out[^]*activate/)
+  t.regex(text, /^ {2}coalesce-time 0$/m, "and are sent without a delay")
 })
