@@ -93,8 +93,9 @@ function readExcluded(list: string, addError: AddError): readonly Prefix[] | und
 
 function readNetworks(list: string | undefined, blocks: readonly Prefix[], addError: AddError): Pool["networks"] {
   if (list === undefined) return undefined
-  const fail = (rule: string) =>
-    void addError("metadata.annotations", `invalid ${hostBitsAnnotation} ${quoteGoString(list)}: ${rule}`)
+  const fail = (rule: string): undefined => {
+    addError("metadata.annotations", `invalid ${hostBitsAnnotation} ${quoteGoString(list)}: ${rule}`)
+  }
   const networks: Partial<Record<IpFamily, Prefix>> = {}
   const seen = new Set<string>()
   for (const entry of list.split(",")) {
