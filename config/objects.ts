@@ -111,6 +111,7 @@ export interface ParsedNamespace {
 export interface ParsedSpeakerPod {
   readonly name: string
   readonly podIP: string
+  readonly isDeleted?: true
 }
 
 /** A custom resource that has passed only the schema validation of its CRD. */

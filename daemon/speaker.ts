@@ -17,7 +17,7 @@ import { disableParallelGc } from "../io/priority.ts"
 import { chaosAccount } from "../kubernetes/client/connection/debug-token.ts"
 import { createAccessCheck } from "../kubernetes/client/connection/access.ts"
 import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
-import { isPodDeleted } from "../kubernetes/client/writers/own-pod.ts"
+import { watchPodDeletion } from "../kubernetes/client/writers/own-pod.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { createRealEnvironment } from "../supervision/real-environment.ts"
 import type { ActorRef } from "../supervision/reference.ts"
@@ -109,6 +109,11 @@ export async function runSpeaker(context: DaemonContext<SpeakerFlags>): Promise<
     }),
   )
   setInterval(() => api.checkConnection(), apiHealthCheckMs).unref()
+  const isPodDeleted = watchPodDeletion(cluster, api, {
+    namespace,
+    name: flags.text("pod-name"),
+    labelSelector: gossip && flags.text("ml-labels"),
+  })
   const frr = backend.kind === "frr-k8s" ? api.frrK8s({ namespace: backend.namespace, nodeName }) : sidecar
   const previous = { namespace: flags.text("frrk8s-namespace"), nodeName }
   const takenOver =
@@ -246,10 +251,7 @@ export async function runSpeaker(context: DaemonContext<SpeakerFlags>): Promise<
       ],
       async beforeStop({ reason }) {
         // A reboot sends SIGTERM too, but deletes no Pod.
-        const isRestart =
-          reason === "SIGTERM"
-            ? flags.boolean("assume-restart") || (await isPodDeleted(cluster, namespace, flags.text("pod-name")))
-            : undefined
+        const isRestart = reason === "SIGTERM" ? flags.boolean("assume-restart") || (await isPodDeleted()) : undefined
         await querySpeaker<{ readonly kind: "shut-down" }>((replyTo) => ({ kind: "shutdown", isRestart, replyTo }))
         await history.recordShutdown()
       },

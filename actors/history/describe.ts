@@ -20,6 +20,7 @@ const detailedTypes: ReadonlySet<HistoryEntry["type"]> = new Set([
   "address-kept",
   "handed-back",
   "split-brain",
+  "stood-in",
 ] as const)
 
 function describeAction(entry: HistoryEntry, daemonName: string): string {
@@ -57,6 +58,8 @@ function describeAction(entry: HistoryEntry, daemonName: string): string {
       return entry.to === undefined
         ? `${daemonName} stops answering ARP or NDP for ${entry.ips.join(", ")}`
         : `${daemonName} stops answering ARP or NDP for ${entry.ips.join(", ")}, because ${entry.to} has taken over`
+    case "stood-in":
+      return `${daemonName} stands in for the speaker of ${entry.node}, which keeps ${entry.ips.length > 2 ? `${entry.ips.length} addresses` : entry.ips.join(", ")}`
     case "conflict":
       return `${daemonName} detects an address conflict with ${entry.mac} for ${entry.ips.join(", ")}`
     case "split-brain":

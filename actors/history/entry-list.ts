@@ -147,6 +147,7 @@ function getSubject(entry: HistoryEntry): string | undefined {
     case "taken-over":
     case "handed-back":
     case "handed-over":
+    case "stood-in":
     case "conflict":
     case "split-brain":
     case "routes-sent":

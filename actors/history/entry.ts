@@ -55,6 +55,8 @@ type Layer2HistoryEntry =
   | { readonly type: "handed-back"; readonly ips: readonly string[]; readonly to: string }
   /** This node stopped answering ARP and NDP for the addresses after a leader change. `to` is absent if no takeover was seen. */
   | { readonly type: "handed-over"; readonly ips: readonly string[]; readonly to?: string }
+  /** This node began to answer with the MAC of `node`, whose speaker is gone. The traffic stays on `node`. */
+  | { readonly type: "stood-in"; readonly ips: readonly string[]; readonly node: string }
   /** A host that is not a speaker claims an address that this node announces. */
   | { readonly type: "conflict"; readonly ips: readonly string[]; readonly mac: string }
   /** Another node, `node`, also answers ARP or NDP for the addresses, although gossip reports that node as dead. */
@@ -89,6 +91,7 @@ const fields: Readonly<Record<HistoryEntry["type"], readonly string[]>> = {
   "taken-over": ["ips", "from"],
   "handed-back": ["ips", "to"],
   "handed-over": ["ips"],
+  "stood-in": ["ips", "node"],
   conflict: ["ips", "mac"],
   "split-brain": ["ips", "node"],
   "session-up": ["peer", "address"],

@@ -50,6 +50,9 @@ export function reconstructState(entries: readonly SourcedHistoryEntry[], atMs: 
       case "taken-over":
         change(entry.ips, (address) => ({ ...address, layer2: by }))
         break
+      case "stood-in":
+        change(entry.ips, (address) => ({ ...address, layer2: entry.node }))
+        break
       case "handed-back":
       case "handed-over":
         change(entry.ips, (address) => replaceAnnouncer(address, by, entry.to))

@@ -29,8 +29,9 @@ export function buildLayer2Entry({ atMs, interface: name, event }: Layer2Event):
     }
     case "split-brain":
       return { atMs, type: "split-brain", ips: [event.ip], node: event.node, reason: `on interface ${name}` }
-    case "contested":
     case "standing-in":
+      return { atMs, type: "stood-in", ips: event.ips, node: event.node, reason: `on interface ${name}` }
+    case "contested":
     case "returned":
     case "paused":
       return undefined

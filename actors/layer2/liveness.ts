@@ -378,7 +378,7 @@ class LivenessState implements SegmentEnvironment {
     if (this.#current === undefined) return
     const [{ name }, { mac }] = [this.#current.link, this.#current.desired]
     logLivenessEvent(event, { interface: name, ownMAC: mac }, this.#context.log)
-    if (event.kind === "paused" || event.kind === "standing-in") return
+    if (event.kind === "paused") return
     const atMs = this.#context.environment.clock.wallMs()
     this.#context.send(this.#config.reporter, { kind: "layer2-event", atMs, interface: name, mac, event })
   }

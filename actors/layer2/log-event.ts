@@ -69,6 +69,7 @@ export function logLivenessEvent(event: LivenessEvent, logFields: Readonly<Recor
         event: "standIn",
         node: event.node,
         mac: event.mac,
+        addresses: event.ips.length,
         ...logFields,
       })
     case "returned":

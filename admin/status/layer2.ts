@@ -29,8 +29,19 @@ export function describeLayer2(statuses: readonly SpeakerStatus[]): string {
   const all = mergeLayer2States(statuses).filter(({ service, nodes }) => nodes.length > 0 || !byBgp.has(service))
   if (all.length === 0) return "No address is announced by layer 2."
   const head = ["SERVICE", "ADDRESS", "NODE", "INTERFACES", "STANDBY"]
+  const standIns = new Map(
+    statuses.flatMap(
+      ({ node, liveness }) => liveness?.report?.standingIn?.map((ip) => [ip, `${node} (stand-in)`] as const) ?? [],
+    ),
+  )
   const rows = all.flatMap(({ service, ips, nodes, interfaces, next }) =>
-    ips.map((ip) => [service, ip, nodes.join(", ") || "<none>", interfaces, next.slice(0, 2).join(", ") || "-"]),
+    ips.map((ip) => [
+      service,
+      ip,
+      standIns.get(ip) ?? (nodes.join(", ") || "<none>"),
+      interfaces,
+      next.slice(0, 2).join(", ") || "-",
+    ]),
   )
   const silent = all.flatMap(({ service, reasons }) => reasons.map((reason) => `${service}: ${reason}`))
   return [formatTable([head, ...rows]), ...(silent.length === 0 ? [] : ["", ...silent])].join("\n")

@@ -1,4 +1,6 @@
 import type { FailureCause } from "../../protocols/heartbeat/message.ts"
+import type { Machine } from "./machines.ts"
+import type { MonitoredPeer } from "./peer.ts"
 
 const causes: Readonly<Record<FailureCause, string>> = {
   "process-dead": "the speaker that announced the address has died",
@@ -11,3 +13,10 @@ const causes: Readonly<Record<FailureCause, string>> = {
 
 /** Describes why a node lost an address, as a clause for Events and the history. */
 export const describeCause = (cause: FailureCause): string => causes[cause]
+
+export function findCause(peer: MonitoredPeer | undefined, machine: Machine | undefined): FailureCause {
+  if (peer?.failure === undefined) return "released"
+  if (peer.mac === undefined) return "not-on-segment"
+  if (machine?.state !== "up") return "node-gone"
+  return machine.isRefused ? "process-dead" : "heartbeat-timeout"
+}

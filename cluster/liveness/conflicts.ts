@@ -57,13 +57,13 @@ export class ConflictHandler {
       lookup.mac = mac
       this.#names = undefined
     }
-    if (!this.#ownership.table.has(ip)) return
+    if (!this.#ownership.table.ranks.has(ip)) return
     const name = this.#findMemberName(mac)
     // A reply with a speaker's MAC is no conflict: a switch, a kernel or a stand-in may have sent it.
     if (name !== undefined && !gratuitous) return this.#ownership.onReply(ip, name, mac)
     if (name !== undefined) this.#ownership.onAnnouncement(ip, name, mac)
     if (gratuitous) this.#ownership.onSuccessor(ip, name, mac)
-    if (!this.#ownership.isAnnounced(ip) && this.#ownership.getState(ip) !== "ceased") return
+    if (!this.#ownership.table.isAnnounced(ip) && this.#ownership.table.getState(ip) !== "ceased") return
     const dispute = this.#disputes.get(ip) ?? createDispute()
     if (dispute.claim !== undefined) return
     dispute.claim = claim
@@ -100,25 +100,26 @@ export class ConflictHandler {
       dispute.dueMs = nowMs + graceMs
       return
     }
-    if (name !== undefined && gratuitous && this.#ownership.isAnnounced(ip))
+    if (name !== undefined && gratuitous && this.#ownership.table.isAnnounced(ip))
       this.#ownership.onAnnouncement(ip, name, mac)
-    if (this.#ownership.isAnnounced(ip)) {
+    if (this.#ownership.table.isAnnounced(ip)) {
       if (name === undefined) this.#onConflict(dispute, claim, nowMs)
       else if (gratuitous && this.#context.config.liveness) this.#onContest(dispute, claim, name, nowMs)
     }
     dispute.claim = undefined
-    dispute.dueMs = nowMs + (this.#ownership.getState(ip) === "ceased" ? ceaseMs : defendIntervalMs)
+    dispute.dueMs = nowMs + (this.#ownership.table.getState(ip) === "ceased" ? ceaseMs : defendIntervalMs)
   }
 
   /** Defends the address against a lower-ranked speaker, unless that one may believe that it ranks higher. */
   #onContest(dispute: Dispute, { ip, mac }: AddressClaim, by: string, nowMs: number): void {
     const { host, counts, members } = this.#context
-    const isDisputed = this.#ownership.table.get(ip)?.aheadWithStaleGossip?.includes(by) === true
+    const isDisputed = this.#ownership.table.ranks.get(ip)?.aheadWithStaleGossip?.includes(by) === true
     const defended = !isDisputed && dispute.defenses++ < maxDefenses
     counts.contests++
     if (defended) {
       dispute.defendedMs = nowMs
-      this.#ownership.reclaim(ip)
+      // A running burst keeps its schedule.
+      if (!this.#ownership.reannounce(ip)) host.announce(ip, "once")
     }
     if (nowMs - dispute.reportedMs < defendIntervalMs) return
     dispute.reportedMs = nowMs

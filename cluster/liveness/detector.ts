@@ -98,6 +98,12 @@ export class FailureDetector {
     return this.#subjects.filter((peer) => peer.isResponsive).map(({ name }) => name)
   }
 
+  /** True if nothing arrives on this link, although gossip knows of live speakers. A single silent one may be at fault itself. */
+  get isDeaf(): boolean {
+    const isAlive = ({ name }: MonitoredPeer) => this.#context.members.get(name)?.state === "alive"
+    return this.link.isCutOff && this.#subjects.length > 1 && this.#subjects.some(isAlive)
+  }
+
   get #intervalMs(): number {
     const { detectionMs } = this.#context.config
     return getPingIntervalMs(Math.min(detectionMs, ...this.#subjects.map((peer) => peer.detectionMs ?? detectionMs)))
@@ -292,7 +298,7 @@ export class FailureDetector {
     }
     if (wasSilent && this.responsive.length === 0) this.#discount(nowMs - this.#lastAckMs)
     if (this.#isReplaced(peer)) peer.replacedUntilMs = Math.max(peer.replacedUntilMs, wasSilent ? nowMs + maxAgeMs : 0)
-    this.#lastAckMs = nowMs
+    this.#lastAckMs = peer.heardMs = nowMs
     this.link.end()
     // The ack of a speaker that was paused says nothing about the network.
     if (!wasSilent || peer.ackedMs === -Infinity) peer.addRoundTrip(nowMs - ack.sentMs)
@@ -351,9 +357,11 @@ export class FailureDetector {
   }
 
   #confirm(by: string, suspects: readonly HeartbeatSuspect[], atMs: number): void {
-    for (const { name, cause, isConfirmed: isFinal = false } of suspects) {
-      const suspicion = this.peers.get(name)?.suspicion
+    for (const { name, cause, isConfirmed = false } of suspects) {
+      const { suspicion, heardMs = 0, detectionMs = 0 } = this.peers.get(name) ?? {}
       if (suspicion === undefined || cause === undefined) continue
+      // The other's verdict may be about an earlier silence.
+      const isFinal = isConfirmed && atMs - heardMs >= detectionMs
       suspicion.confirmation = { by, atMs, isFinal }
       if (suspicion.pings > 1 && (isFinal || suspicion.expiredMs !== undefined)) suspicion.dueMs = atMs
     }

@@ -30,6 +30,8 @@ export class MonitoredPeer {
   pingedMs = -Infinity
   /** The send time of the newest ping that it has acknowledged. */
   ackedMs = -Infinity
+  /** When that ack arrived. */
+  heardMs = -Infinity
   /** When another speaker last asked about it. */
   queriedMs = -Infinity
   suspicion: PeerSuspicion | undefined

@@ -68,7 +68,7 @@ export class ReachabilityChecker {
   takeSample(): Ip | undefined {
     const { host } = this.#context
     if (host.nowMs() < this.#nextSampleMs) return undefined
-    const ip = this.#samples?.next().value ?? (this.#samples = this.#ownership.listAnnounced()).next().value
+    const ip = this.#samples?.next().value ?? (this.#samples = this.#ownership.table.listAnnounced()).next().value
     if (ip !== undefined) this.#nextSampleMs = host.reserveCheckMs()
     return ip
   }

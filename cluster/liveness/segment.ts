@@ -55,7 +55,7 @@ export class SegmentLiveness {
   }
 
   get answering(): ElectionOverrides {
-    return this.#ownership.answering
+    return this.#ownership.table.overrides
   }
 
   get reachability(): ReachabilityResult {
@@ -89,11 +89,12 @@ export class SegmentLiveness {
     const [ownership, { peers, responsive, link }] = [this.#ownership, this.#detector]
     this.#context.config = config
     if (this.#members === undefined && config.liveness && members.length > 0) ownership.beginQuiet()
-    const removedIps = removed ?? new Set(ownership.table.keys()).difference(new Set(addresses.map(({ ip }) => ip)))
-    for (const ip of removedIps) ownership.remove(ip)
+    const removedIps =
+      removed ?? new Set(ownership.table.ranks.keys()).difference(new Set(addresses.map(({ ip }) => ip)))
+    for (const ip of removedIps) ownership.table.remove(ip)
     for (const watched of addresses) {
       const { ip } = watched
-      ownership.upsert(watched, inherited?.taken.has(ip) === true || inherited?.handingOver?.has(ip) === true)
+      ownership.table.upsert(watched, inherited?.taken.has(ip) === true || inherited?.handingOver?.has(ip) === true)
     }
     if (members !== this.#members || config.liveness !== previous.liveness) {
       this.#members = members
@@ -109,8 +110,8 @@ export class SegmentLiveness {
       this.#detector.update(before)
       this.#conflicts.invalidate()
       ownership.evaluateAll()
-      for (const ip of mayHaveLost && !link.isCutOff ? ownership.listAnnounced() : [])
-        if (host.isOnLink(ip) && ownership.getState(ip) === "own") ownership.reannounce(ip, minPingIntervalMs)
+      for (const ip of mayHaveLost && !link.isCutOff ? ownership.table.listAnnounced() : [])
+        if (host.isOnLink(ip) && ownership.table.getState(ip) === "own") ownership.reannounce(ip, minPingIntervalMs)
     }
     for (const { ip } of addresses) ownership.evaluate(ip)
   }
@@ -124,13 +125,13 @@ export class SegmentLiveness {
   onClaim(claim: AddressClaim): void {
     if (claim.mac === this.#context.config.mac) return
     this.#reachability.onClaim(claim.ip)
-    this.#ownership.standInCheck.onClaim(claim.ip)
+    this.#ownership.standIn.onClaim(claim.ip)
     this.#conflicts.onClaim(claim)
   }
 
   /** Handles a request from `mac` that this node has answered as a stand-in. */
   onRequest(ip: Ip, mac: string): void {
-    this.#ownership.onRequest(ip, mac)
+    if (this.#ownership.standIn.onRequest(ip, mac)) this.#ownership.evaluateAll()
   }
 
   /** It is not called for a probe that times out. */
@@ -150,11 +151,11 @@ export class SegmentLiveness {
       listQueriedPeers: () => this.#ownership.queries.keys(),
       buildPingPayload: (name) => ({
         addresses: this.#ownership.buildPingPayload(name),
-        sample: name === this.#detector.responsive[0] ? this.#ownership.findUncheckedStandIn() : undefined,
+        sample: name === this.#detector.responsive[0] ? this.#ownership.standIn.findUnchecked() : undefined,
       }),
       buildAckPayload: (ping) => {
         const addresses = this.#ownership.buildAckPayload(ping)
-        if (ping.sample !== undefined && this.#ownership.standInCheck.ask(ping.sample))
+        if (ping.sample !== undefined && this.#ownership.standIn.ask(ping.sample))
           return { addresses, sample: ping.sample, hasReply: true }
         return {
           addresses,
@@ -163,7 +164,7 @@ export class SegmentLiveness {
       },
       onAck: (ack) => {
         this.#ownership.onAck(ack)
-        if (ack.hasReply && ack.sample !== undefined) this.#ownership.standInCheck.onPassed(ack.sample)
+        if (ack.hasReply && ack.sample !== undefined) this.#ownership.standIn.onPassed(ack.sample)
         else this.#reachability.onAck(ack)
       },
       onPeerChange: (peer) => {

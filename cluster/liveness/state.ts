@@ -172,7 +172,7 @@ export type LivenessEvent =
       readonly mac?: string
       readonly afterMs: number
     }
-  | { readonly kind: "standing-in"; readonly node: string; readonly mac: string }
+  | { readonly kind: "standing-in"; readonly node: string; readonly mac: string; readonly ips: readonly Ip[] }
   /** This node is back after it was paused or cut off for its detection time. */
   | { readonly kind: "returned"; readonly wasReplaced: boolean }
   | { readonly kind: "paused"; readonly lateMs: number }

@@ -307,8 +307,9 @@ function buildServiceModel(
   const connected = bgp
     .map(({ node, peers }) => ({ node, peers: peers.filter((router) => !down.has(getSessionKey({ node, router }))) }))
     .filter(({ peers }) => peers.length > 0)
+  const speakers = [...layer2, ...moved.flatMap(({ standIn }) => standIn ?? [])]
   const problem =
-    addresses.length === 0 ? pendingReason : findAnnouncementProblem(layer2, bgp.length, connected.length, context)
+    addresses.length === 0 ? pendingReason : findAnnouncementProblem(speakers, bgp.length, connected.length, context)
   return omitUndefined({
     key,
     addresses,

@@ -50,9 +50,10 @@ export function watchCluster(
   const isInScope = filters.length > 0 ? createScopeFilter(scope) : undefined
   const takeovers = new TakeoverTracker(onChange)
   const followed = watchObjects(cluster, installNamespace, (object, before) => {
-    if (object?.["kind"] === "ServiceL2Status") takeovers.onStatusWritten(findServiceAddresses(objects, object))
+    if (object?.["kind"] === "ServiceL2Status")
+      takeovers.onStatusWritten(findServiceAddresses(objects, object), getStatusNode(object))
     else if (object === undefined && before?.["kind"] === "ServiceL2Status")
-      takeovers.onStatusDeleted(findServiceAddresses(objects, before), asString(getObjectAt(before, "status")["node"]))
+      takeovers.onStatusDeleted(findServiceAddresses(objects, before), getStatusNode(before))
     onChange()
   })
   const { objects, isComplete } = followed
@@ -96,6 +97,8 @@ export function watchCluster(
     },
   }
 }
+
+const getStatusNode = (object: JsonObject): string => asString(getObjectAt(object, "status")["node"])
 
 /** Returns the addresses of the Service that a status object, such as a ServiceL2Status, refers to. */
 function findServiceAddresses(objects: ObjectSet, status: JsonObject): readonly string[] {

@@ -8,6 +8,8 @@ export interface Layer2Announcer {
   readonly node: string
   /** The reason why the node took over the address, if the history records one. */
   readonly reason?: string
+  /** The node that answers with the MAC of `node`, whose speaker is gone. */
+  readonly standIn?: string
 }
 
 /**
@@ -30,13 +32,19 @@ export class TakeoverTracker {
     for (const entry of entries)
       if (entry.type === "taken-over")
         this.#set(entry.ips, omitUndefined({ node: entry.by, reason: entry.reason || undefined }))
+      else if (entry.type === "stood-in") this.#set(entry.ips, { node: entry.node, standIn: entry.by })
+      else if (entry.type === "announcement-started" && entry.protocol === "layer2")
+        this.onStatusWritten(
+          entry.ips.filter((ip) => this.#answering.get(ip)?.standIn),
+          entry.by,
+        )
       else if ((entry.type === "handed-back" || entry.type === "handed-over") && entry.to !== undefined)
         this.#set(entry.ips, { node: entry.to })
   }
 
-  /** Stops overriding the announcing node that the UI shows for `ips`, because their ServiceL2Status is now up to date. */
-  onStatusWritten(ips: readonly string[]): void {
-    for (const ip of ips) this.#answering.delete(ip)
+  /** Lets the ServiceL2Status of `node` decide again. That of a stand-in does not count, because the traffic has not moved. */
+  onStatusWritten(ips: readonly string[], node: string): void {
+    for (const ip of ips) if (this.#answering.get(ip)?.standIn !== node) this.#answering.delete(ip)
   }
 
   /**

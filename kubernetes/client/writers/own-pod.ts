@@ -1,5 +1,6 @@
 import type { Log } from "../../../common/log.ts"
 import { ok, type Result } from "../../../common/result.ts"
+import type { ClusterApi, ClusterHandlers } from "../../../config/cluster-api.ts"
 import type { ApiClient } from "../connection/api-client.ts"
 import { type ApiFailure, isNotFound } from "../connection/failure.ts"
 import { getObjectAt } from "../connection/json.ts"
@@ -41,16 +42,34 @@ export function createPodOwnerLookup(
 /** A stopping speaker has two seconds, and needs most of them for other things. */
 const deletionCheckMs = 400
 
+interface OwnPod {
+  readonly namespace: string
+  readonly name: string
+  /** That of the speakers' Pods, if they are watched anyway. */
+  readonly labelSelector: string | undefined
+}
+
 /**
- * Asks the API server whether the Pod is being deleted or is gone, because a watch could lag behind the kubelet's.
- * Returns undefined if that is not known.
+ * Returns a function that tells whether the Pod is being deleted or is gone, or undefined if that is not known. Unless the watch
+ * has seen the deletion, it asks the API server, because the watch could lag behind the kubelet's.
  */
-export async function isPodDeleted(cluster: ApiClient, namespace: string, name: string): Promise<boolean | undefined> {
-  if (name === "") return undefined
-  const path = `/api/v1/namespaces/${namespace}/pods/${name}`
-  const signal = AbortSignal.timeout(deletionCheckMs)
-  const fetched = await cluster.request({ verb: "get", path, resource: "pods", signal })
-  return fetched.ok
-    ? "deletionTimestamp" in getObjectAt(fetched.value, "metadata")
-    : isNotFound(fetched.error) || undefined
+export function watchPodDeletion(
+  cluster: Pick<ApiClient, "request">,
+  api: Pick<ClusterApi, "watch">,
+  { namespace, name, labelSelector }: OwnPod,
+): () => Promise<boolean | undefined> {
+  if (name === "") return async () => undefined
+  let isDeleted = false
+  const speakerPods: ClusterHandlers["speakerPods"] = (pods) => {
+    isDeleted ||= pods.some((pod) => pod.name === name && pod.isDeleted)
+  }
+  if (labelSelector !== undefined) api.watch({ speakerPods: { labelSelector } }, { speakerPods, synced() {} })
+  return async () => {
+    if (isDeleted) return true
+    const path = `/api/v1/namespaces/${namespace}/pods/${name}`
+    const signal = AbortSignal.timeout(deletionCheckMs)
+    const fetched = await cluster.request({ verb: "get", path, resource: "pods", signal })
+    if (fetched.ok) return "deletionTimestamp" in getObjectAt(fetched.value, "metadata")
+    return isDeleted || isNotFound(fetched.error) || undefined
+  }
 }

@@ -31,7 +31,8 @@ test(`after a take-over, the address is answered only on the interfaces of its a
   const lab = await startTestLab(
     createLabLayout(`interfaces${process.pid}`, 4),
     { report: () => undefined },
-    withoutStandIn,
+    // Beside MetalLB's speakers, there is no stand-in even with the defaults.
+    metallb === undefined ? withoutStandIn : undefined,
   )
   try {
     await addSecondSegment(lab)
@@ -73,6 +74,8 @@ test(`after a take-over, the address is answered only on the interfaces of its a
     const before = await settled("at first", () => true)
     const asBefore = (leaders: string) => leaders === before
     t.log("leaders", before)
+    for (const { name } of metallb === undefined ? [] : ours)
+      t.is((await fetchSpeakerStatus(getDebugSocketPath(lab.layout, name)))?.liveness?.state, "off")
     t.true(new Set(before.split(",")).size > 1, "several nodes lead")
     for (const { name } of lab.layout.nodes) {
       const pid = lab.processes.pid(name)

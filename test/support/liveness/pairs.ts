@@ -102,6 +102,41 @@ export function scenarioOf(seed: number): Scenario {
 }
 
 /**
+ * Returns 2 to 4 events of an ordinary week, none of which may move an address: short silences, hung speakers, restarts of one
+ * speaker at a time, and filtered heartbeats. The events of different nodes overlap.
+ */
+export function ordinaryWeekOf(seed: number): Scenario {
+  const random = randomFrom(seed + 0x0dd_0000)
+  const pick = <T>(...choices: readonly T[]) => choices[Math.floor(random() * choices.length)] as T
+  const steps = (minMs: number, maxMs: number) => Math.round((minMs + random() * (maxMs - minMs)) / stepMs) * stepMs
+  const nodes = pick(2, 3, 3, 5)
+  const list: Fault[] = []
+  const isSilence = (kind: Fault["kind"]) => !/crash|pause|blocked/.test(kind)
+  for (let i = pick(2, 3, 4), atMs = firstFaultMs + stepMs; i > 0; i--, atMs += steps(0, 3000)) {
+    const node = pick(0, 0, 1, Math.floor(random() * nodes))
+    const kind = pick<Fault["kind"]>(
+      ...(["crash", "crash", "crash", "pause", "link-down", "gap-with-carrier", "partition"] as const),
+      pick("heartbeats-blocked", "heartbeats-blocked-in", "heartbeats-blocked-out"),
+    )
+    // A new speaker has to meet the owner before it can stand in. Silences in a row add up to a longer one.
+    const earlier = list.filter((other) => isSilence(other.kind) === isSilence(kind))
+    atMs = Math.max(atMs, ...earlier.map((other) => other.atMs + other.forMs + (isSilence(kind) ? 500 : 2000)))
+    list.push({
+      kind,
+      node,
+      atMs,
+      forMs: isSilence(kind) ? steps(100, 1200) : pick(steps(300, 3000), steps(8000, 12_000)),
+    })
+  }
+  const order = Array.from({ length: nodes }, (_, index) => index)
+  const rankings = new Map([
+    ["192.0.2.1" as Ip, order],
+    ["2001:db8::1" as Ip, order.toReversed()],
+  ])
+  return { seed, nodes, rankings, faults: list, hasManagementNetwork: pick(false, false, true) }
+}
+
+/**
  * Returns a function that advances a model of gossip by one step. A node is declared dead after 5 to 8 s without contact, and
  * alive 0.2 to 2 s after contact is back. The times depend only on the seed, so both runs get the same verdicts.
  */
@@ -110,7 +145,7 @@ export function gossipOf(model: Model): () => void {
   const views = model.nodes.flatMap((peer) => {
     const [deadMs, aliveMs] = [minGossipMs + 2600 * random(), 200 + 1400 * random()]
     const others = model.nodes.filter((node) => node !== peer)
-    return others.map((node) => ({ node, peer, deadMs, aliveMs, lagMs: 400 * random(), wrongForMs: 0 }))
+    return others.map((node) => ({ node, peer, deadMs, aliveMs, lagMs: 400 * random(), wrongForMs: 0, wasDown: false }))
   })
   return () => {
     const spreadHoldDown = (node: ModelNode, peer: ModelNode) => {
@@ -121,6 +156,8 @@ export function gossipOf(model: Model): () => void {
     for (const node of model.nodes) spreadHoldDown(node, node)
     for (const view of views) {
       const { node, peer } = view
+      const hasRestarted = view.wasDown && node.isRunning
+      view.wasDown = !node.isRunning
       if (!node.isRunning || node.isPaused) continue
       const isHeard =
         model.routes("gossip", peer, node) &&
@@ -130,7 +167,9 @@ export function gossipOf(model: Model): () => void {
       const hasContact = peer.isRunning && !peer.isPaused && isHeard
       if (hasContact && !node.dead.has(peer.index) && model.nowMs % 400 === 0) spreadHoldDown(node, peer)
       view.wrongForMs = hasContact === node.dead.has(peer.index) ? view.wrongForMs + stepMs : 0
-      if (view.wrongForMs < (hasContact ? view.aliveMs : view.deadMs) + view.lagMs) continue
+      // A new process learns no member that the others have already declared dead.
+      const isUnknown = hasRestarted && !peer.isRunning && model.nodes.some(({ dead }) => dead.has(peer.index))
+      if (!isUnknown && view.wrongForMs < (hasContact ? view.aliveMs : view.deadMs) + view.lagMs) continue
       view.wrongForMs = 0
       if (hasContact) node.dead.delete(peer.index)
       else node.dead.add(peer.index)
@@ -239,6 +278,14 @@ function mayMove({ faults: list, detectionMs = defaultDetectionMs, delayMs, loss
   )
 }
 
+/** A client that is left with another node than the owner moves when its cache entry expires, so that counts too. */
+function countMoves({ options, moves, cache, nodes }: Model): number {
+  return options.rankings.entries().reduce((sum, [ip, ranking]) => {
+    const owner = nodes[ranking.find((index) => index < nodes.length) ?? 0]
+    return sum + (moves.get(ip) ?? 0) + Number(cache.get(ip) !== owner?.mac)
+  }, 0)
+}
+
 export interface Comparison {
   readonly violations: readonly string[]
   /** Outages that exceed the tolerance only because of a second failure. */
@@ -287,9 +334,7 @@ export function comparePair(scenario: Scenario): Comparison {
       violations.push(`${ip}: nodes [${model.answering(ip).join()}] answer, the owner is ${owner.index}`)
     if (macs.some((mac) => mac !== owner.mac)) violations.push(`${ip}: a cache does not point to the owner`)
   }
-  const [moves = 0, baselineMoves = 0] = [model, baseline.model].map((each) =>
-    each.moves.values().reduce((a, b) => a + b, 0),
-  )
+  const [moves, baselineMoves] = [countMoves(model), countMoves(baseline.model)]
   if (moves > baselineMoves && !mayMove(scenario)) violations.push(`${moves} moves, with gossip alone ${baselineMoves}`)
   return { violations, secondFailures, ...total, moves, baselineMoves }
 }

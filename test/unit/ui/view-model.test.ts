@@ -67,7 +67,26 @@ test("a take-over is shown before its status object is written", (t) => {
   t.like(seen(objects, moves.answering), { layer2: ["node-2"], takeoverReason: "it died", problem: undefined })
   moves.record([{ ...by, atMs: 2, type: "handed-back", ips: ["192.0.2.200"], to: "node-1" }])
   t.deepEqual(seen(objects, moves.answering)?.layer2, ["node-1"])
-  moves.onStatusWritten(["192.0.2.200"])
+  moves.onStatusWritten(["192.0.2.200"], "node-1")
+  t.is(moves.answering.size, 0)
+})
+
+test("during a stand-in, the Service is announced and stays on its node", (t) => {
+  const moves = new TakeoverTracker(() => undefined)
+  const ips = ["192.0.2.200"]
+  const show = (...written: readonly string[]) =>
+    seen(
+      [speaker("node-1", false), addressed, ...written.map((node) => status("ServiceL2Status", { node }))],
+      moves.answering,
+    )
+  moves.record([{ component: "speaker", by: "node-2", atMs: 1, type: "stood-in", ips, node: "node-1" }])
+  t.like(show("node-1"), { layer2: ["node-1"], problem: undefined })
+  moves.onStatusDeleted(ips, "node-1")
+  t.like(show(), { layer2: ["node-1"], problem: undefined })
+  // Gossip has elected the stand-in by now.
+  moves.onStatusWritten(ips, "node-2")
+  t.like(show("node-2"), { layer2: ["node-1"], problem: undefined })
+  moves.onStatusWritten(ips, "node-1")
   t.is(moves.answering.size, 0)
 })
 

@@ -74,7 +74,8 @@ export function parseNamespace(namespace: JsonObject): ParsedNamespace {
 /** Extracts the name and the IP address of a speaker Pod. Returns undefined if the Pod has no IP address yet. */
 export function parseSpeakerPod(pod: JsonObject): ParsedSpeakerPod | undefined {
   const podIP = asString(getObjectAt(pod, "status")["podIP"])
-  return podIP === "" ? undefined : { name: getName(pod), podIP }
+  const isDeleted = "deletionTimestamp" in getObjectAt(pod, "metadata") || undefined
+  return podIP === "" ? undefined : omitUndefined({ name: getName(pod), podIP, isDeleted })
 }
 
 /** The annotation of a speaker's ConfigurationState that lists its node's gateways, separated by commas. */

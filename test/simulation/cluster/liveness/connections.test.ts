@@ -130,6 +130,25 @@ for (const [family, address] of [
       t.deepEqual([it.moves, it.logged("takeOver")], [[], []])
     })
 
+  test(`${family}: nothing moves if the standby restarts together with the leader, and is back first`, async (t) => {
+    const it = await start()
+    await it.shutDown(it.leader)
+    const [standby = ""] = it.moves
+    it.start(it.leader)
+    await it.sim.runFor(6000)
+    it.moves.length = 0
+    for (const host of [it.leader, standby]) it.network.killProcess(host)
+    for (const [host, afterMs] of [
+      [standby, 500],
+      [it.leader, 3000],
+    ] as const) {
+      await it.sim.runFor(afterMs)
+      it.start(host)
+    }
+    await it.sim.runFor(6000)
+    t.deepEqual([it.moves, await it.ask(100)], [[], [it.leader]])
+  })
+
   for (const second of ["card", "vlan"] as const)
     test(`${family}: a hung speaker keeps its clients for the restart time, while gossip uses another ${second}`, async (t) => {
       const it = await start({ second, restartMs: 15_000 })
@@ -146,6 +165,19 @@ for (const [family, address] of [
     await it.shutDown(it.leader)
     t.is(it.moves.length, 1)
     t.deepEqual(await it.ask(3000), it.moves)
+  })
+
+  test(`${family}: the address returns to a rebooted node only when that is Ready`, async (t) => {
+    const it = await start()
+    await it.shutDown(it.leader)
+    it.api.putNode(it.nodeOf(it.leader, { notReady: "KubeletNotReady" }))
+    it.start(it.leader)
+    await it.sim.runFor(5000)
+    t.is(it.moves.length, 1)
+    t.deepEqual(await it.ask(100), it.moves)
+    it.api.putNode(it.nodeOf(it.leader))
+    await it.sim.runFor(2000)
+    t.deepEqual([it.moves.slice(1), await it.ask(100)], [[it.leader], [it.leader]])
   })
 
   for (const hosts of [2, 3])

@@ -4,7 +4,13 @@ import type { Heartbeat } from "../../../../protocols/heartbeat/message.ts"
 import { ip } from "../../../support/arp/frames.ts"
 import { defaultDetectionMs } from "../../../../cluster/liveness/settings.ts"
 import { Model } from "../../../support/liveness/model.ts"
-import { comparePair, describeScenario, scenarioOf } from "../../../support/liveness/pairs.ts"
+import {
+  comparePair,
+  describeScenario,
+  ordinaryWeekOf,
+  runScenario,
+  scenarioOf,
+} from "../../../support/liveness/pairs.ts"
 import { measureRates, modelWithAddresses } from "../../../support/liveness/rates.ts"
 
 const address = ip("192.0.2.1")
@@ -30,6 +36,17 @@ test("clients are served at least as well as with gossip alone, and move less of
   }
   t.true(total.moves < total.baselineMoves, JSON.stringify(total))
 })
+
+test("the events of an ordinary week move nothing, in any order, 150 seeds", (t) => {
+  for (let seed = 1; seed <= 150; seed++)
+    t.is(runScenario(ordinaryWeekOf(seed), true).model.moves.size, 0, describeScenario(ordinaryWeekOf(seed)))
+})
+
+for (const [seed, title] of [
+  [725, "a verdict on an earlier silence does not shorten the detection time"],
+  [750, "a node that receives nothing does not announce an address that falls to it"],
+] as const)
+  test(title, (t) => t.deepEqual(comparePair(scenarioOf(seed)).violations, []))
 
 for (const [nodes, ranking] of [
   [2, [0, 1]],

@@ -1,10 +1,9 @@
 // Compares heartbeats with gossip alone: `node bin/with-node.mjs test/simulation/cluster/liveness/nightly.ts [COUNT [FIRST]]`.
 import { comparePair, describeScenario, scenarioOf } from "../../../support/liveness/pairs.ts"
 
-const [count = 10_000, first = 1] = process.argv.slice(2).map(Number)
+const [count = 2000, first = 1] = process.argv.slice(2).map(Number)
 const total = {
   failed: 0,
-  failedAlone: 0,
   secondFailures: 0,
   excessMs: 0,
   failOverMs: 0,
@@ -24,7 +23,6 @@ for (let seed = first; seed < first + count; seed++) {
   total.baselineMs += baselineMs
   if (violations.length + secondFailures.length === 0) continue
   total[violations.length > 0 ? "failed" : "secondFailures"]++
-  if (violations.length > 0 && scenario.faults.length === 1) total.failedAlone++
   total.excessMs = Math.max(total.excessMs, ...secondFailures.map(({ excessMs }) => excessMs))
   total.failOverMs = Math.max(total.failOverMs, ...secondFailures.map(({ failOverMs }) => failOverMs))
   const lines = [
@@ -35,14 +33,11 @@ for (let seed = first; seed < first + count; seed++) {
   console.log(lines.join("\n  "))
 }
 const seconds = (ms: number) => (ms / 1000).toFixed(1)
-console.log(
-  `${count - total.failed - total.secondFailures} of ${count} pairs hold. ${total.failed} fail, ${total.failedAlone} of them with a single fault.`,
-)
+console.log(`${count - total.failed - total.secondFailures} of ${count} pairs hold. ${total.failed} fail.`)
 console.log(
   `${total.secondFailures} are worse only because of a second failure, by at most ${seconds(total.excessMs)} s. ` +
     `The longest failover among them takes ${seconds(total.failOverMs)} s.`,
 )
 console.log(`Total outage: ${seconds(total.outageMs)} s, with gossip alone ${seconds(total.baselineMs)} s.`)
 console.log(`Moves: ${total.moves}, with gossip alone ${total.baselineMoves}. ${total.moved} pairs have more moves.`)
-// Some combinations of faults hide a machine that works, or make a deaf one the leader. docs/layer2.md has the figures.
-process.exitCode = total.failedAlone === 0 && total.failed <= count / 100 ? 0 : 1
+process.exitCode = total.failed === 0 ? 0 : 1

@@ -75,10 +75,10 @@ test("a reply does not keep a dead member alive, and an announcement only if it 
   t.true(isAnswering())
 })
 
-test("a lower-ranked member that keeps announcing is contradicted 16 times, with two announcements each", (t) => {
+test("a lower-ranked member that keeps announcing is contradicted 16 times", (t) => {
   const { host, claim } = start({ members: [member] })
   for (let i = 0; i < 30; i++) claim(1100)
-  t.is(host.announced.length, 32)
+  t.is(host.announced.length, 16)
 })
 
 for (const state of ["left", "dead"] as const)

@@ -14,7 +14,7 @@ function startLeader(self: string, ranking: Ranking, nowMs: () => number) {
   const context = { host, counts: { yields: 0 }, config: { self, liveness: true }, members: new Map() }
   const detector = { peers: new Map() } as unknown as FailureDetector
   const ownership = new AddressOwnership(context as unknown as SegmentContext, detector)
-  ownership.upsert({ ip: address, role: "own", ...ranking }, true)
+  ownership.table.upsert({ ip: address, role: "own", ...ranking }, true)
   return { self, ownership }
 }
 
@@ -35,5 +35,5 @@ for (const [title, rank] of Object.entries(ties))
     }
     // The acks cross on the wire, so neither node sees that the other has yielded.
     for (; nowMs <= 1000; nowMs += 500) for (const deliver of [ask(a, b), ask(b, a)]) deliver()
-    t.deepEqual([a.ownership.isAnnounced(address), b.ownership.isAnnounced(address)], [true, false])
+    t.deepEqual([a.ownership.table.isAnnounced(address), b.ownership.table.isAnnounced(address)], [true, false])
   })

@@ -1,0 +1,27 @@
+import test from "ava"
+import { err } from "../../../../common/result.ts"
+import type { ApiClient } from "../../../../kubernetes/client/connection/api-client.ts"
+import { parseSpeakerPod } from "../../../../kubernetes/client/watch/parse/cluster.ts"
+import { watchPodDeletion } from "../../../../kubernetes/client/writers/own-pod.ts"
+import type { ClusterHandlers } from "../../../../config/cluster-api.ts"
+
+test("a speaker knows from its watch that its Pod is deleted, although the API server does not answer", async (t) => {
+  const cluster = { request: async () => err({ kind: "timeout" }) } as unknown as ApiClient
+  let handlers: ClusterHandlers | undefined
+  const isDeleted = watchPodDeletion(
+    cluster,
+    {
+      watch(_, on) {
+        handlers = on
+        return { stop() {} }
+      },
+    },
+    { namespace: "metallb-system", name: "own", labelSelector: "component=speaker" },
+  )
+  for (const name of ["other", "own"]) {
+    t.is(await isDeleted(), undefined)
+    const pod = { metadata: { name, deletionTimestamp: "2026-01-01T00:00:00Z" }, status: { podIP: "192.0.2.11" } }
+    handlers?.speakerPods?.([parseSpeakerPod(pod) ?? []].flat())
+  }
+  t.true(await isDeleted())
+})
