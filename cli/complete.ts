@@ -12,7 +12,7 @@ const argumentTypes: Readonly<Record<string, readonly ResourceType[]>> = {
   drain: ["node"],
   undrain: ["node"],
   bgp: ["peer"],
-  get: ["service", "pool", "peer", "node"],
+  get: ["service", "pool", "source", "peer", "node"],
 }
 
 const optionKinds: Readonly<Record<string, CompletionNameKind>> = {

@@ -6,7 +6,11 @@ import { fetchServices, type ServiceScope, getServiceKey } from "../admin/connec
 import type { ResourceType } from "../admin/connect/target.ts"
 import { findInstallNamespace } from "../admin/connect/troupe-namespace.ts"
 import { listCollection } from "../admin/manifests/cluster.ts"
-import { namespaceCollection, nodeCollection } from "../kubernetes/client/connection/collections.ts"
+import {
+  addressSourceCollection,
+  namespaceCollection,
+  nodeCollection,
+} from "../kubernetes/client/connection/collections.ts"
 import { configurationCollections } from "../kubernetes/client/watch/parse/configuration.ts"
 import { asArray, getObjectAt, asString } from "../kubernetes/client/connection/json.ts"
 import { findDefaultKubeconfig } from "../kubernetes/client/connection/default-config.ts"
@@ -39,7 +43,9 @@ async function readNames(kind: CompletionNameKind, options: ClusterOptions & Ser
     const collection =
       kind === "pool" || kind === "peer"
         ? configurationCollections(await findInstallNamespace(options))[`${kind}s`]
-        : { node: nodeCollection, namespace: namespaceCollection }[kind]
+        : kind === "source"
+          ? addressSourceCollection(await findInstallNamespace(options))
+          : { node: nodeCollection, namespace: namespaceCollection }[kind]
     const listed = await listCollection(cluster, collection)
     return "failure" in listed ? [] : listed.objects.map((object) => asString(getObjectAt(object, "metadata")["name"]))
   })

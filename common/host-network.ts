@@ -80,6 +80,9 @@ export interface PacketSocketFilter {
     | "arp-claim"
     | "neighbor-solicitation"
     | "neighbor-advertisement"
+    | "router-advertisement"
+    /** UDP to the DHCP client's port, whatever the destination MAC. */
+    | "dhcp"
     | "heartbeat"
     /** Single-hop BFD control and echo packets over IPv4. */
     | "bfd"

@@ -9,6 +9,9 @@ export const troupeAnnotations: { readonly [Kind in ConfigurationKind]?: Readonl
     [`${apiGroup}/probe-before-assign`]: "If true, addresses that already answer ARP or NDP are not assigned.",
     [`${apiGroup}/keep-host-bits`]:
       "Sets how many low bits of its address a Service keeps when the pool's ranges are replaced, such as ipv6=64,ipv4=8.",
+    [`${apiGroup}/learned`]: "Records the DHCP leases and the IPv6 prefix of an AddressSource. The controller sets it.",
+    [`${apiGroup}/replaced-addresses`]:
+      "Moves Services from the old to the new address of each pair OLD=NEW. The controller sets it for an AddressSource.",
   },
   L2Advertisement: {
     [`${apiGroup}/election-policy`]:

@@ -18,8 +18,8 @@ export interface ConfigMapStore {
    * fails with the error `conflict` if the ConfigMap has changed since.
    */
   apply(data: ConfigMapData, resourceVersion?: string): Promise<Result<string, string>>
-  /** Sets these keys in the existing ConfigMap and leaves all others unchanged. */
-  patch(data: ConfigMapData): Promise<Result<string, string>>
+  /** Sets these keys in the existing ConfigMap and leaves all others unchanged. Null removes a key. */
+  patch(data: Readonly<Record<string, string | null>>): Promise<Result<string, string>>
   /** Calls `onChange` with the current content, and again after each change. Passes undefined if the ConfigMap is deleted. */
   watch(onChange: (stored: StoredConfigMap | undefined) => void): { stop(): Promise<void> }
 }

@@ -1,5 +1,5 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { type IpFamily, parseIp } from "../protocols/ip.ts"
+import { getIpFamily, type Ip, type IpFamily, parseIp } from "../protocols/ip.ts"
 import { getPrefixBounds, rangeToPrefixes } from "../protocols/ip-range.ts"
 import { getAddressBits, parsePrefix, type Prefix, toEnclosingPrefix } from "../protocols/prefix.ts"
 import { err, ok, type Result } from "../common/result.ts"
@@ -65,13 +65,15 @@ function readPool(
     excluded: readExcluded(annotations[excludeAnnotation] ?? "", addError),
     probeBeforeAssign: readProbeSetting(annotations[probeAnnotation], addError),
     networks: readNetworks(annotations[hostBitsAnnotation], blocks, addError),
+    replaced: readReplaced(annotations[replacedAnnotation], addError),
     allocation: readAllocation(name, spec.serviceAllocation, namespaces, addError),
   })
 }
 
 const excludeAnnotation = `${apiGroup}/exclude`
 const probeAnnotation = `${apiGroup}/probe-before-assign`
-const hostBitsAnnotation = `${apiGroup}/keep-host-bits`
+export const hostBitsAnnotation = `${apiGroup}/keep-host-bits`
+export const replacedAnnotation = `${apiGroup}/replaced-addresses`
 const maxExcludedBlocks = 1_000
 
 function readExcluded(list: string, addError: AddError): readonly Prefix[] | undefined {
@@ -112,6 +114,18 @@ function readNetworks(list: string | undefined, blocks: readonly Prefix[], addEr
     }
   }
   return networks
+}
+
+function readReplaced(list: string | undefined, addError: AddError): Pool["replaced"] {
+  if (list === undefined) return undefined
+  const replaced = new Map<Ip, Ip>()
+  for (const entry of list.split(",")) {
+    const [from, to, ...rest] = entry.split("=").map((text) => parseIp(text.trim()))
+    if (from && to && rest.length === 0 && getIpFamily(from) === getIpFamily(to)) replaced.set(from, to)
+    else
+      addError("metadata.annotations", `invalid ${replacedAnnotation} entry ${quoteGoString(entry)}: must be OLD=NEW`)
+  }
+  return replaced
 }
 
 /** Returns true if the pool enables `troupe.dev/probe-before-assign`. */

@@ -25,6 +25,8 @@ export interface Pool {
   readonly probeBeforeAssign?: true
   /** The network bits that all ranges of a family share, for each family that `troupe.dev/keep-host-bits` names. */
   readonly networks?: Readonly<Partial<Record<IpFamily, Prefix>>>
+  /** The successor of each address that a DHCP server has replaced (`troupe.dev/replaced-addresses`). */
+  readonly replaced?: ReadonlyMap<Ip, Ip>
   /** Restricts which Services can use the pool (`spec.serviceAllocation`). If absent, every Service can use it. */
   readonly allocation?: PoolServiceAllocation
   /** The L2Advertisements that select the pool, in name order. */

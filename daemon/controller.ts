@@ -124,6 +124,10 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
       },
     })
   }
+  const exportSourceMetrics =
+    isAllocator && flags.boolean("address-sources")
+      ? (await import("./pool-keeper.ts")).startPoolKeeper(system, { cluster, api }, context, leadership.isLeading)
+      : undefined
   // A webhook-only controller still creates its ConfigurationState status object, but reports no validation result in it.
   if (!isAllocator) api.keepConfigurationState()
   const webhooks = startWebhooks(mode, cluster, context)
@@ -136,6 +140,7 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
           cluster,
           namespace,
           secretName,
+          hasSources: flags.boolean("address-sources"),
           isLeader: leadership.isLeading,
           log,
           time: systemTime,
@@ -197,6 +202,7 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
           exportEventMetrics(to, api.eventCounts())
           if (isAllocator) exportLeaderMetrics(to, leadership)
           exportDeadNodeMetrics(to, await readDeadNodes())
+          await exportSourceMetrics?.(to)
           webhooks?.exportMetrics(to)
         }),
       access: createAccessCheck({ cluster, nonResourceURL: "/metrics" }),

@@ -173,6 +173,8 @@ export async function runSpeaker(context: DaemonContext<SpeakerFlags>): Promise<
     hasJoinedGossip ||= gossipStatus === "off" || (gossipStatus !== "unknown" && gossipStatus.settled)
     return reply
   }
+  if (flags.boolean("address-sources") && !context.simulation)
+    (await import("./source-agent.ts")).startSourceAgent(system, { cluster, api }, context, queryStatus)
   const bgpReadiness = createBgpReadiness(systemTime)
   const queryDrainStatus = () => querySpeaker<DrainStatus>((replyTo) => ({ kind: "drain-status", replyTo }))
   const probeEndpoint = new ProbeEndpoint((service, probeNames, targets) =>

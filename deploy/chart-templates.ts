@@ -26,7 +26,7 @@ export function toCrdTemplate(yaml: string): string {
 }
 
 /** Generates the RBAC template from a manifest with roles. Omits the ServiceAccounts, because their names are configurable. */
-export function toRolesTemplate(yaml: string): string {
+export function toRolesTemplate(yaml: string, condition = ".Values.rbac.create"): string {
   const roles = parseAllDocuments(yaml).filter((document) => document.get("kind") !== "ServiceAccount")
   const texts = roles.map((document) => {
     const name = String(document.getIn(["metadata", "name"]))
@@ -37,7 +37,7 @@ export function toRolesTemplate(yaml: string): string {
     // The speaker's roles are rendered only if the speaker is enabled.
     return name.endsWith("speaker") ? wrapInCondition(".Values.speaker.enabled", print(document)) : print(document)
   })
-  return `${header}${wrapInCondition(".Values.rbac.create", texts.join(""))}`
+  return `${header}${wrapInCondition(condition, texts.join(""))}`
 }
 
 /** Generates the Helm template for the permissions that the controller needs to remove a dead node's Pods from Services. */

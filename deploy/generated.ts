@@ -37,6 +37,8 @@ export function generateFiles(): ReadonlyMap<string, string> {
   files.set("chart/templates/roles.yaml", toRolesTemplate(readSource("rbac.yaml")))
   files.set("chart/templates/user-roles.yaml", toRolesTemplate(readSource("user-roles.yaml")))
   files.set("chart/templates/fence-dead-nodes.yaml", toFenceRbacTemplate(readSource("fence-dead-nodes.yaml")))
+  const hasSources = 'and .Values.rbac.create (include "troupe.hasAddressSources" .)'
+  files.set("chart/templates/address-sources.yaml", toRolesTemplate(readSource("address-sources.yaml"), hasSources))
   files.set("chart/templates/webhooks.yaml", toWebhooksTemplate(readSource("webhooks.yaml")))
   files.set("chart/templates/exclude-interfaces.yaml", toExcludeTemplate(readSource("exclude-interfaces.yaml")))
   return files

@@ -8,6 +8,7 @@ images:
     newTag: 0.1.0
 resources:
   - namespace.yaml
+  - crds/addresssources.yaml
   - crds/bfdprofiles.yaml
   - crds/bgpadvertisements.yaml
   - crds/bgppeers.yaml

@@ -1,5 +1,6 @@
 import { exportDeadNodeMetrics } from "../daemon/dead-nodes.ts"
 import { HttpPorts } from "../daemon/http/ports.ts"
+import { exportSourceMetrics } from "../daemon/metrics/address-sources.ts"
 import {
   exportHistoryMetrics,
   exportProbeMetrics,
@@ -36,6 +37,7 @@ function exportShared(to: MetricsExporter): void {
 function exportController(to: MetricsExporter): void {
   for (const exportTo of [exportAllocatorMetrics, exportLeaderMetrics, exportDeadNodeMetrics, exportWebhookMetrics])
     exportTo(to, stub)
+  exportSourceMetrics(to, [])
   instrumentWebhooks(stub, stub).exportMetrics(to)
 }
 

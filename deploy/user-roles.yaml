@@ -12,7 +12,7 @@ rules:
     resources: [bfdprofiles, bgpadvertisements, communities, ipaddresspools, l2advertisements, servicebgpstatuses, servicel2statuses]
     verbs: [get, list, watch]
   - apiGroups: [troupe.dev]
-    resources: [bgpsessionstates]
+    resources: [addresssources, bgpsessionstates]
     verbs: [get, list, watch]
 ---
 # With the Role below: `troupe status`, `get`, `explain` and `diagnose --no-probe`.
@@ -49,7 +49,7 @@ rules:
     resources: [configurationstates, servicebgpstatuses, servicel2statuses]
     verbs: [get, list, watch]
   - apiGroups: [troupe.dev]
-    resources: [bgpsessionstates, servicereports, silentnodereports]
+    resources: [addresssources, bgpsessionstates, servicereports, silentnodereports]
     verbs: [get, list, watch]
   - apiGroups: [""]
     resources: [configmaps, events, pods, pods/log]

@@ -113,7 +113,7 @@ const subjects: Schema = {
 
 /** Extra JSON Schema constraints for chart values, keyed by the last one or two segments of the value's path. */
 const constraints: Readonly<Record<string, Schema>> = {
-  addresses: { ...nullable("array"), items: addressRange },
+  addresses: { type: ["array", "string", "null"], items: addressRange, pattern: "^dhcp$" },
   ipAddressPools: buildResourceListSchema(specSchemas.IPAddressPool, {
     addresses: { type: "array", minItems: 1, items: addressRange },
   }),

@@ -1,5 +1,7 @@
 import { quoteText } from "../common/plain-text.ts"
 import type { ParsedService } from "../config/objects.ts"
+import { validateName } from "../config/name-syntax.ts"
+import { hostnameAnnotation } from "../decisions/address-source/demand.ts"
 import { legacyAnnotationPrefix } from "../decisions/allocation/request.ts"
 
 const names = ["loadBalancerIPs", "address-pool", "allow-shared-ip", "ip-allocated-from-pool"]
@@ -18,7 +20,11 @@ export function findAnnotationWarnings({ annotations, labels }: ParsedService): 
       !supported.has(key) && (names.includes(key) || measureSimilarity(key.split(/[./]/)[0] ?? "", "metallb") > 0.6),
   )
   const misplaced = Object.keys(labels).filter((key) => supported.has(key) && annotations[key] === undefined)
+  const hostname = annotations[hostnameAnnotation]
   return [
+    ...(hostname !== undefined && validateName("label", hostname) !== undefined
+      ? [`the annotation ${hostnameAnnotation} has no effect. It must be one DNS label, in lower case`]
+      : []),
     ...misspelt
       .slice(0, 5)
       .map((key) => `the annotation ${quoteText(key)} is unknown and has no effect${suggestAnnotation(key)}`),

@@ -93,6 +93,7 @@ export const diagnosisCauses = [
   "pools-invalid",
   "pool-full",
   "address-of-a-router",
+  "source-has-no-address",
   "pool-unknown",
   "pool-lacks-family",
   "resource-in-wrong-namespace",

@@ -30,7 +30,10 @@ export function selectPathFindings({ findings, pool, announced, endpoints }: Dia
     endpoints.some(({ nodeName }) => nodeName === node)
   const isUsed = (peer: string) => bgpAdvertisements.some(({ peers }) => peers.length === 0 || peers.includes(peer))
   return findings.filter(
-    ({ result, nodes, peer }) =>
-      result !== "forbidden" && (nodes?.some(isOnPath) ?? true) && (peer === undefined || isUsed(peer)),
+    ({ result, nodes, peer, pool: name }) =>
+      result !== "forbidden" &&
+      (name === undefined || pool?.name.split(",").includes(name) === true) &&
+      (nodes?.some(isOnPath) ?? true) &&
+      (peer === undefined || isUsed(peer)),
   )
 }

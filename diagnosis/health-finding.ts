@@ -19,6 +19,7 @@ export const alertsByKind = {
   "bfd-down": ["TroupeBFDSessionDown"],
   "witness-down": ["TroupeWitnessDown"],
   "split-brain": ["TroupeSplitBrain", "TroupeAddressAnnouncedTwice"],
+  "address-source": ["TroupeAddressSourceFailing"],
   "service-waiting": ["TroupeServicesWaiting", "MetalLBAddressPoolExhausted"],
   "service-broken": ["TroupeAddressNotAnnounced", "TroupePrefixesNotSent"],
   "service-ignored": [],
@@ -36,6 +37,8 @@ export interface HealthFinding {
   readonly nodes?: readonly string[]
   /** The name of the affected BGPPeer. */
   readonly peer?: string
+  /** The name of the affected pool. */
+  readonly pool?: string
   /** The affected Services, as `namespace/name`. */
   readonly services?: readonly string[]
   readonly fix?: readonly Advice[]

@@ -74,6 +74,19 @@ const bfd: readonly BpfInstruction[] = [
   accept,
 ]
 
+/** Accepts IPv4 UDP to port 68. */
+const dhcp: readonly BpfInstruction[] = [
+  [halfWordAt, 0, 0, 12],
+  [jumpIfEqual, 0, 5, 0x0800],
+  [byteAt, 0, 0, 23],
+  [jumpIfEqual, 0, 3, 17],
+  [headerLengthAt, 0, 0, 14],
+  [halfWordBehindHeader, 0, 0, 16],
+  [jumpIfEqual, 1, 0, 68],
+  refuse,
+  accept,
+]
+
 /** The source ports of TCP probes: 61440 to 61503, above Linux's default ephemeral range. */
 const connectionPorts = { mask: 0xffc0, value: 0xf000 }
 
@@ -145,6 +158,8 @@ const filters = {
   "arp-claim": arpClaims,
   "neighbor-solicitation": buildNdpFilter(135),
   "neighbor-advertisement": buildNdpFilter(136),
+  "router-advertisement": buildNdpFilter(134),
+  dhcp,
   // Heartbeats need no filtering, because the socket is bound to their EtherType.
   heartbeat: [accept],
   bfd,
@@ -153,7 +168,8 @@ const filters = {
 }
 
 export const buildBpfFilterProgram = (filterKind: PacketSocketFilter["frames"], interfaceIndex: number): Buffer =>
-  assembleBpf([...buildInterfaceFilter(interfaceIndex), ...filters[filterKind]])
+  // Some DHCP servers answer to the MAC of a lease, which no interface has. The transaction ID sorts out the answers of other VLANs.
+  assembleBpf([...(filterKind === "dhcp" ? [] : buildInterfaceFilter(interfaceIndex)), ...filters[filterKind]])
 
 export function assembleBpf(program: readonly BpfInstruction[]): Buffer {
   const bytes = Buffer.alloc(program.length * 8)

@@ -179,6 +179,8 @@ const etherTypeByFrames = {
   "arp-claim": etherType.arp,
   "neighbor-solicitation": etherType.ipv6,
   "neighbor-advertisement": etherType.ipv6,
+  "router-advertisement": etherType.ipv6,
+  dhcp: etherType.ipv4,
   heartbeat: etherType.heartbeat,
   bfd: etherType.ipv4,
   connection: etherType.ipv4,

@@ -15,7 +15,7 @@ import { type TestLab, startTestLab } from "./lab.ts"
 import { isLabName } from "../admin/connect/local-labs.ts"
 import { createLabLayout } from "./layout.ts"
 import { systemNamespace } from "./objects.ts"
-import { runProgram } from "./run.ts"
+import { isInstalled, runProgram } from "./run.ts"
 import { abortable } from "./wait.ts"
 
 type Reporter = (line: string) => void
@@ -24,6 +24,7 @@ export interface LabOptions {
   readonly name: string
   readonly nodes: number
   readonly bgp: string
+  readonly dhcp?: boolean
   /** The speakers' flags of the same names. */
   readonly detectionTime?: string
   readonly restartTime?: string
@@ -57,13 +58,16 @@ export async function runLabCommand(options: LabOptions): Promise<number> {
   // Debian installs BIRD outside the PATH of ordinary users.
   if (process.getuid?.() !== 0) process.env["PATH"] += ":/usr/sbin:/sbin"
   const advice = await prepareNetwork(options)
+  const { dhcp: hasDhcp = false } = options
+  if (hasDhcp && advice !== undefined) throw new UserError(`--dhcp needs real packets: ${advice}.`)
+  if (hasDhcp && !(await isInstalled("dnsmasq"))) throw new UserError("--dhcp needs dnsmasq (Debian: dnsmasq-base).")
   const plan = createLabLayout(options.name, options.nodes)
   const stopped = new AbortController()
   const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const
   for (const signal of signals) process.on(signal, () => stopped.abort())
   let reporter: Reporter = console.log
   const report: Reporter = (line) => reporter(line)
-  const lab = await startTestLab(plan, { report }, { bgp, speakerFlags, isSimulated: advice !== undefined })
+  const lab = await startTestLab(plan, { report }, { bgp, speakerFlags, hasDhcp, isSimulated: advice !== undefined })
   const notices =
     advice !== undefined
       ? ["The test lab uses a simulated network, so BGP and HTTP are not available.", `For real packets, ${advice}.`]

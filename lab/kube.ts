@@ -44,6 +44,7 @@ const plurals: Readonly<Record<string, string>> = {
   BGPAdvertisement: "bgpadvertisements",
   BGPPeer: "bgppeers",
   BFDProfile: "bfdprofiles",
+  AddressSource: "addresssources",
 }
 
 /** Returns the API path of the collection that contains the object. */

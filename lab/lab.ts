@@ -4,6 +4,7 @@ import { startEmbeddedApi } from "../api-server/index.ts"
 import { convertersByCrdName } from "../kubernetes/resources/convert.ts"
 import { crds } from "../kubernetes/resources/definitions.ts"
 import { lockLab, unlockLab } from "./lock.ts"
+import { defineDhcpProgram } from "./dhcp.ts"
 import { withFrrMode, defineFrrPrograms } from "./frr.ts"
 import { startEndpointController } from "./endpoints.ts"
 import { type KubeClient, createKubeClient } from "./kube.ts"
@@ -44,6 +45,8 @@ interface StartOptions {
   readonly speakerFlags?: readonly string[]
   readonly bgp?: LabBgpBackend
   readonly isSimulated?: boolean
+  /** If true, the router runs a DHCP server. */
+  readonly hasDhcp?: boolean
 }
 
 /**
@@ -53,7 +56,7 @@ interface StartOptions {
 export async function startTestLab(
   layout: LabLayout,
   progress: LabEvents,
-  { speakerFlags = [], bgp = "native", isSimulated = false }: StartOptions = {},
+  { speakerFlags = [], bgp = "native", isSimulated = false, hasDhcp = false }: StartOptions = {},
 ): Promise<TestLab> {
   await lockLab(layout)
   const undo: (() => Promise<void> | void)[] = [() => unlockLab(layout)]
@@ -98,6 +101,7 @@ export async function startTestLab(
     undo.push(() => processes.stopAll())
     const hasRouter = !isSimulated && (await isBirdInstalled())
     if (hasRouter) processes.start(defineRouterProgram(layout))
+    if (hasDhcp) processes.start(defineDhcpProgram(layout))
     if (!isSimulated) for (const node of layout.nodes) processes.start(defineNodeAgent(layout, node.name))
     processes.start(defineController(layout))
     if (bgp === "frr")
@@ -183,6 +187,7 @@ function getSpeakerArguments(layout: LabLayout, host: Host, flags: readonly stri
 const getCommonArguments = (layout: LabLayout, name: string): string[] => [
   `--debug-socket=${getDebugSocketPath(layout, name)}`,
   "--debug-kill=true",
+  "--address-sources",
   `--history-dir=${layout.directory}/${name}.history`,
   "--exit-with-stdin=true",
 ]

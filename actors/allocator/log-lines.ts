@@ -82,6 +82,10 @@ function toLogLines(reason: AllocationReason): readonly LogLine[] {
       const fields = { op: "addressRetention", ip: reason.address }
       return [{ level: "info", message: describeAllocationReason(reason), fields }]
     }
+    case "replaced":
+      return [
+        { level: "warn", message: describeAllocationReason(reason), fields: { op: "allocateIPs", ip: reason.to } },
+      ]
     case "renumbered": {
       const fields = { op: "allocateIPs", ip: reason.to }
       return [{ level: reason.isKept ? "info" : "warn", message: describeAllocationReason(reason), fields }]

@@ -4,6 +4,7 @@ import { UsageError } from "../../common/user-error.ts"
 export const resourceTypeNames = {
   service: ["services", "service", "svc"],
   pool: ["pools", "pool", "ipaddresspools", "ipaddresspool"],
+  source: ["sources", "source", "addresssources", "addresssource"],
   peer: ["peers", "peer", "bgppeers", "bgppeer"],
   node: ["nodes", "node", "no"],
 } as const

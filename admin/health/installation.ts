@@ -1,5 +1,6 @@
 import type { HealthFinding } from "../../diagnosis/health-finding.ts"
 import { asString, getObjectAt } from "../../kubernetes/client/connection/json.ts"
+import { checkSources, listSources } from "../address-sources.ts"
 import type { ClusterState } from "./cluster-state.ts"
 import type { ParsedCluster } from "../manifests/parse-objects.ts"
 import { checkConfiguration, checkController, checkNodes, type Installation } from "./components.ts"
@@ -9,11 +10,12 @@ import { checkSessions, checkSpeakers, type SessionHealth } from "./speakers.ts"
 /** Lists the findings about Troupe itself, its nodes and its sessions, causes before their effects. */
 export function assessInstallation(
   state: ClusterState,
-  { nodes, configuration }: ParsedCluster,
+  cluster: ParsedCluster,
   listKind: Installation["listKind"],
   sessions: readonly SessionHealth[],
   configurationErrors: readonly string[],
 ): Pick<Installation, "running" | "controller"> & { readonly findings: readonly HealthFinding[] } {
+  const { nodes, configuration } = cluster
   const { installNamespace, nowMs, statuses, hasAllPods = false } = state
   const pods = readPodHealth(listKind("Pod"), listKind("Event"), nowMs)
   const speakers = pods.filter(({ component }) => component === "speaker")
@@ -53,6 +55,7 @@ export function assessInstallation(
     ...checkConfiguration(reported.length > 0 ? reported : configurationErrors),
     ...checkSpeakers(state.polled ?? state, down),
     ...checkSessions(sessions.filter(({ node }) => isCurrent(node))),
+    ...checkSources(listSources(listKind("AddressSource"), installNamespace), cluster, installNamespace),
     ...unreported,
   ]
   return { findings, running, controller }

@@ -1,3 +1,4 @@
+import { compileSource } from "../../config/address-source/source.ts"
 import { validateName } from "../../config/name-syntax.ts"
 import { checkCelRules } from "../../kubernetes/schema/cel.ts"
 import type { OpenApiSchema } from "../../kubernetes/schema/openapi.ts"
@@ -35,9 +36,9 @@ export function checkObject(object: JsonObject): ObjectCheck {
   const { apiVersion, kind } = object
   const found = crds.find(({ spec }) => spec.names.kind === kind)
   if (found === undefined) return failWith("kind", describeUnknownKind(asString(kind)))
-  const version = found.spec.versions.find(({ name }) => `${metallbApiGroup}/${name}` === apiVersion)
+  const version = found.spec.versions.find(({ name }) => `${found.spec.group}/${name}` === apiVersion)
   if (version === undefined) {
-    const known = found.spec.versions.map(({ name }) => `${metallbApiGroup}/${name}`).join(", ")
+    const known = found.spec.versions.map(({ name }) => `${found.spec.group}/${name}`).join(", ")
     return failWith("apiVersion", `${asString(kind)} has no version ${asString(apiVersion)}. Available: ${known}`)
   }
   // The API server ignores the status of an applied object.
@@ -53,6 +54,7 @@ export function checkObject(object: JsonObject): ObjectCheck {
       ...checkName(object),
       ...unknown.map((path) => ({ path, text: `unknown field "${path}"` })),
       ...broken.map(({ field = "", message }) => ({ path: field, text: message })),
+      ...(kind === "AddressSource" && broken.length === 0 ? checkSource(object) : []),
     ],
     isReadable: broken.length === 0,
     warnings: deprecation === undefined ? [] : [{ path: "apiVersion", text: deprecation }],
@@ -77,6 +79,11 @@ const describeUnknownKind = (kind: string): string =>
   kind === "AddressPool"
     ? `the API group ${metallbApiGroup} has no kind AddressPool. Use an IPAddressPool and an advertisement instead`
     : `the API group ${metallbApiGroup} has no kind ${kind}`
+
+function checkSource(object: JsonObject): readonly ObjectError[] {
+  const source = compileSource({ name: getObjectId(object, "").name, spec: object["spec"] })
+  return source.ok ? [] : source.error
+}
 
 /** Checks that the name is an RFC 1123 subdomain. */
 function checkName(object: JsonObject): ObjectError[] {

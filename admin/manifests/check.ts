@@ -4,6 +4,7 @@ import type { ValidationError } from "../../config/validation-error.ts"
 import { type BgpMode, findModeWarnings } from "../../config/modes.ts"
 import { getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
+import { listSources } from "../address-sources.ts"
 import { checkNamespace, checkObject } from "./check-object.ts"
 import { parseClusterObjects } from "./parse-objects.ts"
 import { getObjectId, formatObjectId, isMetalLBResource, toObjectKey, type ObjectId } from "./objects.ts"
@@ -94,7 +95,11 @@ export function checkManifests(
   for (const error of compileErrors(resources, mode, installNamespace))
     if (!(isPartial && error.isTransient))
       findings.push(toConfigurationFinding(error, findManifest, installNamespace, isComplete))
-  const warnings = [...(isPartial ? [] : findConfigWarnings(resources)), ...findModeWarnings(mode, resources)]
+  const sources = listSources(
+    [...known.values()].map(({ object }) => object),
+    installNamespace,
+  )
+  const warnings = [...(isPartial ? [] : findConfigWarnings(resources, sources)), ...findModeWarnings(mode, resources)]
   for (const { object, field, text } of warnings) {
     const manifest = findManifest({ ...object, namespace: installNamespace })
     findings.push(createFinding("warning", manifest, installNamespace, field, text, object, toFieldPath(field)))

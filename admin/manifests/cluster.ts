@@ -1,6 +1,8 @@
 import { UserError } from "../../common/user-error.ts"
+import { sourceLabel } from "../../config/address-source/source.ts"
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
 import {
+  addressSourceCollection,
   type Collection,
   configStateCollection,
   endpointSliceCollection,
@@ -55,14 +57,21 @@ export const readCluster = (
 export function listCollectionsToRead(installNamespace: string, scope: "everything" | "configuration") {
   const resources = Object.values(configurationCollections(installNamespace))
   const states = configStateCollection(installNamespace)
+  const sources = addressSourceCollection(installNamespace)
   return scope === "everything"
     ? {
         essential: [serviceCollection, endpointSliceCollection, nodeCollection, namespaceCollection, ...resources],
-        useful: [podCollection(installNamespace, ""), serviceCidrs, controllerConfigMaps(installNamespace), states],
+        useful: [
+          podCollection(installNamespace, ""),
+          serviceCidrs,
+          controllerConfigMaps(installNamespace),
+          states,
+          sources,
+        ],
       }
     : {
         essential: [nodeCollection, namespaceCollection, ...resources],
-        useful: [secretCollection(installNamespace), states],
+        useful: [secretCollection(installNamespace), states, sources],
       }
 }
 
@@ -94,6 +103,9 @@ export async function listClusterObjects(
   for (const found of others)
     if ("failure" in found) listErrors.set(found.resource, `cannot list ${found.resource}: ${found.failure}`)
     else objects.push(...found.objects)
+  // Whoever uses no AddressSource needs no permission to list them.
+  if (!objects.some((object) => sourceLabel in getObjectAt(object, "metadata", "labels")))
+    listErrors.delete("addresssources")
   return { namespace: cluster.namespace ?? "default", objects, listErrors }
 }
 

@@ -1,3 +1,4 @@
+import { apiGroup } from "../../common/api-group.ts"
 import { metallbApiGroup } from "../../kubernetes/resources/kind.ts"
 import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
 
@@ -36,8 +37,9 @@ const getApiGroup = ({ apiVersion }: JsonObject): string => {
   return version === undefined ? "" : group
 }
 
-/** Returns true for an object of the group `metallb.io`. */
-export const isMetalLBResource = (object: JsonObject): boolean => getApiGroup(object) === metallbApiGroup
+/** Returns true for an object of the group `metallb.io`, and for an AddressSource, which stands for a pool. */
+export const isMetalLBResource = (object: JsonObject): boolean =>
+  getApiGroup(object) === metallbApiGroup || (getApiGroup(object) === apiGroup && object["kind"] === "AddressSource")
 
 /** The objects of a cluster, by `toObjectKey`. */
 export type ObjectSet = ReadonlyMap<string, JsonObject>

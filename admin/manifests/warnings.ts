@@ -1,3 +1,4 @@
+import { sourceLabel, type SourceObject } from "../../config/address-source/source.ts"
 import { troupeAnnotations } from "../../config/annotations.ts"
 import type { ConfigResources, LabelSelector, ParsedResource } from "../../config/objects.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
@@ -23,8 +24,11 @@ const selectsAllPools = ({ ipAddressPools = [], ipAddressPoolSelectors = [] }: P
  * Warns about references to missing objects (which MetalLB silently ignores), pools that nothing advertises, and unknown
  * annotations.
  */
-export function* findConfigWarnings(resources: ConfigResources): Iterable<ConfigurationWarning> {
-  const pools = new Set(resources.pools.map(({ name }) => name))
+export function* findConfigWarnings(
+  resources: ConfigResources,
+  sources: readonly SourceObject[] = [],
+): Iterable<ConfigurationWarning> {
+  const pools = new Set([...resources.pools, ...sources].map(({ name }) => name))
   const peers = new Set(resources.peers.map(({ name }) => name))
   const advertisements = [
     ...resources.l2Advertisements.map(({ name, spec }) => ({ kind: "L2Advertisement" as const, name, spec })),
@@ -61,6 +65,14 @@ export function* findConfigWarnings(resources: ConfigResources): Iterable<Config
         field: "",
         text: "this advertisement has no effect because there is no BGPPeer",
       }
+  for (const { name, labels } of resources.pools) {
+    const hasSource = sources.some((source) => source.name === name)
+    if (hasSource === (labels[sourceLabel] === name)) continue
+    const text = hasSource
+      ? `the AddressSource ${name} has no effect, because this pool lacks the label ${sourceLabel}=${name}`
+      : `there is no AddressSource ${name}, so nothing renews this pool's leases or follows its prefix`
+    yield { object: { kind: "IPAddressPool", name }, field: "metadata.labels", text }
+  }
   yield* findPoolWarnings(resources)
   yield* findUnknownAnnotations("IPAddressPool", resources.pools)
   yield* findUnknownAnnotations("L2Advertisement", resources.l2Advertisements)

@@ -26,6 +26,8 @@ import { toSingleLine } from "../../common/plain-text.ts"
 import { findAnnotationWarnings } from "../../diagnosis/annotations.ts"
 import { listCandidates, listLayer2Reasons } from "../../diagnosis/steps/unannounced/reasons.ts"
 import { isSessionUp } from "../status/session-states.ts"
+import type { SourceObject } from "../../config/address-source/source.ts"
+import { explainSources, listSources } from "../address-sources.ts"
 import { AllocationSimulator } from "./allocation.ts"
 import { predictAnnouncements, type ActiveConfiguration, compileActiveConfig } from "./announcements.ts"
 import { readPodHealth } from "../health/pods.ts"
@@ -103,9 +105,10 @@ export function createExplainer(
   const errors = allocation.start(parsedObjects.services.values(), parsedObjects.configuration)
   const active = compileActiveConfig(parsedObjects, options.installNamespace)
   const reported = readReportedStatus(objects.values())
+  const sources = listSources(objects.values(), options.installNamespace)
   return (key) => {
     const service = parsedObjects.services.get(key)
-    return service && explainOne(service, { parsedObjects, allocation, errors, active, reported }, options)
+    return service && explainOne(service, { parsedObjects, allocation, errors, active, reported, sources }, options)
   }
 }
 
@@ -115,11 +118,12 @@ interface ExplainContext {
   readonly errors: readonly ValidationError[]
   readonly active: ActiveConfiguration
   readonly reported: ReportedStatus
+  readonly sources: readonly SourceObject[]
 }
 
 function explainOne(
   service: ParsedService,
-  { parsedObjects, allocation, errors, active, reported }: ExplainContext,
+  { parsedObjects, allocation, errors, active, reported, sources }: ExplainContext,
   options: ExplainOptions,
 ): ServiceExplanation {
   const { key } = service
@@ -139,6 +143,7 @@ function explainOne(
       .map((other) => other.key),
     announcements: explainAnnouncements(service, parsedObjects, active, reported, options),
     notes: [
+      ...explainSources(sources, parsedObjects, service, pool?.split(",") ?? []),
       ...errors.map(
         ({ object, text }) =>
           `the controller keeps using the last valid pool configuration because ${object.kind} ${object.name} is invalid: ${text}`,

@@ -5,6 +5,7 @@ import type { ValidationError } from "../../config/validation-error.ts"
 import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
 import { type JsonObject, getObjectAt } from "../../kubernetes/client/connection/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
+import { predictPool } from "../address-sources.ts"
 import { applyManifest, isSameObject } from "../manifests/apply.ts"
 import { checkNamespace, checkObject } from "../manifests/check-object.ts"
 import { type ClusterIpFamilies, applyServiceDefaults, inferClusterFamilies } from "../manifests/complete-service.ts"
@@ -177,6 +178,15 @@ function applyAll(present: ObjectSet, manifests: readonly Manifest[], installNam
     if (change === "refused" || change === "none") continue
     objects.set(key, next)
     steps.push({ key, object: next })
+    if (id.kind === "AddressSource") {
+      const { pool, note } = predictPool(next, objects, installNamespace)
+      const poolKey = toObjectKey({ ...id, kind: "IPAddressPool" })
+      notes.push(note)
+      if (pool !== undefined) {
+        objects.set(poolKey, pool)
+        steps.push({ key: poolKey, object: pool })
+      }
+    }
     if (!isCertain && getObjectAt(next, "spec")["ipFamilyPolicy"] === "PreferDualStack")
       notes.push(
         `${formatObjectId(id)} prefers dual-stack, but this plan assumes a single-stack cluster. No existing Service has a cluster IP of a second IP family`,

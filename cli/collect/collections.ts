@@ -1,3 +1,4 @@
+import { apiGroup } from "../../common/api-group.ts"
 import type { Collection } from "../../kubernetes/client/connection/collections.ts"
 
 export interface ArchivedCollection extends Collection {
@@ -30,6 +31,7 @@ export function listArchivedCollections(namespace: string): readonly ArchivedCol
     createMetallbCollection("servicel2statuses", "ServiceL2Status"),
     createMetallbCollection("servicebgpstatuses", "ServiceBGPStatus"),
     createMetallbCollection("configurationstates", "ConfigurationState"),
+    createCollection(`${apiGroup}/v1beta1`, "addresssources", "AddressSource", true),
     createCollection("v1", "services", "Service", false),
     createCollection("discovery.k8s.io/v1", "endpointslices", "EndpointSlice", false),
     createCollection("v1", "nodes", "Node", false),

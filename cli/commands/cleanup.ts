@@ -21,6 +21,8 @@ import { controllerConfigMaps } from "../../kubernetes/client/writers/config-map
 import { variesByNode } from "../../admin/manifests/resolved-peers.ts"
 import { getName } from "../../kubernetes/client/connection/metadata.ts"
 import { configurationCollections } from "../../kubernetes/client/watch/parse/configuration.ts"
+import { readLearned } from "../../decisions/address-source/plan.ts"
+import { parseStoredPool } from "../../kubernetes/client/writers/source-store.ts"
 
 export interface CleanupOptions extends ClusterOptions {
   readonly troupeNamespace: string
@@ -46,6 +48,7 @@ export function runCleanupCommand({ yes = false, ...options }: CleanupOptions): 
   return withCluster(options, async (cluster) => {
     await warnOfRefusedServices(cluster, options.troupeNamespace)
     await warnOfVaryingPeers(cluster, options.troupeNamespace)
+    await warnOfLeases(cluster, options.troupeNamespace)
     const left = await listLeftovers(cluster, options.troupeNamespace)
     if (left.length === 0) {
       print("Troupe has left nothing behind in this cluster.")
@@ -84,6 +87,22 @@ async function warnOfVaryingPeers(cluster: Pick<ApiClient, "request">, namespace
   printError(`Warning: MetalLB ignores the values by node in BGPPeer ${names.join(", ")}.
 Before you go back, while Troupe's speakers run, replace them with plain ones:
   troupe get peers --resolved -o yaml | kubectl apply -f -`)
+}
+
+/** This also prints while Troupe runs, so that the addresses can be reserved before their leases end. */
+async function warnOfLeases(cluster: Pick<ApiClient, "request">, namespace: string): Promise<void> {
+  const listed = await listCollection(cluster, configurationCollections(namespace).pools)
+  for (const pool of ("objects" in listed ? listed.objects : []).map(parseStoredPool)) {
+    const { leases = [], prefix } = readLearned(pool) ?? {}
+    if (leases.length > 0)
+      printError(`Warning: without Troupe, nothing renews the leases of IPAddressPool ${pool.name}.
+Keep the DHCP server from giving these addresses to other hosts:
+${leases.map(({ address }) => `  ${address}`).join("\n")}`)
+    if (prefix !== undefined)
+      printError(
+        `Warning: without Troupe, IPAddressPool ${pool.name} keeps ${prefix} when the router's prefix changes.`,
+      )
+  }
 }
 
 async function listLeftovers(cluster: Pick<ApiClient, "request">, namespace: string): Promise<readonly Leftover[]> {

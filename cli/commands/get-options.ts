@@ -4,7 +4,7 @@ import { addInstallationOptions, classOption, outputOption, addServiceOptions } 
 /** Adds `troupe get`. */
 export function addGetCommand(program: TroupeCommand, exit: (code: number) => void): void {
   addServiceOptions(addInstallationOptions(program.command("get <type> [name]")))
-    .description("List services, pools, peers or nodes")
+    .description("List services, pools, address sources, peers or nodes")
     .addOption(classOption())
     .option("--no-headers", "Omit the header line")
     .option("--resolved", "Print peers that differ by node as plain BGPPeers, which MetalLB understands")

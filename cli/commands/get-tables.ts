@@ -1,3 +1,7 @@
+import { listSourceProblems } from "../../admin/address-sources.ts"
+import { sourceDefaults } from "../../config/resources/address-source.ts"
+import { asNumber, getObjectAt, type JsonObject } from "../../kubernetes/client/connection/json.ts"
+import { parseSourceObject } from "../../kubernetes/client/writers/source-store.ts"
 import type { ResourceType } from "../../admin/connect/target.ts"
 import type { SessionModel, ViewModel } from "../../ui/model/view-model.ts"
 import { formatServiceAge, formatAnnouncers, getServiceStatus } from "../../ui/terminal/service-text.ts"
@@ -12,7 +16,11 @@ interface Row {
   readonly wide: Cells
 }
 
-type Listing = (model: ViewModel, couldRead: (...kinds: readonly string[]) => boolean) => readonly Row[]
+type Listing = (
+  model: ViewModel,
+  couldRead: (...kinds: readonly string[]) => boolean,
+  objects: readonly JsonObject[],
+) => readonly Row[]
 
 const listServices: Listing = (model, couldRead) =>
   model.services.map((service) => {
@@ -61,6 +69,25 @@ const listPools: Listing = (model, couldRead) =>
         "AUTO-ASSIGN": String(autoAssign),
       },
       wide: { ADDRESSES: addresses.join(), "KEEP-HOST-BITS": keepHostBits ?? "" },
+    }
+  })
+
+const listAddressSources: Listing = (_model, _couldRead, objects) =>
+  objects.map(parseSourceObject).map((source) => {
+    const { name, spec, status } = source
+    const { dhcp } = getObjectAt(spec)
+    const maximum = asNumber(getObjectAt(dhcp)["maximum"]) || sourceDefaults.maximum
+    const [problem] = listSourceProblems(source)
+    return {
+      item: { name, ...status },
+      columns: {
+        NAME: name,
+        STATUS: problem?.reason ?? "Ready",
+        LEASES: dhcp === undefined ? "" : `${status.leases?.length ?? 0}/${maximum}`,
+        PREFIX: status.prefix ?? "",
+        NODE: status.node ?? "",
+      },
+      wide: { PROBLEM: problem?.message ?? "" },
     }
   })
 
@@ -115,6 +142,7 @@ const formatSessionsUp = (sessions: readonly SessionModel[]): string =>
 export const resourceListings: Readonly<Record<ResourceType, Listing>> = {
   service: listServices,
   pool: listPools,
+  source: listAddressSources,
   peer: listPeers,
   node: listNodes,
 }

@@ -11,6 +11,7 @@ import { printError, print } from "../../common/output.ts"
 import { UserError } from "../../common/user-error.ts"
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
 import {
+  addressSourceCollection,
   type Collection,
   nodeCollection,
   podCollection,
@@ -35,7 +36,7 @@ export interface GetOptions extends ClusterOptions, ServiceScope {
   readonly output: OutputFormat
 }
 
-const types: readonly ResourceType[] = ["service", "pool", "peer", "node"]
+const types: readonly ResourceType[] = ["service", "pool", "source", "peer", "node"]
 
 /**
  * Runs `troupe get` and returns the exit code.
@@ -72,9 +73,11 @@ export function runGetCommand(words: readonly string[], options: GetOptions): Pr
       ...context,
       readErrors,
     })
-    const rows = resourceListings[type](model, (...kinds) => !kinds.some((kind) => readErrors.has(kind))).filter(
-      ({ item }) => type === "service" || name === undefined || item.name === name,
-    )
+    const rows = resourceListings[type](
+      model,
+      (...kinds) => !kinds.some((kind) => readErrors.has(kind)),
+      objects,
+    ).filter(({ item }) => type === "service" || name === undefined || item.name === name)
     for (const error of readErrors.values()) printError(`Warning: ${error}`)
     if (name !== undefined && rows.length === 0)
       throw new UserError(
@@ -131,9 +134,10 @@ async function read(cluster: ApiClient, type: ResourceType, name: string | undef
     silentNodeCollection(installNamespace),
     ...listStatusCollections(installNamespace),
   ]
-  const related = {
+  const related: readonly Collection[] = {
     service: statuses,
     pool: [serviceCollection, podCollection(installNamespace, "")],
+    source: [],
     peer: statuses,
     node: [serviceCollection, ...statuses],
   }[type]
@@ -149,8 +153,10 @@ async function read(cluster: ApiClient, type: ResourceType, name: string | undef
   const listed =
     type === "service"
       ? await fetchServices(cluster, name, options)
-      : (await listOne({ pool: pools, peer: peers, node: nodeCollection }[type])).filter(
-          createScopeFilter({ selector }),
-        )
+      : (
+          await listOne(
+            { pool: pools, source: addressSourceCollection(installNamespace), peer: peers, node: nodeCollection }[type],
+          )
+        ).filter(createScopeFilter({ selector }))
   return { objects: [...listed, ...(await Promise.all(related.map(listOne))).flat()], readErrors }
 }

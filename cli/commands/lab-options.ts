@@ -14,6 +14,7 @@ export function addLabCommand(program: TroupeCommand, exit: (code: number) => vo
         .default("auto"),
     )
     .option("--bgp <mode>", "BGP implementation: native, or frr (needs root)", "native")
+    .option("--dhcp", "Run a DHCP server (dnsmasq) on the router, for an AddressSource")
     .option("--script <name>", "Run a scenario and exit. Available: demo, chaos")
     .option("--seed <number>", "Repeat the kills of an earlier --script chaos (default: random)", Number)
     .option("--detection-time <duration>", "How long a node may be silent before it is replaced (default: 1.5s)")

@@ -20,6 +20,11 @@ const shared = defineFlags([
   { name: "health-probe-port", default: 17_472, help: "Port of /healthz and /readyz. 0 disables it." },
   { name: "log-level", default: "info", help: "Log level: all, debug, info, warn, error or none." },
   {
+    name: "address-sources",
+    default: false,
+    help: "Serve AddressSources, which fill pools from DHCP or from the router's IPv6 prefix. The controller and all speakers need this flag, and further permissions. MetalLB has no such flag.",
+  },
+  {
     name: "lb-class",
     help: "Handle only Services of this loadBalancerClass. If empty, handle only Services without a class.",
   },

@@ -175,7 +175,8 @@ function addRenumbering(context: DecisionContext, choice: Choice): Choice {
     const pool = findPool(pools, [to])
     if (from === undefined || findPool(pools, [from]) !== undefined || previous.includes(to)) continue
     const rebased = pool && rebase(from, pool)
-    if (rebased === undefined) continue
+    if (rebased === to && pool?.replaced?.has(from)) reasons.push({ kind: "replaced", from, to })
+    if (rebased === undefined || pool?.replaced?.has(from)) continue
     // The user chose a requested address, whatever its host part is.
     if (rebased === to || method !== "requested-addresses")
       reasons.push({ kind: "renumbered", from, to, isKept: rebased === to })

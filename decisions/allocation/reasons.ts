@@ -100,6 +100,7 @@ export type AllocationReason =
    */
   | { readonly kind: "not-restored"; readonly address: Ip; readonly cause: string | AllocationRefusal }
   /** A pool with `keep-host-bits` replaces an address that is in no pool. `isKept` says whether both have the same host part. */
+  | { readonly kind: "replaced"; readonly from: Ip; readonly to: Ip }
   | { readonly kind: "renumbered"; readonly from: Ip; readonly to: Ip; readonly isKept: boolean }
   | { readonly kind: "address-in-use"; readonly address: Ip; readonly use: AddressUse }
   | { readonly kind: "retention-overridden"; readonly address: Ip; readonly service: ServiceKey }
@@ -246,6 +247,8 @@ export function describeAllocationReason(reason: AllocationReason): string {
       return typeof reason.cause === "string"
         ? `cannot restore the Service's previous address: ${reason.cause}`
         : `cannot restore the Service's previous address ${reason.address}: ${describeRestoreFailure(reason.cause)}`
+    case "replaced":
+      return `the DHCP server has replaced ${reason.from} with ${reason.to}`
     case "renumbered":
       return reason.isKept
         ? `${reason.from} is renumbered to ${reason.to}, with the same host part`
@@ -281,7 +284,9 @@ export const describeRetention = (reasons: readonly AllocationReason[]): readonl
   reasons.flatMap((reason) => {
     if (reason.kind === "assigned" && reason.method === "previous-addresses")
       return "the Service's previous address was restored"
-    return ["not-restored", "renumbered", "address-in-use", "retention-overridden", "not-probed"].includes(reason.kind)
+    return ["not-restored", "replaced", "renumbered", "address-in-use", "retention-overridden", "not-probed"].includes(
+      reason.kind,
+    )
       ? describeAllocationReason(reason)
       : []
   })

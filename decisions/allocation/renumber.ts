@@ -8,14 +8,15 @@ import { findPool } from "./pool-index.ts"
 import type { AddressRequestError } from "./reasons.ts"
 import { getRequestedPools, parseCurrentAddresses, parseRequestedAddresses, poolAnnotation } from "./request.ts"
 
-/* To rebase an address that is in no pool is to join its host bits to the network bits of a pool with `keep-host-bits`. */
+/* To rebase an address that is in no pool is to join its host bits to the network bits of a pool with `keep-host-bits`,
+   or to take the successor that a pool names for it. */
 
 type Pools = ReadonlyMap<string, Pool>
 
 /** Returns the rebased address, which may lie outside the pool's ranges. Undefined if the pool keeps no host bits of this family. */
-export function rebase(address: Ip, { networks }: Pool): Ip | undefined {
+export function rebase(address: Ip, { networks, replaced }: Pool): Ip | undefined {
   const network = networks?.[getIpFamily(address)]
-  if (network === undefined) return undefined
+  if (network === undefined || replaced?.has(address)) return replaced?.get(address)
   const host = ipToNumber(address) - ipToNumber(toEnclosingPrefix(address, network.length).address)
   return ipFromNumber(ipToNumber(network.address) + host, network.family)
 }
@@ -48,9 +49,7 @@ export const listSuccessors = (service: ParsedService, address: Ip, pools: Pools
 /** Returns true if the address is in no pool, and a pool that the Service may use keeps the host bits of its family. */
 const isRenumbered = (service: ParsedService, address: Ip, pools: Pools): boolean =>
   findPool(pools, [address]) === undefined &&
-  pools
-    .values()
-    .some((pool) => pool.networks?.[getIpFamily(address)] && (isEligible(pool, service) || isOwnPool(service, pool)))
+  pools.values().some((pool) => rebase(address, pool) && (isEligible(pool, service) || isOwnPool(service, pool)))
 
 /** Returns true if one of the addresses in the Service's status must be renumbered. */
 export const needsRenumbering = (service: ParsedService, pools: Pools): boolean =>

@@ -87,4 +87,4 @@ export const compareRanked = (a: RankedCandidate, b: RankedCandidate): number =>
   (a.digest < b.digest ? -1 : 1)
 
 /** Returns MetalLB's election hash: the SHA-256 of `<node>#<ip>` in hexadecimal. */
-export const computeElectionDigest = (node: string, ip: Ip): string => hash("sha256", `${node}#${ip}`, "hex")
+export const computeElectionDigest = (node: string, ip: string): string => hash("sha256", `${node}#${ip}`, "hex")

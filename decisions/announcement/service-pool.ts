@@ -3,7 +3,7 @@ import { selectorsAllow } from "../../config/selector.ts"
 import type { Pool, ConfigSnapshot } from "../../config/snapshot.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
-import { isOwnPool } from "../allocation/renumber.ts"
+import { isOwnPool, rebase } from "../allocation/renumber.ts"
 
 /** The pool of a Service. If the Service has addresses from pools `a` and `b`, this is a merged pool named `a,b`. */
 export interface ServicePool extends Pool {
@@ -25,7 +25,7 @@ export function findServicePool(
   const parts = ips.flatMap((ip) => {
     const pool =
       pools.values().find(({ blocks }) => blocks.some((block) => prefixContains(block, ip))) ??
-      pools.values().find((own) => own.networks?.[getIpFamily(ip)] && isOwnPool(service, own))
+      pools.values().find((own) => rebase(ip, own) && isOwnPool(service, own))
     return pool === undefined ? [] : { ip, pool }
   })
   const [first] = parts

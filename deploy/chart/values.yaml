@@ -2,7 +2,11 @@
 # written for MetalLB works. The last lines of `helm install` name the keys of such a file that have no effect here.
 
 # Address ranges or CIDRs for Services, announced by layer 2. Creates an IPAddressPool and an L2Advertisement named from-values.
+# With the word dhcp instead of a list, the pool gets its addresses from the network's DHCP server.
 addresses: []
+addressSources:
+  # Serves AddressSources, which fill pools from DHCP or the router's IPv6 prefix. The controller may then write pools. addresses=dhcp implies it.
+  enabled: false
 # IPAddressPools to create. Each item of this list and of the next five has a name, and optionally a spec, labels and annotations.
 ipAddressPools: []
 # L2Advertisements to create.

@@ -172,7 +172,7 @@ export const dashboardRows: readonly DashboardRow[] = [
         description: "The share of each pool's addresses that is assigned. The colors change where the alerts begin.",
         shows: "gauges",
         queries: query(
-          "sort_desc(max by (pool) (100 * metallb_allocator_addresses_in_use_total / metallb_allocator_addresses_total))",
+          "sort_desc(max by (pool) (100 * metallb_allocator_addresses_in_use_total / (metallb_allocator_addresses_total + troupe_address_source_unleased or metallb_allocator_addresses_total)))",
           "{{pool}}",
         ),
         unit: "percent",

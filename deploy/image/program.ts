@@ -30,6 +30,7 @@ const entries = [
   "daemon/programs/controller.ts",
   "daemon/programs/speaker.ts",
   "daemon/threads/address-probe.ts",
+  "daemon/threads/address-source.ts",
   "daemon/threads/layer2.ts",
   "daemon/threads/bgp.ts",
   "daemon/threads/bfd.ts",

@@ -41,6 +41,7 @@ const debian = [...(await fetchDebianFiles("amd64")), ...(await fetchDebianFiles
 const files = {
   [`troupe-${version}.tgz`]: await buildChartArchive(project, repository),
   [`troupe-${version}.yaml`]: renderManifests(project, repository),
+  [`troupe-${version}-address-sources.yaml`]: fs.readFileSync(path.join(project, "deploy/address-sources.yaml")),
   [`troupe-${version}-fence-dead-nodes.yaml`]: fs.readFileSync(path.join(project, "deploy/fence-dead-nodes.yaml")),
   [`troupe-command-${version}.tgz`]: await buildCommandArchive(project),
   [`troupe-${version}.cdx.json`]: buildSbom(project, debian),

@@ -26,7 +26,20 @@ export function checkAddress(input: DiagnosisInput): readonly ServiceCheck[] {
   if (allocation.kind === "no-valid-pools") return [buildFailedCheck({}, explainInvalidPools(input, allocation.errors))]
   const { decision, reasons } = allocation.verdict
   if (decision.state === "assigned") return [buildFailedCheck({}, explainUnwrittenStatus(input, decision.ingress))]
-  return [buildFailedCheck({}, explainUnassigned(input, reasons))]
+  return [buildFailedCheck({}, explainSource(input) ?? explainUnassigned(input, reasons))]
+}
+
+function explainSource({ service, findings }: DiagnosisInput): DiagnosisFinding | undefined {
+  const found = findings.find(({ kind, services }) => kind === "address-source" && services?.includes(service.key))
+  return (
+    found && {
+      cause: "source-has-no-address",
+      effect: describeMissingAddress(service.key),
+      reason: `the AddressSource ${found.pool} has none to give`,
+      measured: found.message,
+      fix: found.fix ?? [],
+    }
+  )
 }
 
 /** A Service keeps an address that it got before Troupe knew it as a router's. */
@@ -183,6 +196,7 @@ function explainReason(
     case "pool-skipped":
     case "assigned":
     case "not-restored":
+    case "replaced":
     case "renumbered":
     case "address-in-use":
     case "retention-overridden":

@@ -1,3 +1,4 @@
+import { addressSourceCrd } from "./address-source.ts"
 import { bfdProfileCrd } from "./bfd-profile.ts"
 import { bgpAdvertisementCrd } from "./bgp-advertisement.ts"
 import { bgpPeerCrd } from "./bgp-peer.ts"
@@ -13,6 +14,7 @@ import { silentNodeReportCrd } from "./silent-node-report.ts"
 
 /** All CustomResourceDefinitions, MetalLB's and Troupe's, sorted by plural name. */
 export const crds: readonly CustomResourceDefinition[] = [
+  addressSourceCrd,
   bfdProfileCrd,
   bgpAdvertisementCrd,
   bgpPeerCrd,

@@ -53,7 +53,11 @@ export function decodeSolicitation(packet: Uint8Array): Result<Solicitation, Sol
  * Returns the solicitation or advertisement in an IPv6 packet, after the checks that both have in common: hop limit,
  * type, code, length and checksum (RFC 4861 §7.1.1, §7.1.2).
  */
-export function extractNdpMessage(packet: Uint8Array, expectedType: number): Result<Uint8Array, SolicitationError> {
+export function extractNdpMessage(
+  packet: Uint8Array,
+  expectedType: number,
+  minLength = solicitationBaseLength,
+): Result<Uint8Array, SolicitationError> {
   if (packet.length < ipv6HeaderLength) return err({ kind: "truncated", need: ipv6HeaderLength, actual: packet.length })
   const view = new DataView(packet.buffer, packet.byteOffset, packet.byteLength)
   const version = view.getUint8(0) >> 4
@@ -68,8 +72,7 @@ export function extractNdpMessage(packet: Uint8Array, expectedType: number): Res
   const [type = 0, code = 0] = message
   if (type !== expectedType) return err({ kind: "type", actual: type })
   if (code !== 0) return err({ kind: "code", actual: code })
-  if (message.length < solicitationBaseLength)
-    return err({ kind: "truncated", need: solicitationBaseLength, actual: message.length })
+  if (message.length < minLength) return err({ kind: "truncated", need: minLength, actual: message.length })
   const checksum = computeIcmpv6Checksum(packet.subarray(8, 24), packet.subarray(24, 40), message)
   return checksum === 0 ? ok(message) : err({ kind: "checksum" })
 }

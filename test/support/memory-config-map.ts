@@ -29,7 +29,13 @@ export class MemoryConfigMap implements ConfigMapStore {
     return ok(String(this.#version))
   }
 
-  patch = (data: ConfigMapData) => this.apply(data)
+  async patch(data: Readonly<Record<string, string | null>>) {
+    this.requests++
+    if (this.failure !== undefined) return err(this.failure)
+    const entries = Object.entries({ ...this.stored?.data, ...data })
+    this.replace(Object.fromEntries(entries.filter((entry): entry is [string, string] => entry[1] !== null)))
+    return ok(String(this.#version))
+  }
 
   watch(onChange: (stored: StoredConfigMap | undefined) => void) {
     this.#watchers.add(onChange)

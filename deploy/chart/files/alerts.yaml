@@ -203,6 +203,15 @@ groups:
           description: >-
             The Redis server named by `--witness` does not answer. Addresses are announced as before, but a split brain across a
             network partition is not detected. The log of the speaker has the error.
+      - alert: TroupeAddressSourceFailing
+        expr: min by (pool, condition) (troupe_address_source_condition) == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "AddressSource {{ $labels.pool }} is not {{ $labels.condition }}"
+          description: >-
+            Services keep their addresses. But new Services may get none, and the DHCP server may give an expired lease to another
+            host. `troupe get sources -o wide` has the reason.
   # Names, labels and meaning are those of MetalLB's alerts, so that silences and routes for them keep working.
   - name: metallb
     rules:
@@ -224,7 +233,7 @@ groups:
           description: "The Pod has found no valid configuration since it started. Its log names each object, field and rule."
       - alert: MetalLBAddressPoolExhausted
         expr: >-
-          metallb_allocator_addresses_in_use_total >= metallb_allocator_addresses_total
+          metallb_allocator_addresses_in_use_total >= (metallb_allocator_addresses_total + troupe_address_source_unleased or metallb_allocator_addresses_total)
           or on (pool) (max without (alertstate) (ALERTS{alertname="MetalLBAddressPoolExhausted", alertstate="firing"}) unless on () troupe_leader == 1)
         for: 1m
         labels:
@@ -235,7 +244,7 @@ groups:
       # The chart repeats this one for each threshold of its values.
       - alert: MetalLBAddressPoolUsage75Percent
         expr: >-
-          100 * metallb_allocator_addresses_in_use_total / metallb_allocator_addresses_total > 75
+          100 * metallb_allocator_addresses_in_use_total / (metallb_allocator_addresses_total + troupe_address_source_unleased or metallb_allocator_addresses_total) > 75
           or on (pool) (max without (alertstate) (ALERTS{alertname="MetalLBAddressPoolUsage75Percent", alertstate="firing"}) unless on () troupe_leader == 1)
         for: 1m
         labels:
@@ -245,7 +254,7 @@ groups:
           description: "More than 75% of the addresses of pool {{ $labels.pool }} are in use."
       - alert: MetalLBAddressPoolUsage85Percent
         expr: >-
-          100 * metallb_allocator_addresses_in_use_total / metallb_allocator_addresses_total > 85
+          100 * metallb_allocator_addresses_in_use_total / (metallb_allocator_addresses_total + troupe_address_source_unleased or metallb_allocator_addresses_total) > 85
           or on (pool) (max without (alertstate) (ALERTS{alertname="MetalLBAddressPoolUsage85Percent", alertstate="firing"}) unless on () troupe_leader == 1)
         for: 1m
         labels:
@@ -255,7 +264,7 @@ groups:
           description: "More than 85% of the addresses of pool {{ $labels.pool }} are in use."
       - alert: MetalLBAddressPoolUsage95Percent
         expr: >-
-          100 * metallb_allocator_addresses_in_use_total / metallb_allocator_addresses_total > 95
+          100 * metallb_allocator_addresses_in_use_total / (metallb_allocator_addresses_total + troupe_address_source_unleased or metallb_allocator_addresses_total) > 95
           or on (pool) (max without (alertstate) (ALERTS{alertname="MetalLBAddressPoolUsage95Percent", alertstate="firing"}) unless on () troupe_leader == 1)
         for: 1m
         labels:

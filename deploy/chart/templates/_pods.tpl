@@ -84,6 +84,9 @@ affinity:
 {{- with $own.logLevel }}
 - --log-level={{ . }}
 {{- end }}
+{{- if include "troupe.hasAddressSources" .root }}
+- --address-sources
+{{- end }}
 {{- if $values.chaos.enabled }}
 - --debug-kill
 {{- end }}

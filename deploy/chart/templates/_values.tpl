@@ -2,7 +2,11 @@
 {{- define "troupe.resources" -}}
 {{- $items := list -}}
 {{- with .Values.addresses -}}
+{{- if kindIs "string" . -}}
+{{- $items = append $items (dict "kind" "AddressSource" "name" "from-values" "spec" (dict "dhcp" dict)) -}}
+{{- else -}}
 {{- $items = append $items (dict "kind" "IPAddressPool" "name" "from-values" "spec" (dict "addresses" .)) -}}
+{{- end -}}
 {{- $items = append $items (dict "kind" "L2Advertisement" "name" "from-values" "spec" (dict "ipAddressPools" (list "from-values"))) -}}
 {{- end -}}
 {{- $kinds := dict "bfdProfiles" "BFDProfile" "communities" "Community" "ipAddressPools" "IPAddressPool" "bgpPeers" "BGPPeer" "l2Advertisements" "L2Advertisement" "bgpAdvertisements" "BGPAdvertisement" -}}
@@ -15,6 +19,11 @@
 {{- end -}}
 {{- end -}}
 {{- if $items }}{{ toJson $items }}{{ end -}}
+{{- end }}
+
+{{/* Not empty if the daemons serve AddressSources. */}}
+{{- define "troupe.hasAddressSources" -}}
+{{- if or (.Values.addressSources | default dict).enabled (eq (toString .Values.addresses) "dhcp") }}true{{ end -}}
 {{- end }}
 
 {{/* Name of the TLS Secret for the metrics port. Before 0.16, MetalLB had this key under `prometheus`. Takes `root` and `of`. */}}

@@ -27,6 +27,11 @@ rules:
   - apiGroups: [metallb.io]
     resources: [bfdprofiles, bgpadvertisements, bgppeers, communities, ipaddresspools, l2advertisements]
     verbs: [create, update, delete]
+  {{- if include "troupe.hasAddressSources" . }}
+  - apiGroups: [troupe.dev]
+    resources: [addresssources]
+    verbs: [create, update, delete]
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

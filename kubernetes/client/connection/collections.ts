@@ -79,6 +79,9 @@ const troupeVersion = `${apiGroup}/v1beta1`
 export const sessionStateCollection = (namespace: string): Collection =>
   defineCollection(troupeVersion, "bgpsessionstates", "BGPSessionState", namespace)
 
+export const addressSourceCollection = (namespace: string): Collection =>
+  defineCollection(troupeVersion, "addresssources", "AddressSource", namespace)
+
 export const serviceReportCollection = (namespace: string): Collection =>
   defineCollection(troupeVersion, "servicereports", "ServiceReport", namespace)
 

@@ -4,9 +4,8 @@ import { apiGroup } from "../../../common/api-group.ts"
 import { err, ok, type Result } from "../../../common/result.ts"
 import { compileConfiguration } from "../../../config/compile.ts"
 import type { ConfigResources } from "../../../config/objects.ts"
-import type { ConfigurationKind } from "../../../config/validation-error.ts"
 import type { ApiRequest, ApiClient } from "../connection/api-client.ts"
-import { type Collection, secretCollection, selectByName } from "../connection/collections.ts"
+import { addressSourceCollection, type Collection, secretCollection, selectByName } from "../connection/collections.ts"
 import { configurationCollections } from "../watch/parse/configuration.ts"
 import { parseResource } from "../watch/parse/resource.ts"
 import type { ApiFailure } from "../connection/failure.ts"
@@ -24,6 +23,8 @@ interface SyncerOptions {
    * Its data key is `resources.json`.
    */
   readonly secretName: string
+  /** True if the controller may write AddressSources. */
+  readonly hasSources?: boolean
   /** Returns true while this controller is the leader. Only the leader writes resources. */
   readonly isLeader: () => boolean
   /** Called after each check, with the reason why the values are not applied, or undefined. */
@@ -33,7 +34,7 @@ interface SyncerOptions {
 }
 
 interface Resource {
-  readonly collection: Collection<ConfigurationKind>
+  readonly collection: Collection
   readonly name: string
   readonly object: JsonObject
 }
@@ -58,7 +59,7 @@ const leaderPollMs = 1_000
  */
 export class ChartResourceWatcher {
   readonly #options: SyncerOptions
-  readonly #collections: ReturnType<typeof configurationCollections>
+  readonly #collections: readonly Collection[]
   /** Watches the Secret in which the Helm chart stores the pools, advertisements and peers to create. */
   readonly #secret: Informer<JsonObject>
   readonly #reconciler: Reconciler
@@ -72,7 +73,8 @@ export class ChartResourceWatcher {
   constructor(options: SyncerOptions) {
     const { cluster, namespace, secretName, log, time } = options
     this.#options = options
-    this.#collections = configurationCollections(namespace)
+    const sources = options.hasSources ? [addressSourceCollection(namespace)] : []
+    this.#collections = [...Object.values(configurationCollections(namespace)), ...sources]
     const reconcile = (_key: string, signal: AbortSignal) => this.#reconcile(signal)
     this.#reconciler = startReconciler({
       description: "resources from the Helm values",
@@ -161,7 +163,7 @@ export class ChartResourceWatcher {
     const resources = new Map<string, Resource>()
     for (const item of items) {
       const { kind, name, labels, annotations, spec } = getObjectAt(item)
-      const collection = Object.values(this.#collections).find((candidate) => candidate.kind === kind)
+      const collection = this.#collections.find((candidate) => candidate.kind === kind)
       if (collection === undefined || typeof name !== "string") return undefined
       const metadata = {
         name,
@@ -177,7 +179,7 @@ export class ChartResourceWatcher {
 
   async #list(signal: AbortSignal): Promise<Result<Resources, ApiFailure>> {
     const resources = new Map<string, Resource>()
-    for (const collection of Object.values(this.#collections)) {
+    for (const collection of this.#collections) {
       const { path, resource, kind } = collection
       const response = await this.#options.cluster.request({ verb: "list", path, resource, signal })
       if (!response.ok) return response
@@ -195,7 +197,7 @@ export class ChartResourceWatcher {
    */
   #validate(desired: Resources, foreign: Resources): readonly string[] {
     const errors: string[] = []
-    const lists = Object.entries(this.#collections).map(([list, { kind }]) => [
+    const lists = Object.entries(configurationCollections(this.#options.namespace)).map(([list, { kind }]) => [
       list,
       [...foreign, ...desired].flatMap(([id, { collection, object }]) => {
         if (collection.kind !== kind) return []

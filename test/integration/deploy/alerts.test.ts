@@ -46,16 +46,16 @@ test("each family of MetalLB's alerts has its settings", async (t) => {
   t.is(named("MetalLBConfigNotLoaded"), undefined)
   t.is(named("MetalLBBGPSessionDown"), undefined)
   t.is(
-    named("MetalLBAddressPoolExhausted")?.expr.split(" or ")[0],
-    'metallb_allocator_addresses_in_use_total{pool!~"test-.*"} >= metallb_allocator_addresses_total',
+    named("MetalLBAddressPoolExhausted")?.expr.split(" or on ")[0],
+    'metallb_allocator_addresses_in_use_total{pool!~"test-.*"} >= (metallb_allocator_addresses_total + troupe_address_source_unleased or metallb_allocator_addresses_total)',
   )
   const usage = set.filter(({ alert }) => alert.startsWith("MetalLBAddressPoolUsage"))
   t.deepEqual(
-    usage.map(({ alert, expr }) => [alert, expr.split(" or ")[0]]),
+    usage.map(({ alert, expr }) => [alert, expr.split(" or on ")[0]]),
     [
       [
         "MetalLBAddressPoolUsage50Percent",
-        '100 * metallb_allocator_addresses_in_use_total{pool!~"a\\"b"} / metallb_allocator_addresses_total > 50',
+        '100 * metallb_allocator_addresses_in_use_total{pool!~"a\\"b"} / (metallb_allocator_addresses_total + troupe_address_source_unleased or metallb_allocator_addresses_total) > 50',
       ],
     ],
   )

@@ -232,6 +232,27 @@ tests:
           - {labels: 'ALERTS{alertname="TroupeBFDSessionDown", alertstate="firing", peer="a", severity="warning"}', value: 1}
           - {labels: 'ALERTS{alertname="TroupeImportedRoutesUnreachable", alertstate="firing", instance="a", severity="warning"}', value: 1}
           - {labels: 'ALERTS{alertname="TroupeWitnessDown", alertstate="firing", instance="a", severity="warning"}', value: 1}
+  - name: a pool from DHCP is full only at its maximum, and a source that fails for long alerts
+    interval: 1m
+    input_series:
+      - {series: 'troupe_actors', values: "9x20"}
+      - {series: 'troupe_leader', values: "1x20"}
+      - {series: 'metallb_allocator_addresses_in_use_total{pool="grows"}', values: "4x20"}
+      - {series: 'metallb_allocator_addresses_total{pool="grows"}', values: "4x20"}
+      - {series: 'troupe_address_source_unleased{pool="grows"}', values: "28x20"}
+      - {series: 'metallb_allocator_addresses_in_use_total{pool="full"}', values: "4x20"}
+      - {series: 'metallb_allocator_addresses_total{pool="full"}', values: "4x20"}
+      - {series: 'troupe_address_source_unleased{pool="full"}', values: "0x20"}
+      - {series: 'troupe_address_source_condition{pool="grows", condition="Renewed"}', values: "0x5 1x15"}
+      - {series: 'troupe_address_source_condition{pool="full", condition="Renewed"}', values: "0x20"}
+    promql_expr_test:
+      - expr: count by (pool) (ALERTS{alertname=~"MetalLBAddressPool.*", alertstate="firing"})
+        eval_time: 15m
+        exp_samples: [{labels: '{pool="full"}', value: 4}]
+      - expr: ALERTS{alertname="TroupeAddressSourceFailing", alertstate="firing"}
+        eval_time: 15m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TroupeAddressSourceFailing", alertstate="firing", condition="Renewed", pool="full", severity="warning"}', value: 1}
   - name: a repeated event alerts, and a single one does not
     interval: 1m
     input_series:

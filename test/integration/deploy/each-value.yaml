@@ -132,6 +132,26 @@
   changes:
     - "Deployment metallb-controller: pod.containers[controller].args --webhook-mode=enabled gone"
     - "Deployment metallb-controller: pod.containers[controller].args --webhook-mode=onlywebhook new"
+- values: {addressSources: {enabled: true}}
+  changes:
+    - "DaemonSet metallb-speaker: pod.containers[speaker].args --address-sources new"
+    - "Deployment metallb-controller: pod.containers[controller].args --address-sources new"
+    - "new: Role metallb-address-sources-controller"
+    - "new: Role metallb-address-sources-speaker"
+    - "new: RoleBinding metallb-address-sources-controller"
+    - "new: RoleBinding metallb-address-sources-speaker"
+- values: {addresses: dhcp}
+  changes:
+    - "DaemonSet metallb-speaker: pod.containers[speaker].args --address-sources new"
+    - "Deployment metallb-controller: pod.containers[controller].args --address-sources new"
+    - "Deployment metallb-controller: pod.containers[controller].args --resources-secret=metallb-resources new"
+    - "new: Role metallb-address-sources-controller"
+    - "new: Role metallb-address-sources-speaker"
+    - "new: Role metallb-resources"
+    - "new: RoleBinding metallb-address-sources-controller"
+    - "new: RoleBinding metallb-address-sources-speaker"
+    - "new: RoleBinding metallb-resources"
+    - "new: Secret metallb-resources"
 - values: {controller: {deadNodes: fence}}
   changes:
     - "Deployment metallb-controller: pod.containers[controller].args --dead-node-endpoints=fence new"

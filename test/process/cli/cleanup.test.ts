@@ -68,6 +68,12 @@ test("cleanup lists leftovers, removes them with --yes, and keeps foreign object
     spec: { type: "LoadBalancer", ports: [{ port: 80 }] },
   })
   server.objects.put(pool("fc00"))
+  const learned = JSON.stringify({ leases: [{ slot: 0, address: "192.0.2.130", server: "192.0.2.1" }] })
+  server.objects.put({
+    ...pool("leased"),
+    metadata: { name: "leased", namespace: ours, annotations: { "troupe.dev/learned": learned } },
+    spec: { addresses: ["192.0.2.130/32"] },
+  })
   server.objects.put(requesting("dns", { "metallb.io/loadBalancerIPs": "192.0.2.53,::53" }))
   server.objects.put(requesting("two", { "metallb.io/ip-allocated-from-pool": "four,six" }))
 
@@ -80,6 +86,8 @@ test("cleanup lists leftovers, removes them with --yes, and keeps foreign object
     /kubectl -n default annotate --overwrite service dns metallb.io\/loadBalancerIPs=192.0.2.53,fc00::53\n/,
   )
   t.regex(early.error, /default\/two \(four, six\)/)
+  t.regex(early.error, /nothing renews the leases of IPAddressPool leased.\n.*\n {2}192.0.2.130\n/)
+  server.objects.delete("metallb.io/v1beta1", "IPAddressPool", "leased", ours)
   for (const name of ["dns", "two"]) server.objects.delete("v1", "Service", name, "default")
   server.objects.put(lease("", "2026-01-01T00:00:00.000000Z"))
 
@@ -98,6 +106,7 @@ test("cleanup lists leftovers, removes them with --yes, and keeps foreign object
     "Service default/web: condition troupe.dev/AddressAssigned, troupe.dev/SplitBrain",
     "Node node-1: taint troupe.dev/drain",
     "Lease troupe-controller",
+    "CustomResourceDefinition addresssources.troupe.dev",
     "CustomResourceDefinition bgpsessionstates.troupe.dev",
     "CustomResourceDefinition servicereports.troupe.dev",
     "CustomResourceDefinition silentnodereports.troupe.dev",

@@ -16,6 +16,9 @@ import { decodeNdpClaim, buildSolicitationFrame } from "../../../protocols/ndp/c
 import { respondToNdp } from "../../../protocols/ndp/respond.ts"
 import { decodeNodeMeta, encodeNodeMeta } from "../../../cluster/node-meta.ts"
 import { ip } from "../../support/announcer/objects.ts"
+import { decodeDhcpFrame, encodeDhcpFrame } from "../../../protocols/dhcp/packet.ts"
+import { decodeRouterFrame } from "../../../protocols/ndp/router-discovery.ts"
+import { encodeAdvertisement, toRouterFrame } from "../../support/address-source/router.ts"
 import type { Mutator } from "./mutator.ts"
 
 /** A decoder to fuzz, with its seed inputs and the invariants of its results. */
@@ -53,6 +56,17 @@ function checkReply(
   if (areBytesEqual(senderMac, ours) || isGroupMac(senderMac)) return "a reply to ourselves, or to all"
   return undefined
 }
+
+const offer = {
+  type: "offer",
+  xid: 7,
+  mac: "02:00:00:00:00:03",
+  yourAddress: vip,
+  server: ip("192.0.2.1"),
+  router: ip("192.0.2.1"),
+  leaseSeconds: 120,
+  renewSeconds: 60,
+} as const
 
 const key = new Uint8Array(32).fill(7)
 const nonce = new Uint8Array(12).fill(1)
@@ -119,6 +133,19 @@ export const targets: readonly Target[] = [
     good: [buildUnsolicitedFrame(clientMac, vip6)],
     maxBytes: 160,
     try: (bytes) => shaped(decodeNdpClaim(bytes)),
+  },
+  {
+    name: "DHCP messages",
+    good: [encodeDhcpFrame(offer, clientMac), encodeDhcpFrame({ ...offer, type: "nak", hostname: "web" }, clientMac)],
+    maxBytes: 600,
+    try: (bytes) => shaped(decodeDhcpFrame(bytes)),
+  },
+  {
+    // The checksum is added after the mutation, or hardly any input would reach the options.
+    name: "router advertisements",
+    good: [encodeAdvertisement([{ prefix: "2001:db8:a::/64" }, { prefix: "2001:db8:b::/56", preferredSeconds: 0 }])],
+    maxBytes: 200,
+    try: (bytes) => shaped(decodeRouterFrame(bytes)) ?? shaped(decodeRouterFrame(toRouterFrame("fe80::1", bytes))),
   },
   {
     name: "gossip packets",

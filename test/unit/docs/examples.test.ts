@@ -9,6 +9,8 @@ const expectedAddresses = {
   "bfd.yaml": { "default/web-bfd": "203.0.113.20" },
   "bgp-racks.yaml": { "default/web-racks": "203.0.113.40" },
   "bgp.yaml": { "default/web-bgp": "203.0.113.10" },
+  // Its addresses come from the network: see test/e2e/address-source/.
+  "dhcp.yaml": { "default/wiki": "" },
   "dual-stack.yaml": { "default/web-dual-stack": "192.0.2.245 2001:db8::f0" },
   "layer2.yaml": { "default/web-layer2": "192.0.2.240" },
   "renumbering.yaml": { "default/web-renumbering": "198.51.100.53 2001:db8:a::53" },

@@ -1,0 +1,81 @@
+import type { ConfigMapData } from "../config-map-store.ts"
+import { maxLeases } from "../resources/address-source.ts"
+import { validateSchema } from "../resources/check.ts"
+import { selectorListSchema } from "../resources/fields.ts"
+import {
+  arraySchema,
+  booleanSchema,
+  enumSchema,
+  integerSchema,
+  objectSchema,
+  stringSchema,
+  type TypedSchema,
+  type TypeOf,
+} from "../resources/schema.ts"
+
+/**
+ * The ConfigMap through which the controller asks speakers for addresses. The controller writes the key `requests`, a JSON list
+ * of `SourceRequest`s. The elected speaker of a source writes its `SourceReport` to `report.NAME`.
+ */
+export const sourceConfigMap = "troupe-address-sources"
+
+const text = stringSchema({ maxLength: 253 })
+const texts = arraySchema(text)
+
+const wantedLease = objectSchema({}, { mac: text, address: text, hostname: text }, ["mac"])
+const requestSchema = objectSchema(
+  {},
+  {
+    name: text,
+    nodeSelectors: selectorListSchema(""),
+    interface: text,
+    within: texts,
+    dhcp: objectSchema(
+      {},
+      { leases: arraySchema(wantedLease), servers: texts, taken: texts, sendFromSlotMac: booleanSchema() },
+      ["leases", "servers", "taken"],
+    ),
+    routerPrefix: objectSchema({}, { length: integerSchema(), prefix: text, router: text }, ["length"]),
+  },
+  ["name", "nodeSelectors", "within"],
+)
+
+const problemKinds = ["silent", "nak", "unknown-server", "outside", "taken", "answered"]
+const problem = objectSchema({}, { kind: enumSchema({ enum: problemKinds }), server: text, address: text }, ["kind"])
+const expiresMs = integerSchema({ minimum: 0, maximum: Date.UTC(9999, 0) })
+// A lease has an address only after this speaker has received an ACK for it.
+const reportedLease = objectSchema({}, { mac: text, address: text, server: text, expiresMs, problem }, ["mac"])
+const reportSchema = objectSchema(
+  {},
+  {
+    node: text,
+    interface: text,
+    interfaceError: stringSchema({ maxLength: 1024 }),
+    leases: arraySchema(reportedLease, { maxItems: maxLeases }),
+    prefix: text,
+    router: text,
+  },
+  ["node", "leases"],
+)
+
+export type SourceRequest = TypeOf<typeof requestSchema>
+export type SourceReport = TypeOf<typeof reportSchema>
+export type ReportedProblem = TypeOf<typeof problem>
+
+export const reportKeyPrefix = "report."
+
+/** Returns undefined for a text that is not JSON of this schema. */
+export function decodeJson<Value>(schema: TypedSchema<Value>, json: string | undefined): Value | undefined {
+  try {
+    const result = validateSchema(schema, JSON.parse(json ?? ""), "")
+    return result.ok ? result.value : undefined
+  } catch {
+    return undefined
+  }
+}
+
+export const decodeRequests = (data: ConfigMapData): readonly SourceRequest[] =>
+  decodeJson(arraySchema(requestSchema), data["requests"]) ?? []
+
+export const decodeReport = (data: ConfigMapData, name: string): SourceReport | undefined =>
+  decodeJson(reportSchema, data[reportKeyPrefix + name])

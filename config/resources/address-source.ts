@@ -1,0 +1,119 @@
+import { celRule, selectorListSchema } from "./fields.ts"
+import { ipAddressPoolSchema } from "./ip-address-pool.ts"
+import {
+  arraySchema,
+  booleanSchema,
+  enumSchema,
+  integerSchema,
+  objectSchema,
+  stringMapSchema,
+  stringSchema,
+} from "./schema.ts"
+
+export const sourceDefaults = { spare: 2, maximum: 32, prefixLength: 64 } as const
+export const maxLeases = 256
+
+const dhcp = objectSchema("Leases IPv4 addresses from the network's DHCP server.", {
+  spare: integerSchema({
+    default: sourceDefaults.spare,
+    minimum: 0,
+    maximum: maxLeases,
+    description: "The number of leases to hold in stock, so that a new Service does not wait.",
+  }),
+  maximum: integerSchema({
+    default: sourceDefaults.maximum,
+    minimum: 1,
+    maximum: maxLeases,
+    description: "The largest number of leases.",
+  }),
+  servers: arraySchema(stringSchema(), {
+    maxItems: 8,
+    description: "The addresses of the DHCP servers to listen to. Default: the first server that grants a lease.",
+  }),
+  identity: stringSchema({
+    minLength: 1,
+    description: "The MACs of the leases are derived from this text. Default: the UID of the namespace kube-system.",
+  }),
+  sendFromSlotMac: booleanSchema(
+    "If true, packets are sent from the lease's MAC, as DHCP snooping may require. Port security may then disable the port.",
+  ),
+})
+
+const routerPrefix = objectSchema(
+  "Forms IPv6 addresses from the prefix that the router advertises.",
+  {
+    hosts: stringSchema("The range of host parts, such as ::100-::1ff."),
+    prefixLength: integerSchema({
+      default: sourceDefaults.prefixLength,
+      minimum: 32,
+      maximum: 120,
+      description:
+        "The number of bits to take from the router's prefix. With fewer than 64, hosts includes a subnet ID.",
+    }),
+  },
+  ["hosts"],
+)
+
+/** The schema of an AddressSource's `spec`. */
+export const addressSourceSchema = objectSchema(
+  {
+    description: "Where the addresses come from.",
+    "x-kubernetes-validations": [
+      celRule("has(self.dhcp) || has(self.routerPrefix)", "dhcp or routerPrefix must be set"),
+    ],
+  },
+  {
+    dhcp,
+    routerPrefix,
+    within: arraySchema(stringSchema(), {
+      maxItems: 64,
+      description:
+        "CIDRs outside which new addresses are refused. Default for a family without one: the interface's IPv4 subnets, and 2000::/3.",
+    }),
+    interface: stringSchema("The interface to ask on. Default: that of the default route, or of the node's address."),
+    nodeSelectors: selectorListSchema("Selects the nodes that may ask. Default: all."),
+    pool: objectSchema(
+      "The labels, annotations and spec of the pool. Its addresses are kept beside the learned ones.",
+      {
+        labels: stringMapSchema("Labels of the pool."),
+        annotations: stringMapSchema("Annotations of the pool."),
+        ...ipAddressPoolSchema.properties,
+      },
+    ),
+  },
+)
+
+const lease = objectSchema(
+  {},
+  {
+    slot: integerSchema({ minimum: 0, description: "The number from which the MAC is derived." }),
+    address: stringSchema("The leased address."),
+    previous: stringSchema("The slot's address before the server changed it."),
+    server: stringSchema("The DHCP server that granted the lease."),
+    mac: stringSchema("The MAC under which the server lists the lease. No interface has it."),
+    hostname: stringSchema("The name that is sent to the server."),
+    expires: stringSchema({ format: "date-time", description: "The lease lasts at least about this long." }),
+  },
+  ["slot", "address", "server"],
+)
+
+const condition = objectSchema(
+  {},
+  {
+    type: stringSchema("Ready: the pool has all the addresses that it should have. Renewed: no lease is overdue."),
+    status: enumSchema({ enum: ["True", "False", "Unknown"] }),
+    reason: stringSchema("The reason in one CamelCase word."),
+    message: stringSchema(),
+    lastTransitionTime: stringSchema({ format: "date-time" }),
+  },
+  ["type", "status", "reason", "message", "lastTransitionTime"],
+)
+
+/** The schema of an AddressSource's `status`. */
+export const sourceStatusSchema = objectSchema("What the network has given.", {
+  node: stringSchema("The node whose speaker reported last."),
+  leases: arraySchema(lease, { maxItems: maxLeases, description: "The DHCP leases in the pool." }),
+  prefix: stringSchema("The IPv6 prefix in the pool."),
+  router: stringSchema("The link-local address of the router that advertises the prefix."),
+  conditions: arraySchema(condition, { "x-kubernetes-list-map-keys": ["type"], "x-kubernetes-list-type": "map" }),
+})

@@ -1,0 +1,43 @@
+import { type PoolKeeperMessage, poolKeeperActor, type SourceMetrics } from "../actors/address-source/pool-keeper.ts"
+import { retentionConfigMap } from "../config/address-records.ts"
+import { sourceConfigMap } from "../config/address-source/exchange.ts"
+import type { ClusterApi } from "../config/cluster-api.ts"
+import type { ApiClient } from "../kubernetes/client/connection/api-client.ts"
+import { openConfigMapStore } from "../kubernetes/client/writers/config-map-store.ts"
+import { openSourceStore } from "../kubernetes/client/writers/source-store.ts"
+import { type ActorSystem, createActorRef } from "../supervision/system.ts"
+import type { DaemonContext } from "./context.ts"
+import type { ControllerFlags } from "./flags/daemon.ts"
+import { restrictStore } from "./leadership.ts"
+import { exportSourceMetrics } from "./metrics/address-sources.ts"
+import type { MetricsExporter } from "./metrics/exporter.ts"
+import { queryActor } from "./query-actor.ts"
+
+/**
+ * Starts the controller's part of `--address-sources`, and returns the function that exports its metrics. Without that flag,
+ * this module is not loaded.
+ */
+export function startPoolKeeper(
+  system: ActorSystem,
+  { cluster, api }: { readonly cluster: ApiClient; readonly api: ClusterApi },
+  { flags, namespace, log }: DaemonContext<ControllerFlags>,
+  isLeader: () => boolean,
+): (exporter: MetricsExporter) => Promise<void> {
+  const config = {
+    api,
+    store: openSourceStore(cluster, namespace, isLeader, log),
+    exchange: restrictStore(openConfigMapStore(cluster, namespace, sourceConfigMap, log), isLeader),
+    retention: openConfigMapStore(cluster, namespace, retentionConfigMap, log),
+    loadBalancerClass: flags.text("lb-class"),
+    isLeader,
+  }
+  system.spawn({ id: "address-sources", actor: poolKeeperActor, config })
+  const keeper = createActorRef<PoolKeeperMessage>("/address-sources")
+  return async (exporter) => {
+    const sources = await queryActor<PoolKeeperMessage, readonly SourceMetrics[]>(system, keeper, (replyTo) => ({
+      kind: "metrics",
+      replyTo,
+    }))
+    exportSourceMetrics(exporter, sources ?? [])
+  }
+}

@@ -1,0 +1,280 @@
+import { computeBackoffMs } from "../../common/backoff.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
+import type { Ip } from "../ip.ts"
+import { type Prefix, prefixContains } from "../prefix.ts"
+import type { DhcpMessage } from "./packet.ts"
+
+/** A lease to get or to keep. The server knows it by `mac`. */
+export interface WantedLease {
+  readonly mac: string
+  /** The address that it has had so far. */
+  readonly address?: Ip
+  readonly hostname?: string
+}
+
+export interface AddressLimits {
+  readonly within: readonly Prefix[]
+  /** The addresses of nodes, routers and other pools. */
+  readonly taken: readonly Prefix[]
+}
+
+export interface ClientSettings extends AddressLimits {
+  readonly wanted: readonly WantedLease[]
+  /** The servers to listen to. If empty, the first that grants a lease. */
+  readonly servers: readonly Ip[]
+}
+
+/** Why a lease is not granted or renewed. */
+export type LeaseProblem =
+  | { readonly kind: "silent" }
+  | { readonly kind: "nak" | "unknown-server"; readonly server: Ip }
+  | { readonly kind: "outside" | "taken" | "answered"; readonly server: Ip; readonly address: Ip }
+
+interface Offer {
+  readonly address: Ip
+  readonly server: Ip
+  /** True if Troupe knows another owner of the address. */
+  readonly isTaken?: boolean
+}
+
+type OfferPhase = "insisting" | "probing" | "requesting" | "declining" | "releasing"
+
+/** What a slot sends when it is due. */
+type Phase =
+  /** REQUEST without a server (RFC 2131 §4.3.2, INIT-REBOOT) and DISCOVER in turn. Only DISCOVER, if it has no address. */
+  | { readonly kind: "bound" | "asking" }
+  /** `insisting` sends a REQUEST for the slot's own address, although the server has offered another. */
+  | { readonly kind: OfferPhase; readonly offer: Offer; readonly isSent?: true }
+
+interface Slot extends WantedLease {
+  readonly phase: Phase
+  readonly dueMs: number
+  readonly xid: number
+  /** The number of DISCOVERs and INIT-REBOOT REQUESTs since the last ACK. */
+  readonly attempts: number
+  /** The last ACK for `address`. `expiresMs` moves in steps of a third of the lease time or more, to spare writes. */
+  readonly grant?: { readonly server: Ip; readonly expiresMs: number }
+  /** `insisted`: the last ACK came after an offer of another address. `lost`: the server has refused the address since. */
+  readonly dispute?: "insisted" | "lost" | undefined
+  readonly problem?: LeaseProblem | undefined
+}
+
+/** A DHCP client for many leases on one interface. Times are monotonic. */
+export interface DhcpClient {
+  readonly settings: ClientSettings
+  readonly slots: readonly Slot[]
+  readonly quietUntilMs: number
+}
+
+export type ClientEvent =
+  | { readonly kind: "configure"; readonly settings: ClientSettings }
+  | { readonly kind: "received"; readonly message: DhcpMessage }
+  /** A host has said by ARP that it has the address. */
+  | { readonly kind: "claimed"; readonly address: Ip }
+  | { readonly kind: "timer" }
+
+export type ClientEffect =
+  | { readonly kind: "send"; readonly message: DhcpMessage }
+  | { readonly kind: "probe"; readonly address: Ip }
+
+interface Moment {
+  readonly nowMs: number
+  /** Uniform in [0, 1). */
+  readonly random: number
+}
+
+/** Switches limit DHCP and ARP packets for each port. */
+const sendIntervalMs = 200
+/** RFC 2131 §4.1. */
+const retryBackoff = { minMs: 4_000, maxMs: 64_000 }
+const probeWaitMs = 500
+/** RFC 2131 §3.1.5. */
+const declineWaitMs = 10_000
+const renewLimitsMs = { min: 2_000, max: 86_400_000 }
+
+export const idleClient: DhcpClient = {
+  settings: { wanted: [], servers: [], within: [], taken: [] },
+  slots: [],
+  quietUntilMs: 0,
+}
+
+/** Returns why an address must not get into a pool, if there is a reason. */
+export function checkAddress({ within, taken }: AddressLimits, address: Ip): "outside" | "taken" | undefined {
+  if (!within.some((prefix) => prefixContains(prefix, address))) return "outside"
+  return taken.some((prefix) => prefixContains(prefix, address)) ? "taken" : undefined
+}
+
+/** Returns when the next `timer` event is due. Infinity if there are no slots. */
+export const getClientDueMs = ({ slots, quietUntilMs }: DhcpClient): number =>
+  Math.max(quietUntilMs, Math.min(...slots.map(({ dueMs }) => dueMs)))
+
+/** Unlike RFC 2131 §4.4.5, a slot keeps its address when the lease ends: a silent server must not take a Service down. */
+export function stepClient(
+  client: DhcpClient,
+  event: ClientEvent,
+  at: Moment,
+): [DhcpClient, (ClientEffect | undefined)?] {
+  const update = (change: (slot: Slot) => Slot): [DhcpClient] => [{ ...client, slots: client.slots.map(change) }]
+  switch (event.kind) {
+    case "configure":
+      return [configure(client, event.settings, at)]
+    case "received": {
+      const { message } = event
+      return update((slot) =>
+        slot.mac === message.mac && slot.xid === message.xid ? receive(client, slot, message, at) : slot,
+      )
+    }
+    case "claimed":
+      return update((slot) => {
+        const { phase } = slot
+        if (phase.kind !== "probing" || phase.offer.address !== event.address) return slot
+        return { ...enter(slot, "declining", phase.offer, at), problem: toProblem("answered", phase.offer) }
+      })
+    case "timer": {
+      const [due] = client.slots.toSorted((a, b) => a.dueMs - b.dueMs)
+      if (due === undefined || at.nowMs < getClientDueMs(client)) return [client]
+      const [next, effect] = transmit(due, at)
+      const slots = client.slots.flatMap((slot) => (slot === due ? (next ?? []) : slot))
+      return [{ ...client, slots, quietUntilMs: at.nowMs + sendIntervalMs }, effect]
+    }
+    default:
+      return event satisfies never
+  }
+}
+
+const enter = (slot: Slot, kind: OfferPhase, offer: Offer, { nowMs }: Moment): Slot => ({
+  ...slot,
+  phase: { kind, offer },
+  dueMs: nowMs,
+})
+
+function configure(client: DhcpClient, settings: ClientSettings, at: Moment): DhcpClient {
+  const kept = settings.wanted.map((wanted): Slot => {
+    const slot = client.slots.find(({ mac, phase }) => mac === wanted.mac && phase.kind !== "releasing")
+    const before = client.settings.wanted.find(({ mac }) => mac === wanted.mac)
+    // The caller's address may lag behind the slot's. It counts only when it changes, as after another speaker's work.
+    const hasMoved = wanted.address !== undefined && ![before?.address, slot?.address].includes(wanted.address)
+    if (slot === undefined || hasMoved)
+      return { ...wanted, phase: { kind: "bound" }, dueMs: at.nowMs, xid: 0, attempts: 0 }
+    const isRenamed = wanted.hostname !== undefined && wanted.hostname !== slot.hostname
+    const renamed = omitUndefined<Slot>({ ...slot, hostname: wanted.hostname })
+    const canRestart = slot.phase.kind === "bound" || slot.phase.kind === "asking"
+    return isRenamed && canRestart ? { ...renamed, phase: { kind: "bound" }, dueMs: at.nowMs, attempts: 0 } : renamed
+  })
+  const released = client.slots.flatMap((slot) => {
+    const { mac, address, grant } = slot
+    if (address === undefined || grant === undefined || kept.some((other) => other.mac === mac)) return []
+    return enter(slot, "releasing", { address, server: grant.server }, at)
+  })
+  return { ...client, settings, slots: [...kept, ...released] }
+}
+
+/** Returns the slot after its next packet, or undefined if that was its last. */
+function transmit(slot: Slot, at: Moment): [Slot | undefined, (ClientEffect | undefined)?] {
+  const { phase, mac, address, hostname, attempts } = slot
+  const xid = phase.kind === "bound" ? Math.floor(at.random * 2 ** 32) : slot.xid
+  const send = (type: DhcpMessage["type"], fields: { [Field in keyof DhcpMessage]?: DhcpMessage[Field] | undefined }) =>
+    ({ kind: "send", message: omitUndefined<DhcpMessage>({ ...fields, type, xid, mac }) }) as const
+  const wait = (next: Phase, ms: number): Slot => ({ ...slot, xid, phase: next, dueMs: at.nowMs + ms })
+  const retryMs = computeBackoffMs(retryBackoff, attempts) - at.random * 1_000
+  const ask = (): [Slot, ClientEffect] => {
+    const problem = slot.problem ?? (attempts >= 2 ? ({ kind: "silent" } as const) : undefined)
+    // `ciaddr` stays empty. A server would answer to that address, which another node may hold.
+    const type = address !== undefined && attempts % 2 === 0 ? "request" : "discover"
+    const next = { ...wait({ kind: "asking" }, retryMs), attempts: attempts + 1, problem }
+    return [next, send(type, { requestedAddress: address, hostname })]
+  }
+  if (!("offer" in phase)) return ask()
+  const { offer, isSent } = phase
+  const { server } = offer
+  const request = (kind: "insisting" | "requesting", requestedAddress: Ip | undefined): [Slot, ClientEffect] => [
+    wait({ kind, offer, isSent: true }, retryMs),
+    send("request", { requestedAddress, server, hostname }),
+  ]
+  switch (phase.kind) {
+    case "insisting":
+      return isSent ? ask() : request("insisting", address)
+    case "requesting":
+      return isSent ? ask() : request("requesting", offer.address)
+    case "probing":
+      if (!isSent) return [wait({ ...phase, isSent: true }, probeWaitMs), { kind: "probe", address: offer.address }]
+      if (!offer.isTaken) return request("requesting", offer.address)
+      return [{ ...wait({ kind: "asking" }, retryMs), problem: toProblem("taken", offer) }]
+    case "declining": {
+      const delayMs = Math.max(declineWaitMs, retryMs)
+      return [wait({ kind: "asking" }, delayMs), send("decline", { requestedAddress: offer.address, server })]
+    }
+    case "releasing":
+      return [undefined, send("release", { clientAddress: offer.address, server })]
+    default:
+      return phase satisfies never
+  }
+}
+
+const toProblem = (kind: "outside" | "taken" | "answered", { address, server }: Offer): LeaseProblem => ({
+  kind,
+  address,
+  server,
+})
+
+function receive(client: DhcpClient, slot: Slot, message: DhcpMessage, at: Moment): Slot {
+  const { phase } = slot
+  const { type, server, yourAddress: address } = message
+  if (server === undefined || phase.kind === "bound" || phase.kind === "releasing") return slot
+  if (!isTrusted(client, server)) {
+    // The trusted server usually answers a moment later.
+    const isNews = slot.attempts >= 2 && (slot.problem === undefined || slot.problem.kind === "silent")
+    return isNews ? { ...slot, problem: { kind: "unknown-server", server } } : slot
+  }
+  if (type === "nak") return receiveNak(client, slot, server, at)
+  if (address === undefined) return slot
+  if (type === "ack") {
+    const isOffered = phase.kind === "requesting" && phase.offer.address === address && !isHeld(client, slot, address)
+    return address === slot.address || isOffered ? bind(slot, { address, server }, message, at) : slot
+  }
+  if (type !== "offer" || phase.kind !== "asking") return slot
+  const offer = { address, server, isTaken: [server, message.router].includes(address) }
+  if (address === slot.address) return enter(slot, "requesting", offer, at)
+  // A server that has lost its leases takes a Service that answers ping for a stranger. It still grants the address on request.
+  return slot.address === undefined || slot.dispute === "lost"
+    ? consider(client, slot, offer, at)
+    : enter(slot, "insisting", offer, at)
+}
+
+function receiveNak(client: DhcpClient, slot: Slot, server: Ip, at: Moment): Slot {
+  const { phase, attempts } = slot
+  if ("offer" in phase && phase.offer.server !== server) return slot
+  if (phase.kind === "insisting" && phase.isSent) return consider(client, slot, phase.offer, at)
+  const refused: Slot = { ...slot, dispute: slot.dispute && "lost" }
+  // The first NAK is normal: the server has lost its leases, or has offered one address twice.
+  return attempts === 1 ? { ...refused, dueMs: at.nowMs } : { ...refused, problem: { kind: "nak", server } }
+}
+
+/** Probes an address that is new to the slot. One that is taken is probed too, because only an answer justifies a DECLINE. */
+function consider(client: DhcpClient, slot: Slot, offer: Offer, at: Moment): Slot {
+  const refusal = isHeld(client, slot, offer.address) ? "held" : checkAddress(client.settings, offer.address)
+  if (refusal === "outside" || refusal === "held")
+    return { ...slot, problem: toProblem(refusal === "held" ? "taken" : refusal, offer) }
+  return enter(slot, "probing", { ...offer, isTaken: offer.isTaken === true || refusal === "taken" }, at)
+}
+
+const isHeld = ({ slots }: DhcpClient, slot: Slot, address: Ip): boolean =>
+  slots.some((other) => other !== slot && other.address === address)
+
+function isTrusted({ settings, slots }: DhcpClient, server: Ip): boolean {
+  const known = settings.servers.length > 0 ? settings.servers : slots.flatMap(({ grant }) => grant?.server ?? [])
+  return known.length === 0 || known.includes(server)
+}
+
+function bind(slot: Slot, { address, server }: Offer, { leaseSeconds, renewSeconds }: DhcpMessage, at: Moment): Slot {
+  if (!leaseSeconds) return slot
+  const leaseMs = leaseSeconds * 1_000
+  const renewMs = Math.min(leaseMs / 2, (renewSeconds || leaseSeconds) * 1_000, renewLimitsMs.max)
+  // dnsmasq grants the old address even after a reservation of another one, but refuses to renew it. An early renewal shows that.
+  const dispute = slot.phase.kind === "insisting" ? "insisted" : undefined
+  const dueMs = at.nowMs + Math.max(renewLimitsMs.min, dispute ? 0 : renewMs * (1 - 0.1 * at.random))
+  const fresh = { server, expiresMs: at.nowMs + leaseMs }
+  const old = address === slot.address && slot.grant?.server === server ? slot.grant : undefined
+  const grant = old && Math.abs(fresh.expiresMs - old.expiresMs) < leaseMs / 3 ? old : fresh
+  return { ...slot, address, grant, phase: { kind: "bound" }, dueMs, attempts: 0, dispute, problem: undefined }
+}

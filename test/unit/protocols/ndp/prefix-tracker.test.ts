@@ -1,0 +1,122 @@
+import test from "ava"
+import { parsePrefixes } from "../../../../config/address-source/source.ts"
+import { idleTracker, stepTracker } from "../../../../protocols/ndp/prefix-tracker.ts"
+import { decodeRouterFrame } from "../../../../protocols/ndp/router-discovery.ts"
+import { type AdvertisedPrefix, encodeAdvertisement, toRouterFrame } from "../../../support/address-source/router.ts"
+
+const [a, b, c] = ["2001:db8:a::/64", "2001:db8:b::/64", "2001:db8:c::/64"]
+const [router, rogue] = ["fe80::1", "fe80::bad"]
+
+/** A tracker on a segment whose routers answer each solicitation. */
+function start(length = 64) {
+  let [tracker] = stepTracker(
+    idleTracker,
+    { kind: "configure", settings: { length, within: parsePrefixes(["2000::/3"]) } },
+    0,
+  )
+  let nowMs = 0
+  const routers = new Map<string, readonly AdvertisedPrefix[]>()
+  const send = (from: string) => {
+    const decoded = decodeRouterFrame(toRouterFrame(from, encodeAdvertisement(routers.get(from) ?? [])))
+    if (decoded.ok) [tracker] = stepTracker(tracker, { kind: "received", advertisement: decoded.value }, nowMs)
+  }
+  return {
+    routers,
+    entries: () => tracker.entries.length,
+    advertise(from: string, ...prefixes: readonly (string | AdvertisedPrefix)[]) {
+      routers.set(
+        from,
+        prefixes.map((prefix) => (typeof prefix === "string" ? { prefix } : prefix)),
+      )
+      send(from)
+    },
+    /** Returns the prefix after that time. */
+    wait(seconds: number) {
+      for (let i = 0; i < seconds; i++) {
+        nowMs += 1_000
+        const [next, shouldSolicit] = stepTracker(tracker, { kind: "timer" }, nowMs)
+        tracker = next
+        if (shouldSolicit) for (const from of routers.keys()) send(from)
+      }
+      return tracker.current?.prefix.text
+    },
+  }
+}
+
+test("a prefix counts only if it is on-link, preferred and within the limits", (t) => {
+  const { advertise, wait } = start()
+  advertise(router, { prefix: a, flags: 0x40 }, { prefix: b, preferredSeconds: 0 }, "fd00::/64", "2001:db8::/48")
+  advertise("2001:db8::1", c)
+  t.is(wait(10), undefined)
+  t.like(decodeRouterFrame(toRouterFrame(router, encodeAdvertisement([{ prefix: a }]), 254)), {
+    error: { kind: "hop-limit" },
+  })
+  advertise(router, a)
+  t.is(wait(0), a)
+})
+
+test("a shorter length cuts the subnet ID off", (t) => {
+  const { advertise, wait } = start(56)
+  advertise(router, "2001:db8:a:ab01::/64")
+  t.is(wait(0), "2001:db8:a:ab00::/56")
+})
+
+test("a deprecated prefix is replaced at once, but only once a minute", (t) => {
+  const { advertise, wait } = start()
+  advertise(router, a, b)
+  t.is(wait(100), a)
+  advertise(router, { prefix: a, preferredSeconds: 0 }, b)
+  t.is(wait(0), b)
+  advertise(router, { prefix: b, preferredSeconds: 0 }, c)
+  t.deepEqual([wait(59), wait(1)], [b, c])
+})
+
+test("a prefix that three solicited advertisements lack is replaced, however long the router was away", (t) => {
+  const { advertise, wait, routers } = start()
+  advertise(router, a)
+  wait(10)
+  advertise(router)
+  routers.clear()
+  t.is(wait(300), a)
+  advertise(router, b)
+  t.is(wait(13), b)
+})
+
+test("unsolicited advertisements with only some prefixes change nothing", (t) => {
+  const { advertise, wait } = start()
+  advertise(router, a)
+  for (let i = 0; i < 20; i++) {
+    wait(10)
+    for (let j = 0; j < 5; j++) advertise(router, b)
+    advertise(router, a, b)
+  }
+  t.is(wait(10), a)
+})
+
+test("without any advertisement, the prefix stays beyond its lifetime", (t) => {
+  const { advertise, wait, routers } = start()
+  advertise(router, { prefix: a, preferredSeconds: 10 })
+  routers.clear()
+  t.is(wait(7_200), a)
+})
+
+test("a rogue router changes nothing: it cannot deprecate the prefix, flood the table, or step in during a reboot", (t) => {
+  const { advertise, wait, routers, entries } = start()
+  advertise(router, a)
+  advertise(rogue, { prefix: a, preferredSeconds: 0 }, c)
+  for (let i = 0; i < 100; i++) advertise(`fe80::f:${i}`, `2001:db8:f:${i}::/64`)
+  t.deepEqual([wait(100), entries()], [a, 32])
+  advertise(router, { prefix: a, preferredSeconds: 0 })
+  routers.delete(router)
+  t.is(wait(300), a)
+  advertise(router, b)
+  t.is(wait(0), b)
+})
+
+test("a new router takes over when the prefix has expired and the old router has been silent for ten minutes", (t) => {
+  const { advertise, wait, routers } = start()
+  advertise(router, { prefix: a, preferredSeconds: 60 })
+  routers.clear()
+  advertise("fe80::2", b)
+  t.deepEqual([wait(599), wait(1)], [a, b])
+})
