@@ -129,7 +129,8 @@ export class PollLoop {
     const mayWait = events === this.#nodeEvents
     this.#nodeEvents = events
     // Yield to Node.js as rarely as possible, because yielding costs more than handling a packet.
-    while (this.#pollOnce(mayWait) && mayWait && performance.now() < endMs);
+    if (mayWait) while (this.#pollOnce(true) && performance.now() < endMs);
+    else this.#pollOnce(false)
     setImmediate(this.#run)
   }
 

@@ -1,69 +1,62 @@
+import type { Metric } from "prom-client"
+import Registry from "prom-client/lib/registry.js"
+import type { Histogram } from "../../common/work-meter.ts"
 import type { MetricSamples, MetricsExporter } from "./exporter.ts"
 import { exportProcessMetrics } from "./process.ts"
 
-/** Returns the metrics from `collect` and those of the process, in Prometheus' text format 0.0.4. */
+type Labels = Readonly<Record<string, string>>
+
+/** One line of a scrape, as prom-client's registry reads it. The name defaults to that of the family. */
+interface Series {
+  readonly metricName?: string
+  readonly labels: Labels
+  readonly value: number
+}
+
+/** Returns the metrics from `collect` and those of the process, in Prometheus' text format. */
 export async function scrape(collect: (exporter: MetricsExporter) => Promise<void> | void): Promise<string> {
-  const families: string[] = []
-  const addFamily = (type: string, name: string, help: string, lines: readonly string[]) =>
-    void families.push(`# HELP ${name} ${escapeText(help, /[\\\n]/g)}\n# TYPE ${name} ${type}\n${lines.join("")}`)
+  const registry = new Registry()
+  // The values are known already. prom-client's Gauge and Counter would validate and hash each one again, which took most of a
+  // large scrape, and its Histogram accepts only single observations.
+  const register = (type: string, name: string, help: string, values: readonly Series[]) =>
+    registry.registerMetric({ name, get: () => ({ name, help, type, values }) } as unknown as Metric)
   const exporter: MetricsExporter = {
-    gauge: (name, help, labels, samples) =>
-      addFamily(
-        "gauge",
-        name,
-        help,
-        formatSamples(name, labels, samples, (_, last) => last),
-      ),
-    counter: (name, help, labels, samples) =>
-      addFamily(
-        "counter",
-        name,
-        help,
-        formatSamples(name, labels, samples, (sum, value) => sum + value),
-      ),
+    gauge: (name, help, labels, samples) => register("gauge", name, help, toSeries(labels, samples, false)),
+    counter: (name, help, labels, samples) => register("counter", name, help, toSeries(labels, samples, true)),
     histogram(name, help, labels, samples) {
-      const lines = [...samples].flatMap(([values, { bounds, counts, sum }]) => {
-        let below = 0
-        const buckets = counts.map((count, i) => {
-          below += count
-          return formatLine(
-            formatSeries(`${name}_bucket`, [...labels, "le"], [...values, `${bounds[i] ?? "+Inf"}`]),
-            below,
-          )
-        })
-        const total = (suffix: string, value: number) => formatLine(formatSeries(name + suffix, labels, values), value)
-        return [...buckets, total("_sum", sum), total("_count", below)]
-      })
-      addFamily("histogram", name, help, lines)
+      const series = [...samples].flatMap(([values, histogram]) => toBuckets(name, toLabels(labels, values), histogram))
+      register("histogram", name, help, series)
     },
   }
   await collect(exporter)
   exportProcessMetrics(exporter)
-  return families.join("\n")
+  return registry.metrics()
 }
 
-/** Samples with equal labels are merged, because Prometheus refuses a series that appears twice. */
-function formatSamples(
-  name: string,
-  labels: readonly string[],
-  samples: MetricSamples,
-  merge: (earlier: number, value: number) => number,
-): string[] {
-  const bySeries = new Map<string, number>()
+const toLabels = (names: readonly string[], values: readonly string[]): Labels =>
+  Object.fromEntries(names.map((name, i) => [name, values[i] ?? ""]))
+
+/** Prometheus refuses a series that appears twice. So samples with equal labels are summed, or else the last one counts. */
+function toSeries(names: readonly string[], samples: MetricSamples, isSum: boolean): readonly Series[] {
+  const byLabels = new Map<string, Series>()
   for (const [values, value] of samples) {
-    const series = formatSeries(name, labels, values)
-    bySeries.set(series, merge(bySeries.get(series) ?? 0, value))
+    const key = values.join("\0")
+    const earlier = isSum ? (byLabels.get(key)?.value ?? 0) : 0
+    byLabels.set(key, { labels: toLabels(names, values), value: earlier + value })
   }
-  return Array.from(bySeries, ([series, value]) => formatLine(series, value))
+  return [...byLabels.values()]
 }
 
-function formatSeries(name: string, labels: readonly string[], values: readonly string[]): string {
-  if (labels.length === 0) return name
-  return `${name}{${labels.map((label, i) => `${label}="${escapeText(values[i] ?? "", /[\\\n"]/g)}"`).join()}}`
+/** Prometheus' buckets are cumulative. */
+function toBuckets(name: string, labels: Labels, { bounds, counts, sum }: Histogram): readonly Series[] {
+  let below = 0
+  const buckets = counts.map((count, i) => {
+    below += count
+    return { metricName: `${name}_bucket`, labels: { ...labels, le: String(bounds[i] ?? "+Inf") }, value: below }
+  })
+  return [
+    ...buckets,
+    { metricName: `${name}_sum`, labels, value: sum },
+    { metricName: `${name}_count`, labels, value: below },
+  ]
 }
-
-const formatLine = (series: string, value: number): string =>
-  `${series} ${Math.abs(value) === Number.POSITIVE_INFINITY ? (value > 0 ? "+Inf" : "-Inf") : value}\n`
-
-const escapeText = (text: string, special: RegExp): string =>
-  text.replace(special, (character) => (character === "\n" ? "\\n" : `\\${character}`))
