@@ -77,14 +77,15 @@ function delayHandshakes(server: TlsServer, { settings, pair: getPair }: ServerT
   if (typeof getPair !== "function") return
   const handshakes = server.listeners("connection")
   let used: KeyPair | undefined
-  server.removeAllListeners("connection").on("connection", async (socket: Socket) => {
+  const accept = async (socket: Socket) => {
     socket.on("error", () => undefined)
     const pair = await getPair()
     if (pair === undefined || socket.destroyed) return void socket.destroy()
     if (pair !== used) server.setSecureContext(toSecureOptions({ settings, pair }))
     used = pair
     for (const handshake of handshakes) handshake.call(server, socket)
-  })
+  }
+  server.removeAllListeners("connection").on("connection", (socket: Socket) => void accept(socket))
 }
 
 /** Returns the options for Node's TLS server. They contain the private key. */
