@@ -33,7 +33,7 @@ async function scrapeWhen(daemon: Daemon, holds: (samples: Scraped) => boolean):
   let samples: Scraped = new Map()
   await pollUntil("", 60_000, async () => holds((samples = await scrapeOf(daemon))), 100).catch((cause: unknown) => {
     const counters = [...samples].filter(([key]) => !/_bucket|^(nodejs|process)_/.test(key))
-    throw new Error(`no scrape met ${holds}. The last had:\n${counters.join("\n")}`, { cause })
+    throw new Error(`no scrape met ${holds.toString()}. The last had:\n${counters.join("\n")}`, { cause })
   })
   return samples
 }
