@@ -6,7 +6,7 @@ import { buildFailedCheck, buildPassedCheck, buildUnknownCheck } from "../checks
 import { describeUnreachable, formatList, listServiceAddresses, pluralize } from "../text.ts"
 
 /** Checks the parts of Troupe that the Service needs now: a controller until it has an address, and then speakers. */
-export function checkTroupe(input: DiagnosisInput, { announcers }: ProbePlan): readonly ServiceCheck[] {
+export function checkTroupe(input: DiagnosisInput, { announcers, leader }: ProbePlan): readonly ServiceCheck[] {
   const { service, findings, runningSpeakers, controller } = input
   const addresses = listServiceAddresses(input)
   const fail = ({ message, fix = [] }: HealthFinding, cause: DiagnosisCause, effect: string) => [
@@ -21,6 +21,8 @@ export function checkTroupe(input: DiagnosisInput, { announcers }: ProbePlan): r
   const crashing = near.find(({ kind }) => kind === "speaker-crashes")
   if (crashing !== undefined)
     return fail(crashing, "speaker-crashes", `${service.key} is unstable at ${formatList(addresses)}`)
+  const denied = near.find(({ kind, nodes }) => kind === "no-net-raw" && nodes?.includes(leader ?? ""))
+  if (denied !== undefined) return fail(denied, "leader-does-not-reply", describeUnreachable(service.key, addresses))
   // Such a node may still pass the probes, but it no longer follows changes.
   const stale = near.filter(({ kind }) => kind === "node-down" || kind === "api-unreachable")
   if (stale.length > 0) return stale.map(({ message }) => buildUnknownCheck({}, message))
