@@ -5,6 +5,7 @@ import { freezeNode } from "../../dev-cluster/node.ts"
 import { runShellOnHost } from "../../dev-cluster/stacked.ts"
 import { waitForSpeakers } from "../../dev-cluster/troupe.ts"
 import { systemNamespace } from "../../lab/objects.ts"
+import { readRouterRoutes } from "../../lab/router.ts"
 import { pollUntil } from "../../lab/wait.ts"
 import type { Balancer } from "./programs.ts"
 
@@ -60,6 +61,9 @@ export const events = {
     const { cluster, balancer, node } = site
     await cluster.kubectl(["drain", node, "--ignore-daemonsets", "--delete-emptydir-data", "--disable-eviction"])
     await balancer.drain(cluster, node, true)
+    // An administrator would wait for the router, and frr-k8s needs several seconds to withdraw a route.
+    const isWithdrawn = async () => (await readRouterRoutes(cluster.layout)).every(({ nextHops }) => nextHops.length < 3)
+    await pollUntil("waiting for the router to drop the node", 60_000, isWithdrawn, 500)
     await setTimeout(3_000)
     await reboot(site)
     await waitForSpeaker(site)
