@@ -1,4 +1,4 @@
-# Roles for people. Nobody has the viewer's or the debugger's until you bind them: see docs/security.md.
+# Roles for people. Nobody has the viewer's or the debugger's until you bind them: see docs/reference/security.md.
 # Whoever has Kubernetes' role `view`, `edit` or `admin` may read these kinds. BGPPeers are left out, because they can hold a password.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

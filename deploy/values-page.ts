@@ -6,7 +6,7 @@ interface Node {
   readonly properties?: Readonly<Record<string, Node>>
 }
 
-/** Generates docs/values.md from the defaults and comments in `values.yaml`. */
+/** Generates docs/reference/values.md from the defaults and comments in `values.yaml`. */
 export function renderValuesPage(valuesYaml: string): string {
   const { properties = {} } = buildValuesSchema(valuesYaml) as Node
   const values = parse(valuesYaml) as Readonly<Record<string, unknown>>

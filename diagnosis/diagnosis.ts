@@ -83,7 +83,7 @@ export interface DiagnosisFinding
 /** The cause of a failed diagnostic check, with the evidence and the suggested fix. */
 export type CauseExplanation = Omit<DiagnosisFinding, "effect" | "measured">
 
-/** The cause of a Service's failure, as a stable identifier for scripts and alerts. `docs/diagnose.md` lists all causes. */
+/** The cause of a Service's failure, as a stable identifier for scripts and alerts. `docs/reference/diagnose.md` lists all causes. */
 export type DiagnosisCause = (typeof diagnosisCauses)[number]
 
 /** The identifiers of all failure causes that `troupe diagnose` can report, grouped by diagnosis step. */

@@ -1,4 +1,4 @@
-# Addresses from the network: IPv4 from the DHCP server, IPv6 from the router's prefix. See docs/dhcp.md.
+# Addresses from the network: IPv4 from the DHCP server, IPv6 from the router's prefix. See docs/guides/dhcp.md.
 # It needs the chart value addressSources.enabled=true. To try it: troupe lab --dhcp
 apiVersion: troupe.dev/v1beta1
 kind: AddressSource

@@ -45,6 +45,7 @@ const plurals: Readonly<Record<string, string>> = {
   BGPPeer: "bgppeers",
   BFDProfile: "bfdprofiles",
   AddressSource: "addresssources",
+  Secret: "secrets",
 }
 
 /** Returns the API path of the collection that contains the object. */

@@ -11,7 +11,7 @@ import { type KnownMembers, isLiveMember } from "./members.ts"
 import type { DecisionResult } from "./service.ts"
 
 /**
- * The progress of moving this node's addresses to other nodes, for `troupe drain` or a shutdown. See `docs/drain.md`
+ * The progress of moving this node's addresses to other nodes, for `troupe drain` or a shutdown. See `docs/guides/drain.md`
  * for the steps.
  */
 export interface DrainState {

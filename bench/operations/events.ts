@@ -62,7 +62,8 @@ export const events = {
     await cluster.kubectl(["drain", node, "--ignore-daemonsets", "--delete-emptydir-data", "--disable-eviction"])
     await balancer.drain(cluster, node, true)
     // An administrator would wait for the router, and frr-k8s needs several seconds to withdraw a route.
-    const isWithdrawn = async () => (await readRouterRoutes(cluster.layout)).every(({ nextHops }) => nextHops.length < 3)
+    const isWithdrawn = async () =>
+      (await readRouterRoutes(cluster.layout)).every(({ nextHops }) => nextHops.length < 3)
     await pollUntil("waiting for the router to drop the node", 60_000, isWithdrawn, 500)
     await setTimeout(3_000)
     await reboot(site)

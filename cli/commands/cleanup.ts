@@ -118,12 +118,12 @@ async function listLeftovers(cluster: Pick<ApiClient, "request">, namespace: str
   const holder = held.find(isHeld)
   if (holder !== undefined)
     throw new UserError(
-      `Troupe's controller ${asString(getObjectAt(holder, "spec")["holderIdentity"])} is still running. Before you clean up, uninstall Troupe or go back to MetalLB (see docs/from-metallb.md).`,
+      `Troupe's controller ${asString(getObjectAt(holder, "spec")["holderIdentity"])} is still running. Before you clean up, uninstall Troupe or go back to MetalLB (see docs/guides/from-metallb.md).`,
     )
   const speakers = detectInstallation(await listAll(daemonSetCollection))
   if (speakers?.isTroupe === true)
     throw new UserError(
-      `Troupe's speakers are still running in ${speakers.namespace}. Before you clean up, uninstall Troupe or go back to MetalLB (see docs/from-metallb.md).`,
+      `Troupe's speakers are still running in ${speakers.namespace}. Before you clean up, uninstall Troupe or go back to MetalLB (see docs/guides/from-metallb.md).`,
     )
   return [
     ...(await listAll(serviceCollection)).flatMap(findLeftoverConditions),

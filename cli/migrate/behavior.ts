@@ -156,7 +156,7 @@ function listBehaviorChanges(
       impact: "different",
       kind: "IPAddressPool",
       names: selectNames(pools, ({ spec }) => spec.serviceAllocation !== undefined && spec.autoAssign !== false),
-      text: "When a Service releases an address, Troupe reserves the address in case that Service returns. If this pool has only reserved addresses left, a new Service gets an address from another eligible pool. See docs/backup.md.",
+      text: "When a Service releases an address, Troupe reserves the address in case that Service returns. If this pool has only reserved addresses left, a new Service gets an address from another eligible pool. See docs/guides/backup.md.",
     },
     {
       isApplicable: !wasFrr && bgpAdvertisements.some(({ spec }) => !spec.localPref),

@@ -125,7 +125,7 @@ function* checkBgpBackend({ bgp }: DetectedInstallation, kept: KeptFrr | undefin
     yield createMigrationFinding(
       "different",
       "BGP backend",
-      `Built-in BGP replaces ${bgp}. On each node, FRR stops before the speaker connects to the BGP peers, so the node's routes can be missing for a few seconds (docs/from-metallb.md).`,
+      `Built-in BGP replaces ${bgp}. On each node, FRR stops before the speaker connects to the BGP peers, so the node's routes can be missing for a few seconds (docs/guides/from-metallb.md).`,
     )
 }
 
@@ -152,7 +152,7 @@ function* checkCustomFrr(
       yield createMigrationFinding(
         "lost",
         `ConfigMap ${namespace}/${name}`,
-        "The FRR settings in the ConfigMap bgpextras have no effect without the FRR sidecar. Either keep the sidecar with speaker.frr.enabled=true, or replace the settings with BGPPeer annotations. Annotations exist for most settings (docs/annotations.md).",
+        "The FRR settings in the ConfigMap bgpextras have no effect without the FRR sidecar. Either keep the sidecar with speaker.frr.enabled=true, or replace the settings with BGPPeer annotations. Annotations exist for most settings (docs/reference/annotations.md).",
       )
   }
   const own = objects.filter(
@@ -164,7 +164,7 @@ function* checkCustomFrr(
     yield createMigrationFinding(
       "lost",
       formatObjectId(getObjectId(object, "")),
-      "This object has no effect without frr-k8s. BGPPeer annotations can replace most FRR settings (docs/annotations.md).",
+      "This object has no effect without frr-k8s. BGPPeer annotations can replace most FRR settings (docs/reference/annotations.md).",
     )
   const isOfChart = typeof installed?.by === "object" || installed?.by === "chart"
   if (!isOfChart || own.length === 0) return
@@ -260,6 +260,6 @@ function describeNextStep(
   if (by === "chart" || typeof by === "object")
     return `Make your deployment tool use ${chart} instead of MetalLB's chart.\nKeep the release name. For a subchart, use the alias metallb.`
   return by === "operator"
-    ? "Make MetalLB's operator use Troupe's image. See docs/from-metallb.md."
+    ? "Make MetalLB's operator use Troupe's image. See docs/guides/from-metallb.md."
     : `kubectl apply -f troupe-${version}.yaml`
 }

@@ -20,7 +20,7 @@ export function* checkScraping(
     yield createMigrationFinding(
       "different",
       `${component} metrics`,
-      `HTTP port ${oldPort} becomes HTTPS port ${port ?? "9120 by default"}, named metricshttps. Scrapes need a bearer token. Update your own scrape configuration (docs/monitoring.md).`,
+      `HTTP port ${oldPort} becomes HTTPS port ${port ?? "9120 by default"}, named metricshttps. Scrapes need a bearer token. Update your own scrape configuration (docs/guides/monitoring.md).`,
     )
   const annotations = getObjectAt(live, "spec", "template", "metadata", "annotations")
   if (annotations["prometheus.io/scrape"] !== "true" || port === undefined) return

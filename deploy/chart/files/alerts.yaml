@@ -1,7 +1,7 @@
 # Alerts of Troupe, as a rule file for Prometheus. The chart puts the same rules into a PrometheusRule.
-# docs/alerts.md has a section for each alert: what it means, the first command to run, the usual causes.
+# docs/reference/alerts.md has a section for each alert: what it means, the first command to run, the usual causes.
 # The chart writes the label of the cluster into each `by (…)` and `on (…)`, so every aggregation here has one, if only `by ()`.
-# Texts name a Pod by the label `node`, which the scrape job adds (docs/monitoring.md).
+# Texts name a Pod by the label `node`, which the scrape job adds (docs/guides/monitoring.md).
 groups:
   - name: troupe
     rules:

@@ -18,9 +18,9 @@ const scrapedTwice = "up == 1 and count_over_time(up[1m]) > 1"
 /** These panels have data only on a busy machine, and only after a change. */
 const mayBeEmpty = /^(Problems|Queue latency)/
 
-/** Applies the roles of docs/monitoring.md, and starts Prometheus with their token. */
+/** Applies the roles of docs/guides/monitoring.md, and starts Prometheus with their token. */
 export async function startMonitoring(t: ExecutionContext, cluster: DevCluster): Promise<Prometheus> {
-  const page = fs.readFileSync(new URL("../../../docs/monitoring.md", import.meta.url), "utf8")
+  const page = fs.readFileSync(new URL("../../../docs/guides/monitoring.md", import.meta.url), "utf8")
   const roles = parseAllDocuments(/^# kubectl apply -f\n([^`]+)/m.exec(page)?.[1] ?? "")
   const accounts = ["prometheus", "unauthorized"]
   await cluster.apply([

@@ -26,7 +26,7 @@ export interface Prometheus {
   stop(): Promise<void>
 }
 
-/** Starts Prometheus on the control plane host, with the shipped rules and the scrape job of docs/monitoring.md. */
+/** Starts Prometheus on the control plane host, with the shipped rules and the scrape job of docs/guides/monitoring.md. */
 export async function startPrometheus(cluster: DevCluster, token: string): Promise<Prometheus> {
   const directory = `${cluster.layout.directory}/prometheus`
   fs.mkdirSync(directory)
@@ -35,7 +35,7 @@ export async function startPrometheus(cluster: DevCluster, token: string): Promi
     fs.renameSync(`${directory}/new`, `${directory}/${name}`)
   }
   const rules = read("deploy/chart/files/alerts.yaml")
-  const documented = /^# prometheus\.yml\n([^`]+)/m.exec(read("docs/monitoring.md"))?.[1] ?? ""
+  const documented = /^# prometheus\.yml\n([^`]+)/m.exec(read("docs/guides/monitoring.md"))?.[1] ?? ""
   const { kubernetes_sd_configs: _, ...job } = (parse(documented) as { scrape_configs: [Labels] }).scrape_configs[0]
   const configuration = {
     global: { scrape_interval: "2s", evaluation_interval: "1s" },

@@ -82,8 +82,8 @@ withPromtool("the dashboard names each problem as its alert does, and counts eac
   t.is(promtool({ "cases.yaml": cases }, "test", "rules", "cases.yaml"), "")
 })
 
-test("docs/alerts.md has a section for each alert of Troupe, in the same order, and for no other", (t) => {
-  const page = fs.readFileSync(new URL("../../../docs/alerts.md", import.meta.url), "utf8")
+test("docs/reference/alerts.md has a section for each alert of Troupe, in the same order, and for no other", (t) => {
+  const page = fs.readFileSync(new URL("../../../docs/reference/alerts.md", import.meta.url), "utf8")
   const sections = [...page.matchAll(/^## (Troupe\w+)$/gm)].map(([, name]) => name)
   t.deepEqual(
     sections,

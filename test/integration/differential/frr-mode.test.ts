@@ -48,7 +48,7 @@ ava("the generated configurations set every field", (t) => {
 })
 
 ava("each accepted difference is documented", (t) => {
-  const page = readFileSync(new URL("../../../docs/compatibility.md", import.meta.url), "utf8")
+  const page = readFileSync(new URL("../../../docs/reference/compatibility.md", import.meta.url), "utf8")
   for (const title of Object.keys(knownDifferences)) t.true(page.includes(`| ${title} |`), title)
 })
 

@@ -10,7 +10,7 @@ export interface Difference extends PeerCase {
   readonly frrView: NeighborView
 }
 
-/** The accepted differences, by the title of their row in docs/compatibility.md. */
+/** The accepted differences, by the title of their row in docs/reference/compatibility.md. */
 export const knownDifferences: Readonly<Record<string, (difference: Difference) => boolean>> = {
   "Default hold time": ({ property, peer, native }) =>
     property === "bgpTimerHoldTimeMsecs" && (peer.holdTime ?? peer.keepaliveTime) === undefined && native === 90_000,

@@ -35,7 +35,7 @@ for (const feature of features)
     )
   })
 
-test("the matrix in docs/bgp.md matches the measurements", (t) => {
+test("the matrix in docs/reference/routers.md matches the measurements", (t) => {
   const table = markdown(features, measured)
   t.log(table)
   if (writing) write(table)

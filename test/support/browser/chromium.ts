@@ -49,10 +49,10 @@ export async function workMeter(page: Page): Promise<() => Promise<Work>> {
   }
 }
 
-/** Saves a screenshot in `docs/` if `TROUPE_WRITE_DOCS=1`. */
+/** Saves a screenshot in `docs/images/` if `TROUPE_WRITE_DOCS=1`. */
 export async function screenshot(page: Page, name: string): Promise<void> {
   if (!writing) return
-  const path = fileURLToPath(new URL(`../../../docs/${name}.png`, import.meta.url))
+  const path = fileURLToPath(new URL(`../../../docs/images/${name}.png`, import.meta.url))
   // Remove hover and keyboard focus.
   await page.mouse.move(0, 0)
   await page.evaluate(() => (document.activeElement as HTMLElement | null)?.blur())

@@ -1,7 +1,7 @@
 import fs from "node:fs"
 import test from "ava"
 
-const page = fs.readFileSync(new URL("../../../docs/compatibility.md", import.meta.url), "utf8")
+const page = fs.readFileSync(new URL("../../compatibility.md", import.meta.url), "utf8")
 const ruleByRule = page.slice(page.indexOf("## Rule by rule"))
 const rows = ruleByRule.split("\n").filter((line) => /^\| (?!rule \|)[^-]/.test(line))
 

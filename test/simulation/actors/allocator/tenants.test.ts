@@ -1,4 +1,4 @@
-// What one namespace can and cannot do to another. docs/security.md cites these tests.
+// What one namespace can and cannot do to another. docs/reference/security.md cites these tests.
 import ava, { type ExecutionContext } from "ava"
 import { decodeProbeRequest, encodeProbeResult } from "../../../../config/address-probes.ts"
 import { formatAddressRecords } from "../../../../config/address-records.ts"

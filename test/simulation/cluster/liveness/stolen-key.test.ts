@@ -1,4 +1,4 @@
-// What a host outside the cluster can do with the gossip key. docs/security.md cites these tests.
+// What a host outside the cluster can do with the gossip key. docs/reference/security.md cites these tests.
 import test from "ava"
 import { gossipActor } from "../../../../cluster/gossip.ts"
 import type { GossipCommand, Members } from "../../../../cluster/messages.ts"

@@ -93,7 +93,7 @@ async function observe(it: Awaited<ReturnType<typeof speaker>>, read: () => unkn
   }
 }
 
-test("docs/bgp.md lists the fields that each backend supports", async (t) => {
+test("docs/reference/frr.md lists the fields that each backend supports", async (t) => {
   const native = await speaker({ gossip: "off" })
   const frrSpeaker = await speakerWithFrr({ mode: "frr", secrets: "speaker" })
   const frrK8s = await speakerWithFrr({ mode: "frr-k8s", secrets: "speaker-and-frr-k8s" })

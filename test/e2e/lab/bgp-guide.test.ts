@@ -1,0 +1,65 @@
+import fs from "node:fs"
+import { parseAllDocuments } from "yaml"
+import { fetchSpeakerStatus } from "../../../admin/connect/debug-client.ts"
+import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
+import { addService, waitForEcmpRoute, waitForHttpResponse } from "../../../lab/actions.ts"
+import type { LabObject } from "../../../lab/kube.ts"
+import { startTestLab } from "../../../lab/lab.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
+import { runProgram } from "../../../lab/run.ts"
+import { pollUntil } from "../../../lab/wait.ts"
+import { readBlocks } from "../../support/docs.ts"
+import { birdRouter, frrRouter } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
+
+const test = requires(birdRouter, frrRouter, "curl").serial
+const snippet = (name: string): string =>
+  readBlocks("guides/bgp.md").find(({ language }) => language === name)?.text ?? ""
+
+/** Writes a router's configuration to the directory, and returns the commands that run it. */
+const routers: Readonly<Record<string, (directory: string) => Promise<readonly (readonly string[])[]>>> = {
+  async BIRD(directory) {
+    fs.writeFileSync(`${directory}/bird.conf`, snippet("bird"))
+    return [["bird", "-f", "-c", `${directory}/bird.conf`, "-s", `${directory}/bird.ctl`]]
+  },
+  async FRR(directory) {
+    const daemons = { zebra: [], bfdd: ["--bfdctl", `${directory}/bfdd.sock`], bgpd: [] }
+    for (const name of Object.keys(daemons))
+      fs.writeFileSync(`${directory}/${name}.conf`, name === "bgpd" ? snippet("frr") : "")
+    await runProgram("chown", ["-R", "frr:frrvty", directory])
+    return Object.entries(daemons).map(([name, more]) => [
+      `/usr/lib/frr/${name}`,
+      ...["-f", `${directory}/${name}.conf`, "-i", `${directory}/${name}.pid`, "-P", "0"],
+      ...["--vty_socket", directory, "-z", `${directory}/zserv`, ...more],
+    ])
+  },
+}
+
+for (const [router, prepare] of Object.entries(routers)) {
+  test(`the BGP guide works with ${router}: three paths, a password and BFD`, async (t) => {
+    t.timeout(180_000)
+    const lab = await startTestLab(createLabLayout(`guide${process.pid}`, 3), { report: () => undefined })
+    t.teardown(() => lab.stop())
+    await lab.processes.kill("router")
+    const directory = `${lab.layout.directory}/guide`
+    fs.mkdirSync(directory)
+    fs.chmodSync(lab.layout.directory, 0o711)
+    for (const [command = "", ...args] of await prepare(directory)) {
+      const name = command.split("/").at(-1) ?? ""
+      lab.processes.start({ name, namespace: lab.layout.router.namespace, command, args })
+      const socket = `${directory}/${name}.${name === "bird" ? "ctl" : "vty"}`
+      await pollUntil(`waiting for ${name}`, 30_000, async () => fs.existsSync(socket))
+    }
+    for (const document of parseAllDocuments(snippet("yaml"))) await lab.kube.apply(document.toJS() as LabObject)
+
+    const ip = await addService(lab, "web")
+    const nodes = lab.layout.nodes.map(({ name }) => name)
+    await waitForEcmpRoute(lab, `${ip}/32`, nodes)
+    await waitForHttpResponse(lab, ip)
+    for (const node of nodes) {
+      const isUp = async () => (await fetchSpeakerStatus(getDebugSocketPath(lab.layout, node)))?.bfd[0]?.state === "up"
+      await pollUntil(`waiting for BFD on ${node}`, 30_000, isUp)
+    }
+    t.pass()
+  })
+}
