@@ -8,7 +8,7 @@ export interface StoredPool extends ParsedResource<IPAddressPoolSpec> {
   readonly resourceVersion?: string | undefined
 }
 
-export interface SourceObjects {
+interface SourceObjects {
   readonly sources: readonly SourceObject[]
   readonly pools: readonly StoredPool[]
   /** The UID of the namespace `kube-system`. */

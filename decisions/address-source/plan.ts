@@ -55,7 +55,7 @@ export interface SourcePlan {
 }
 
 /** The lease's `chaddr`: locally administered, and never a node's own, to which servers would give the node's address. */
-export function deriveLeaseMac(identity: string, source: string, slot: number): string {
+function deriveLeaseMac(identity: string, source: string, slot: number): string {
   return formatMac(Uint8Array.of(2, ...hash("sha256", `${identity}/${source}/${slot}`, "buffer").subarray(0, 5)))
 }
 

@@ -12,20 +12,20 @@ export interface WantedLease {
   readonly hostname?: string
 }
 
-export interface AddressLimits {
+interface AddressLimits {
   readonly within: readonly Prefix[]
   /** The addresses of nodes, routers and other pools. */
   readonly taken: readonly Prefix[]
 }
 
-export interface ClientSettings extends AddressLimits {
+interface ClientSettings extends AddressLimits {
   readonly wanted: readonly WantedLease[]
   /** The servers to listen to. If empty, the first that grants a lease. */
   readonly servers: readonly Ip[]
 }
 
 /** Why a lease is not granted or renewed. */
-export type LeaseProblem =
+type LeaseProblem =
   | { readonly kind: "silent" }
   | { readonly kind: "nak" | "unknown-server"; readonly server: Ip }
   | { readonly kind: "outside" | "taken" | "answered"; readonly server: Ip; readonly address: Ip }

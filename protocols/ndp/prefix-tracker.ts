@@ -3,7 +3,7 @@ import { type Prefix, prefixContains, toEnclosingPrefix } from "../prefix.ts"
 import type { RouterAdvertisement } from "./router-discovery.ts"
 
 /** A prefix, and the link-local address of a router that advertises it. */
-export interface RouterPrefix {
+interface RouterPrefix {
   readonly prefix: Prefix
   readonly router: Ip
 }

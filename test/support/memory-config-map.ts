@@ -29,7 +29,7 @@ export class MemoryConfigMap implements ConfigMapStore {
     return ok(String(this.#version))
   }
 
-  async patch(data: Readonly<Record<string, string | null>>) {
+  patch = async (data: Readonly<Record<string, string | null>>) => {
     this.requests++
     if (this.failure !== undefined) return err(this.failure)
     const entries = Object.entries({ ...this.stored?.data, ...data })

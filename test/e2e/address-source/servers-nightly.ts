@@ -152,6 +152,8 @@ async function checkRollback(controller: string): Promise<void> {
   for (const name of ["controller", "node-1"]) await lab.processes.kill(name)
   const args = [
     `KUBECONFIG=${directory}/node.kubeconfig`,
+    // It needs a Pod to own its status objects.
+    "METALLB_POD_NAME=speaker-node-1",
     controller,
     `--namespace=${systemNamespace}`,
     "--webhook-mode=disabled",

@@ -23,7 +23,7 @@ function start(length = 64) {
   return {
     routers,
     entries: () => tracker.entries.length,
-    advertise(from: string, ...prefixes: readonly (string | AdvertisedPrefix)[]) {
+    advertise: (from: string, ...prefixes: readonly (string | AdvertisedPrefix)[]) => {
       routers.set(
         from,
         prefixes.map((prefix) => (typeof prefix === "string" ? { prefix } : prefix)),
@@ -31,7 +31,7 @@ function start(length = 64) {
       send(from)
     },
     /** Returns the prefix after that time. */
-    wait(seconds: number) {
+    wait: (seconds: number) => {
       for (let i = 0; i < seconds; i++) {
         nowMs += 1_000
         const [next, shouldSolicit] = stepTracker(tracker, { kind: "timer" }, nowMs)
