@@ -27,11 +27,11 @@ const routers: Readonly<Record<string, (directory: string) => Promise<readonly (
     for (const name of Object.keys(daemons))
       fs.writeFileSync(`${directory}/${name}.conf`, name === "bgpd" ? snippet("frr") : "")
     await runProgram("chown", ["-R", "frr:frrvty", directory])
-    return Object.entries(daemons).map(([name, more]) => [
-      `/usr/lib/frr/${name}`,
-      ...["-f", `${directory}/${name}.conf`, "-i", `${directory}/${name}.pid`, "-P", "0"],
-      ...["--vty_socket", directory, "-z", `${directory}/zserv`, ...more],
-    ])
+    const sockets = ["--vty_socket", directory, "-z", `${directory}/zserv`, "-P", "0"]
+    return Object.entries(daemons).map(([name, more]) => {
+      const files = ["-f", `${directory}/${name}.conf`, "-i", `${directory}/${name}.pid`]
+      return [`/usr/lib/frr/${name}`, ...files, ...sockets, ...more]
+    })
   },
 }
 
