@@ -7,7 +7,7 @@
 //     --bundles DIRECTORY    keeps the bundles of Troupe there, and reuses them in later runs
 //     --services 100,5000,10000 --nodes 100 --max-nodes 1000   the sizes of the parts `services` and `bgp`
 //
-// The programs run side by side as different nodes. docs/reference/sizing.md explains the rows.
+// The programs run side by side as different nodes. bench/README.md explains the rows.
 import { execFile, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import fs from "node:fs"

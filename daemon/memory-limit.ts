@@ -1,8 +1,8 @@
 const mib = 2 ** 20
-/** The minimum memory limit, measured with 2,000 Services (docs/guides/install.md). */
+/** The minimum memory limit, measured with 2,000 Services (docs/reference/sizing.md). */
 const minMib = 128
 
-/** Returns the memory limit that a speaker needs for this many Services, as docs/guides/install.md gives it. */
+/** Returns the memory limit that a speaker needs for this many Services, as docs/reference/sizing.md gives it. */
 export const estimateSpeakerMemoryMib = (serviceCount: number): number => (serviceCount > 1_000 ? 192 : minMib)
 
 /**
