@@ -125,7 +125,7 @@ function readHost(
   if (host === undefined) return ok({})
   if (kind === "default-gateway") {
     const routes = host.routes.get(peer.name) ?? ok([])
-    if (routes.ok) return selectGateway(routes.value, name, family)
+    if (routes.ok) return selectGateway(routes.value, name, family, before)
     return before === undefined ? err(routes.error.message) : ok(before)
   }
   const subnet = parsePrefix(name)
@@ -140,7 +140,12 @@ function readHost(
   return ok(address && { [field]: address })
 }
 
-function selectGateway(all: readonly DefaultRoute[], wanted: string, family: IpFamily): Lookup {
+function selectGateway(
+  all: readonly DefaultRoute[],
+  wanted: string,
+  family: IpFamily,
+  before: ResolvedFields | undefined,
+): Lookup {
   const routes = all.filter(({ device }) => wanted === "" || device === wanted)
   const lowest = Math.min(...routes.map(({ metric }) => metric))
   const hops = new Map(
@@ -148,6 +153,10 @@ function selectGateway(all: readonly DefaultRoute[], wanted: string, family: IpF
   )
   const [hop] = hops.values()
   if (hop === undefined) return ok(undefined)
+  // One stray Router Advertisement adds a next hop on all nodes at once. That must not end their sessions.
+  const isCurrent = ({ gateway, device }: DefaultRoute) =>
+    before !== undefined && parseIp(gateway) === before.peerAddress && device === (before.interface ?? device)
+  if (hops.values().some(isCurrent)) return ok(before)
   if (hops.size > 1) return err(`the default route has several next hops: ${[...hops.keys()].sort().join(", ")}`)
   const address = parseIp(hop.gateway)
   if (address === undefined || getIpFamily(address) !== family)

@@ -86,6 +86,16 @@ test("the gateway is the only next hop with the lowest metric", (t) => {
   t.regex(JSON.stringify(resolve(peer(gateway), host([via("fe80::1")]))), /fe80::1 is not an IPv4 address/)
 })
 
+test("a second default route with the same metric does not end the session", (t) => {
+  const peers = compile([peer(gateway, { peerAddress: "fd00::1" })])
+  const [first] = resolvePeers(peers, host([via("fe80::2")]))
+  const again = (...routes: ReturnType<typeof via>[]) =>
+    resolvePeers(peers, host(routes), new Map([["p", { ...first, isUp: true }]]))[0]?.session
+  t.like(first?.session, { address: "fe80::2", interface: "eth0" })
+  t.deepEqual(again(via("fe80::1"), via("fe80::2")), first?.session)
+  t.regex(again(via("fe80::1"), via("fe80::3"))?.unresolved ?? "", /several next hops/)
+})
+
 test("an established session keeps a value that vanishes, unless its source was changed", (t) => {
   const peers = compile([peer({ ...gateway, "source-address": "interface:lo" })])
   const [first] = resolvePeers(peers, host([via("10.0.0.1")], "127.0.0.1", "10.9.0.5"))
