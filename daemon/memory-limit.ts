@@ -1,8 +1,8 @@
 const mib = 2 ** 20
-/** The minimum memory limit, measured with 2,000 Services (docs/reference/sizing.md). */
+/** The minimum memory limit, measured with 2,000 Services (bench/README.md). */
 const minMib = 128
 
-/** Returns the memory limit that a speaker needs for this many Services, as docs/reference/sizing.md gives it. */
+/** Returns the memory limit that a speaker needs for this many Services. */
 export const estimateSpeakerMemoryMib = (serviceCount: number): number => (serviceCount > 1_000 ? 192 : minMib)
 
 /**

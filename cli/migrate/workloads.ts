@@ -184,7 +184,7 @@ export function* checkPodSpec(
       )
 }
 
-/** The minimum memory limit of the controller, whose RSS is 42 to 65 MB. */
+/** The minimum memory limit of the controller, which uses 42 to 65 MB. */
 const controllerMemoryMib = 96
 const unitBytes: Readonly<Record<string, number>> = {
   "": 1,
