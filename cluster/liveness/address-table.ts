@@ -110,9 +110,17 @@ export class AddressTable {
   }
 
   set(ip: Ip, entry: Entry | undefined): void {
+    const before = describeOverride(this.entries.get(ip))
     setOrDelete(this.entries, ip, entry)
     if (isActive(entry)) entry.isQuiet = this.quietUntilMs !== undefined
     if (isActive(entry) && !entry.isQuiet) this.announcers.set(ip, this.#context.config.self)
-    this.#context.host.onAnsweringChange()
+    if (entry?.state === "yielded" || describeOverride(entry) !== before) this.#context.host.onAnsweringChange()
   }
+}
+
+/** Returns a text that differs if two entries override the election differently. */
+function describeOverride(entry: Entry | undefined): string {
+  if (isActive(entry) && entry.isQuiet === true) return `quiet ${entry.state}`
+  if (entry === undefined || entry.state === "own") return ""
+  return entry.state === "standing-in" ? entry.mac : entry.state
 }
