@@ -194,9 +194,10 @@ requires(linux)(
 
     const status = await troupeUntil(/1 of 2 sessions established/, "status")
     t.regex(status.out, /\nalpha\n[^]*BGP +1 Services announced, 1 of 2 sessions established\n/)
+    // For an ordinary user, the speaker's missing NET_RAW is a second problem.
     t.regex(
       status.out,
-      /^1 problem found:\n {2}The BGP session to refusing \([\d.]+\) is down on alpha, because connections to port 9 are refused\./,
+      /^(1 problem|2 problems(?=[^]*NET_RAW)) found:\n {2}The BGP session to refusing \([\d.]+\) is down on alpha, because connections to port 9 are refused\./,
     )
     t.is(status.code, 2)
     await troupeUntil(/\ndefault\/web +192\.0\.2\.10 +alpha +all +-\n/, "status", "layer2")

@@ -32,8 +32,8 @@ test("addresses with a known use are assigned last and never taken away, and a r
   await create("foreign", { loadBalancerClass: "other", ...holding("10.0.0.5") })
   t.is(await create("first"), "10.0.1.1")
   await remove("first")
-  t.is(await create("second"), "10.0.1.1")
-  t.deepEqual([await create("third"), await create("last")], ["10.0.0.4", "10.0.0.1"])
+  t.is(await create("second"), "10.0.0.4", "any tenant can list an external IP, so it does not end a retention")
+  t.deepEqual([await create("third"), await create("last")], ["10.0.1.1", "10.0.0.1"])
   t.is(await create("named", { loadBalancerIP: "10.0.0.2" }), "10.0.0.2")
   await remove("foreign")
   t.is(await create("freed"), "10.0.0.5")
@@ -47,7 +47,7 @@ test("addresses with a known use are assigned last and never taken away, and a r
   ])
   api.putNode(nodeAt("n2", "10.0.1.1"))
   await restart()
-  t.is(addressOf("second"), "10.0.1.1")
+  t.is(addressOf("third"), "10.0.1.1")
 })
 
 test("a pool that is the nodes' subnet does not start with the network address", async (t) => {
