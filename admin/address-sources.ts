@@ -1,4 +1,5 @@
-import { compileSource, sourceLabel, type SourceCondition, type SourceObject } from "../config/address-source/source.ts"
+import { compileSource, type SourceCondition, type SourceObject } from "../config/address-source/source.ts"
+import { sourceLabel } from "../config/pools.ts"
 import type { ParsedService } from "../config/objects.ts"
 import { isWaitingFor } from "../decisions/address-source/demand.ts"
 import { buildPool, readLearned } from "../decisions/address-source/plan.ts"

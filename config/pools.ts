@@ -74,6 +74,8 @@ const excludeAnnotation = `${apiGroup}/exclude`
 const probeAnnotation = `${apiGroup}/probe-before-assign`
 export const hostBitsAnnotation = `${apiGroup}/keep-host-bits`
 export const replacedAnnotation = `${apiGroup}/replaced-addresses`
+/** The label of a pool that an AddressSource writes. Its value is the source's name. */
+export const sourceLabel = `${apiGroup}/address-source`
 const maxExcludedBlocks = 1_000
 
 function readExcluded(list: string, addError: AddError): readonly Prefix[] | undefined {

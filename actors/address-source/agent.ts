@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
+import { computeBackoffMs } from "../../common/backoff.ts"
 import {
   decodeReport,
   decodeRequests,
@@ -44,11 +45,16 @@ interface AgentState {
   /** The number of threads so far. A new one may start before the last one has ended. */
   threads: number
   isWriting: boolean
+  /** How often this node has replaced another node's report since it was elected, and when it may do so again. */
+  takeovers: number
+  nextTakeoverMs: number
   lastError?: string | undefined
 }
 
 /** How often the election is repeated, and a report that the ConfigMap lacks is written again. */
 const tickMs = 2_000
+/** Speakers that gossip does not connect are all elected, and would replace each other's report at every tick. */
+const takeoverBackoff = { minMs: 1_000, maxMs: 60_000 }
 
 /** Runs a thread for the AddressSources that this node is elected for, and reports what it learns. */
 export const sourceAgentActor: Actor<SourceAgentConfig, AgentState, Message> = {
@@ -76,6 +82,8 @@ export const sourceAgentActor: Actor<SourceAgentConfig, AgentState, Message> = {
       own: [],
       threads: 0,
       isWriting: false,
+      takeovers: 0,
+      nextTakeoverMs: 0,
     }
   },
   receive(state, message, context) {
@@ -121,6 +129,7 @@ export const sourceAgentActor: Actor<SourceAgentConfig, AgentState, Message> = {
           context.log.warn("cannot report leases and prefixes to the controller. Renewals go on", {
             error: message.error,
           })
+        if (message.error !== undefined) state.nextTakeoverMs = 0
         state.isWriting = false
         state.lastError = message.error
         break
@@ -137,6 +146,7 @@ export const sourceAgentActor: Actor<SourceAgentConfig, AgentState, Message> = {
 function setOwnRequests(state: AgentState, own: readonly SourceRequest[], context: ActorContext<Message>): void {
   for (const name of state.reports.keys()) if (!own.some((request) => request.name === name)) state.reports.delete(name)
   if (isDeepStrictEqual(own, state.own)) return
+  if (own.length > state.own.length) Object.assign(state, { takeovers: 0, nextTakeoverMs: 0 })
   state.own = own
   if (own.length === 0) {
     if (state.listener !== undefined) context.stop(state.listener)
@@ -157,14 +167,18 @@ function sendRequests({ listener, own, nodes, config }: AgentState, context: Act
 }
 
 function writeReports(state: AgentState, context: ActorContext<Message>): void {
+  const nowMs = context.environment.clock.monotonicMs()
   const changed = state.own.flatMap(({ name }) => {
-    const report = state.reports.get(name)
-    const isStored = report === undefined || isDeepStrictEqual(report, decodeReport(state.data, name))
-    return isStored ? [] : [[reportKeyPrefix + name, JSON.stringify(report)] as const]
+    const [report, stored] = [state.reports.get(name), decodeReport(state.data, name)]
+    if (report === undefined || isDeepStrictEqual(report, stored)) return []
+    const isTakeover = stored !== undefined && stored.node !== report.node
+    return isTakeover && nowMs < state.nextTakeoverMs ? [] : { name, report, isTakeover }
   })
   if (changed.length === 0 || state.isWriting) return
+  if (changed.some(({ isTakeover }) => isTakeover))
+    state.nextTakeoverMs = nowMs + computeBackoffMs(takeoverBackoff, state.takeovers++)
   state.isWriting = true
   void state.config.store
-    .patch(Object.fromEntries(changed))
+    .patch(Object.fromEntries(changed.map(({ name, report }) => [reportKeyPrefix + name, JSON.stringify(report)])))
     .then((result) => context.send(context.self, { kind: "written", error: result.ok ? undefined : result.error }))
 }

@@ -8,7 +8,8 @@ import {
   reportKeyPrefix,
   type SourceRequest,
 } from "../../config/address-source/exchange.ts"
-import { compileSource, sourceLabel, type SourceObject, type SourceStatus } from "../../config/address-source/source.ts"
+import { compileSource, type SourceObject, type SourceStatus } from "../../config/address-source/source.ts"
+import { sourceLabel } from "../../config/pools.ts"
 import type { SourceStore, StoredPool } from "../../config/address-source/store.ts"
 import type { ClusterApi } from "../../config/cluster-api.ts"
 import type { ConfigMapData, ConfigMapStore } from "../../config/config-map-store.ts"
@@ -171,7 +172,7 @@ async function syncSources(
   if (!objects.ok) return objects.error
   if (!shared.ok) return shared.error
   if (!records.ok) return records.error
-  const { sources, pools, clusterId } = objects.value
+  const { sources, pools, clusterId, namespace } = objects.value
   const data = shared.value?.data ?? {}
   const retained = parseAddressRecords(records.value?.data["assignments"] ?? "").records.values()
   const pass: Pass = {
@@ -180,6 +181,7 @@ async function syncSources(
     errors: [],
     pools,
     clusterId,
+    namespace,
     services: [...state.services.values()].sort((a, b) => (a.key < b.key ? -1 : 1)),
     retained: [...retained].flatMap(({ addresses }) => addresses),
     hosts: [...findConfiguredAddresses(resources).keys()].sort(),
@@ -199,7 +201,7 @@ async function syncSources(
   return [...pass.errors, ...writes.flatMap((write) => (write?.ok === false ? write.error : []))][0]
 }
 
-interface Pass extends Pick<SourceInput, "clusterId" | "services" | "retained" | "hosts"> {
+interface Pass extends Pick<SourceInput, "clusterId" | "namespace" | "services" | "retained" | "hosts"> {
   readonly data: ConfigMapData
   readonly resources: ConfigResources
   readonly errors: string[]

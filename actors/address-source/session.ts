@@ -23,7 +23,7 @@ import {
   type TrackerSettings,
 } from "../../protocols/ndp/prefix-tracker.ts"
 import { buildRouterSolicitation, decodeRouterFrame } from "../../protocols/ndp/router-discovery.ts"
-import { parsePrefix } from "../../protocols/prefix.ts"
+import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
 import type { Environment } from "../../supervision/environment.ts"
 
@@ -69,7 +69,10 @@ export class SourceSession {
     const { dhcp, routerPrefix } = request
     const own = this.#link.ok ? this.#link.value.addresses.filter(({ address }) => !address.includes(":")) : []
     const subnets = parsePrefixes(own.map(({ address, prefixLength }) => `${address}/${prefixLength}`))
-    const within = completeWithin(parsePrefixes(request.within), subnets)
+    const leased = (dhcp?.leases ?? []).flatMap(({ address = "" }) => parseIp(address) ?? [])
+    // Through a relay, the same server would move all leases into the subnet of whichever node is elected.
+    const isElsewhere = leased.length > 0 && !leased.some((ip) => subnets.some((subnet) => prefixContains(subnet, ip)))
+    const within = completeWithin(parsePrefixes(request.within), isElsewhere ? [] : subnets)
     const [prefix, router] = [parsePrefix(routerPrefix?.prefix ?? ""), parseIp(routerPrefix?.router ?? "")]
     const known = prefix && router && { prefix, router }
     if (routerPrefix === undefined) this.#tracker = idleTracker

@@ -1,5 +1,5 @@
 import { UserError } from "../../common/user-error.ts"
-import { sourceLabel } from "../../config/address-source/source.ts"
+import { sourceLabel } from "../../config/pools.ts"
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
 import {
   addressSourceCollection,

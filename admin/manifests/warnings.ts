@@ -1,4 +1,5 @@
-import { sourceLabel, type SourceObject } from "../../config/address-source/source.ts"
+import type { SourceObject } from "../../config/address-source/source.ts"
+import { sourceLabel } from "../../config/pools.ts"
 import { troupeAnnotations } from "../../config/annotations.ts"
 import type { ConfigResources, LabelSelector, ParsedResource } from "../../config/objects.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"

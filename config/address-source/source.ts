@@ -5,7 +5,7 @@ import { parsePrefix, type Prefix, toEnclosingPrefix } from "../../protocols/pre
 import { quoteGoString } from "../go-text.ts"
 import { validateLabelKey, validateLabelValue } from "../name-syntax.ts"
 import type { IPAddressPoolSpec, ParsedNamespace, ParsedResource } from "../objects.ts"
-import { parsePools } from "../pools.ts"
+import { parsePools, sourceLabel } from "../pools.ts"
 import { addressSourceSchema, sourceDefaults, sourceStatusSchema } from "../resources/address-source.ts"
 import { validateSchema } from "../resources/check.ts"
 import type { TypeOf } from "../resources/schema.ts"
@@ -18,8 +18,6 @@ export type SourceStatus = TypeOf<typeof sourceStatusSchema>
 export type SourceLease = NonNullable<SourceStatus["leases"]>[number]
 export type SourceCondition = NonNullable<SourceStatus["conditions"]>[number]
 
-/** The label of a pool that an AddressSource writes. Its value is the source's name. */
-export const sourceLabel = `${apiGroup}/address-source`
 /** The annotation in which a pool records its leases and its prefix, in the form of a source's status. */
 export const learnedAnnotation = `${apiGroup}/learned`
 

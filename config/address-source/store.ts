@@ -13,6 +13,8 @@ interface SourceObjects {
   readonly pools: readonly StoredPool[]
   /** The UID of the namespace `kube-system`. */
   readonly clusterId: string
+  /** The namespace of the sources. Two installations in one cluster may have sources of one name. */
+  readonly namespace: string
 }
 
 /** The controller's access to AddressSources and their pools. Errors are the API server's messages. No method rejects. */

@@ -38,6 +38,7 @@ export interface SourceInput {
   /** The addresses of nodes and routers. */
   readonly hosts: readonly Ip[]
   readonly clusterId: string
+  readonly namespace: string
   /** If false, surplus leases stay. */
   readonly mayShrink: boolean
   /** Unix milliseconds. */
@@ -108,7 +109,8 @@ function planLeases(
 ) {
   const { source, report, services } = input
   const { spare = sourceDefaults.spare, maximum = sourceDefaults.maximum, ...dhcp } = source.spec.dhcp ?? {}
-  const getMac = (slot: number) => deriveLeaseMac(dhcp.identity ?? input.clusterId, source.name, slot)
+  const getMac = (slot: number) =>
+    deriveLeaseMac(dhcp.identity ?? input.clusterId, `${input.namespace}/${source.name}`, slot)
   const users = new Map<string, ParsedService>()
   for (const service of services.toReversed()) for (const ip of parseCurrentAddresses(service)) users.set(ip, service)
   const needed = new Set<string>([...users.keys(), ...services.flatMap(getRequestedIps), ...input.retained])

@@ -1,6 +1,7 @@
 import { formatTimestamp } from "../../common/timestamp.ts"
 import type { ReportedProblem, SourceReport } from "../../config/address-source/exchange.ts"
-import { type SourceCondition, sourceLabel, type SourceStatus } from "../../config/address-source/source.ts"
+import type { SourceCondition, SourceStatus } from "../../config/address-source/source.ts"
+import { sourceLabel } from "../../config/pools.ts"
 
 /** Why a source lacks an address, or why one is at risk. */
 export type SourceReason =
@@ -23,7 +24,7 @@ function describeProblem({ kind, server, address }: ReportedProblem, place: stri
   const texts: Readonly<Record<string, string>> = {
     nak: `The DHCP server ${server} refuses the request.`,
     "unknown-server": `Only the DHCP server ${server} answers ${place}, and it is not trusted. If it is yours, add it to spec.dhcp.servers.`,
-    outside: `${offer}, which is outside spec.within (default: the interface's subnet).`,
+    outside: `${offer}, which is outside spec.within (default: the interface's subnet, if the leases are in it).`,
     taken: `${offer}, which belongs to a node, a router or a pool.`,
     answered: `${offer}, but another host answers for it.`,
   }

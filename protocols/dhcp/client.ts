@@ -164,7 +164,8 @@ function configure(client: DhcpClient, settings: ClientSettings, at: Moment): Dh
   const released = client.slots.flatMap((slot) => {
     const { mac, address, grant } = slot
     if (address === undefined || grant === undefined || kept.some((other) => other.mac === mac)) return []
-    return enter(slot, "releasing", { address, server: grant.server }, at)
+    // A RELEASE goes first. After a change of the MACs, the server must free each address before its new MAC asks for it.
+    return { ...enter(slot, "releasing", { address, server: grant.server }, at), dueMs: 0 }
   })
   return { ...client, settings, slots: [...kept, ...released] }
 }

@@ -3,6 +3,7 @@ import { formatTimestamp } from "../../../common/timestamp.ts"
 import { apiGroup } from "../../../common/api-group.ts"
 import { err, ok, type Result } from "../../../common/result.ts"
 import { compileConfiguration } from "../../../config/compile.ts"
+import { sourceLabel } from "../../../config/pools.ts"
 import type { ConfigResources } from "../../../config/objects.ts"
 import type { ApiRequest, ApiClient } from "../connection/api-client.ts"
 import { addressSourceCollection, type Collection, secretCollection, selectByName } from "../connection/collections.ts"
@@ -123,6 +124,12 @@ export class ChartResourceWatcher {
     const existing = await this.#list(signal)
     if (!existing.ok) return existing
     const foreign = new Map([...existing.value].filter(([, resource]) => !this.#isGenerated(resource)))
+    // An AddressSource leaves its pool behind. It must not block the values' pool when `addresses` changes from `dhcp` to a list.
+    for (const [id, { collection, name, object }] of foreign) {
+      const isLeftOver =
+        collection.kind === "IPAddressPool" && getObjectAt(object, "metadata", "labels")[sourceLabel] === name
+      if (isLeftOver && listed.has(id) && !foreign.has(`AddressSource ${name}`)) foreign.delete(id)
+    }
     const desired = new Map([...listed].filter(([id]) => !foreign.has(id)))
     const errors = this.#validate(desired, foreign)
     if (errors.length > 0)

@@ -78,6 +78,7 @@ export function openSourceStore(cluster: ApiClient, namespace: string, isLeader:
         sources: sourceList.value.map(parseSourceObject),
         pools: poolList.value.map(parseStoredPool),
         clusterId,
+        namespace,
       })
     },
     writePool: ({ spec, ...metadata }) => apply(pools, metadata.name, "", { metadata, spec }),

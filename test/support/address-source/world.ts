@@ -25,11 +25,14 @@ export class SourceCluster {
   readonly nodes: readonly string[]
   source: SourceObject | undefined
   isApiDown = false
+  isGossipDown = false
   readonly #sim: Simulator
   readonly #id: number
+  readonly #namespace: string
   #onChange: (count: number) => void = () => undefined
 
-  constructor(sim: Simulator, spec: SourceSpec, id = 1) {
+  constructor(sim: Simulator, spec: SourceSpec, id = 1, namespace = "metallb-system") {
+    this.#namespace = namespace
     this.#sim = sim
     this.#id = id
     this.nodes = [1, 2, 3].map((n) => `node-${id}${n}`)
@@ -91,6 +94,7 @@ export class SourceCluster {
               sources: [this.source ?? []].flat(),
               pools: api.configuration.pools,
               clusterId: `cluster-${this.#id}`,
+              namespace: this.#namespace,
             }),
       writePool: async (pool) =>
         ok(api.configure({ pools: [...api.configuration.pools.filter(({ name }) => name !== pool.name), pool] })),
@@ -110,7 +114,7 @@ export class SourceCluster {
 
   killController = () => this.#sim.network.kill(`controller-${this.#id}`)
 
-  startSpeaker(nodeName: string): void {
+  startSpeaker(nodeName: string, address = toAddress(nodeName)): void {
     this.speakers.add(nodeName)
     const listener = { kind: "inline", actor: listenerActor, config: {} } as const
     const config = {
@@ -118,9 +122,9 @@ export class SourceCluster {
       api: this.api,
       store: this.exchange,
       listener,
-      listSpeakers: async () => [...this.speakers],
+      listSpeakers: async () => (this.isGossipDown ? [nodeName] : [...this.speakers]),
     }
-    this.#boot(nodeName, toAddress(nodeName)).spawn({ id: "sources", actor: sourceAgentActor, config })
+    this.#boot(nodeName, address).spawn({ id: "sources", actor: sourceAgentActor, config })
   }
 
   killSpeaker(nodeName: string): void {

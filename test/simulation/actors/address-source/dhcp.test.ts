@@ -59,6 +59,59 @@ test("two clusters on one segment get disjoint addresses", async (t) => {
   t.is(new Set([cluster, other].flatMap(({ pool }) => pool?.spec.addresses)).size, 4 + 3)
 })
 
+test("two installations in one cluster get disjoint addresses", async (t) => {
+  const spec = { dhcp: { identity: "one-cluster" } }
+  const { sim, cluster } = await start(t, spec)
+  const other = new SourceCluster(sim, spec, 2, "second")
+  other.add("a")
+  await sim.runFor(20_000)
+  t.is(new Set([cluster, other].flatMap(({ pool }) => pool?.spec.addresses)).size, 4 + 3)
+})
+
+test("a new identity keeps the addresses", async (t) => {
+  const { sim, cluster, findMac, before, expectNoChange } = await start(t, { dhcp: { spare: 30 } }, listRange(100, 99))
+  await sim.runFor(30_000)
+  const mac = findMac(before["a"])
+  cluster.setSource({ name: "lan", spec: { dhcp: { spare: 30, identity: "home" } }, status: cluster.status })
+  await sim.runFor(leaseMs)
+  t.not(findMac(before["a"]), mac)
+  t.regex(cluster.condition("Renewed"), /^True/)
+  expectNoChange()
+})
+
+test("a speaker in another subnet of the same server moves no Service there", async (t) => {
+  const { sim, server, cluster, expectNoChange } = await start(t, { dhcp: {}, interface: "eth0" })
+  const addresses = cluster.pool?.spec.addresses
+  for (const node of cluster.nodes) cluster.killSpeaker(node)
+  server.leases.clear()
+  server.range = listRange(100, 50, "198.51.100") as Ip[]
+  cluster.startSpeaker("node-11", "198.51.100.11" as Ip)
+  cluster.add("c")
+  await sim.runFor(leaseMs)
+  t.deepEqual(cluster.pool?.spec.addresses, addresses)
+  await sim.runUntil(() => /^False NotRenewed .*outside spec.within/.test(cluster.condition("Renewed")), {
+    withinMs: 2 * leaseMs,
+  })
+  expectNoChange()
+
+  const spec = { dhcp: {}, interface: "eth0", within: ["198.51.100.0/24"] }
+  cluster.setSource({ name: "lan", spec, status: cluster.status })
+  await sim.runFor(2 * leaseMs)
+  t.regex(cluster.addresses()["a"] ?? "", /^198\.51\.100\./)
+})
+
+test("speakers that do not see each other rarely overwrite each other's report", async (t) => {
+  const { sim, cluster, expectNoChange } = await start(t)
+  cluster.isGossipDown = true
+  await sim.runFor(leaseMs)
+  const countWrites = () => Number(cluster.exchange.stored?.resourceVersion)
+  const writes = countWrites()
+  await sim.runFor(5 * leaseMs)
+  t.true(countWrites() - writes < 100, `${countWrites() - writes} writes`)
+  t.regex(cluster.condition("Renewed"), /^True/)
+  expectNoChange()
+})
+
 test("a silent server takes no address away, shows in the condition, and is asked in both ways until it returns", async (t) => {
   const { sim, server, cluster, before, findMac, expectNoChange } = await start(t)
   server.isSilent = true

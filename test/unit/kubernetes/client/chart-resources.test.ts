@@ -59,6 +59,16 @@ test("a user's object stays, even with a listed name or a copied annotation", as
   t.deepEqual(pools(), ["mine 10.9.0.0/24"])
 })
 
+test("a pool that an AddressSource has left stays, until the values list one of its name", async (t) => {
+  const { objects, apply, pools } = await start(t)
+  const labels = { "troupe.dev/address-source": "a" }
+  objects.put({ ...pool("a", ["10.9.0.7/32"]), metadata: { name: "a", namespace: ours, labels } })
+  await apply([])
+  t.deepEqual(pools(), ["a 10.9.0.7/32"])
+  t.regex(await apply([item("a", "10.0.0.0/24")]), /are applied/)
+  t.deepEqual(pools(), ["a 10.0.0.0/24"])
+})
+
 test("invalid values change nothing", async (t) => {
   const { objects, apply, pools } = await start(t)
   objects.put(pool("mine", ["10.9.0.0/24"]))
