@@ -27,7 +27,7 @@ export function describeJoinBlocker({ config, cache, configuration, members }: J
   }
   if (configuration.snapshot === undefined) return "no valid configuration has been loaded"
   if (speakerAddresses.length === 0) return "the IP addresses of the speaker Pods are not known"
-  if (membership.received === undefined) return "the local gossip thread has not started"
+  if (membership.received === undefined) return "gossip has not started, usually for lack of the gossip key"
   const joined = new Set(membership.received.map(({ address }) => address))
   const silent = speakerAddresses.filter((address) => !joined.has(address))
   if (silent.length === 0) return undefined

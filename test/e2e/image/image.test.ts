@@ -48,7 +48,7 @@ live("a release names the given repository, and keeps other files in its output 
   t.regex(built.stderr, /^\[\d+ s\] Bundling[^]* arm64 …[^]* Packing/m, "it shows its progress")
   const shell = (script: string) => execFileSync("sh", ["-ec", script], { cwd: output, encoding: "utf8" })
   t.is(shell("cat notes.txt"), "mine")
-  t.regex(shell("sha256sum --check SHA256SUMS"), /^(troupe-\S+: OK\n){6}$/)
+  t.regex(shell("sha256sum --check SHA256SUMS"), /^(troupe-\S+: OK\n){7}$/)
   for (const script of ["cat *.yaml", "tar xzOf troupe-[0-9]*.tgz", "tar xOf *-image.tar index.json"]) {
     t.true(shell(script).includes(repository), script)
     t.false(shell(script).includes("troupe.invalid"), script)
