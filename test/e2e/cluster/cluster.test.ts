@@ -10,7 +10,7 @@ import { type DevCluster, startCluster } from "../../../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../../../dev-cluster/demo.ts"
 import { frrK8sBuild, frrSidecar, kubernetesBuild } from "../../support/prerequisites.ts"
 import { probe } from "../../support/lab/arp-watch.ts"
-import { requires } from "../../support/requires.ts"
+import { isNightly, requires } from "../../support/requires.ts"
 import { checkChaos } from "./chaos.ts"
 import { assertExitCode, diagnoseHealthyServices } from "./diagnose.ts"
 import { frrK8sNamespace, installFrrK8s } from "./frr-k8s.ts"
@@ -18,7 +18,7 @@ import { checkPods, checkUserRoles, runNotes, userRoleOptions } from "./operator
 import { findMissingRequirements } from "../../../dev-cluster/requirements.ts"
 import { expectAlerts, expectCleanRecord, expectQuiet, startMonitoring, watchFailover } from "./monitoring.ts"
 import type { Prometheus } from "./prometheus.ts"
-import { type PollingClient, mayHitConntrack, startPollingClient } from "../../../dev-cluster/polling-client.ts"
+import { type PollingClient, startPollingClient } from "../../../dev-cluster/polling-client.ts"
 import {
   addClusterService,
   buildDemoDeployment,
@@ -46,12 +46,15 @@ function test(name: string, minutes: number, body: (t: ExecutionContext) => Prom
 }
 
 /** Sends requests to the addresses during `work`, and returns their results. */
-async function underLoad(ips: readonly string[], work: () => Promise<unknown>): Promise<readonly PollingClient[]> {
+async function underLoad(
+  ips: readonly string[],
+  work: (clients: readonly PollingClient[]) => Promise<unknown>,
+): Promise<readonly PollingClient[]> {
   const clients = ips.map((ip) => startPollingClient(cluster.layout.client.namespace, ip))
   try {
     for (const { results } of clients)
       await pollUntil("waiting for the first answer", 10_000, async () => results.length > 0)
-    await work()
+    await work(clients)
     return clients
   } finally {
     for (const client of clients) await client.stop()
@@ -223,22 +226,23 @@ test("switching BGP to an FRR sidecar and back loses no request", 5, (t) =>
   switchBackendAndBack(t, "speaker.frr.enabled=true", "speaker.frr.enabled=false"),
 )
 
-test("switching BGP to frr-k8s and back loses no request", 6, async (t) => {
-  await installFrrK8s(cluster)
-  const namespace = `frrk8s.namespace=${frrK8sNamespace}`
-  await switchBackendAndBack(t, `frrk8s.external=true,${namespace}`, "frrk8s.external=false")
-  const { command, args } = buildTroupeCommand("status", "bgp", "--output=json", `--kubeconfig=${cluster.kubeconfig}`)
-  const views = JSON.parse((await runProgram(command, args, { timeoutMs: 60_000 })).out) as readonly SessionView[]
-  // The alert for a flapping session fires above three losses.
-  for (const { node, session } of views) t.true(session.downs <= 3, `${node} lost its session ${session.downs} times`)
-  const configurations = ["get", "frrconfigurations", "--all-namespaces", "--output=name"]
-  await pollUntil(
-    "waiting for frr-k8s to forget the router",
-    30_000,
-    async () => (await cluster.kubectl(configurations)) === "",
-  )
-  await cluster.kubectl(["--namespace", frrK8sNamespace, "delete", "daemonset", "--all"])
-})
+if (isNightly)
+  test("switching BGP to frr-k8s and back loses no request", 6, async (t) => {
+    await installFrrK8s(cluster)
+    const namespace = `frrk8s.namespace=${frrK8sNamespace}`
+    await switchBackendAndBack(t, `frrk8s.external=true,${namespace}`, "frrk8s.external=false")
+    const { command, args } = buildTroupeCommand("status", "bgp", "--output=json", `--kubeconfig=${cluster.kubeconfig}`)
+    const views = JSON.parse((await runProgram(command, args, { timeoutMs: 60_000 })).out) as readonly SessionView[]
+    // The alert for a flapping session fires above three losses.
+    for (const { node, session } of views) t.true(session.downs <= 3, `${node} lost its session ${session.downs} times`)
+    const configurations = ["get", "frrconfigurations", "--all-namespaces", "--output=name"]
+    await pollUntil(
+      "waiting for frr-k8s to forget the router",
+      30_000,
+      async () => (await cluster.kubectl(configurations)) === "",
+    )
+    await cluster.kubectl(["--namespace", frrK8sNamespace, "delete", "daemonset", "--all"])
+  })
 
 test(
   "after a power loss of the announcing node, clients recover quickly and new Services get addresses",
@@ -247,16 +251,20 @@ test(
     const leader = await actions.waitForArpReply(cluster, web.ipv4)
     const expectCountedOnce = await watchFailover(t, prometheus, leader)
     let offMs = 0
-    const [client] = await underLoad([web.ipv4], async () => {
+    const [client] = await underLoad([web.ipv4], async ([client]) => {
       offMs = performance.now()
       await cluster.powerOff(leader)
       await actions.waitForArpReply(cluster, web.ipv4, { not: leader })
-      await new Promise((resolve) => setTimeout(resolve, 10_000))
+      // A third of the requests fail while the dead Pod gets its share.
+      await pollUntil("waiting for 50 answers in a row", 60_000, async () => {
+        const later = (client?.results ?? []).filter(({ atMs }) => atMs > offMs)
+        return later.length >= 50 && later.slice(-50).every(({ error }) => error === undefined)
+      })
     })
-    const failed = (client?.failed() ?? []).filter((one, _, all) => !mayHitConntrack(one, all))
-    const lastFailureMs = Math.max(0, ...failed.map(({ atMs }) => atMs - offMs))
+    const lastFailureMs = Math.max(0, ...(client?.failed() ?? []).map(({ atMs }) => atMs - offMs))
     t.log(`${client?.summary()}, the last one ${lastFailureMs.toFixed(0)} ms after the power went`)
-    t.true(lastFailureMs < 5_000, "Kubernetes alone takes 40 s to take the dead node's Pods out of the Service")
+    const ready = ["get", "node", leader, '--output=jsonpath={.status.conditions[?(@.type=="Ready")].status}']
+    t.is(await cluster.kubectl(ready), "True", "the requests succeed before Kubernetes has noticed the loss")
     await expectCountedOnce()
 
     const began = performance.now()

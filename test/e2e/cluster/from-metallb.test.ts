@@ -19,7 +19,7 @@ import {
   waitForSpeakers,
 } from "../../../dev-cluster/troupe.ts"
 import { kubernetesBuild, namespaces } from "../../support/prerequisites.ts"
-import { requires } from "../../support/requires.ts"
+import { isNightly, requires } from "../../support/requires.ts"
 import { kubernetesVersion } from "../../../dev-cluster/programs/build.ts"
 import { pool } from "../../support/cli/small-cluster.ts"
 import { troupe } from "../../support/lab/support.ts"
@@ -235,39 +235,40 @@ function parentChart(name: string, subchart: string): string {
 
 const addressesOfServices = () => cluster.kubectl(["get", "services", "--output=jsonpath={..ingress[*].ip}"])
 
-test("as a subchart: migrate check says to change the dependency, and nothing is lost there and back", async (t) => {
-  const before = { web, objects }
-  t.teardown(async () => {
-    web = before.web
-    objects = before.objects
-    await cluster.kubectl(["delete", "service", "of-parent", "--ignore-not-found"])
-  })
-  await helm("upgrade", parentChart("metallb", metallb), "--set", `metallb.x-image=${metallbImage}`, ...waiting)
-  web = await addClusterService(cluster, "of-parent", "parent")
-  for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
-  objects = await objectsOfTheUser()
-  const addresses = await addressesOfServices()
+if (isNightly)
+  test("as a subchart: migrate check says to change the dependency, and nothing is lost there and back", async (t) => {
+    const before = { web, objects }
+    t.teardown(async () => {
+      web = before.web
+      objects = before.objects
+      await cluster.kubectl(["delete", "service", "of-parent", "--ignore-not-found"])
+    })
+    await helm("upgrade", parentChart("metallb", metallb), "--set", `metallb.x-image=${metallbImage}`, ...waiting)
+    web = await addClusterService(cluster, "of-parent", "parent")
+    for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
+    objects = await objectsOfTheUser()
+    const addresses = await addressesOfServices()
 
-  const { code, out } = await runTroupe("migrate", "check")
-  t.is(code, 2, out)
-  t.regex(
-    out.replaceAll(/\s+/g, " "),
-    /delete IPAddressPool parent, L2Advertisement parent\..*name: troupe, alias: metallb/,
-  )
-  t.regex(out, /value controller\.tlsMinVersion/)
-  t.notRegex(out, /helm upgrade/)
-
-  await nothingIsLost(t, async () => {
-    await helm("upgrade", parentChart("troupe", chart), ...waiting)
-    await waitForSpeakers(cluster)
+    const { code, out } = await runTroupe("migrate", "check")
+    t.is(code, 2, out)
     t.regex(
-      await cluster.kubectl(["--namespace", systemNamespace, "get", "daemonsets", "--output=yaml"]),
-      /--ignore-exclude-lb/,
+      out.replaceAll(/\s+/g, " "),
+      /delete IPAddressPool parent, L2Advertisement parent\..*name: troupe, alias: metallb/,
     )
-    await helm("rollback", ...waiting)
+    t.regex(out, /value controller\.tlsMinVersion/)
+    t.notRegex(out, /helm upgrade/)
+
+    await nothingIsLost(t, async () => {
+      await helm("upgrade", parentChart("troupe", chart), ...waiting)
+      await waitForSpeakers(cluster)
+      t.regex(
+        await cluster.kubectl(["--namespace", systemNamespace, "get", "daemonsets", "--output=yaml"]),
+        /--ignore-exclude-lb/,
+      )
+      await helm("rollback", ...waiting)
+    })
+    t.is(await addressesOfServices(), addresses)
   })
-  t.is(await addressesOfServices(), addresses)
-})
 
 test("helm uninstall leaves definitions and objects; helm install takes them over", async (t) => {
   await helm("upgrade", chart, "--reset-values")

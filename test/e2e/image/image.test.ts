@@ -8,7 +8,7 @@ import { buildImage } from "../../../deploy/image/image.ts"
 import { entrypoint } from "../../../deploy/image/program.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { namespaces } from "../../support/prerequisites.ts"
-import { requires } from "../../support/requires.ts"
+import { isNightly, requires } from "../../support/requires.ts"
 import { unpack } from "./archive.ts"
 import { runContainer } from "./container.ts"
 
@@ -26,11 +26,12 @@ test.before(async (t) => {
 })
 test.after.always(() => fs.rmSync(directory, { recursive: true, force: true }))
 
-live("two builds of the image are byte-identical", async (t) => {
-  const again = path.join(directory, "again.tar")
-  t.is((await buildImage(again)).digest, digest)
-  t.true(fs.readFileSync(again).equals(fs.readFileSync(archive)))
-})
+if (isNightly)
+  live("two builds of the image are byte-identical", async (t) => {
+    const again = path.join(directory, "again.tar")
+    t.is((await buildImage(again)).digest, digest)
+    t.true(fs.readFileSync(again).equals(fs.readFileSync(archive)))
+  })
 
 live("a release names the given repository, and keeps other files in its output directory", (t) => {
   t.timeout(300_000)

@@ -12,12 +12,11 @@ import { pollUntil } from "../../../lab/wait.ts"
 import { defineMetallbSpeaker } from "../../support/lab/metallb.ts"
 import { labTest, troupe } from "../../support/lab/support.ts"
 import { frrSidecar, namespaces } from "../../support/prerequisites.ts"
-import { requires } from "../../support/requires.ts"
+import { isNightly, requires } from "../../support/requires.ts"
 
 // One BGPPeer for two racks. The lab's router serves rack a, and its client serves rack b.
 
 const metallb = process.env["TROUPE_TEST_METALLB"]
-const nightly = () => (process.env["TROUPE_TEST_NIGHTLY"] === undefined ? "needs TROUPE_TEST_NIGHTLY" : undefined)
 const asnLabel = "example.com/router-asn"
 
 const limitMs = 240_000
@@ -229,13 +228,14 @@ labTest("bird")(`one BGPPeer serves two racks, and has a way back${metallb ? " t
   await racks.expectRoute("b", two.address)
 })
 
-requires(namespaces, frrSidecar, nightly).serial(
-  "with FRR, one BGPPeer follows each node's gateway, also a link-local one",
-  async (t) => {
-    const racks = await startRacks(t, "frr")
-    await connectRacks(racks)
-    await changeGateway(racks)
-    await useLinkLocal(racks, "default-gateway:eth0")
-    t.like(await racks.readSession(racks.one, "six"), { address: "eth0", transport: { interface: "eth0" } })
-  },
-)
+if (isNightly)
+  requires(namespaces, frrSidecar).serial(
+    "with FRR, one BGPPeer follows each node's gateway, also a link-local one",
+    async (t) => {
+      const racks = await startRacks(t, "frr")
+      await connectRacks(racks)
+      await changeGateway(racks)
+      await useLinkLocal(racks, "default-gateway:eth0")
+      t.like(await racks.readSession(racks.one, "six"), { address: "eth0", transport: { interface: "eth0" } })
+    },
+  )
