@@ -1,6 +1,6 @@
 // A month of a cluster's life in minutes: upgrade, crash, pause, carrier flap, API server restart, three kinds of reboot, and a
 // power loss. Counts what a client with open connections sees, for layer 2 and BGP at the same time. bench/README.md has the
-// method. Needs the prerequisites of `npm run cluster` and Debian's `conntrack`. One run of one program takes 6 to 9 minutes:
+// method. Needs the prerequisites of `npm run cluster` and Debian's `conntrack`. One run of one program takes about 5 minutes:
 //
 //     node bin/with-node.mjs bench/operations.ts [--runs 1] [--programs troupe,metallb] [--metallb DIRECTORY] [--logs DIRECTORY]
 //         [--events upgrade,crash,pause,flap,api-restart,drain,reboot,shutdown,power-loss]
@@ -20,6 +20,7 @@ import { systemNamespace } from "../lab/objects.ts"
 import { readKernelNextHops } from "../lab/router.ts"
 import { trafficInNamespace } from "../lab/traffic.ts"
 import { pollUntil } from "../lab/wait.ts"
+import { median } from "./bgp/statistics.ts"
 import { events, type Site, waitForSpeaker } from "./operations/events.ts"
 import { type Balancer, metallb, troupe } from "./operations/programs.ts"
 import { exitWithUsageError, parseBenchOptions } from "./support/arguments.ts"
@@ -79,7 +80,9 @@ async function waitForRecovery(services: Services): Promise<void> {
 }
 
 async function measure(services: Services, program: string, event: string): Promise<void> {
-  const { cluster, ips } = services
+  const { cluster, node, ips } = services
+  // A node that booted may have had requests before kube-proxy's rules. For two minutes, their source ports would fail in later events.
+  await cluster.inNode(node, "conntrack", ["--delete", "--reply-src", ips[2]])
   const traffic = await trafficInNamespace(cluster.layout.client.namespace)(ips.map((ip) => ({ ip, port: 80 })))
   await setTimeout(1_000)
   const startMs = Date.now()
@@ -103,23 +106,29 @@ async function keepLogs(cluster: DevCluster, name: string, reports: readonly Tra
   fs.writeFileSync(`${options.logs}/${name}.log`, logs)
 }
 
-/** Formats the worst value of each figure among the runs. */
-function formatCell(reports: readonly TrafficReport[]): string {
+/** Reduces the values of one figure in all runs to one. */
+type Summary = (values: readonly number[]) => number
+const worst: Summary = (values) => Math.max(...values)
+
+function formatCell(reports: readonly TrafficReport[], summarize = worst): string {
   if (reports.length === 0) return "-"
-  const worst = (key: "broken" | "failed" | "longestGapMs") => Math.max(...reports.map((one) => one[key] ?? Number.NaN))
-  return `${worst("broken")} / ${worst("failed")} / ${(worst("longestGapMs") / 1000).toFixed(2)} s`
+  const figure = (key: "broken" | "failed" | "longestGapMs") => summarize(reports.map((one) => one[key] ?? Number.NaN))
+  return `${figure("broken")} / ${figure("failed")} / ${(figure("longestGapMs") / 1000).toFixed(2)} s`
 }
 
-function printTable(): void {
+function printTable(title: string, summarize: Summary): void {
   const columns = protocols.flatMap((protocol) => programs.map((program) => ({ protocol, program })))
   const rows = options.events.map((event) => [
     event,
     ...columns.map(({ protocol, program }) => {
       const runs = results.filter((one) => one.event === event && one.protocol === protocol && one.program === program)
-      return formatCell(runs.map(({ report }) => report))
+      return formatCell(
+        runs.map(({ report }) => report),
+        summarize,
+      )
     }),
   ])
-  console.log("\nBroken connections / failed new connections / longest gap, the worst of all runs:")
+  console.log(`\nBroken connections / failed new connections / longest gap, ${title} of all runs:`)
   const titles = (["protocol", "program"] as const).map((key) => ["", ...columns.map((column) => column[key])])
   console.log(formatTable([...titles, ...rows]))
 }
@@ -136,5 +145,6 @@ for (const program of programs) {
     }
   })
 }
-printTable()
+printTable("the median", median)
+printTable("the worst", worst)
 process.exit(isDone ? 0 : 1)
