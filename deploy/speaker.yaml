@@ -48,6 +48,8 @@ spec:
       nodeSelector:
         kubernetes.io/os: linux
       tolerations:
+        - key: troupe.dev/drain
+          operator: Exists
         - key: node-role.kubernetes.io/master
           operator: Exists
           effect: NoSchedule

@@ -162,7 +162,8 @@ export function* checkPodSpec(
   const { affinity, nodeSelector, imagePullSecrets } = getPodSpec(applied)
   const builtIn = /^((metallb-)?(controller|speaker)|frr|reloader|frr-metrics|kube-rbac-proxy.*)$/
   const isDefaultToleration = ({ key }: JsonObject) =>
-    component === "speaker" && /^node-role\.kubernetes\.io\/(master|control-plane)$/.test(asString(key))
+    component === "speaker" &&
+    /^(node-role\.kubernetes\.io\/(master|control-plane)|troupe\.dev\/drain)$/.test(asString(key))
   const customized = {
     affinity,
     imagePullSecrets,

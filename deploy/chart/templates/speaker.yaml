@@ -38,8 +38,10 @@ spec:
       shareProcessNamespace: true
       {{- end }}
       {{- include "troupe.podFields" $scope | trim | nindent 6 }}
-      {{- if or $speaker.tolerateMaster $speaker.tolerations }}
       tolerations:
+        # A drained node still needs its speaker, also after an upgrade.
+        - key: troupe.dev/drain
+          operator: Exists
         {{- if $speaker.tolerateMaster }}
         - key: node-role.kubernetes.io/master
           operator: Exists
@@ -51,7 +53,6 @@ spec:
         {{- with $speaker.tolerations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
-      {{- end }}
       {{- if $frr }}
       initContainers:
         {{- include "troupe.frrInitContainer" . | nindent 8 }}

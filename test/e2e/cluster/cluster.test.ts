@@ -274,3 +274,12 @@ test(
     await cluster.powerOn(leader)
   },
 )
+
+test("a drained node gets a new speaker", 3, async (t) => {
+  const node = await actions.waitForArpReply(cluster, web.ipv4)
+  const selectors = ["--selector=component=speaker", `--field-selector=spec.nodeName=${node}`, "--output=name"]
+  const speakers = (verb: string) => cluster.kubectl([`--namespace=${systemNamespace}`, verb, "pods", ...selectors])
+  await cluster.kubectl(["taint", "nodes", node, "troupe.dev/drain=:NoSchedule"])
+  await speakers("delete")
+  t.regex(await pollUntil("waiting for a new Pod", 60_000, async () => (await speakers("get")) || undefined), /speaker/)
+})

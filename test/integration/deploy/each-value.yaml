@@ -350,12 +350,12 @@
     - "DaemonSet metallb-speaker: pod.containers[speaker].env[TZ].value UTC new"
 - values: {speaker: {tolerateMaster: false}}
   changes:
-    - "DaemonSet metallb-speaker: pod.tolerations[0].effect gone"
-    - "DaemonSet metallb-speaker: pod.tolerations[0].key gone"
-    - "DaemonSet metallb-speaker: pod.tolerations[0].operator gone"
     - "DaemonSet metallb-speaker: pod.tolerations[1].effect gone"
     - "DaemonSet metallb-speaker: pod.tolerations[1].key gone"
     - "DaemonSet metallb-speaker: pod.tolerations[1].operator gone"
+    - "DaemonSet metallb-speaker: pod.tolerations[2].effect gone"
+    - "DaemonSet metallb-speaker: pod.tolerations[2].key gone"
+    - "DaemonSet metallb-speaker: pod.tolerations[2].operator gone"
 - values: {speaker: {memberlist: {enabled: false}}}
   changes:
     - "DaemonSet metallb-speaker: pod.containers[speaker].env[METALLB_ML_BIND_ADDR].valueFrom.fieldRef.fieldPath gone"
@@ -679,8 +679,8 @@
     - "DaemonSet metallb-speaker: pod.nodeSelector.zone a new"
 - values: {speaker: {tolerations: [{key: edge, operator: Exists}]}}
   changes:
-    - "DaemonSet metallb-speaker: pod.tolerations[2].key edge new"
-    - "DaemonSet metallb-speaker: pod.tolerations[2].operator Exists new"
+    - "DaemonSet metallb-speaker: pod.tolerations[3].key edge new"
+    - "DaemonSet metallb-speaker: pod.tolerations[3].operator Exists new"
 - values: {speaker: {priorityClassName: ""}}
   changes:
     - "DaemonSet metallb-speaker: pod.priorityClassName gone"
