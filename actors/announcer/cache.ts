@@ -72,9 +72,13 @@ export function storeEndpoints(
   key: ServiceKey,
   serviceEndpoints: ServiceEndpoints,
 ): void {
-  listedEndpoints.add(key)
-  if (serviceEndpoints.endpoints.length === 0) endpoints.delete(key)
-  else endpoints.set(key, serviceEndpoints)
+  if (serviceEndpoints.endpoints.length === 0) {
+    endpoints.delete(key)
+    listedEndpoints.delete(key)
+  } else {
+    endpoints.set(key, serviceEndpoints)
+    listedEndpoints.add(key)
+  }
 }
 
 /** Returns a copy of the cache with the Node stored, or removed if `node` is undefined. Returns `cache` if nothing changes. */
