@@ -13,7 +13,14 @@ import type { WitnessStore } from "../cluster/witness/messages.ts"
 import { witnessActor } from "../cluster/witness/witness.ts"
 import { announcerActor } from "./announcer/announcer.ts"
 import type { DrainStatus, ShutdownPlan } from "./announcer/drain-messages.ts"
-import type { HandoverReply, Layer2Address, Layer2Command, Layer2Settings, Layer2Table } from "./layer2/messages.ts"
+import type {
+  CoverReply,
+  HandoverReply,
+  Layer2Address,
+  Layer2Command,
+  Layer2Settings,
+  Layer2Table,
+} from "./layer2/messages.ts"
 import type { AnnouncerCommand, SavedHealth, SpeakerMetrics, SpeakerStatus, StatusQuery } from "./announcer/messages.ts"
 import { apiActor } from "./api.ts"
 import type { BfdCommand } from "./bfd/messages.ts"
@@ -456,16 +463,21 @@ async function shutDown(
   { isRestart, replyTo }: SpeakerMessage & { kind: "shutdown" },
   context: ActorContext<Message>,
 ): Promise<SpeakerState> {
-  const { liveness, restartMs = 0, detectionMs = 0, members = [] } = state.lastTable.header?.livenessConfig ?? {}
-  const hasStandIn = liveness === true && restartMs > 0 && members.some((member) => member.state === "alive")
+  const { liveness, restartMs = 0, detectionMs = 0 } = state.lastTable.header?.livenessConfig ?? {}
   context.log.info("starting shutdown", { op: "shutdown" })
   if (state.api !== undefined) context.stop(state.api)
-  await (isRestart === true && hasStandIn
+  await (isRestart === true && liveness === true && restartMs > 0 && (await hasCover(state, context))
     ? stepAside(state, detectionMs, context)
     : leave(state, isRestart === false, context))
   context.log.info("done", { op: "shutdown" })
   context.send(replyTo, { kind: "shut-down" })
   return state
+}
+
+async function hasCover({ layer2 }: SpeakerState, context: ActorContext<Message>): Promise<boolean> {
+  const ask = (replyTo: ActorRef<CoverReply>): Layer2Command => ({ kind: "get-cover", replyTo })
+  const reply = await context.ask(layer2, ask, planTimeoutMs)
+  return reply.ok && reply.value.isCovered
 }
 
 /** The time from the first unanswered ping until another node stands in. */

@@ -18,6 +18,7 @@ import { chaosAccount } from "../kubernetes/client/connection/debug-token.ts"
 import { createAccessCheck } from "../kubernetes/client/connection/access.ts"
 import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
 import { watchPodDeletion } from "../kubernetes/client/writers/own-pod.ts"
+import { kubeletPort } from "../common/host-network.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { createRealEnvironment } from "../supervision/real-environment.ts"
 import type { ActorRef } from "../supervision/reference.ts"
@@ -266,8 +267,6 @@ export async function runSpeaker(context: DaemonContext<SpeakerFlags>): Promise<
     await cluster.close()
   }
 }
-
-const kubeletPort = 10_250
 
 /**
  * Returns the TCP ports to probe to check that another node is alive.

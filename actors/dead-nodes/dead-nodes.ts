@@ -1,3 +1,4 @@
+import { kubeletPort } from "../../common/host-network.ts"
 import { setOrDelete } from "../../common/collections.ts"
 import type { ClusterApi, ParsedSilentNodeReport } from "../../config/cluster-api.ts"
 import type { ParsedNode } from "../../config/objects.ts"
@@ -111,7 +112,7 @@ const probeEveryMs = 1_000
 /** The timeout of the controller's own probe of a node. It covers two attempts, because a packet may be lost. */
 const probeTimeoutMs = 100
 /** The TCP ports to probe: the kubelet's and the speaker's. An accepted or a refused connection proves that the node is alive. */
-const probePorts = [10_250, 17_472]
+const probePorts = [kubeletPort, 17_472]
 const component = "metallb-controller"
 
 /**

@@ -26,6 +26,7 @@ import {
   mapInterfaceMasters,
   mergeMonitoredNodes,
   buildLayer2Report,
+  isCovered,
   withMonitoredNodes,
 } from "./report.ts"
 import { SharedLayer2Resources } from "./node-resources.ts"
@@ -137,6 +138,9 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
       case "ready":
         updateInterface(state, message.name, [], context)
         return onHandedOver(state, message.name, context)
+      case "get-cover":
+        context.send(message.replyTo, { kind: "cover", isCovered: isCovered(state) })
+        return state
       case "await-hand-over": {
         const { answering } = state
         for (const [name, { child }] of answering) context.send(child, { kind: "await-hand-over", name })

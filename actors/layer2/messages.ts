@@ -27,6 +27,8 @@ export type Layer2Command =
    * its addresses.
    */
   | { readonly kind: "leaving" }
+  /** Asks whether other speakers could stand in for this one. */
+  | { readonly kind: "get-cover"; readonly replyTo: ActorRef<CoverReply> }
   /** Asks for a reply once this node has stopped answering ARP and NDP for the addresses that are moving to other nodes. */
   | { readonly kind: "await-hand-over"; readonly replyTo: ActorRef<HandoverReply> }
   /** Asks how many ARP and NDP requests this node has received for these addresses. `troupe diagnose` uses the counts. */
@@ -55,6 +57,12 @@ export interface RequestCountsReply {
   readonly requests: readonly RequestCounters[]
   /** The hosts that have recently sent ARP or NDP requests for the queried addresses. */
   readonly requesters: readonly RecentRequester[]
+}
+
+export interface CoverReply {
+  readonly kind: "cover"
+  /** Heartbeats are answered, and on the segment of each address that this node announces. */
+  readonly isCovered: boolean
 }
 
 /** Confirms that this node has stopped answering ARP and NDP for the addresses that are moving to other nodes. */

@@ -3,7 +3,9 @@ import type { ElectionOverrides, MonitoredNodes } from "../../cluster/liveness/s
 import { memoize } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
-import type { NodeHeartbeatReport, Layer2Report } from "./messages.ts"
+import type { Ip } from "../../protocols/ip.ts"
+import { includesInterface } from "./answers.ts"
+import type { NodeHeartbeatReport, Layer2Address, Layer2Report } from "./messages.ts"
 import type { ActiveInterface, Layer2State } from "./state.ts"
 import { collectSubnets, getLinkSubnets } from "./subnets.ts"
 import type { InterfaceNodesReport } from "./liveness.ts"
@@ -69,6 +71,14 @@ export function mergeMonitoredNodes(
     detectionMs,
     isFlapping,
   })
+}
+
+/** See `CoverReply`. */
+export function isCovered({ monitoredNodes, table, resources }: Layer2State): boolean {
+  const links = [...monitoredNodes].flatMap(([name, { responsive }]) => (responsive.length > 0 ? name : []))
+  const hasLink = ([ip, { role, interfaces }]: [Ip, Layer2Address]) =>
+    role !== "own" || links.some((name) => includesInterface(interfaces, name) && resources.isOnLink(ip, name))
+  return links.length > 0 && table.entries.entries().every(hasLink)
 }
 
 /** Builds the layer 2 thread's status report. `counterScope` selects all ARP and NDP frame counters, or only those that changed. */

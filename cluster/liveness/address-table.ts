@@ -45,8 +45,8 @@ export class AddressTable {
   readonly ranks = new Map<Ip, RankedAddress>()
   /** Change it with `set`. */
   readonly entries = new Map<Ip, Entry>()
-  /** The speaker that announced each address last, and so has its clients. */
-  readonly announcers = new Map<Ip, string>()
+  /** The speaker that announced each address last, and so has its clients. It counts once it has been heard after `sinceMs`. */
+  readonly announcers = new Map<Ip, { readonly name: string; readonly sinceMs: number }>()
   /** Until then, this node asks the others before it announces. */
   quietUntilMs: number | undefined
   readonly #context: SegmentContext
@@ -113,7 +113,8 @@ export class AddressTable {
     const before = describeOverride(this.entries.get(ip))
     setOrDelete(this.entries, ip, entry)
     if (isActive(entry)) entry.isQuiet = this.quietUntilMs !== undefined
-    if (isActive(entry) && !entry.isQuiet) this.announcers.set(ip, this.#context.config.self)
+    if (isActive(entry) && !entry.isQuiet)
+      this.announcers.set(ip, { name: this.#context.config.self, sinceMs: -Infinity })
     if (entry?.state === "yielded" || describeOverride(entry) !== before) this.#context.host.onAnsweringChange()
   }
 }

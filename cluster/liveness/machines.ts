@@ -7,6 +7,8 @@ export interface Machine {
   state: "unknown" | "up" | "down"
   /** Its gossip port refuses connections, so the speaker's process is gone. */
   isRefused: boolean
+  /** Its kubelet is gone too. Nothing will restart the speaker, and the node may have stopped forwarding. */
+  isStopped?: boolean
 }
 
 interface MachineTest extends Machine {
@@ -65,15 +67,16 @@ export class MachineMonitor {
   }
 
   /** Returns true if the result has changed. */
-  onResult(peer: MonitoredPeer, { isOnSegment, isGossipPort, isRefused }: PortProbeResult): boolean {
+  onResult(peer: MonitoredPeer, { isOnSegment, port, isRefused }: PortProbeResult): boolean {
     const test = this.#tests.get(peer)
     if (test === undefined || (test.state === "down" && peer.failure !== undefined)) return false
     const before = { ...test }
-    if (isGossipPort) test.isRefused = isRefused
+    if (port === "gossip") test.isRefused = isRefused
+    if (port === "kubelet") test.isStopped = isRefused
     test.hasAnsweredHere ||= isOnSegment
     // The machine may have a firewall on this segment, or no address. A missing process explains the silence, too.
     if (isOnSegment || (test.isRefused && !test.hasAnsweredHere)) this.#renew(peer, test)
-    return test.state !== before.state || test.isRefused !== before.isRefused
+    return test.state !== before.state || test.isRefused !== before.isRefused || test.isStopped !== before.isStopped
   }
 
   /** Sends the probes that are due. Returns the peers whose machine has gone or whose restart time has ended. */

@@ -105,7 +105,7 @@ export class AddressOwnership {
   /** Handles another speaker's announcement. If it ranks higher, this node yields. */
   onAnnouncement(ip: Ip, name: string, mac: string): void {
     const [watched, entry] = this.table.get(ip)
-    this.table.announcers.set(ip, name)
+    this.table.announcers.set(ip, { name, sinceMs: -Infinity })
     if (watched === undefined || !this.#context.config.liveness) return
     if (entry?.state === "standing-in") this.evaluate(ip)
     if (this.holders.has(name)) this.holders.add(name, ip, mac)

@@ -3,6 +3,7 @@ import type { AddressTable } from "./address-table.ts"
 import type { FailureDetector } from "./detector.ts"
 import type { Holders } from "./holders.ts"
 import type { MonitoredPeer } from "./peer.ts"
+import { minAckTimeoutMs } from "./settings.ts"
 import type { RankedAddress, SegmentContext } from "./state.ts"
 
 /** Hosts repeat an unanswered request within a second (RFC 1122 §2.3.2.1, RFC 4861 §10). */
@@ -42,22 +43,30 @@ export class StandIn {
   /** Returns the node that has the address's clients, if only its speaker is gone and this node is next. */
   findOwner({ ip, role, ahead }: RankedAddress, dependencies: Set<string>): MonitoredPeer | undefined {
     const { peers, machines } = this.#detector
-    const announcer = this.#ownership.table.announcers.get(ip)
+    const { announcers } = this.#ownership.table
+    const announcer = announcers.get(ip)
     let owner: MonitoredPeer | undefined
     for (const name of ahead) {
       const [peer, state] = [peers.get(name), this.#context.members.get(name)?.state]
       if (peer?.isSilent !== true || this.#ownership.holders.has(name)) {
+        if (announcer === undefined && peer?.isResponsive === true) {
+          // This node has missed the announcement. The leader has the clients, provided that its speaker still runs.
+          announcers.set(ip, { name, sinceMs: this.#context.host.nowMs() - minAckTimeoutMs })
+          this.#detector.probe(name, "deferred")
+        }
         if (state === "alive" || this.#ownership.isPresent(name)) return undefined
         continue
       }
       dependencies.add(name)
-      const hasClients = peer.ackedMs > -Infinity && state !== "left" && name === (announcer ?? name)
+      const hasClients = state !== "left" && name === announcer?.name && peer.heardMs > announcer.sinceMs
       if (hasClients && machines.mayRestart(peer)) owner ??= peer
     }
-    if (owner === undefined || this.#detector.testMachine(owner).state !== "up") return undefined
+    const machine = owner && this.#detector.testMachine(owner)
+    if (owner === undefined || machine?.state !== "up") return undefined
     if (!this.#owners.has(owner)) this.#owners.set(owner, false)
+    const isFutile = machine.isStopped === true || this.#results.get(getIpFamily(ip)) === "dropped"
     // Gossip alone would have moved the address by now.
-    return role === "own" && this.#results.get(getIpFamily(ip)) === "dropped" ? undefined : owner
+    return role === "own" && isFutile ? undefined : owner
   }
 
   /** Reports each owner once, unless it has only stalled for a moment. Forgets those that are back. */

@@ -59,8 +59,8 @@ export interface AddressClaim {
 export interface PortProbeResult {
   readonly isRefused: boolean
   readonly isOnSegment: boolean
-  /** The connection went to the address on which gossip listens. */
-  readonly isGossipPort: boolean
+  /** What should listen there. */
+  readonly port: "gossip" | "kubelet" | "nothing"
 }
 
 /** The clock, the network and the callbacks of a `SegmentLiveness`. The methods must not call it synchronously. */
@@ -69,7 +69,7 @@ export interface SegmentEnvironment {
   /** Sends one frame with these messages to `mac`, or broadcasts it. */
   send(messages: readonly Heartbeat[], mac: string | undefined): void
   countDrop(reason: "heartbeat-queue-full"): void
-  /** Connects to the member's gossip port, also at `address`. The results go to `SegmentLiveness.onPortProbe`. */
+  /** Connects to the member's ports, also at `address`. The results go to `SegmentLiveness.onPortProbe`. */
   probePort(member: SegmentMember, address: Ip | undefined): void
   /** Sends an ARP request or Neighbor Solicitation to `mac`, or to all hosts. */
   resolve(ip: Ip, mac: string | undefined): "sent" | "limited" | "failed"

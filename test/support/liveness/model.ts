@@ -345,7 +345,11 @@ export class ModelNode implements SegmentEnvironment {
       if (!peer || !model.routes("tcp", this, peer, isOnSegment) || !model.routes("tcp", peer, this, isOnSegment))
         continue
       const isGossipPort = !isOnSegment || model.options.hasManagementNetwork !== true
-      const result = { isOnSegment, isGossipPort, isRefused: !peer.isRunning || !isGossipPort }
+      const result = {
+        isOnSegment,
+        port: isGossipPort ? "gossip" : "nothing",
+        isRefused: !peer.isRunning || !isGossipPort,
+      } as const
       model.transmit(() => model.transmit(() => this.run((segment) => segment.onPortProbe(name, result))))
     }
   }

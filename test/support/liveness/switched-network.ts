@@ -1,6 +1,6 @@
 // Whole speakers behind a managed switch, and a client with a neighbor cache. All frames are real ARP, NDP and heartbeats.
 import { portProbeTimeoutMs } from "../../../actors/layer2/liveness.ts"
-import type { PacketSocketApi, PacketSocketHandlers } from "../../../common/host-network.ts"
+import { kubeletPort, type PacketSocketApi, type PacketSocketHandlers } from "../../../common/host-network.ts"
 import { buildArpRequestFrame, decodeArpClaim } from "../../../protocols/arp/claim.ts"
 import { respondToArp } from "../../../protocols/arp/respond.ts"
 import { formatMac, parseMac } from "../../../protocols/ethernet/mac.ts"
@@ -39,6 +39,8 @@ export function switchedNetwork(seed: number, { second, inspectsReplies, ...opti
   const hostsByMac = new Map<string, string>()
   /** Hosts whose port on the clients' segment keeps its carrier, and drops all frames, heartbeats, or those to the host. */
   const blocked = new Map<string, "all" | "heartbeats" | "heartbeats-in">()
+  /** Hosts whose kubelet accepts connections. Lab nodes have none either. */
+  const kubelets = new Set<string>()
   const hasLink = new Map<string, (index: number) => boolean>()
   const sent: (NeighborPacket & { readonly host: string; readonly atMs: number })[] = []
 
@@ -86,6 +88,8 @@ export function switchedNetwork(seed: number, { second, inspectsReplies, ...opti
     const connectTcp: Environment["network"]["connectTcp"] = (to, on) => {
       const number = Number(/^192\.0\.2\.24(\d)$|^fe80::(\d)%eth1$/.exec(to.address)?.findLast(Boolean))
       const peer = speakers.hosts[number - 1] ?? speakers.hosts.find((name) => speakers.addressOf(name) === to.address)
+      if (to.port === kubeletPort && kubelets.has(peer ?? host))
+        return environment.network.connectTcp({ ...to, address: "10.0.0.101" }, on)
       if (peer === undefined || to.timeoutMs !== portProbeTimeoutMs) return environment.network.connectTcp(to, on)
       const isSecond = number > 0
       const isCut = [host, peer].some(
@@ -114,7 +118,13 @@ export function switchedNetwork(seed: number, { second, inspectsReplies, ...opti
   })
   const speakers = cluster(seed, { ipv6: true, environmentOf: attach, ...(second && { secondInterface }), ...options })
   const interfaces = [{ name: "eth0", segment: second ? "clients" : "lan", addresses: ["10.0.0.101"] }]
-  const { packets } = attach("router", speakers.sim.environment("router", { addresses: ["10.0.0.101"], interfaces }))
+  const { packets, network } = attach(
+    "router",
+    speakers.sim.environment("router", { addresses: ["10.0.0.101"], interfaces }),
+  )
+  // One listener plays all kubelets, because the simulator kills a host's processes together.
+  const connection = () => ({ opened() {}, data() {}, closed() {} })
+  void network.listenTcp({ address: "10.0.0.101", port: kubeletPort }, { connection, error() {} })
   const mac = parseMac([...hostsByMac.keys()][0] ?? "") ?? new Uint8Array(6)
   /** The host to which the router sends the traffic of each address. Entries do not expire. */
   const cache = new Map<Ip, string | undefined>()
@@ -140,6 +150,7 @@ export function switchedNetwork(seed: number, { second, inspectsReplies, ...opti
   return {
     ...speakers,
     blocked,
+    kubelets,
     cache,
     moves,
     sent,

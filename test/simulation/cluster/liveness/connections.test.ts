@@ -1,8 +1,9 @@
 // Everyday disturbances, with whole speakers and the default settings. A move of an address resets its open connections.
 import test from "ava"
-import { ip } from "../../../support/announcer/objects.ts"
+import { endpoints, ip } from "../../../support/announcer/objects.ts"
 import { cluster } from "../../../support/liveness/cluster.ts"
 import { type NetworkOptions, switchedNetwork } from "../../../support/liveness/switched-network.ts"
+import { put } from "../../../support/speaker/harness.ts"
 
 test("a node without a carrier probes no other node, so its kernel can resolve them as soon as the link is back", async (t) => {
   const connects: string[] = []
@@ -188,6 +189,61 @@ for (const [family, address] of [
       await it.sim.runFor(7000)
       t.is(it.moves.length, 1)
       t.deepEqual(await it.ask(100), it.moves)
+    })
+
+  for (const kubelet of ["runs", "is gone too"] as const)
+    test(`${family}: clients stay on a node without a speaker only if its kubelet can restart it: ${kubelet}`, async (t) => {
+      const it = await start()
+      for (const host of kubelet === "runs" ? it.hosts : it.others) it.kubelets.add(host)
+      it.network.killProcess(it.leader)
+      await it.sim.runFor(500)
+      t.deepEqual(await it.ask(2000), [it.leader])
+      await it.sim.runFor(6000)
+      t.is(it.moves.length, kubelet === "runs" ? 0 : 1)
+      t.deepEqual(await it.ask(100), kubelet === "runs" ? [it.leader] : it.moves)
+    })
+
+  for (const hosts of [3, 9])
+    test(`${family}: an address that moves to a node without a speaker is announced, among ${hosts} nodes`, async (t) => {
+      const it = await start({ hosts })
+      await it.shutDown(it.leader)
+      it.start(it.leader)
+      await it.sim.runFor(8000)
+      const [standby = ""] = it.moves
+      const third = it.others.find((host) => host !== standby) ?? ""
+      const place = (...nodes: string[]) => it.api.putEndpoints({ ...endpoints(...nodes), key: "default/web-0" })
+      place(third)
+      put(it.api, "web-0", address, { externalTrafficPolicy: "Local" })
+      await it.sim.runFor(8000)
+      t.is(it.cache.get(address), third)
+      it.network.killProcess(it.leader)
+      await it.sim.runFor(1000)
+      place(it.leader, standby)
+      await it.sim.runFor(7000)
+      t.deepEqual([it.cache.get(address), await it.ask(100)], [standby, [standby]])
+    })
+
+  test(`${family}: a new speaker stands in for a node whose announcements it has never heard, among many nodes`, async (t) => {
+    const it = await start({ hosts: 9 })
+    for (const host of it.others) {
+      await it.sim.settle(it.leave(host, true), { withinMs: 4000 })
+      it.start(host)
+      await it.sim.runFor(2000)
+    }
+    const stopped = it.leave(it.leader, true)
+    t.deepEqual([await it.ask(9000), it.moves], [[it.leader], []])
+    await stopped
+  })
+
+  for (const second of [undefined, "card"] as const)
+    test(`${family}: where heartbeats are filtered, an upgrade hands over at once (second network: ${second})`, async (t) => {
+      const it = switchedNetwork(1, { addresses: [address], ...(second && { second }) })
+      for (const host of it.hosts) it.blocked.set(host, "heartbeats")
+      await it.settled()
+      const leader = it.cache.get(address) ?? ""
+      await it.sim.settle(it.leave(leader, true), { withinMs: 4000 })
+      t.not(it.cache.get(address), leader)
+      t.deepEqual([...new Set(await it.resolve(address))], [it.cache.get(address)])
     })
 
   test(`${family}: with sticky, a restart of the node that has taken over moves nothing`, async (t) => {
