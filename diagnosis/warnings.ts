@@ -2,13 +2,11 @@ import { findAnnotationWarnings } from "./annotations.ts"
 import { selectPathFindings } from "./findings.ts"
 import { listDisruptionWarnings } from "./flapping.ts"
 import type { DiagnosisInput } from "./input.ts"
-import { explainNoBgp } from "./steps/unannounced/bgp.ts"
 import { listServiceAddresses } from "./text.ts"
 
 /** Lists what is wrong around the Service: present faults first, then past events. */
 export const collectWarnings = (input: DiagnosisInput): readonly string[] => [
   ...selectPathFindings(input).map(({ message }) => message),
-  ...listUnusedBgpWarnings(input),
   ...listNodeAddressWarnings(input),
   ...findAnnotationWarnings(input.service),
   ...listDisruptionWarnings(input),
@@ -18,12 +16,4 @@ function listNodeAddressWarnings(input: DiagnosisInput): readonly string[] {
   const leader = input.nodes.get(input.announced.layer2?.node ?? "")
   const own = leader?.internalIPs.filter((ip) => listServiceAddresses(input).includes(ip)) ?? []
   return own.map((ip) => `${ip} cannot fail over because it is also the node IP of ${leader?.name}`)
-}
-
-function listUnusedBgpWarnings(input: DiagnosisInput): readonly string[] {
-  const { layer2, bgp, verdicts } = input.announced
-  if (layer2 === undefined || bgp.length > 0 || !input.pool?.bgpAdvertisements.length) return []
-  const finding = explainNoBgp(input, [...verdicts.values()])
-  const isIntended = finding === undefined || finding.cause === "advertisement-for-other-services"
-  return isIntended ? [] : [`the address is not announced by BGP because ${finding.reason}`]
 }

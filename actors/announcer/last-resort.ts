@@ -44,19 +44,27 @@ export function collectLastResort(state: LastResortInput, snapshot: ConfigSnapsh
   })
 }
 
+const isAbsent = (name: string, { interfaces, masters }: Layer2Report): boolean =>
+  !interfaces.includes(name) || masters?.has(name) === true
+
+/** Returns true if the interface is missing, down, or a port of another. */
+export const isUnusable = (name: string, report: Layer2Report): boolean =>
+  isAbsent(name, report) || report.down?.interfaces.includes(name) === true
+
 /** As many interfaces as gossip carries. This node must not rank itself by more than the others know. */
 const maxMissing = 16
 
 /** Lists the interfaces of the L2Advertisements for which this node cannot answer. Links that are all down are `downLinks`. */
 function listMissingInterfaces(node: string, { pools }: ConfigSnapshot, report: Layer2Report): number[] | undefined {
-  const isAbsent = (name: string) => !report.interfaces.includes(name) || report.masters?.has(name) === true
-  const isUnusable = (name: string) => isAbsent(name) || report.down?.interfaces.includes(name) === true
   const names = new Set(
     pools
       .values()
       .flatMap(({ l2Advertisements }) => l2Advertisements)
       .flatMap(({ nodes, interfaces }) =>
-        interfaces !== "all" && nodes.has(node) && interfaces.every(isUnusable) && interfaces.some(isAbsent)
+        interfaces !== "all" &&
+        nodes.has(node) &&
+        interfaces.every((name) => isUnusable(name, report)) &&
+        interfaces.some((name) => isAbsent(name, report))
           ? interfaces
           : [],
       ),

@@ -157,6 +157,12 @@ interface ProtocolStatus {
   readonly reasons: readonly string[]
 }
 
+/** Why an announcement of this node reaches nobody. */
+export type Blocker = "no-peer" | "no-interface" | "no-net-raw"
+
+/** `no-node` is an outage. With `no-layer2` and `no-bgp`, the other protocol still announces the address. */
+export type UnannouncedReason = "no-node" | "no-layer2" | "no-bgp" | "no-endpoints"
+
 /** The values of the speaker's metrics. `daemon/metrics/speaker.ts` gives them names and labels. */
 export interface SpeakerMetrics extends PeersStatus {
   readonly node: string
@@ -164,9 +170,14 @@ export interface SpeakerMetrics extends PeersStatus {
     readonly service: ServiceKey
     readonly protocol: AnnouncementProtocol
     readonly ip: string
+    readonly blocker?: Blocker
   }[]
-  /** The addresses that no node announces, as far as this speaker can tell. Absent without a valid configuration. */
-  readonly unannounced?: readonly { readonly service: ServiceKey; readonly ip: string }[]
+  /** The addresses that lack an announcement, as far as this speaker can tell. Absent without a valid configuration. */
+  readonly unannounced?: readonly {
+    readonly service: ServiceKey
+    readonly ip: string
+    readonly reason: UnannouncedReason
+  }[]
   /** The other speakers that are down, and a few that are up. */
   readonly members?: readonly { readonly name: string; readonly isUp: boolean }[]
   /** The reason why this node may not announce. Absent if it is eligible. */

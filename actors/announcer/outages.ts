@@ -1,37 +1,99 @@
+import { memoize } from "../../common/collections.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
+import { compileConfiguration } from "../../config/compile.ts"
+import type { ConfigResources } from "../../config/objects.ts"
 import { selectorsAllow } from "../../config/selector.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { listServingEndpoints } from "../../decisions/announcement/endpoints.ts"
 import { findServicePool } from "../../decisions/announcement/service-pool.ts"
+import { type Announcement, listAnnouncedAddresses } from "../../decisions/announcement/transition.ts"
+import { getIpFamily } from "../../protocols/ip.ts"
+import type { PeersStatus } from "../peers/messages.ts"
 import { createBgpNodeCounter } from "./bgp-nodes.ts"
-import type { AnnouncerCache } from "./cache.ts"
+import { collectAnnouncements } from "./cache.ts"
+import { isUnusable } from "./last-resort.ts"
 import { isLiveMember, type KnownMembers } from "./members.ts"
-import type { SpeakerMetrics } from "./messages.ts"
+import type { Blocker, SpeakerMetrics, UnannouncedReason } from "./messages.ts"
+import type { AnnouncerState } from "./state.ts"
 
 // What a speaker knows about the other nodes. The alerts use it to tell an outage from a Pod that Prometheus does not scrape.
 
-/** Lists the addresses for which no node qualifies, in layer 2 or by BGP. */
-export function listUnannounced(
-  { records, endpoints }: AnnouncerCache,
-  view: ClusterView,
-): NonNullable<SpeakerMetrics["unannounced"]> {
-  const { speakers, nodeName, snapshot } = view
+/** Lists what this node announces, with the reason if that reaches nobody. A session that is down has its own metric. */
+export function listAnnounced(state: AnnouncerState, { sessions }: PeersStatus): SpeakerMetrics["announced"] {
+  const unresolved = new Set(sessions.flatMap(({ name, failure }) => (failure?.kind === "unresolved" ? name : [])))
+  const usable = state.configuration.snapshot?.peers.flatMap(({ name }) => (unresolved.has(name) ? [] : name)) ?? []
+  const hasPeer = ({ bgp }: Announcement, ip: string) =>
+    bgp?.routes.some(
+      ({ prefix, peers }) =>
+        prefix.includes(":") === ip.includes(":") && usable.some((name) => peers.length === 0 || peers.includes(name)),
+    )
+  return [...collectAnnouncements(state.cache.records)].flatMap(([service, announcement]) =>
+    (["bgp", "layer2"] as const).flatMap((protocol) =>
+      (listAnnouncedAddresses(announcement, protocol) ?? []).map((ip) => {
+        const noPeer = protocol === "bgp" && !hasPeer(announcement, ip) ? "no-peer" : undefined
+        const blocker = protocol === "bgp" ? noPeer : findLayer2Blocker(state, announcement)
+        return omitUndefined<SpeakerMetrics["announced"][number]>({ service, protocol, ip, blocker })
+      }),
+    ),
+  )
+}
+
+function findLayer2Blocker({ layer2: { report } }: AnnouncerState, announcement?: Announcement): Blocker | undefined {
+  const interfaces = announcement?.layer2?.interfaces
+  if (report === undefined || interfaces === undefined) return undefined
+  if (report.isDenied) return "no-net-raw"
+  return interfaces !== "all" && interfaces.every((name) => isUnusable(name, report)) ? "no-interface" : undefined
+}
+
+type Unannounced = NonNullable<SpeakerMetrics["unannounced"]>
+
+/** Lists the addresses for which no node qualifies, at all or by one of the protocols that their advertisements ask for. */
+export function listUnannounced(state: AnnouncerState, view: ClusterView): Unannounced {
+  const { speakers, nodeName } = view
   if (speakers === "unknown") return []
-  const countBgpNodes = createBgpNodeCounter(view)
-  return [...records].flatMap(([key, { service, decided }]) => {
+  const { resources, isStale } = state.configuration
+  const snapshot = (resources && !isStale && compileForAllNodes(resources).snapshot) || view.snapshot
+  const countBgpNodes = createBgpNodeCounter({ ...view, snapshot })
+  return [...state.cache.records].flatMap(([key, { service, decided }]): Unannounced => {
     if (service === undefined || decided === undefined) return []
-    if (decided.announcement !== undefined || decided.leader !== undefined) return []
-    const pool = findServicePool(decided.ips, snapshot, service)
+    const { ips, layer2Ips, leader, announcement } = decided
+    const own = state.cache.endpoints.get(key)
+    if (!own?.endpoints.length) return ips.map((ip) => ({ service: key, ip, reason: "no-endpoints" }))
+    // Only the leader knows whether it can answer.
+    if (leader !== undefined && leader !== nodeName) return []
+    const pool = snapshot.pools.get(announcement?.pool ?? "") ?? findServicePool(ips, snapshot, service)
     if (pool === undefined) return []
+    const selecting = pool.l2Advertisements.filter((each) => selectorsAllow(each.serviceSelectors, service.labels))
     // Only the nodes that an L2Advertisement selects hold the election, so the answer is left to them.
-    const electors = pool.l2Advertisements
-      .filter(({ serviceSelectors }) => selectorsAllow(serviceSelectors, service.labels))
-      .flatMap(({ nodes }) => [...nodes])
+    const electors = leader === undefined ? selecting.flatMap(({ nodes }) => [...nodes]) : []
     if (!electors.includes(nodeName) && electors.some((node) => speakers === "off" || speakers.has(node))) return []
-    const own = endpoints.get(key)
-    if (listServingEndpoints(own).length > 0 && countBgpNodes(service, own, pool.name) > 0) return []
-    return decided.ips.map((ip) => ({ service: key, ip }))
+    const canAnswer = leader !== undefined && findLayer2Blocker(state, announcement) === undefined
+    return ips.flatMap((ip, i) => {
+      const usesLayer2 = selecting.length > 0 && layer2Ips.includes(ip)
+      const usesBgp = pool.bgpAdvertisements.some(
+        ({ family = getIpFamily(ip), serviceSelectors }) =>
+          family === getIpFamily(ip) && selectorsAllow(serviceSelectors, service.labels),
+      )
+      const poolName = pool.name.split(",")[i] ?? pool.name
+      const isRouted = usesBgp && listServingEndpoints(own).length > 0 && countBgpNodes(service, own, poolName) > 0
+      const reason = findReason(usesLayer2 ? canAnswer : undefined, usesBgp ? isRouted : undefined)
+      return reason === undefined ? [] : { service: key, ip, reason }
+    })
   })
 }
+
+/** Each argument tells whether the protocol works. It is undefined if no advertisement asks for the protocol. */
+function findReason(layer2: boolean | undefined, bgp: boolean | undefined): UnannouncedReason | undefined {
+  if (!layer2 && !bgp) return "no-node"
+  return layer2 === false ? "no-layer2" : bgp === false ? "no-bgp" : undefined
+}
+
+/** A speaker's own snapshot lacks the BGPPeers and BGPAdvertisements of other nodes. Without node selectors it is complete. */
+const compileForAllNodes = memoize((resources: ConfigResources) => {
+  const varies = [...resources.peers, ...resources.bgpAdvertisements].some(({ spec }) => spec.nodeSelectors?.length)
+  const compiled = varies ? compileConfiguration(resources) : undefined
+  return { snapshot: compiled?.ok ? compiled.value : undefined }
+})
 
 /** If every speaker reported every other, 500 nodes would have 250,000 series. */
 const reportedNeighbors = 3

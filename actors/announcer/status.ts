@@ -8,11 +8,7 @@ import type { LastResortReason } from "../../decisions/announcement/last-resort-
 import { findLastResort } from "../../decisions/announcement/last-resort.ts"
 import { type IneligibleReason, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import { decideService, describeServiceReason, type ServiceVerdict } from "../../decisions/announcement/service.ts"
-import {
-  type Announcement,
-  type AnnouncementProtocol,
-  listAnnouncedAddresses,
-} from "../../decisions/announcement/transition.ts"
+import type { Announcement } from "../../decisions/announcement/transition.ts"
 import type { WithdrawalReason } from "../../decisions/announcement/withdrawal.ts"
 import { describeJoinBlocker } from "./joining.ts"
 import { decideLiveness } from "./members.ts"
@@ -25,8 +21,7 @@ import type {
   StatusQuery,
   WitnessStatus,
 } from "./messages.ts"
-import { collectAnnouncements } from "./cache.ts"
-import { listUnannounced, sampleMembers } from "./outages.ts"
+import { listAnnounced, listUnannounced, sampleMembers } from "./outages.ts"
 import type { AnnouncerState } from "./state.ts"
 
 /** Builds the speaker's status, with one page of the Services that `query` selects. */
@@ -173,18 +168,12 @@ const getWithdrawalReason = (decision: BgpDecision | Layer2Decision): Withdrawal
   decision.kind === "withhold" ? decision.reason : undefined
 
 export function collectSpeakerMetrics(state: AnnouncerState, bgp: PeersStatus): SpeakerMetrics {
-  const announced: { service: ServiceKey; protocol: AnnouncementProtocol; ip: string }[] = []
   const { config, cache, configuration, drain, layer2 } = state
-  for (const [service, announcement] of collectAnnouncements(cache.records)) {
-    for (const protocol of ["bgp", "layer2"] as const) {
-      for (const ip of listAnnouncedAddresses(announcement, protocol) ?? []) announced.push({ service, protocol, ip })
-    }
-  }
   const { requestsReceived = {}, responsesSent = {}, gratuitousSent = {}, dropped, liveness } = layer2.report ?? {}
   return omitUndefined({
     node: config.nodeName,
-    announced,
-    unannounced: state.view && listUnannounced(cache, state.view),
+    announced: listAnnounced(state, bgp),
+    unannounced: state.view && listUnannounced(state, state.view),
     members: sampleMembers(state.members, config.nodeName),
     ineligibleReason: findOwnIneligibleReason(state),
     lastResort: findOwnLastResort(state),

@@ -31,6 +31,7 @@ import { getServiceKey } from "../connect/select-services.ts"
 /** Provides the input of `diagnose` for each Service, from one snapshot of the cluster. */
 export interface DiagnosisIndex extends Pick<DiagnosisInput, "findings" | "runningSpeakers"> {
   readonly hasNamespace: (name: string) => boolean
+  readonly hasEndpoints: (service: ServiceKey) => boolean
   /** The keys of all LoadBalancer Services, sorted. */
   readonly services: readonly ServiceKey[]
   /** Returns the input for `diagnose`, without probe results, or undefined if the Service does not exist. */
@@ -107,6 +108,7 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
     findings,
     runningSpeakers: running?.size,
     hasNamespace: (namespace: string) => parsedObjects.configuration.namespaces.some(({ name }) => name === namespace),
+    hasEndpoints: (key: ServiceKey) => (parsedObjects.endpoints.get(key)?.endpoints.length ?? 0) > 0,
     getInput(key: ServiceKey): DiagnosisInput | undefined {
       const service = parsedObjects.services.get(key)
       if (service === undefined) return undefined

@@ -32,6 +32,7 @@ export function findServiceFaults({ getInput }: DiagnosisIndex, keys: readonly S
           ]
         : [],
     )
+    if (cause === "no-endpoint") return [toIdleFault(service), ...ignored]
     // A crash loop has a finding of its own.
     if (state === "broken" && cause !== "speaker-crashes") {
       const kind = listServiceAddresses(input).length === 0 ? "service-waiting" : "service-broken"
@@ -41,6 +42,15 @@ export function findServiceFaults({ getInput }: DiagnosisIndex, keys: readonly S
     const doubt = "no speaker confirms the announcement"
     return [{ kind: "unchecked", result: "unknown", service, line: `${service}: ${doubt}`, reason: doubt }, ...ignored]
   })
+}
+
+/** A Service without any endpoint is only a warning, because its workload may be scaled to zero on purpose. */
+export function toIdleFault(service: ServiceKey): ServiceFault {
+  const reason = "not announced, because there are no endpoints"
+  const fix = [
+    { text: "Unless the workload is scaled to zero on purpose, check that spec.selector matches running Pods" },
+  ]
+  return { kind: "service-idle", result: "warning", service, line: `${service}: ${reason}`, reason, fix }
 }
 
 /** Makes one finding of the Services that have the same fault. */

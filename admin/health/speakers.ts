@@ -174,7 +174,7 @@ function listFaults(status: SpeakerStatus, isAnyDown: boolean): readonly (readon
   const hasPeers = typeof status.gossip !== "string" && status.gossip.speakers.length > 1
   if (missingToJoin !== undefined && !(isAnyDown && hasPeers))
     faults.push(["gossip-cut", `the speaker has not joined the gossip cluster yet because ${missingToJoin}`])
-  if (status.lastResort === "kube-proxy-down") faults.push(["node-down", describeLastResort(status.lastResort)])
+  if (status.lastResort === "kube-proxy-down") faults.push(["kube-proxy-down", describeLastResort(status.lastResort)])
   if (status.lacksNetRaw && status.counts.layer2 > 0)
     faults.push(["no-net-raw", "the speaker cannot answer ARP or NDP, because it lacks the capability NET_RAW"])
   if (problem !== undefined) faults.push(["frr-not-applied", `FRR has not applied the configuration (${problem})`])

@@ -48,9 +48,17 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
   )
   exporter.gauge(
     "troupe_unannounced_address",
-    "1 for each Service address that no node qualifies to announce, according to this speaker",
-    ["service", "ip"],
-    unannounced.map(({ service, ip }) => [[service, ip], 1]),
+    "1 for each Service address that lacks an announcement, according to this speaker. The reason is no-node (an outage), no-endpoints, or no-layer2 or no-bgp if only the other protocol works",
+    ["service", "ip", "reason"],
+    unannounced.map(({ service, ip, reason }) => [[service, ip, reason], 1]),
+  )
+  exporter.gauge(
+    "troupe_blocked_announcement",
+    "1 for each series of metallb_speaker_announced that reaches nobody. The reason is no-peer, no-interface or no-net-raw",
+    ["service", "protocol", "node", "ip", "reason"],
+    announced.flatMap(({ service, protocol, ip, blocker }) =>
+      blocker === undefined ? [] : [[[service, protocol, node, ip, blocker], 1] as const],
+    ),
   )
   exporter.gauge(
     "metallb_speaker_announced",

@@ -66,8 +66,10 @@ const countOrZero = (expr: string, reporter: string) => `count(${expr}) or 0 * g
 const members = 'label_replace(troupe_member_up, "node", "$1", "member", "(.*)")'
 const missingSpeakers = `min by (node) (${members}) unless on (node) troupe_speaker_info`
 const unannounced = getCondition("TroupeAddressNotAnnounced")
+const announced = (labels: string) =>
+  `(metallb_speaker_announced{${labels}} unless on (service, ip, protocol, node) troupe_blocked_announcement)`
 const countAnnounced = (protocol: string) =>
-  `count by (node) (group by (node, ip) (metallb_speaker_announced{protocol="${protocol}", node=~"$node"})) or 0 * group by (node) (${speakers})`
+  `count by (node) (group by (node, ip) ${announced(`protocol="${protocol}", node=~"$node"`)}) or 0 * group by (node) (${speakers})`
 const perSession = (expr: string) => `max by (node, peer, vrf) (${withNode(expr)})`
 
 const zeroIsGood = (otherwise: Color): ValueStyle => ({
@@ -96,7 +98,8 @@ export const dashboardRows: readonly DashboardRow[] = [
       },
       {
         title: "Not announced",
-        description: "Addresses that clients cannot reach, because no node announces them. Problems lists them.",
+        description:
+          "Addresses that clients cannot reach, because no node announces them. Services without endpoints do not count.",
         shows: "stat",
         queries: query(countOrZero(`group by (ip) ${unannounced}`, "troupe_speaker_info")),
         ...zeroIsGood("red"),
@@ -210,7 +213,7 @@ export const dashboardRows: readonly DashboardRow[] = [
         description: "How many nodes announce each address. In layer 2 that is one node, and with BGP usually several.",
         shows: "table",
         queries: query(
-          `count by (service, ip, node) (metallb_speaker_announced{protocol="layer2", node=~"$node"}) or count by (service, ip) (metallb_speaker_announced{protocol="bgp"}) or 0 * ${unannounced}`,
+          `count by (service, ip, node) ${announced('protocol="layer2", node=~"$node"')} or count by (service, ip) ${announced('protocol="bgp"')} or 0 * ${unannounced} or 0 * group by (service, ip) (troupe_unannounced_address{reason="no-endpoints"})`,
           "Nodes",
         ),
         columns: [

@@ -1,3 +1,5 @@
+import { selectorsAllow } from "../../config/selector.ts"
+import type { AnnouncementProtocol } from "../../decisions/announcement/transition.ts"
 import { reachableCondition } from "../../decisions/service-conditions.ts"
 import type { ServiceCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
@@ -5,7 +7,8 @@ import { listLastResorts } from "../last-resort.ts"
 import type { ProbePlan } from "../plan.ts"
 import { buildFailedCheck, buildPassedCheck, buildUnknownCheck } from "../checks.ts"
 import { listServiceAddresses, formatList, describeUnreachable, deduplicate, usesProtocol } from "../text.ts"
-import { explainMissingInterface } from "./unannounced/layer2.ts"
+import { explainNoBgp } from "./unannounced/bgp.ts"
+import { explainMissingInterface, explainNoLayer2 } from "./unannounced/layer2.ts"
 import { explainUnannounced } from "./unannounced/explain.ts"
 import { listCandidates } from "./unannounced/reasons.ts"
 import { explainBlockedFamily, explainDownCondition, explainSessionsDown } from "./sessions.ts"
@@ -28,12 +31,8 @@ function checkAnnouncers(input: DiagnosisInput, plan: ProbePlan): readonly Servi
     return [buildFailedCheck({}, { ...explainUnannounced(input), effect })]
   }
   const notes = listLastResorts(input).map(({ node, text }) => buildPassedCheck({ node }, text))
-  const more = [...(bgp.length === 0 ? [] : checkSessions(input, plan)), ...notes]
-  if (layer2 === undefined) {
-    const missing = explainMissingInterface(input)
-    const effect = `${input.service.key} is announced by BGP, but not by layer 2`
-    return missing === undefined ? more : [buildFailedCheck({}, { ...missing, effect }), ...more]
-  }
+  const more = [...(bgp.length === 0 ? checkUnused(input, "bgp") : checkSessions(input, plan)), ...notes]
+  if (layer2 === undefined) return [...checkUnused(input, "layer2"), ...more]
   const { node } = layer2
   if (input.announced.isStandIn) {
     const message = `${node} answers with the MAC of a node whose speaker is gone, and the traffic still goes to that node`
@@ -48,6 +47,21 @@ function checkAnnouncers(input: DiagnosisInput, plan: ProbePlan): readonly Servi
     ),
     ...more,
   ]
+}
+
+/** Checks a protocol by which no node announces the Service. That is a fault if one of its advertisements selects the Service. */
+function checkUnused(input: DiagnosisInput, protocol: AnnouncementProtocol): readonly ServiceCheck[] {
+  const { service, pool, announced } = input
+  const advertisements = (protocol === "bgp" ? pool?.bgpAdvertisements : pool?.l2Advertisements) ?? []
+  if (!advertisements.some(({ serviceSelectors }) => selectorsAllow(serviceSelectors, service.labels))) return []
+  const verdicts = [...announced.verdicts.values()]
+  const finding =
+    protocol === "bgp"
+      ? explainNoBgp(input, verdicts)
+      : (explainMissingInterface(input) ?? explainNoLayer2(input, verdicts))
+  const [used, unused] = protocol === "bgp" ? ["layer 2", "BGP"] : ["BGP", "layer 2"]
+  if (finding === undefined) return [buildUnknownCheck({}, `no speaker announces the address by ${unused} yet`)]
+  return [buildFailedCheck({}, { ...finding, effect: `${service.key} is announced by ${used}, but not by ${unused}` })]
 }
 
 function checkSessions(input: DiagnosisInput, { nextHops }: ProbePlan): readonly ServiceCheck[] {

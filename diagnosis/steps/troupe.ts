@@ -24,7 +24,7 @@ export function checkTroupe(input: DiagnosisInput, { announcers, leader }: Probe
   const denied = near.find(({ kind, nodes }) => kind === "no-net-raw" && nodes?.includes(leader ?? ""))
   if (denied !== undefined) return fail(denied, "leader-does-not-reply", describeUnreachable(service.key, addresses))
   // Such a node may still pass the probes, but it no longer follows changes.
-  const stale = near.filter(({ kind }) => kind === "node-down" || kind === "api-unreachable")
+  const stale = near.filter(({ kind }) => ["node-down", "kube-proxy-down", "api-unreachable"].includes(kind))
   if (stale.length > 0) return stale.map(({ message }) => buildUnknownCheck({}, message))
   if (runningSpeakers === undefined) return [buildUnknownCheck({}, "the speaker Pods cannot be listed")]
   const controllers = { runs: "a controller", "does-not-run": "no controller", "not-known": "perhaps a controller" }

@@ -1,6 +1,6 @@
 import type { ClusterState } from "../../admin/health/cluster-state.ts"
 import { buildDiagnosisIndex } from "../../admin/diagnose/diagnosis-index.ts"
-import { findServiceFaults, groupServiceFaults, type ServiceFault } from "../../admin/health/services.ts"
+import { findServiceFaults, groupServiceFaults, type ServiceFault, toIdleFault } from "../../admin/health/services.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { HealthFinding } from "../../diagnosis/health-finding.ts"
 import { judgeFindings } from "../../diagnosis/findings.ts"
@@ -26,12 +26,15 @@ export function listFindings(
 ): readonly HealthFinding[] {
   const index = buildDiagnosisIndex(state)
   const diagnosed = new Set(keys.slice(0, maxDecisions / Math.max(1, nodes.length)))
-  const others = services.flatMap((service) => (diagnosed.has(service.key) ? [] : toFault(service)))
+  // Without keys, the endpoints may be unknown.
+  const isIdle = (key: string) => keys.length > 0 && !index.hasEndpoints(key)
+  const others = services.flatMap((service) => (diagnosed.has(service.key) ? [] : toFault(service, isIdle)))
   return [...index.findings, ...groupServiceFaults([...findServiceFaults(index, [...diagnosed]), ...others])]
 }
 
-function toFault({ key, addresses, problem }: ServiceModel): readonly ServiceFault[] {
+function toFault({ key, addresses, problem }: ServiceModel, isIdle: (key: string) => boolean): readonly ServiceFault[] {
   if (problem === undefined) return []
+  if (addresses.length > 0 && isIdle(key)) return [toIdleFault(key)]
   const kind = addresses.length === 0 ? "service-waiting" : "service-broken"
   return [{ kind, result: "failed", service: key, line: `${key}: ${problem}`, reason: problem }]
 }

@@ -10,19 +10,40 @@ groups:
       - alert: TroupeAddressNotAnnounced
         expr: >-
           group by (service, ip) (
-            troupe_unannounced_address
+            troupe_unannounced_address{reason="no-node"}
             or troupe_assigned_address and on () troupe_speaker_info unless on () (
               label_replace(troupe_member_up, "node", "$1", "member", "(.*)") unless on (node) troupe_speaker_info
               or troupe_layer2_stand_in_addresses > 0
-            )
-          ) unless on (ip) metallb_speaker_announced
+            ) unless on (ip) troupe_unannounced_address{reason="no-endpoints"}
+          ) unless on (ip) (metallb_speaker_announced unless on (service, ip, protocol, node) troupe_blocked_announcement)
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: No node announces {{ $labels.ip }} of {{ $labels.service }}
           description: >-
             Service {{ $labels.service }} has the address {{ $labels.ip }}, and no node announces the address: clients cannot
-            reach the Service. `troupe explain service {{ $labels.service }}` shows the reason for each node.
+            reach the Service. `troupe diagnose {{ $labels.service }}` shows the reason.
+      - alert: TroupeAddressPartlyAnnounced
+        expr: >-
+          group by (service, ip, protocol) (
+            label_replace(troupe_unannounced_address{reason=~"no-bgp|no-layer2"}, "protocol", "$1", "reason", "no-(.*)")
+          ) unless on (ip, protocol) (metallb_speaker_announced unless on (service, ip, protocol, node) troupe_blocked_announcement)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: No node announces {{ $labels.ip }} of {{ $labels.service }} by {{ $labels.protocol }}
+          description: >-
+            The Service has advertisements for layer 2 and for BGP, and only one of them works. Clients that depend on the other
+            cannot reach it. `troupe diagnose {{ $labels.service }}` shows the reason.
+      - alert: TroupeServiceWithoutEndpoints
+        expr: group by (service) (troupe_unannounced_address{reason="no-endpoints"})
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.service }} has no endpoints"
+          description: >-
+            Its address is not announced. That is expected if the workload is scaled to zero. Otherwise the selector matches no
+            running Pod.
       - alert: TroupeNoSpeakers
         expr: group by () (troupe_assigned_address) unless on () troupe_speaker_info
         for: 2m
@@ -177,6 +198,15 @@ groups:
           description: >-
             The speaker keeps stalling, because the node is overloaded or the Pod has a CPU limit. It answers no ARP or NDP
             request during a stall. `kubectl top node` shows the load.
+      - alert: TroupeKubeProxyDown
+        expr: troupe_last_resort{reason="kube-proxy-down"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: kube-proxy on {{ or $labels.node $labels.instance }} fails its health check
+          description: >-
+            The node's forwarding rules no longer follow changes of Services and Pods. It announces only the addresses that no
+            other node can. `kubectl -n kube-system get pods -o wide` shows the state of kube-proxy.
       - alert: TroupeActorsRestart
         expr: increase(troupe_actor_restarts_total[10m]) > 3
         labels: {severity: warning}

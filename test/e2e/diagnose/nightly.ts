@@ -7,7 +7,7 @@ import { startTestLab } from "../../../lab/lab.ts"
 import { createLabLayout, gossipPort, nodeApiPort } from "../../../lab/layout.ts"
 import { buildService } from "../../../lab/objects.ts"
 import { pollUntil } from "../../../lab/wait.ts"
-import { layer2, pool, service, slice } from "./broken-services.ts"
+import { bgp, layer2, pool, service, slice } from "./broken-services.ts"
 import { listen } from "./fixture.ts"
 import { rule, sh } from "./injected-faults.ts"
 import { type Account, startObservers } from "./observers.ts"
@@ -96,17 +96,55 @@ const healthy: Readonly<Record<string, () => Promise<Undo>>> = {
   },
 }
 
+const nowhere = { nodeSelectors: [{ matchLabels: { rack: "none" } }] }
+
+/** Applies a Service with a pool of its own. */
+const applyOwn = (name: string, address: string, ...advertisements: readonly LabObject[]) =>
+  apply(pool(name, `${address}/32`), ...advertisements, service(name, { annotations: { "address-pool": name } }))
+
+async function withoutNetRaw(): Promise<Undo> {
+  const remove = await apply(...pinned("pinned", "192.0.2.130", victim.name))
+  const undo = await respawn((words) => ["setpriv", "--bounding-set=-net_raw", "--inh-caps=-net_raw", ...words])
+  return () => remove().then(undo)
+}
+
+const withEndpoints = (name: string, endpoints: readonly object[]) =>
+  apply(service(name, { spec: { selector: null } }), { ...slice(name, []), endpoints })
+
+/** Each of these gives this exit code of `status`, and one alert besides those of a full pool. */
+const alerting: Readonly<Record<string, readonly [alert: string, status: number, inject: () => Promise<Undo>]>> = {
+  "no BGPPeer carries the route": [
+    "TroupeAddressNotAnnounced",
+    2,
+    () => applyOwn("unpeered", "198.51.100.131", bgp("unpeered", { peers: ["missing"] })),
+  ],
+  "no node has the interface": [
+    "TroupeAddressNotAnnounced",
+    2,
+    () => applyOwn("unplugged", "192.0.2.131", layer2("unplugged", { interfaces: ["eth9"] })),
+  ],
+  "the leader lacks NET_RAW": ["TroupeAddressNotAnnounced", 2, withoutNetRaw],
+  "no Pod is ready": [
+    "TroupeAddressNotAnnounced",
+    2,
+    () => withEndpoints("unready", [{ addresses: [victim.address], conditions: { ready: false } }]),
+  ],
+  "the workload is scaled to zero": ["TroupeServiceWithoutEndpoints", 1, () => withEndpoints("idle", [])],
+  "only layer 2 of both protocols works": [
+    "TroupeAddressPartlyAnnounced",
+    2,
+    () => applyOwn("half", "192.0.2.132", layer2("half", {}), bgp("half", { peers: ["missing"] })),
+  ],
+  "only BGP of both protocols works": [
+    "TroupeAddressPartlyAnnounced",
+    2,
+    () => applyOwn("other", "198.51.100.132", layer2("other", nowhere), bgp("other", {})),
+  ],
+}
+
 /** Each fault has its public report, and a text that `status` or `diagnose` must print. */
 const faults: Readonly<Record<string, readonly [report: string, says: RegExp, inject: () => Promise<Undo>]>> = {
-  "a speaker without NET_RAW": [
-    "metallb/metallb#1151",
-    /node-3: .*NET_RAW/,
-    async () => {
-      const remove = await apply(...pinned("pinned", "192.0.2.130", victim.name))
-      const undo = await respawn((words) => ["setpriv", "--bounding-set=-net_raw", "--inh-caps=-net_raw", ...words])
-      return () => remove().then(undo)
-    },
-  ],
+  "a speaker without NET_RAW": ["metallb/metallb#1151", /node-3: .*NET_RAW/, withoutNetRaw],
   "another gossip key": [
     "metallb/metallb#1768",
     /gossip key/,
@@ -188,6 +226,19 @@ try {
   if (fired.length > 0) throw new Error(`healthy set-ups raised ${fired.join(", ")}`)
 
   for (const object of [buildService("web"), buildService("shop", "routed")]) await lab.kube.apply(object)
+  for (const [name, [alert, code, inject]] of Object.entries(alerting).filter(([name]) => only.test(name))) {
+    await expect(`before ${name}`, isQuiet)
+    const undo = await inject()
+    await expect(
+      name,
+      ({ status, diagnose, problems, alerts }) =>
+        status === code &&
+        diagnose === 2 &&
+        problems.length > 0 &&
+        alerts.filter((one) => !one.startsWith("MetalLBAddressPool")).join() === alert,
+    )
+    await undo()
+  }
   for (const [name, [report, says, inject]] of Object.entries(faults).filter(([name]) => only.test(name))) {
     await expect(`before ${name}`, (account) => isQuiet({ ...account, alerts: [] }))
     const undo = await inject()

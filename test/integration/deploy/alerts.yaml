@@ -19,7 +19,66 @@ tests:
               summary: No node announces 192.0.2.1 of default/web
               description: >-
                 Service default/web has the address 192.0.2.1, and no node announces the address: clients cannot
-                reach the Service. `troupe explain service default/web` shows the reason for each node.
+                reach the Service. `troupe diagnose default/web` shows the reason.
+  - name: an announcement that reaches nobody does not count, and one working node is enough
+    interval: 1m
+    input_series:
+      - {series: 'troupe_actors', values: "9x20"}
+      - {series: 'troupe_leader', values: "1x20"}
+      - {series: 'troupe_speaker_info{node="a"}', values: "1x20"}
+      - {series: 'troupe_assigned_address{service="default/lost", ip="192.0.2.1"}', values: "1x20"}
+      - {series: 'metallb_speaker_announced{service="default/lost", ip="192.0.2.1", node="a", protocol="bgp"}', values: "1x20"}
+      - {series: 'troupe_blocked_announcement{service="default/lost", ip="192.0.2.1", node="a", protocol="bgp", reason="no-peer"}', values: "1x20"}
+      - {series: 'troupe_assigned_address{service="default/edge", ip="192.0.2.2"}', values: "1x20"}
+      - {series: 'metallb_speaker_announced{service="default/edge", ip="192.0.2.2", node="a", protocol="bgp"}', values: "1x20"}
+      - {series: 'metallb_speaker_announced{service="default/edge", ip="192.0.2.2", node="b", protocol="bgp"}', values: "1x20"}
+      - {series: 'troupe_blocked_announcement{service="default/edge", ip="192.0.2.2", node="a", protocol="bgp", reason="no-peer"}', values: "1x20"}
+      - {series: 'troupe_assigned_address{service="default/both", ip="192.0.2.3"}', values: "1x20"}
+      - {series: 'metallb_speaker_announced{service="default/both", ip="192.0.2.3", node="a", protocol="bgp"}', values: "1x20"}
+      - {series: 'metallb_speaker_announced{service="default/both", ip="192.0.2.3", node="a", protocol="layer2"}', values: "1x20"}
+      - {series: 'troupe_blocked_announcement{service="default/both", ip="192.0.2.3", node="a", protocol="layer2", reason="no-interface"}', values: "1x20"}
+      - {series: 'troupe_unannounced_address{service="default/both", ip="192.0.2.3", reason="no-layer2"}', values: "1x20"}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 15m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TroupeAddressNotAnnounced", alertstate="firing", service="default/lost", ip="192.0.2.1", severity="critical"}', value: 1}
+          - {labels: 'ALERTS{alertname="TroupeAddressPartlyAnnounced", alertstate="firing", service="default/both", ip="192.0.2.3", protocol="layer2", severity="warning"}', value: 1}
+  - name: a workload that is scaled to zero pages nobody, and Pods that are not ready do
+    interval: 1m
+    input_series:
+      - {series: 'troupe_actors', values: "9x30"}
+      - {series: 'troupe_leader', values: "1x30"}
+      - {series: 'troupe_speaker_info{node="a"}', values: "1x30"}
+      - {series: 'troupe_assigned_address{service="default/web", ip="192.0.2.1"}', values: "1x30"}
+      - {series: 'troupe_unannounced_address{service="default/web", ip="192.0.2.1", reason="no-endpoints"}', values: "1x20 stale"}
+      - {series: 'troupe_unannounced_address{service="default/web", ip="192.0.2.1", reason="no-node"}', values: "_x21 1x9"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 10m}
+      - expr: ALERTS
+        eval_time: 20m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TroupeServiceWithoutEndpoints", alertstate="firing", service="default/web", severity="warning"}', value: 1}
+      - expr: ALERTS
+        eval_time: 25m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TroupeAddressNotAnnounced", alertstate="firing", service="default/web", ip="192.0.2.1", severity="critical"}', value: 1}
+  - name: a kube-proxy that stays down alerts, and a reboot or a drain does not
+    interval: 1m
+    input_series:
+      - {series: 'troupe_actors', values: "9x20"}
+      - {series: 'troupe_leader', values: "1x20"}
+      - {series: 'troupe_last_resort{node="a", reason="kube-proxy-down"}', values: "1x20"}
+      - {series: 'troupe_last_resort{node="b", reason="kube-proxy-down"}', values: "_x7 1x3 stale"}
+      - {series: 'troupe_last_resort{node="c", reason="shutting-down"}', values: "1x20"}
+      - {series: 'troupe_last_resort{node="d", reason="maintenance"}', values: "1x20"}
+      - {series: 'troupe_last_resort{node="e", reason="not-ready"}', values: "1x20"}
+      - {series: 'troupe_last_resort{node="f", reason="warming-up"}', values: "1x20"}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 10m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TroupeKubeProxyDown", alertstate="firing", node="a", reason="kube-proxy-down", severity="warning"}', value: 1}
   - name: a speaker that is not scraped gives one warning, and hides no outage
     interval: 1m
     input_series:
@@ -29,7 +88,7 @@ tests:
       - {series: 'troupe_member_up{node="a", member="b"}', values: "1x20"}
       - {series: 'troupe_assigned_address{service="default/web", ip="192.0.2.1"}', values: "1x20"}
       - {series: 'troupe_assigned_address{service="default/dns", ip="192.0.2.2"}', values: "1x20"}
-      - {series: 'troupe_unannounced_address{service="default/dns", ip="192.0.2.2"}', values: "_x10 1x10"}
+      - {series: 'troupe_unannounced_address{service="default/dns", ip="192.0.2.2", reason="no-node"}', values: "_x10 1x10"}
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 9m
@@ -105,7 +164,7 @@ tests:
     input_series:
       - {series: 'troupe_actors', values: "9x40"}
       - {series: 'troupe_speaker_info{node="a"}', values: "1x40"}
-      - {series: 'troupe_unannounced_address{service="default/dns", ip="192.0.2.2"}', values: "1x30 stale"}
+      - {series: 'troupe_unannounced_address{service="default/dns", ip="192.0.2.2", reason="no-node"}', values: "1x30 stale"}
       - {series: 'troupe_leader', values: "1x14 stale _x14 1x10"}
       - {series: 'troupe_services{pod="one", state="waiting"}', values: "1x14 stale"}
       - {series: 'metallb_allocator_addresses_in_use_total{pod="one", pool="a"}', values: "8x14 stale"}

@@ -58,7 +58,10 @@ withPromtool("the dashboard names each problem as its alert does, and counts eac
   const broken = {
     'metallb_allocator_addresses_in_use_total{pool="p"}': "1x2 88x6",
     [`metallb_bgp_session_up{${target}, node="a", peer="r"}`]: "1x4 0x4",
-    'troupe_unannounced_address{service="default/web", ip="192.0.2.9"}': "_x5 1x4",
+    'troupe_unannounced_address{service="default/web", ip="192.0.2.9", reason="no-node"}': "_x5 1x4",
+    'metallb_speaker_announced{service="default/web", ip="192.0.2.9", node="a", protocol="bgp"}': "_x5 1x4",
+    'troupe_blocked_announcement{service="default/web", ip="192.0.2.9", node="a", protocol="bgp"}': "_x5 1x4",
+    'troupe_unannounced_address{service="default/idle", ip="192.0.2.8", reason="no-endpoints"}': "_x5 1x4",
     [`troupe_layer2_takeovers_total{${target}, reason="gone"}`]: "0x4 43x4",
   }
   const expect = (panel: string, minute: number, samples: Readonly<Record<string, number>>) => ({
@@ -74,7 +77,10 @@ withPromtool("the dashboard names each problem as its alert does, and counts eac
       'severity="warning", alert="MetalLBAddressPoolUsage85Percent", problem="Pool p is more than 85% full"': 1,
       'severity="critical", alert="MetalLBBGPSessionDown", problem="a has no BGP session with r"': 1,
       'severity="critical", alert="TroupeAddressNotAnnounced", problem="No node announces 192.0.2.9 of default/web"': 1,
+      'severity="warning", alert="TroupeServiceWithoutEndpoints", problem="default/idle has no endpoints"': 1,
     }),
+    expect("Not announced", 5, { "": 1 }),
+    expect("Addresses", 5, { 'service="default/web", ip="192.0.2.9"': 0, 'service="default/idle", ip="192.0.2.8"': 0 }),
     ...[0, 43, 0].map((count, i) => expect("Addresses taken over", 4 + i, { 'reason="gone"': count })),
   ]
   const input_series = Object.entries({ ...healthy, ...broken }).map(([series, values]) => ({ series, values }))

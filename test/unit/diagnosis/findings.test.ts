@@ -171,6 +171,51 @@ test("an announcement that no speaker confirms is not reported as seen", (t) => 
   t.is(judgeFindings(findings).exitCode, 1)
 })
 
+test("a workload that is scaled to zero is a warning, Pods that are not ready are a problem, and neither passes", (t) => {
+  const notReady = { ...endpoints("web"), endpoints: [{ addresses: ["10.1.0.1"], conditions: { ready: false } }] }
+  const verdicts = [endpoints("web"), notReady].map((slice) => {
+    const { findings, diagnosis } = assess([...healthy, slice])
+    return [judgeFindings(findings).exitCode, diagnosis.state]
+  })
+  t.deepEqual(verdicts, [
+    [1, "broken"],
+    [2, "broken"],
+  ])
+})
+
+test("the page gives the same warning for more idle Services than it can diagnose", (t) => {
+  const many = Array.from({ length: 100 }, (_, i) => [
+    node(`more-${i}`),
+    service(`idle-${i}`, { ip: `198.51.100.${i + 2}`, pool: "routed" }),
+  ])
+  const around = { cluster: "", atMs: nowMs, answering: new Map(), subnets: new Map() }
+  const { problems } = buildViewModel(set(...healthy, ...many.flat()), { ...options, ...around }).health
+  t.deepEqual(
+    problems.flatMap(({ view, severity }) => (view === "services" ? severity : [])),
+    ["warn"],
+  )
+})
+
+test("if an advertisement selects the Service, its protocol must work, even if the other one does", (t) => {
+  const nowhere = { nodeSelectors: [{ matchLabels: { rack: "none" } }] }
+  const others = { serviceSelectors: [{ matchLabels: { tier: "other" } }] }
+  const judge = (layer2: JsonObject, bgp: JsonObject) => {
+    const advertisements = [resource("L2Advertisement", "l2", layer2), resource("BGPAdvertisement", "bgp", bgp)]
+    const { findings, diagnosis } = assess([...healthy, ...advertisements])
+    return [judgeFindings(findings).exitCode, diagnosis.cause, /but not by [^:]+/.exec(diagnosis.line)?.[0]]
+  }
+  t.deepEqual(judge({}, { peers: ["missing"] }), [2, "no-bgp-peer", "but not by BGP"])
+  t.deepEqual(judge({}, nowhere), [2, "advertisement-for-no-node", "but not by BGP"])
+  t.deepEqual(judge(nowhere, {}), [2, "advertisement-for-no-node", "but not by layer 2"])
+  for (const [layer2, bgp] of [
+    [{}, {}],
+    [others, {}],
+    [{}, others],
+    [{}, { ...others, ...nowhere }],
+  ] as const)
+    t.deepEqual(judge(layer2, bgp), [0, undefined, undefined])
+})
+
 test("controllers that run without a leader are found by their Lease", (t) => {
   const template = { metadata: { labels: { component: "controller" } } }
   const withLease = (seconds: number) => ({

@@ -146,7 +146,7 @@ test("with 150 Services at 80 columns, problems come first and whole, and a fail
     .join(" ")
     .replaceAll(/ +/g, " ")
   const [above = "", below = ""] = text.split(/NAMESPACE NAME \S+ ADDRESS VIA PORTS AGE/)
-  t.regex(above, /4 problems 147\/150 Services announced 11\/12 speakers ready 19\/24 BGP sessions up/)
+  t.regex(above, /3 problems 147\/150 Services announced 11\/12 speakers ready 19\/24 BGP sessions up/)
   for (const problem of production.health.problems) t.true(above.includes(problem.text), problem.text)
   t.deepEqual(below.match(/\d+ addresses failed over/g), ["9 addresses failed over"])
 })

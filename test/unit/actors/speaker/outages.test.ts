@@ -2,12 +2,28 @@ import test from "ava"
 import { sampleMembers } from "../../../../actors/announcer/outages.ts"
 import { initialMembers } from "../../../../actors/announcer/members.ts"
 import { endpoints, node } from "../../../support/announcer/objects.ts"
-import { l2Named } from "../../../support/configuration.ts"
+import { bgpNamed, l2Named } from "../../../support/configuration.ts"
 import { member, plain, pods, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
 
 // This node is charlie. The only endpoint of each Service is on alpha.
 
-const unannounced = async (harness: Speaker) => (await harness.metrics()).unannounced?.map(({ service }) => service)
+const unannounced = async (harness: Speaker) =>
+  (await harness.metrics()).unannounced?.map(({ service, reason }) => `${service} ${reason}`)
+const blockers = async (harness: Speaker) =>
+  (await harness.metrics()).announced.map(({ protocol, blocker = "works" }) => `${protocol} ${blocker}`)
+const on = (name: string) => ({ nodeSelectors: [{ matchLabels: { "kubernetes.io/hostname": name } }] })
+const peerOn = (name: string) => plain.peers.map((peer) => ({ ...peer, spec: { ...peer.spec, ...on(name) } }))
+
+async function withWeb(configuration: Partial<typeof plain>): Promise<Speaker> {
+  const harness = await speaker()
+  await harness.change((cluster) => {
+    cluster.configure({ ...plain, ...configuration })
+    put(cluster, "web", "192.0.2.12")
+  })
+  await harness.members("alpha", "bravo", "charlie")
+  await harness.pass(10_000)
+  return harness
+}
 
 for (const [mode, off] of [
   ["layer 2", { bgpAdvertisements: [] }],
@@ -25,10 +41,53 @@ for (const [mode, off] of [
     await harness.pass(10_000)
     t.deepEqual(await unannounced(harness), [])
     await harness.members(member("alpha", "dead"), "bravo", "charlie")
-    t.deepEqual(await unannounced(harness), ["default/local"])
+    t.deepEqual(await unannounced(harness), ["default/local no-node"])
     await harness.change((cluster) => cluster.putEndpoints({ ...endpoints(), key: "default/web" }))
-    t.deepEqual(await unannounced(harness), ["default/web", "default/local"])
+    t.deepEqual(await unannounced(harness), ["default/web no-endpoints", "default/local no-node"])
+    const notReady = [{ addresses: ["10.244.0.1"], nodeName: "bravo", ready: false }]
+    await harness.change((cluster) => cluster.putEndpoints({ key: "default/web", endpoints: notReady }))
+    t.deepEqual(await unannounced(harness), ["default/web no-node", "default/local no-node"])
   })
+
+test("a route that no BGPPeer carries is still announced, as in MetalLB, but it is an outage", async (t) => {
+  const dangling = [bgpNamed("bgp", { peers: ["missing"] })]
+  for (const fault of [{ peers: [] }, { peers: peerOn("nowhere") }, { bgpAdvertisements: dangling }]) {
+    const harness = await withWeb({ l2Advertisements: [], ...fault })
+    t.deepEqual([await blockers(harness), await unannounced(harness)], [["bgp no-peer"], ["default/web no-node"]])
+  }
+})
+
+test("a node outside the BGPPeer or the BGPAdvertisement reports an address only if the selected nodes are down", async (t) => {
+  for (const edge of [{ peers: peerOn("bravo") }, { bgpAdvertisements: [bgpNamed("bgp", on("bravo"))] }]) {
+    const harness = await withWeb({ l2Advertisements: [], ...edge })
+    t.deepEqual(await unannounced(harness), [])
+    await harness.members("alpha", member("bravo", "dead"), "charlie")
+    t.deepEqual(await unannounced(harness), ["default/web no-node"])
+  }
+})
+
+test("a leader that cannot answer is an outage, unless BGP still announces the address", async (t) => {
+  const l2Advertisements = [l2Named("l2", { ...on("charlie"), interfaces: ["eth1"] })]
+  const reports = [
+    [{ interfaces: ["eth0"] }, "no-interface"],
+    [{ interfaces: ["eth1", "br0"], masters: new Map([["eth1", "br0"]]) }, "no-interface"],
+    [{ interfaces: ["eth1"], isDenied: true }, "no-net-raw"],
+  ] as const
+  const [alone, both] = [
+    await withWeb({ l2Advertisements, bgpAdvertisements: [] }),
+    await withWeb({ l2Advertisements }),
+  ]
+  for (const [report, blocker] of reports) {
+    for (const harness of [alone, both]) await harness.layer2Report(report)
+    t.deepEqual([await blockers(alone), await unannounced(alone)], [[`layer2 ${blocker}`], ["default/web no-node"]])
+    t.deepEqual(await unannounced(both), ["default/web no-layer2"])
+  }
+  await both.layer2Report({ interfaces: ["eth1"] })
+  t.deepEqual([await blockers(both), await unannounced(both)], [["bgp works", "layer2 works"], []])
+  await both.change((cluster) => cluster.configure({ ...plain, l2Advertisements, peers: [] }))
+  await both.pass(10_000)
+  t.deepEqual(await unannounced(both), ["default/web no-bgp"])
+})
 
 test("a node outside the L2Advertisement reports an address only if all selected nodes are down", async (t) => {
   const harness = await speaker()
@@ -41,7 +100,7 @@ test("a node outside the L2Advertisement reports an address only if all selected
   await harness.members("alpha", "bravo", "charlie")
   t.deepEqual(await unannounced(harness), [])
   await harness.members("alpha", member("bravo", "dead"), "charlie")
-  t.deepEqual(await unannounced(harness), ["default/web"])
+  t.deepEqual(await unannounced(harness), ["default/web no-node"])
 })
 
 test("a speaker is down only while it has a Pod", async (t) => {
