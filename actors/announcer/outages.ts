@@ -10,16 +10,23 @@ import { type Announcement, listAnnouncedAddresses } from "../../decisions/annou
 import { getIpFamily } from "../../protocols/ip.ts"
 import type { PeersStatus } from "../peers/messages.ts"
 import { createBgpNodeCounter } from "./bgp-nodes.ts"
-import { collectAnnouncements } from "./cache.ts"
+import { type AnnouncerCache, collectAnnouncements } from "./cache.ts"
+import type { SpeakerConfiguration } from "./configuration.ts"
 import { isUnusable } from "./last-resort.ts"
+import type { Layer2TableState } from "./layer2-table.ts"
 import { isLiveMember, type KnownMembers } from "./members.ts"
 import type { Blocker, SpeakerMetrics, UnannouncedReason } from "./messages.ts"
-import type { AnnouncerState } from "./state.ts"
 
 // What a speaker knows about the other nodes. The alerts use it to tell an outage from a Pod that Prometheus does not scrape.
 
+interface OutageInput {
+  readonly cache: AnnouncerCache
+  readonly configuration: SpeakerConfiguration
+  readonly layer2: Layer2TableState
+}
+
 /** Lists what this node announces, with the reason if that reaches nobody. A session that is down has its own metric. */
-export function listAnnounced(state: AnnouncerState, { sessions }: PeersStatus): SpeakerMetrics["announced"] {
+export function listAnnounced(state: OutageInput, { sessions }: PeersStatus): SpeakerMetrics["announced"] {
   const unresolved = new Set(sessions.flatMap(({ name, failure }) => (failure?.kind === "unresolved" ? name : [])))
   const usable = state.configuration.snapshot?.peers.flatMap(({ name }) => (unresolved.has(name) ? [] : name)) ?? []
   const hasPeer = ({ bgp }: Announcement, ip: string) =>
@@ -38,7 +45,7 @@ export function listAnnounced(state: AnnouncerState, { sessions }: PeersStatus):
   )
 }
 
-function findLayer2Blocker({ layer2: { report } }: AnnouncerState, announcement?: Announcement): Blocker | undefined {
+function findLayer2Blocker({ layer2: { report } }: OutageInput, announcement?: Announcement): Blocker | undefined {
   const interfaces = announcement?.layer2?.interfaces
   if (report === undefined || interfaces === undefined) return undefined
   if (report.isDenied) return "no-net-raw"
@@ -48,7 +55,7 @@ function findLayer2Blocker({ layer2: { report } }: AnnouncerState, announcement?
 type Unannounced = NonNullable<SpeakerMetrics["unannounced"]>
 
 /** Lists the addresses for which no node qualifies, at all or by one of the protocols that their advertisements ask for. */
-export function listUnannounced(state: AnnouncerState, view: ClusterView): Unannounced {
+export function listUnannounced(state: OutageInput, view: ClusterView): Unannounced {
   const { speakers, nodeName } = view
   if (speakers === "unknown") return []
   const { resources, isStale } = state.configuration
