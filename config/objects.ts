@@ -69,6 +69,8 @@ export interface EndpointSliceEntry {
 export interface ServiceEndpoints {
   readonly key: ServiceKey
   readonly endpoints: readonly EndpointSliceEntry[]
+  /** The nodes whose first endpoints are left out until kube-proxy has had time to sync. Set by speakers only. */
+  readonly waitingNodes?: readonly string[]
 }
 
 /** The fields of a Node that allocation and announcement depend on. */

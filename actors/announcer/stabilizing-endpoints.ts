@@ -23,7 +23,7 @@ export interface StabilizingEndpoints {
   readonly dueMs: number
 }
 
-/** Hides a Service's new endpoints from layer 2 elections until kube-proxy has had time to install its rules. */
+/** Hides a Service's new endpoints until kube-proxy has had time to install its rules. Their nodes rank last until then. */
 export function selectStableEndpoints(
   allEndpoints: ServiceEndpoints,
   previousResult: {
@@ -52,6 +52,7 @@ export function selectStableEndpoints(
     counted: {
       ...allEndpoints,
       endpoints: allEndpoints.endpoints.filter(({ nodeName = "" }) => !sinceMs.has(nodeName)),
+      waitingNodes: [...sinceMs.keys()],
     },
     stabilizing: { all: allEndpoints, sinceMs, dueMs: Math.min(...sinceMs.values()) + waitMs },
   }

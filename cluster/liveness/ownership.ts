@@ -268,7 +268,7 @@ export class AddressOwnership {
   /** @param replaced The first live node that is down on this segment. Undefined if this node is elected. */
   #acquire(watched: RankedAddress, entry: Entry | undefined, replaced: string | undefined): void {
     const { ip, role } = watched
-    if (entry === undefined && replaced === undefined && (this.#isHeld || this.#detector.isDeaf)) this.#extendQuiet()
+    if (entry === undefined && replaced === undefined && this.#detector.isDeaf) this.#extendQuiet()
     if (entry === undefined) return this.#succeed(watched, replaced)
     if (entry.state === "ceased") return
     if (entry.state === "standing-in") return this.#succeed(watched, entry.owner)

@@ -54,8 +54,10 @@ export class StandIn {
           announcers.set(ip, { name, sinceMs: this.#context.host.nowMs() - minAckTimeoutMs })
           this.#detector.probe(name, "deferred")
         }
-        if (state === "alive" || this.#ownership.isPresent(name)) return undefined
-        continue
+        if (state !== "alive" && !this.#ownership.isPresent(name)) continue
+        // A speaker that has just started has never met the owner, so it cannot relieve this node.
+        if (this.#ownership.table.getState(ip) === "standing-in") break
+        return undefined
       }
       dependencies.add(name)
       const hasClients = state !== "left" && name === announcer?.name && peer.heardMs > announcer.sinceMs

@@ -35,6 +35,8 @@ export function countLocalEndpoints(
   const byNode = new Map<string, { serving: number; ready: number }>()
   for (const { endpoints } of local) {
     const readyNodes = listEndpointNodes(listServingEndpoints(endpoints).filter(isEndpointReady))
+    // They stay candidates, in case the speakers of all other nodes are gone.
+    for (const node of endpoints?.waitingNodes ?? []) if (!byNode.has(node)) byNode.set(node, { serving: 0, ready: 0 })
     for (const node of listEndpointNodes(listServingEndpoints(endpoints))) {
       const { serving = 0, ready = 0 } = byNode.get(node) ?? {}
       byNode.set(node, { serving: serving + 1, ready: ready + Number(readyNodes.has(node)) })

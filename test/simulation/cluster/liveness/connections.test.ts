@@ -139,13 +139,10 @@ for (const [family, address] of [
     await it.sim.runFor(6000)
     it.moves.length = 0
     for (const host of [it.leader, standby]) it.network.killProcess(host)
-    for (const [host, afterMs] of [
-      [standby, 500],
-      [it.leader, 3000],
-    ] as const) {
-      await it.sim.runFor(afterMs)
-      it.start(host)
-    }
+    await it.sim.runFor(800)
+    it.start(standby)
+    t.deepEqual(await it.ask(2700), [it.leader], "the third node goes on standing in")
+    it.start(it.leader)
     await it.sim.runFor(6000)
     t.deepEqual([it.moves, await it.ask(100)], [[], [it.leader]])
   })
@@ -245,6 +242,18 @@ for (const [family, address] of [
       t.not(it.cache.get(address), leader)
       t.deepEqual([...new Set(await it.resolve(address))], [it.cache.get(address)])
     })
+
+  test(`${family}: a node in its hold-down announces at once when it has the only Pod`, async (t) => {
+    const it = await start()
+    const place = (...nodes: string[]) => it.api.putEndpoints({ ...endpoints(...nodes), key: "default/web-0" })
+    place(...it.hosts)
+    put(it.api, "web-0", address, { externalTrafficPolicy: "Local" })
+    await it.repeat(1, pause(it), 2500, 4000)
+    t.not(it.cache.get(address), it.leader)
+    place(it.leader)
+    await it.sim.runFor(200)
+    t.is(it.cache.get(address), it.leader)
+  })
 
   test(`${family}: with sticky, a restart of the node that has taken over moves nothing`, async (t) => {
     const it = await start({ policy: "sticky" })

@@ -38,3 +38,14 @@ test("a node with the only remaining Pod answers at once", async (t) => {
   it.api.putEndpoints({ ...endpoints("charlie"), key })
   t.true((await it.answeredBy("charlie", 5_000)) < 1_000)
 })
+
+test("a node with a new Pod answers at once if the speakers of the other Pods are gone", async (t) => {
+  const it = cluster(3)
+  put(it.api, "web-0", web, { externalTrafficPolicy: "Local" })
+  it.api.putEndpoints({ ...endpoints("bravo"), key })
+  await it.settled()
+  it.api.putEndpoints({ ...endpoints("bravo", "charlie"), key })
+  await it.sim.runFor(300)
+  await it.shutDown("bravo")
+  t.true((await it.answeredBy("charlie", 5_000)) < 200)
+})
