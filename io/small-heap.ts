@@ -19,11 +19,15 @@ export function tuneV8(): void {
   setTimeout(() => setFlagsFromString("--optimize-for-size"), optimizeForSizeDelayMs).unref()
 }
 
-/**
- * Frees the bytecode that this thread has run so far, about 1.5 MiB. V8 compiles a function again at its next call. This pauses
- * the thread, so one that answers packets calls it before it opens a socket.
- */
-export function dropStartupCode(): void {
+/** Tunes a thread that answers packets, and so is never compacted. Call it before the thread opens a socket, because it pauses. */
+export function tunePacketThread(): void {
+  // A slab of the pool lives long enough to reach the old generation. At rest, heartbeats would leave 8 MiB an hour there.
+  Buffer.poolSize = 0
+  dropStartupCode()
+}
+
+/** Frees the bytecode that this thread has run so far, about 1.5 MiB. V8 compiles a function again at its next call. */
+function dropStartupCode(): void {
   // By default, bytecode is kept until it has not run during six collections.
   setFlagsFromString("--bytecode-old-age=1")
   compactHeap()

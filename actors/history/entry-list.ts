@@ -1,10 +1,14 @@
 import { isDeepStrictEqual } from "node:util"
+import { setLruEntry } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type HistoryEntry, parseHistoryEntry, mentionsAny } from "./entry.ts"
 import type { HistoryMetrics, HistoryPage, HistoryQuery } from "./messages.ts"
 
 /** Returns the size limit of a history of up to `maxEntries` entries. The budget is 400 characters per entry. */
 export const computeBudgetChars = (maxEntries: number): number => maxEntries * 400
+
+/** A Service that is deleted while its controller is down leaves an active entry that nothing ends. */
+export const maxActive = 30_000
 
 /** Stores a daemon's event history in memory as JSON lines. When the buffer is full, the oldest lines are dropped. */
 export class HistoryBuffer {
@@ -44,8 +48,9 @@ export class HistoryBuffer {
     if (subject !== undefined) {
       const known = this.#active.get(subject)
       if (!endings.has(entry.type)) {
-        if (known !== undefined && isDuplicate(JSON.parse(known.line) as HistoryEntry, entry)) return undefined
-        this.#active.set(subject, { line, atMs: entry.atMs, position })
+        const isRepeat = known !== undefined && isDuplicate(JSON.parse(known.line) as HistoryEntry, entry)
+        setLruEntry(this.#active, subject, isRepeat ? known : { line, atMs: entry.atMs, position }, maxActive)
+        if (isRepeat) return undefined
       } else this.#active.delete(subject)
     }
     this.#lines.push(line)

@@ -1,7 +1,7 @@
 import { usePermittedCapabilities } from "../../io/capabilities.ts"
 import { createPacketSocketApi } from "../../io/packet-port.ts"
 import { createPollLoop, type PollLoop } from "../../io/poll-loop.ts"
-import { dropStartupCode } from "../../io/small-heap.ts"
+import { tunePacketThread } from "../../io/small-heap.ts"
 import type { Actor } from "../../supervision/actor.ts"
 import { createRealEnvironment, type EnvironmentOverrides } from "../../supervision/real-environment.ts"
 import { serveThread } from "../../supervision/thread.ts"
@@ -24,7 +24,7 @@ export function servePacketThread<Config, State, Message>(
   serveThread<Config & PacketThreadConfig, State, Message>(actor, {
     environment(config) {
       usePermittedCapabilities()
-      dropStartupCode()
+      tunePacketThread()
       const loop = createPollLoop(config.descriptors)
       const { timers, immediate } = loop
       const packets = createPacketSocketApi(loop)
