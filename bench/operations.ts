@@ -3,7 +3,7 @@
 // method. Needs the prerequisites of `npm run cluster` and Debian's `conntrack`. One run of one program takes about 5 minutes:
 //
 //     node bin/with-node.mjs bench/operations.ts [--runs 1] [--programs troupe,metallb] [--metallb DIRECTORY] [--logs DIRECTORY]
-//         [--events upgrade,crash,pause,flap,api-restart,drain,reboot,shutdown,power-loss]
+//         [--events upgrade,crash,pause,flap,api-restart,drain,reboot,shutdown,killall,power-loss]
 //
 // MetalLB is measured only with `--metallb`, a folder with its `controller` and `speaker`. It also needs
 // Debian's `frr`. `--logs` keeps the first failures of each event and the logs of the speakers.

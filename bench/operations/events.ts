@@ -84,6 +84,12 @@ export const events = {
     await setTimeout(3_000)
     await reboot(site)
   },
+  // What k3s-killall.sh does. The kernel goes on answering, but forwards nothing.
+  async killall(site) {
+    await inNode(site, `${signalProcesses("KILL", '[ "$name" != sh ]')}; nft flush ruleset`)
+    await setTimeout(2 * offMs)
+    await powerCycle(site)
+  },
   "power-loss": powerCycle,
 } satisfies Record<string, (site: Site) => Promise<void>>
 

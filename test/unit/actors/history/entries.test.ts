@@ -1,5 +1,5 @@
 import test from "ava"
-import { HistoryBuffer } from "../../../../actors/history/entry-list.ts"
+import { HistoryBuffer, maxActive } from "../../../../actors/history/entry-list.ts"
 import type { HistoryEntry } from "../../../../actors/history/entry.ts"
 
 const announcementStart = (atMs: number, service: string, ip: string): HistoryEntry => ({
@@ -66,4 +66,15 @@ test("a Service matches with or without its namespace, and an address only in fu
   const found = (name: string) => list.read({ subjects: [name] }).lines.length
   t.deepEqual(["default/web", "web", "192.0.2.10"].map(found), [1, 1, 1])
   t.deepEqual(["eb", "192.0.2.1", "layer2", "default"].map(found), [0, 0, 0, 0])
+})
+
+test("the assignments of Services that vanished unseen are limited, and one that is confirmed stays", (t) => {
+  const list = new HistoryBuffer(10, "a")
+  const kept = (atMs: number, service: string): HistoryEntry => ({ atMs, type: "address-kept", service, ips: [] })
+  for (let i = 0; i < maxActive + 100; i++) {
+    list.add(kept(i, `default/gone-${i}`))
+    if (i % 1000 === 0) list.add(kept(i, "default/web"))
+  }
+  t.is(list.listActiveLines().length, maxActive)
+  t.is(list.read({ subjects: ["default/web"], sinceMs: -1 }).lines.length, 1)
 })
