@@ -11,6 +11,7 @@ import { requires } from "../../support/requires.ts"
 const rulesFile = new URL("../../../deploy/chart/files/alerts.yaml", import.meta.url)
 interface Rule {
   readonly alert: string
+  readonly expr: string
   readonly labels: Readonly<Record<string, string>>
 }
 const { groups } = parse(fs.readFileSync(rulesFile, "utf8")) as { groups: readonly { rules: readonly Rule[] }[] }
@@ -95,6 +96,18 @@ test("docs/reference/alerts.md has a section for each alert of Troupe, in the sa
     sections,
     alerts.map(({ alert }) => alert).filter((alert) => alert.startsWith("Troupe")),
   )
+})
+
+test("a pool's gauge has the color of the most severe alert that its usage raises", (t) => {
+  const gauge = (dashboard.panels as readonly Panel[]).find(({ title }) => title === "Pools, used")
+  const steps = gauge?.fieldConfig?.defaults.thresholds?.steps ?? []
+  const usageAlerts = alerts.filter(({ alert }) => alert.startsWith("MetalLBAddressPoolUsage"))
+  for (let percent = 0; percent <= 100; percent += 0.5) {
+    const raised = usageAlerts.filter(({ expr }) => percent > Number(/\) > (\d+)/.exec(expr)?.[1]))
+    const isCritical = raised.some(({ labels }) => labels["severity"] === "critical")
+    const expected = isCritical ? "red" : raised.length > 0 ? "orange" : "green"
+    t.is(steps.findLast(({ value }) => (value ?? 0) <= percent)?.color, expected, `at ${percent}%`)
+  }
 })
 
 test("each graph of the dashboard has a legend, and the rows for BGP and BFD fold away", (t) => {

@@ -3,6 +3,11 @@ import dashboard from "../../../deploy/chart/files/dashboard.json" with { type: 
 export interface Panel {
   readonly type: string
   readonly options?: { readonly legend?: { readonly showLegend?: boolean } }
+  readonly fieldConfig?: {
+    readonly defaults: {
+      readonly thresholds?: { readonly steps: readonly { readonly value: number | null; readonly color: string }[] }
+    }
+  }
   readonly title: string
   readonly targets?: readonly { readonly expr: string }[]
   readonly panels?: readonly Panel[]
