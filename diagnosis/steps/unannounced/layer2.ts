@@ -69,12 +69,14 @@ export function explainNoLayer2(
       measured: describeLayer2Reason(others),
       fix: [{ text: "Make the L2Advertisement's serviceSelectors match the Service's labels", run: edit }],
     }
+  // If a node is elected, the exclusion of the others explains nothing. Its speaker may have just started.
+  if (findReason("election") !== undefined) return undefined
   const dropped = new Map(
     reasons.flatMap((reason) => (reason.rule === "candidate-excluded" ? [[reason.node, reason.reason] as const] : [])),
   )
   if (dropped.size > 0) return explainIneligibleNodes(input, dropped, "l2advertisements")
   const uncovered = findReason("no-advertisement-covers-node")
-  if (uncovered !== undefined)
+  if (uncovered !== undefined && findReason("members-unknown") === undefined)
     return {
       cause: "advertisement-for-no-node",
       reason: `L2Advertisement ${formatList(advertisements)} selects no node that has a speaker`,

@@ -1,11 +1,14 @@
 // Checks that `status`, `diagnose`, the screens and the alerts raise no alarm for healthy set-ups, and that they notice faults of
 // Troupe itself from users' bug reports: `node bin/with-node.mjs test/e2e/diagnose/nightly.ts [PATTERN]`. Needs root.
 import fs from "node:fs"
+import { setTimeout as sleep } from "node:timers/promises"
 import * as actions from "../../../lab/actions.ts"
 import type { LabObject } from "../../../lab/kube.ts"
 import { startTestLab } from "../../../lab/lab.ts"
 import { createLabLayout, gossipPort, nodeApiPort } from "../../../lab/layout.ts"
 import { buildService } from "../../../lab/objects.ts"
+import { buildTroupeCommand } from "../../../lab/processes.ts"
+import { runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { bgp, layer2, pool, service, slice } from "./broken-services.ts"
 import { listen } from "./fixture.ts"
@@ -47,14 +50,29 @@ async function filter(text: string): Promise<Undo> {
   return repair
 }
 
+const on = (node: string) => ({ nodeSelectors: [{ matchLabels: { "kubernetes.io/hostname": node } }] })
+
 /** Returns a Service with its own pool, which only `node` may announce. */
 const pinned = (name: string, address: string, node: string): readonly LabObject[] => [
   pool(name, `${address}/32`),
-  layer2(name, { nodeSelectors: [{ matchLabels: { "kubernetes.io/hostname": node } }] }),
+  layer2(name, on(node)),
   service(name, { annotations: { "address-pool": name } }),
 ]
 
 const routed = { "address-pool": "routed" }
+
+/** Applies a Service and its pool `both`, and waits until Prometheus has seen the announcements. */
+async function applyBoth(spec: object, ...objects: readonly LabObject[]): Promise<Undo> {
+  const addresses = ["192.0.2.140-192.0.2.149", "2001:db8:1::240-2001:db8:1::249"]
+  const remove = await apply(
+    pool("both", "", { addresses }),
+    ...objects,
+    service("both", { annotations: { "address-pool": "both" }, spec }),
+  )
+  await actions.waitForArpReply(lab, "192.0.2.140")
+  await sleep(7_000)
+  return remove
+}
 
 const healthy: Readonly<Record<string, () => Promise<Undo>>> = {
   "no Services": () => apply(),
@@ -71,6 +89,25 @@ const healthy: Readonly<Record<string, () => Promise<Undo>>> = {
         slice(`local-${i}`, [{ address: victim.address, node: victim.name }]),
       ]),
     ),
+  "layer 2 and BGP on different nodes": () =>
+    applyBoth({ ipFamilyPolicy: "RequireDualStack" }, layer2("both", on("node-1")), bgp("both", on("node-2"))),
+  "layer 2 and BGP with the policy Local": () =>
+    applyBoth(
+      { selector: null, externalTrafficPolicy: "Local" },
+      layer2("both"),
+      bgp("both"),
+      slice("both", [{ address: victim.address, node: victim.name }]),
+    ),
+  async "layer 2 and BGP with a drained node"() {
+    const troupe = (verb: string) => {
+      const { command, args } = buildTroupeCommand(verb, victim.name, "--lab", lab.layout.name)
+      return runProgram(command, args, { timeoutMs: 60_000 })
+    }
+    const { code, error } = await troupe("drain")
+    if (code !== 0) throw new Error(error)
+    const remove = await applyBoth({}, layer2("both"), bgp("both"))
+    return () => remove().then(() => troupe("undrain"))
+  },
   async "UDP only"() {
     const servers = await Promise.all(nodes.map((node) => listen(node, 53)))
     const ports = [{ name: "dns", port: 53, protocol: "UDP" }]

@@ -11,6 +11,8 @@ import { describeFindings } from "../../../admin/health/text.ts"
 import { explainService } from "../../../admin/planning/explain.ts"
 import { describeHistoryStart } from "../../../cli/history/text.ts"
 import { err } from "../../../common/result.ts"
+import { excludeLabel } from "../../../decisions/announcement/node-eligibility.ts"
+import type { ServiceVerdict } from "../../../decisions/announcement/service.ts"
 import { diagnose } from "../../../diagnosis/diagnose.ts"
 import { alertsByKind } from "../../../diagnosis/health-finding.ts"
 import { judgeFindings } from "../../../diagnosis/findings.ts"
@@ -83,7 +85,7 @@ function assess(objects: readonly JsonObject[], more: Partial<ClusterState> = {}
   const findings = [...index.findings, ...groupServiceFaults(findServiceFaults(index, index.services))]
   const input = index.getInput("default/web")
   if (input === undefined) throw new Error("no such Service")
-  return { findings, messages: findings.map(({ message }) => message), diagnosis: diagnose(input) }
+  return { findings, messages: findings.map(({ message }) => message), input, diagnosis: diagnose(input) }
 }
 
 /** Each fault, as the objects that replace the healthy ones. */
@@ -214,6 +216,27 @@ test("if an advertisement selects the Service, its protocol must work, even if t
     [{}, { ...others, ...nowhere }],
   ] as const)
     t.deepEqual(judge(layer2, bgp), [0, undefined, undefined])
+})
+
+test("a speaker that has just started and not yet held its election is no fault of the configuration", (t) => {
+  const onlyN2 = { nodeSelectors: [{ matchLabels: { rack: "a" } }] }
+  const labelled = { ...node("n2"), metadata: { name: "n2", labels: { rack: "a" } } }
+  const excluded = { name: "n3", labels: { [excludeLabel]: "" } }
+  for (const objects of [
+    [labelled, resource("L2Advertisement", "l2", onlyN2)],
+    [{ ...node("n3"), metadata: excluded }, resource("L2Advertisement", "l2")],
+  ]) {
+    const { input } = assess([...healthy, ...objects])
+    const { layer2: { node: leader = "" } = {}, bgp, verdicts } = input.announced
+    const elected = verdicts.get(leader)
+    if (elected?.decision.kind !== "considered") throw new Error("no leader")
+    const layer2 = { decision: { kind: "undecided" }, reasons: [{ rule: "members-unknown" }] } as const
+    const starting: ServiceVerdict = { ...elected, decision: { ...elected.decision, layer2 } }
+    // The leader is the only one to hold the election, or the others have already elected it.
+    const others = new Map(objects[0] === labelled ? verdicts : nodes.map((name) => [name, elected]))
+    const { state, cause } = diagnose({ ...input, announced: { bgp, verdicts: others.set(leader, starting) } })
+    t.deepEqual([state, cause], ["unknown", undefined])
+  }
 })
 
 test("controllers that run without a leader are found by their Lease", (t) => {

@@ -1,8 +1,8 @@
 import test from "ava"
 import { sampleMembers } from "../../../../actors/announcer/outages.ts"
 import { initialMembers } from "../../../../actors/announcer/members.ts"
-import { endpoints, node } from "../../../support/announcer/objects.ts"
-import { bgpNamed, l2Named } from "../../../support/configuration.ts"
+import { endpoints, ip, node } from "../../../support/announcer/objects.ts"
+import { bgpNamed, l2Named, poolNamed } from "../../../support/configuration.ts"
 import { member, plain, pods, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
 
 // This node is charlie. The only endpoint of each Service is on alpha.
@@ -63,6 +63,27 @@ test("a node outside the BGPPeer or the BGPAdvertisement reports an address only
     t.deepEqual(await unannounced(harness), [])
     await harness.members("alpha", member("bravo", "dead"), "charlie")
     t.deepEqual(await unannounced(harness), ["default/web no-node"])
+  }
+})
+
+test("the layer 2 leader reports nothing if only other nodes use BGP, or if only one address family does", async (t) => {
+  const l2Advertisements = [l2Named("l2", on("charlie"))]
+  const edge = await withWeb({ l2Advertisements, peers: peerOn("alpha") })
+  await edge.change((cluster) => {
+    cluster.putEndpoints({ ...endpoints("alpha", "charlie"), key: "default/local" })
+    put(cluster, "local", "192.0.2.13", { externalTrafficPolicy: "Local" })
+  })
+  const split = await withWeb({
+    pools: [...plain.pools, poolNamed("six", { addresses: ["2001:db8::/64"] })],
+    l2Advertisements,
+    bgpAdvertisements: [bgpNamed("bgp", { ipAddressPools: ["first"] })],
+  })
+  const ingress = [{ ip: ip("2001:db8::13") }, { ip: ip("192.0.2.13") }]
+  await split.change((cluster) => put(cluster, "dual", "192.0.2.13", { ingress }))
+  for (const harness of [edge, split]) {
+    await harness.pass(10_000)
+    t.deepEqual(await unannounced(harness), [])
+    t.true((await blockers(harness)).filter((one) => one === "layer2 works").length >= 2)
   }
 })
 
