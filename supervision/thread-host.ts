@@ -114,7 +114,7 @@ class ThreadHost {
   /** Cancels a thread startup that is still waiting for the configuration, or for a hung previous worker to exit. */
   #cancelStart: ((reason: Error) => void) | undefined
   #cell: ThreadCell | undefined
-  #resolveStart: ((outcome: Exit | undefined) => void) | undefined
+  #resolveStart: (() => void) | undefined
   #onStopped: (() => void) | undefined
   #exit: Exit | undefined
   /** True once the worker has called `serveThread`. */
@@ -188,10 +188,11 @@ class ThreadHost {
     })
     worker.on("exit", (code) => this.#finish(`the worker thread exited with code ${code}`))
     this.#ping()
-    const failed = await new Promise<Exit | undefined>((resolve) => {
+    await new Promise<void>((resolve) => {
       this.#resolveStart = resolve
     })
-    if (failed !== undefined) throw new Error(failed.error ?? `the worker thread "${id}" exited during startup`)
+    // Node.js delivers a worker's last messages together with its exit, so it may be ready and gone at once.
+    if (this.#exit !== undefined) throw new Error(this.#exit.error ?? `the worker thread "${id}" exited during startup`)
   }
 
   async #awaitUnlessCancelled(config: PromiseLike<unknown>): Promise<unknown> {
@@ -269,7 +270,7 @@ class ThreadHost {
         this.#silentLimitMs = this.#thread.liveness.silentMs
         return
       case "ready":
-        return this.#resolveStart?.(undefined)
+        return this.#resolveStart?.()
       case "pong":
         this.#count(message)
         return
@@ -326,9 +327,8 @@ class ThreadHost {
     if (this.#kernel.threads.get(cell.location) === this.link) this.#kernel.threads.delete(cell.location)
     this.#kernel.retire(cell.uid)
     if (this.#onStopped !== undefined) this.#onStopped()
-    else if (cell.phase === "starting") this.#resolveStart?.(exit)
-    else cell.end(exit.reason === "normal" ? "normal" : "crash", exit.error)
-    this.#resolveStart?.(exit)
+    else if (cell.phase !== "starting") cell.end(exit.reason === "normal" ? "normal" : "crash", exit.error)
+    this.#resolveStart?.()
     this.link?.close(exit)
   }
 }

@@ -35,3 +35,24 @@ test("workers that hang while loading do not pile up, and the thread restarts wh
   Atomics.notify(config, 1)
   await until(() => workers() > 2, "a new worker")
 })
+
+test.serial("a worker that gets ready and exits while its parent is busy is restarted", async (t) => {
+  const config = new Int32Array(new SharedArrayBuffer(12))
+  const system = startActorSystem({ name: "test", environment: createRealEnvironment(), log: memoryLog() })
+  t.teardown(() => system.stop())
+  const parent: Actor<undefined, undefined, never> = {
+    kind: "parent",
+    start(_, context) {
+      const url = new URL("./threads/short-lived.ts", import.meta.url).href
+      context.spawnThread({ id: "worker", entry: { kind: "module", url, config } })
+      setImmediate(() => {
+        Atomics.wait(config, 1, 0, 30_000)
+        Atomics.wait(config, 2, 0, 300)
+      })
+    },
+    receive: (state) => state,
+  }
+  system.spawn({ id: "parent", actor: parent, config: undefined })
+  await until(() => Atomics.load(config, 0) > 1, "a new worker")
+  t.is(Atomics.load(config, 1), 1)
+})

@@ -1,0 +1,20 @@
+// The first worker exits just after it has reported ready. The first number counts the workers, and the second marks the exit.
+import { workerData } from "node:worker_threads"
+import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
+import { serveThread } from "../../../../supervision/thread.ts"
+
+const shared = (workerData as { config: Int32Array }).config
+const silent = () => {}
+serveThread(
+  { kind: "short-lived", start: () => undefined, receive: (state) => state },
+  {
+    environment: () => createRealEnvironment(),
+    log: () => ({ debug: silent, info: silent, warn: silent, error: silent }),
+  },
+)
+if (Atomics.add(shared, 0, 1) === 0)
+  setTimeout(() => {
+    Atomics.store(shared, 1, 1)
+    Atomics.notify(shared, 1)
+    process.exit(1)
+  }, 20)
