@@ -17,6 +17,8 @@ export interface ThreadStartData {
   readonly uidBase: number
   readonly shutdownMs: number
   readonly config: unknown
+  /** 1 once the parent has given the thread up. */
+  readonly terminated: Int32Array
 }
 
 export interface WorkerThreadSpec {
@@ -110,6 +112,7 @@ class ThreadHost {
   link: ThreadPort | undefined
   readonly #kernel: ActorRuntime
   readonly #thread: WorkerThreadSpec
+  readonly #terminated = new Int32Array(new SharedArrayBuffer(4))
   #worker: Worker | undefined
   /** Cancels a thread startup that is still waiting for the configuration, or for a hung previous worker to exit. */
   #cancelStart: ((reason: Error) => void) | undefined
@@ -158,6 +161,7 @@ class ThreadHost {
       uidBase,
       shutdownMs,
       config,
+      terminated: this.#terminated,
     }
     // Turn off Node's file descriptor tracking. Node would warn when code in `io/` closes a descriptor that Node did not open.
     const worker = new Worker(new URL(url), { name: id, workerData: startData, trackUnmanagedFds: false })
@@ -232,6 +236,7 @@ class ThreadHost {
     const worker = this.#worker
     if (worker === undefined || this.#exit !== undefined) return false
     this.#reason ??= reason
+    Atomics.store(this.#terminated, 0, 1)
     this.#cancelTerminateTimeout ??= this.#kernel.environment.timers.after(terminateMs, () => {
       // A hung worker must not keep the process alive.
       worker.unref()
@@ -286,7 +291,7 @@ class ThreadHost {
   }
 
   #count({ counted }: Extract<ThreadControl, { counted: unknown }>): void {
-    if (this.#cell === undefined) return
+    if (this.#cell === undefined || this.#exit !== undefined) return
     // Both the worker thread and its parent thread count the worker's root actor. Subtract one to avoid counting it twice.
     const actors = Math.max(0, counted.counters.actors - 1)
     this.#kernel.threadCounters.set(this.#cell.uid, { ...counted, counters: { ...counted.counters, actors } })

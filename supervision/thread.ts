@@ -28,6 +28,8 @@ export function serveThread<Config, State, Message>(
     throw new Error("internal error: serveThread was called in the main thread, but it requires a worker thread")
   const startData = workerData as ThreadStartData
   const { thread, path, uid, uidBase, shutdownMs } = startData
+  // This thread has loaded too slowly, and may have a replacement already. Its environment would close that one's sockets.
+  if (Atomics.load(startData.terminated, 0) === 1) return port.postMessage([{ kind: "hello" }])
   const config = startData.config as Config
   const kernel = new ActorRuntime({
     thread,

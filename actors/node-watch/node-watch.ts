@@ -117,7 +117,7 @@ export const nodeWatchActor: Actor<NodeWatchConfig, NodeWatchState, Message> = {
         if (message.round === state.round) sendProbes(state, context)
         return state
       case "reply":
-        if (message.port !== undefined) state.portOf.set(message.node, message.port)
+        if (message.port !== undefined && state.nodes.has(message.node)) state.portOf.set(message.node, message.port)
         onReply(state, message.round, message.node, context)
         return state
       case "verified":
@@ -146,6 +146,7 @@ function onNodeChanged(
 ) {
   const { nodes, config } = state
   setOrDelete(nodes, name, node)
+  if (node === undefined) state.portOf.delete(name)
   // NotReady nodes are not probed, because Kubernetes has already marked their endpoints as not ready.
   const probed = [...nodes].flatMap(([key, node]) =>
     hasNotReadyTaint(node) || node.internalIPs.length === 0 ? [] : key,

@@ -5,7 +5,7 @@ import { startActorSystem } from "../../../supervision/system.ts"
 import { memoryLog, until } from "../../support/kubernetes/client/fake-api.ts"
 
 test("workers that hang while loading do not pile up, and the thread restarts when they exit", async (t) => {
-  const config = new Int32Array(new SharedArrayBuffer(8))
+  const config = new Int32Array(new SharedArrayBuffer(12))
   const workers = () => Atomics.load(config, 0)
   const { timers } = createRealEnvironment()
   const environment = createRealEnvironment({
@@ -34,6 +34,7 @@ test("workers that hang while loading do not pile up, and the thread restarts wh
   Atomics.store(config, 1, 1)
   Atomics.notify(config, 1)
   await until(() => workers() > 2, "a new worker")
+  t.is(Atomics.load(config, 2), 0, "a worker that was given up must not touch its successor's sockets")
 })
 
 test.serial("a worker that gets ready and exits while its parent is busy is restarted", async (t) => {
@@ -45,14 +46,15 @@ test.serial("a worker that gets ready and exits while its parent is busy is rest
     start(_, context) {
       const url = new URL("./threads/short-lived.ts", import.meta.url).href
       context.spawnThread({ id: "worker", entry: { kind: "module", url, config } })
-      setImmediate(() => {
-        Atomics.wait(config, 1, 0, 30_000)
-        Atomics.wait(config, 2, 0, 300)
-      })
     },
     receive: (state) => state,
   }
   system.spawn({ id: "parent", actor: parent, config: undefined })
+  await until(() => Atomics.load(config, 0) > 0, "a worker")
+  Atomics.store(config, 1, 1)
+  Atomics.notify(config, 1)
+  t.not(Atomics.wait(config, 2, 0, 30_000), "timed-out")
+  // The thread needs a moment to end.
+  Atomics.wait(config, 2, 1, 300)
   await until(() => Atomics.load(config, 0) > 1, "a new worker")
-  t.is(Atomics.load(config, 1), 1)
 })
