@@ -96,18 +96,19 @@ export const poolScenarios: readonly Scenario[] = [
     name: "a pool's status follows its usage, and is restored if edited",
     async run(t, cluster) {
       const { apply, request, ok } = cluster
-      await apply(pool("p", ["192.0.2.0/29"]), service("a"), service("b"))
-      t.is(await waitForPoolStatus(cluster, "p", 2), 6)
+      // A recreated pool shows the status of its predecessor for a moment, so no other scenario uses this name.
+      await apply(pool("counted", ["192.0.2.0/29"]), service("a"), service("b"))
+      t.is(await waitForPoolStatus(cluster, "counted", 2), 6)
       await ok(["delete", "service", "a", "-n", "troupe-apps"])
-      t.is(await waitForPoolStatus(cluster, "p", 1), 7)
+      t.is(await waitForPoolStatus(cluster, "counted", 1), 7)
       await request({
         verb: "patch",
-        path: `/apis/metallb.io/v1beta1/namespaces/${installNamespace}/ipaddresspools/p/status`,
+        path: `/apis/metallb.io/v1beta1/namespaces/${installNamespace}/ipaddresspools/counted/status`,
         resource: "ipaddresspools/status",
         contentType: "application/merge-patch+json",
         body: { status: { assignedIPv4: 99 } },
       })
-      t.is(await waitForPoolStatus(cluster, "p", 1), 7)
+      t.is(await waitForPoolStatus(cluster, "counted", 1), 7)
     },
   },
   {
