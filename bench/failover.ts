@@ -76,6 +76,8 @@ async function waitForSteadyState(
   })
   // Vary the phase relative to the heartbeats.
   await setTimeout(1200 + Math.random() * 300)
+  // A node that was replaced answers for a moment before its hold-down begins.
+  if (leader !== undefined && prober.now() !== leader) await waitForSteadyState(lab, prober, leader, liveness)
 }
 
 /** The leader when all nodes are healthy. */
