@@ -21,7 +21,7 @@ export function tuneV8(): void {
 
 /** Tunes a thread that answers packets, and so is never compacted. Call it before the thread opens a socket, because it pauses. */
 export function tunePacketThread(): void {
-  // A slab of the pool lives long enough to reach the old generation. At rest, heartbeats would leave 8 MiB an hour there.
+  // A slab of the pool lives long enough to reach the old generation. At rest, heartbeats left 0.13 MiB a minute there.
   Buffer.poolSize = 0
   dropStartupCode()
 }

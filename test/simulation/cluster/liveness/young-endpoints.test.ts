@@ -49,3 +49,14 @@ test("a node with a new Pod answers at once if the speakers of the other Pods ar
   await it.shutDown("bravo")
   t.true((await it.answeredBy("charlie", 5_000)) < 200)
 })
+
+test("a Pod that moves while the standby's speaker is upgraded is served without the wait", async (t) => {
+  const it = cluster(4)
+  put(it.api, "web-0", web, { externalTrafficPolicy: "Local" })
+  it.api.putEndpoints({ ...endpoints("bravo", "charlie"), key })
+  await it.settled()
+  await it.sim.settle(it.leave("bravo", true), { withinMs: 4_000 })
+  await it.sim.runFor(1_500)
+  it.api.putEndpoints({ ...endpoints("alpha", "bravo"), key })
+  t.true((await it.answeredBy("alpha", 5_000)) < 200)
+})
