@@ -4,6 +4,7 @@
 //   npm test -- --long          simulations and tests that start processes; they need only Node, too
 //   npm test -- --real          integration and end-to-end tests
 //   npm run test:all            all three
+//   npm run nightly [-- STAGE…] long runs; all stages, or those named
 //   npm test -- PATH… [FLAG…]   only these files or directories; flags go to ava
 import { spawn } from "node:child_process"
 import { readdirSync } from "node:fs"
@@ -41,6 +42,32 @@ const realStages = {
   // A Kubernetes cluster would slow down all other tests, so these run last.
   "Cluster tests": () => runAva(["test/e2e/cluster", twoFiles]),
 }
+const nightlyStages = {
+  liveness: () => runScript("test/simulation/cluster/liveness/nightly.ts"),
+  fleet: () => runScript("test/simulation/fleet/nightly.ts"),
+  "dead-nodes": () => runScript("test/simulation/actors/dead-nodes/nightly.ts"),
+  allocator: () => runScript("test/simulation/actors/allocator/nightly.ts"),
+  "bad-input": () => runScript("test/simulation/bad-input/nightly.ts"),
+  programs: () => runNode(["test/support/build-programs.ts"]),
+  "address-faults": () => runScript("test/e2e/address-faults/nightly.ts"),
+  "dhcp-servers": () => runScript("test/e2e/address-source/servers-nightly.ts"),
+  "dhcp-cluster": () => runScript("test/e2e/address-source/cluster-nightly.ts"),
+  diagnose: () => runScript("test/e2e/diagnose/nightly.ts"),
+  chaos: () => runScript("bin/troupe.mjs", "lab", "--name=nightly", "--script=chaos"),
+  "late-events": () => runScript("test/e2e/cluster/nightly.ts"),
+  "nftables-reject": () =>
+    runScript(
+      "dev-cluster/command.ts",
+      "--name=nightly",
+      "--proxy-mode=nftables",
+      "--firewall=reject",
+      "--script=demo",
+    ),
+  labs: realStages["Integration and lab tests"],
+  clusters: realStages["Cluster tests"],
+  kernel: () => runScript("test/kernel/run.ts"),
+}
+if (args[0] === "--nightly") env.TROUPE_TEST_NIGHTLY = "1"
 
 for (const [name, run] of Object.entries(selectStages())) {
   const [startMs, failedBefore] = [performance.now(), counts.failed]
@@ -58,11 +85,28 @@ function selectStages() {
   if (args.join() === "--all") return { ...quickStages, ...longStages, ...realStages }
   if (args.join() === "--long") return longStages
   if (args.join() === "--real") return realStages
+  if (args[0] === "--nightly") return selectNightly(args.slice(1))
   const hasPath = args.some((arg) => !arg.startsWith("-"))
   const limit = args.some((arg) => /^(-c|--concurrency)\b/.test(arg))
     ? []
     : [args.some((arg) => /test\/(integration|e2e)/.test(arg)) ? twoFiles : allCores]
   return { Tests: () => runAva([...(hasPath ? [] : ["test/unit"]), ...args, ...limit]) }
+}
+
+function selectNightly(names) {
+  const unknown = names.find((name) => !Object.hasOwn(nightlyStages, name))
+  if (unknown !== undefined) {
+    console.error(`There is no nightly stage "${unknown}". Available: ${Object.keys(nightlyStages).join(", ")}.`)
+    process.exit(2)
+  }
+  return names.length === 0 ? nightlyStages : Object.fromEntries(names.map((name) => [name, nightlyStages[name]]))
+}
+
+/** Runs a program that counts as one test. */
+async function runScript(...nodeArgs) {
+  const isOk = await runNode(nodeArgs, console.log)
+  if (isOk) counts.passed++
+  return isOk
 }
 
 /** Runs Node and passes each line of its output to `onLine`. Resolves to true if it exits with 0. */
