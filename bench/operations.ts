@@ -1,9 +1,9 @@
-// A month of a cluster's life in minutes: upgrade, crash, pause, carrier flap, API server restart, three kinds of reboot, and a
+// A month of a cluster's life in minutes: upgrade, roll-out, crash, pauses, carrier flap, API server restart, three kinds of reboot, and a
 // power loss. Counts what a client with open connections sees, for layer 2 and BGP at the same time. bench/README.md has the
 // method. Needs the prerequisites of `npm run cluster` and Debian's `conntrack`. One run of one program takes about 5 minutes:
 //
 //     node bin/with-node.mjs bench/operations.ts [--runs 1] [--programs troupe,metallb] [--metallb DIRECTORY] [--logs DIRECTORY]
-//         [--events upgrade,crash,pause,flap,api-restart,drain,reboot,shutdown,killall,power-loss]
+//         [--events upgrade,local-roll-out,crash,pause,long-pause,flap,api-restart,drain,reboot,shutdown,killall,power-loss]
 //
 // MetalLB is measured only with `--metallb`, a folder with its `controller` and `speaker`. It also needs
 // Debian's `frr`. `--logs` keeps the first failures of each event and the logs of the speakers.
@@ -44,6 +44,18 @@ const results: { event: string; protocol: string; program: string; report: Traff
 /** A site, and one address for each of `protocols`. */
 interface Services extends Site {
   readonly ips: readonly [string, string, string]
+  /** The same for Services with `externalTrafficPolicy: Local`. */
+  readonly localIps: readonly string[]
+}
+
+async function addLocalServices(cluster: DevCluster): Promise<readonly string[]> {
+  await cluster.apply([buildDemoDeployment(2, { name: "local", graceSeconds: 5 })])
+  const web = await addClusterService(cluster, "local-web")
+  const shop = await addClusterService(cluster, "local-shop", "routed")
+  const patch = JSON.stringify({ spec: { selector: { app: "local" }, externalTrafficPolicy: "Local" } })
+  await cluster.kubectl(["patch", "service", "local-web", "local-shop", "--patch", patch])
+  await cluster.kubectl(["rollout", "status", "deployment/local"])
+  return [web.ipv4, web.ipv6, shop.ipv4]
 }
 
 async function prepare(cluster: DevCluster, balancer: Balancer): Promise<Services> {
@@ -60,7 +72,8 @@ async function prepare(cluster: DevCluster, balancer: Balancer): Promise<Service
   await cluster.kubectl(["scale", "deployment/hello", "--replicas=2"])
   await cluster.kubectl(["rollout", "status", "deployment/hello"])
   await cluster.kubectl(["uncordon", node])
-  const services = { cluster, balancer, node, ips: [web.ipv4, web.ipv6, shop.ipv4] } as const
+  const localIps = await addLocalServices(cluster)
+  const services = { cluster, balancer, node, localIps, ips: [web.ipv4, web.ipv6, shop.ipv4] } as const
   for (const ip of services.ips) await actions.waitForHttpResponse(cluster, ip, 60_000)
   await waitForRecovery(services)
   return services
@@ -80,9 +93,10 @@ async function waitForRecovery(services: Services): Promise<void> {
 }
 
 async function measure(services: Services, program: string, event: string): Promise<void> {
-  const { cluster, node, ips } = services
+  const { cluster, node } = services
+  const ips = event === "local-roll-out" ? services.localIps : services.ips
   // A node that booted may have had requests before kube-proxy's rules. For two minutes, their source ports would fail in later events.
-  await cluster.inNode(node, "conntrack", ["--delete", "--reply-src", ips[2]])
+  await cluster.inNode(node, "conntrack", ["--delete", "--reply-src", services.ips[2]])
   const traffic = await trafficInNamespace(cluster.layout.client.namespace)(ips.map((ip) => ({ ip, port: 80 })))
   await setTimeout(1_000)
   const startMs = Date.now()

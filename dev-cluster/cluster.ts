@@ -10,8 +10,9 @@ import { getProgramPath, areProgramsBuilt } from "./programs/build.ts"
 import { type AdminClient, createAdminClient, succeeds } from "./administrator.ts"
 import { kubeProxyRoleBinding, startControlPlane } from "./control-plane.ts"
 import { startNamespaceProxy } from "./proxy.ts"
+import { installFirewalls } from "./firewall.ts"
 import { writeImages } from "./images.ts"
-import { type ClusterLayout, createClusterLayout, type NodeHost } from "./layout.ts"
+import { type ClusterLayout, createClusterLayout, type NodeHost, type NodeSettings } from "./layout.ts"
 import { buildClusterNetwork } from "./network.ts"
 import { defineNodeProgram, removeNodeCgroups } from "./node.ts"
 import { findFirstChildPid } from "./process.ts"
@@ -37,7 +38,7 @@ export interface DevCluster extends AdminClient {
   stop(): Promise<void>
 }
 
-export interface DevClusterOptions {
+export interface DevClusterOptions extends Partial<NodeSettings> {
   readonly name?: string
   readonly nodes?: number
   /** If true, etcd and the control plane run on each of the first three nodes. */
@@ -59,7 +60,7 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
   const awaitUnlessStopped = <T>(work: Promise<T>): Promise<T> => abortable(options.stopped, work)
   if (!areProgramsBuilt()) onProgress("building Kubernetes (first run only, about ten minutes) …")
   const programs = path.dirname(await awaitUnlessStopped(getProgramPath("kubelet")))
-  const layout = createClusterLayout(name, nodes)
+  const layout = createClusterLayout(name, nodes, options)
   await lockLab(layout)
   const undo: (() => Promise<void> | void)[] = [
     async () => {
@@ -71,6 +72,7 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
   try {
     removeNodeCgroups(layout)
     await buildClusterNetwork(layout)
+    await installFirewalls(layout, stacked ? layout.nodes.slice(0, 3) : [layout.controlPlane])
     onProgress("created the virtual network with a switch, a client and a router")
 
     const processes = createProcessSupervisor(layout.directory, {

@@ -1,5 +1,5 @@
 import path from "node:path"
-import { Command } from "commander"
+import { Command, Option } from "commander"
 import { UserError } from "../common/user-error.ts"
 import { waitForArpReply, type DualStackAddresses } from "../lab/actions.ts"
 import { runScript } from "../lab/command.ts"
@@ -10,11 +10,12 @@ import { parseKeys } from "../ui/terminal/terminal.ts"
 import { getProgramPath } from "./programs/build.ts"
 import { type DevCluster, startCluster } from "./cluster.ts"
 import { runClusterDemo } from "./demo.ts"
+import { firewalls, type NodeSettings, proxyModes } from "./layout.ts"
 import { findMissingRequirements } from "./requirements.ts"
 import { stackedPackages } from "./stacked.ts"
 import { addClusterService, buildDemoDeployment, configureCluster, installTroupe, speakerDaemonSet } from "./troupe.ts"
 
-interface Options {
+interface Options extends NodeSettings {
   readonly name: string
   readonly nodes: string
   readonly stacked?: boolean
@@ -24,7 +25,8 @@ interface Options {
 }
 
 /** Runs `npm run cluster`, always cleans up, and returns the exit code. */
-async function runClusterCommand({ name, nodes, stacked = false, script, troupe }: Options): Promise<number> {
+async function runClusterCommand(options: Options): Promise<number> {
+  const { name, nodes, stacked = false, proxyMode, firewall, script, troupe } = options
   if (!isLabName(name))
     throw new UserError(`--name must start with a letter and have at most 31 lowercase letters, digits and dashes`)
   if (!/^[1-9]$/.test(nodes)) throw new UserError("--nodes must be a number from 1 to 9.")
@@ -48,6 +50,8 @@ async function runClusterCommand({ name, nodes, stacked = false, script, troupe 
       name,
       nodes: Number(nodes),
       stacked,
+      proxyMode,
+      firewall,
       onProgress: report,
       stopped: stopped.signal,
     })
@@ -178,6 +182,12 @@ const commandLine = new Command("npm run cluster --")
   .option("--name <name>", "Name of the cluster. Clusters with different names can run at the same time", "cluster")
   .option("--nodes <n>", "Number of nodes, 1 to 9", "3")
   .option("--stacked", "Run etcd and the control plane on cluster nodes 1 to 3 instead of on a separate host")
+  .addOption(new Option("--proxy-mode <mode>", "Mode of kube-proxy").choices(proxyModes).default("iptables"))
+  .addOption(
+    new Option("--firewall <policy>", "What a node does with packets to closed ports")
+      .choices(firewalls)
+      .default("drop"),
+  )
   .option("--no-troupe", "Start the Kubernetes cluster without installing Troupe")
   .option("--script <name>", "Run a scenario unattended, and exit 0 if every step passes (available: demo)")
   .showHelpAfterError()

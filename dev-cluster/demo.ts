@@ -41,9 +41,13 @@ export async function waitForAllBackends(cluster: DevCluster, ip: string): Promi
   // A SYN that precedes kube-proxy's rule leaves a conntrack entry without DNAT. For two minutes, a connection from the same
   // port then circles between node and router, and fails with EHOSTUNREACH.
   const family = ip.includes(":") ? "ip6" : "ip"
+  const [list, rule] =
+    cluster.layout.proxyMode === "iptables"
+      ? [`${family}tables-save -t nat`, `-d ${ip}/`]
+      : [`nft list map ${family} kube-proxy service-ips`, `${ip} . `]
   for (const node of cluster.layout.nodes)
     await pollUntil(`waiting for kube-proxy on ${node.name} to forward ${ip}`, 60_000, async () =>
-      (await runShellOnHost(node, `nft list map ${family} kube-proxy service-ips || true`)).includes(`${ip} . `),
+      (await runShellOnHost(node, `${list} || true`)).includes(rule),
     )
   const nodes = cluster.layout.nodes.map(({ name }) => name)
   const responders = new Set<string>()

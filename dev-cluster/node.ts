@@ -42,6 +42,7 @@ export function defineNodeProgram(
     DIRECTORY: cluster.directory,
     PROGRAMS: binariesDirectory,
     IMAGES: imageDirectory,
+    PROXY_MODE: cluster.proxyMode,
   }
   const variables = Object.entries(environment).map(([name, value]) => `${name}=${value}`)
   // The returned command boots the dev cluster node. To stop everything on that node, kill the command's process.
@@ -57,6 +58,8 @@ const buildCniConfig = ({ podCidrs }: NodeHost) => ({
       type: "bridge",
       bridge: "cni0",
       isGateway: true,
+      // VXLAN takes 50 bytes.
+      mtu: 1450,
       // Hairpin mode lets a Pod reach itself through its own Service.
       hairpinMode: true,
       ipam: {

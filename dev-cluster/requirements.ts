@@ -12,6 +12,7 @@ const packages = {
   containerd: "containerd",
   runc: "runc",
   nft: "nftables",
+  iptables: "iptables",
   bird: "bird2",
   "/usr/lib/cni/bridge": "containernetworking-plugins",
 }

@@ -30,12 +30,13 @@ export async function routeApiTraffic(cluster: ClusterLayout, sourceHost: Host, 
   await runShellOnHost(sourceHost, `nft 'add table ip balancer; flush table ip balancer; ${table}'`)
 }
 
+/** A shell command that deletes kube-proxy's rules in either mode. The firewall and the overlay stay. */
+export const deleteProxyRules =
+  "for table in kube-proxy nat filter mangle; do nft delete table ip $table; nft delete table ip6 $table; done; true"
+
 /** Clears a node's sockets, conntrack entries and kube-proxy rules, as a reboot would. Killing processes leaves these behind. */
 export async function resetNetworkState(host: Host): Promise<void> {
-  await runShellOnHost(
-    host,
-    "ss --kill --tcp; nft delete table ip kube-proxy; nft delete table ip6 kube-proxy; ! command -v conntrack || conntrack --flush",
-  )
+  await runShellOnHost(host, `ss --kill --tcp; ${deleteProxyRules}; ! command -v conntrack || conntrack --flush`)
 }
 
 /** Returns the etcd flags for `host` in the etcd cluster formed by `members`. The timers keep their defaults. */

@@ -45,21 +45,28 @@ export async function configureCluster(cluster: DevCluster): Promise<void> {
   await cluster.apply(buildLabConfiguration(cluster.layout))
 }
 
+/** After SIGTERM it closes each connection with its next response, as web servers do. */
+const demoServer = `let isStopping = false
+process.on("SIGTERM", () => (isStopping = true))
+require("node:http").createServer((_, answer) => {
+  if (isStopping) answer.setHeader("Connection", "close")
+  answer.end(process.env.NODE)
+}).listen(80, "::")`
+
 /** Returns a Deployment of web servers, one per node, that respond with their node's name. */
-export function buildDemoDeployment(replicas: number): LabObject {
-  const script = `require("node:http").createServer((_, answer) => answer.end(process.env.NODE)).listen(80, "::")`
-  const labels = { app: "hello" }
+export function buildDemoDeployment(replicas: number, { name = "hello", graceSeconds = 1 } = {}): LabObject {
+  const labels = { app: name }
   return {
     apiVersion: "apps/v1",
     kind: "Deployment",
-    metadata: { name: "hello", namespace: "default" },
+    metadata: { name, namespace: "default" },
     spec: {
       replicas,
       selector: { matchLabels: labels },
       template: {
         metadata: { labels },
         spec: {
-          terminationGracePeriodSeconds: 1,
+          terminationGracePeriodSeconds: graceSeconds,
           topologySpreadConstraints: [
             {
               maxSkew: 1,
@@ -76,7 +83,7 @@ export function buildDemoDeployment(replicas: number): LabObject {
             {
               name: "hello",
               image: getImageName(),
-              command: ["/bin/node", "--eval", script],
+              command: ["/bin/node", "--eval", demoServer],
               env: [{ name: "NODE", valueFrom: { fieldRef: { fieldPath: "spec.nodeName" } } }],
               // Without a request, a starting speaker on a busy machine starves the server for seconds.
               resources: { requests: { cpu: "200m" } },

@@ -2,7 +2,7 @@ import { setTimeout } from "node:timers/promises"
 import { succeeds } from "../../dev-cluster/administrator.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { freezeNode } from "../../dev-cluster/node.ts"
-import { runShellOnHost } from "../../dev-cluster/stacked.ts"
+import { deleteProxyRules, runShellOnHost } from "../../dev-cluster/stacked.ts"
 import { waitForSpeakers } from "../../dev-cluster/troupe.ts"
 import { systemNamespace } from "../../lab/objects.ts"
 import { readRouterRoutes } from "../../lab/router.ts"
@@ -32,20 +32,18 @@ export const events = {
     await cluster.kubectl(["--namespace", systemNamespace, "rollout", "restart", ...workloads])
     await waitForSpeakers(cluster)
   },
+  async "local-roll-out"({ cluster }) {
+    await cluster.kubectl(["rollout", "restart", "deployment/local"])
+    await cluster.kubectl(["rollout", "status", "deployment/local"], { timeoutMs: 120_000 })
+  },
   async crash(site) {
     const readPid = async () => /pid=(\d+)/.exec(await inNode(site, "ss -Hltnp 'sport = :7946'"))?.[1]
     const pid = await pollUntil("waiting for the speaker's gossip port", 10_000, readPid)
     await inNode(site, `kill -s KILL ${pid}`)
     await pollUntil("waiting for a new speaker", 120_000, async () => ((await readPid()) ?? pid) !== pid, 500)
   },
-  async pause(site) {
-    // The kernel of a paused machine does not answer either, but its link stays up. The set's timeout ends the silence on time.
-    const rules = `add table bridge pause; delete table bridge pause; table bridge pause {
-      set ports { type ifname; flags timeout; elements = { "${site.node}" timeout 1s }; }
-      chain forward { type filter hook forward priority 0; iifname @ports drop; oifname @ports drop; }; }`
-    await inSwitch(site, `echo '${rules}' | nft --file -`)
-    freezeNode(site.cluster.layout, site.node, 1_000)
-  },
+  pause: (site) => pause(site, 1),
+  "long-pause": (site) => pause(site, 3),
   async flap(site) {
     await inSwitch(site, `ip link set ${site.node} down && sleep 0.7 && ip link set ${site.node} up`)
   },
@@ -86,12 +84,21 @@ export const events = {
   },
   // What k3s-killall.sh does. The kernel goes on answering, but forwards nothing.
   async killall(site) {
-    await inNode(site, `${signalProcesses("KILL", '[ "$name" != sh ]')}; nft flush ruleset`)
+    await inNode(site, `${signalProcesses("KILL", '[ "$name" != sh ]')}; ${deleteProxyRules}`)
     await setTimeout(2 * offMs)
     await powerCycle(site)
   },
   "power-loss": powerCycle,
 } satisfies Record<string, (site: Site) => Promise<void>>
+
+async function pause(site: Site, seconds: number): Promise<void> {
+  // The kernel of a paused machine does not answer either, but its link stays up. The set's timeout ends the silence on time.
+  const rules = `add table bridge pause; delete table bridge pause; table bridge pause {
+    set ports { type ifname; flags timeout; elements = { "${site.node}" timeout ${seconds}s }; }
+    chain forward { type filter hook forward priority 0; iifname @ports drop; oifname @ports drop; }; }`
+  await inSwitch(site, `echo '${rules}' | nft --file -`)
+  freezeNode(site.cluster.layout, site.node, seconds * 1_000)
+}
 
 /** Sends SIGTERM as systemd does: to the services and the containers, but not yet to the containers' shims. */
 async function reboot(site: Site): Promise<void> {

@@ -1,6 +1,5 @@
 apiVersion: kubeproxy.config.k8s.io/v1alpha1
 kind: KubeProxyConfiguration
-mode: nftables
 clientConnection: { kubeconfig: /run/node/kube-proxy.kubeconfig }
 bindAddress: 0.0.0.0
 detectLocalMode: BridgeInterface

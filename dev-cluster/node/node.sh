@@ -9,6 +9,7 @@
 #   DIRECTORY   of the cluster: kubeconfigs and logs
 #   PROGRAMS    directory of kubelet, kube-proxy and pause
 #   IMAGES      directory of image archives: there is no registry
+#   PROXY_MODE  of kube-proxy: iptables or nftables
 set -eu
 
 # Put the system's directories first, because npm adds another program named nft to the PATH.
@@ -102,7 +103,8 @@ inside() {
   until [ -e /run/node/kubeconfig ]; do sleep 0.1; done
   "$PROGRAMS/kubelet" --config="$here/kubelet.yaml" --kubeconfig=/run/node/kubeconfig \
     --hostname-override="$NAME" --node-ip="$ADDRESSES" >>"$log-kubelet.log" 2>&1 &
-  "$PROGRAMS/kube-proxy" --config="$here/kube-proxy.yaml" --hostname-override="$NAME" >>"$log-kube-proxy.log" 2>&1 &
+  { cat "$here/kube-proxy.yaml" && echo "mode: $PROXY_MODE"; } >/run/kube-proxy.yaml
+  "$PROGRAMS/kube-proxy" --config=/run/kube-proxy.yaml --hostname-override="$NAME" >>"$log-kube-proxy.log" 2>&1 &
   # As PID 1, pause reaps orphaned processes, such as containerd's shims.
   exec "$PROGRAMS/pause"
 }

@@ -3,13 +3,14 @@
 import assert from "node:assert/strict"
 import { setTimeout as sleep } from "node:timers/promises"
 import { startCluster } from "../../../dev-cluster/cluster.ts"
+import { setPodRoutes } from "../../../dev-cluster/network.ts"
 import { startPollingClient } from "../../../dev-cluster/polling-client.ts"
 import { addClusterService, buildDemoDeployment, installTroupe, restartSpeakers } from "../../../dev-cluster/troupe.ts"
 import { waitForArpReply, waitForEcmpRoute, waitForNodeReply, waitForRoute } from "../../../lab/actions.ts"
 import type { Host } from "../../../lab/layout.ts"
 import { buildLabConfiguration } from "../../../lab/objects.ts"
 import { readKernelNextHops } from "../../../lab/router.ts"
-import { runIpBatch, runProgram } from "../../../lab/run.ts"
+import { runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 
 const log = (line: string) => console.log(`${(performance.now() / 1000).toFixed(0).padStart(4)} s  ${line}`)
@@ -39,18 +40,10 @@ async function bootLate(web: string, shop: string): Promise<void> {
   const host = layout.nodes.find(({ name }) => name === leader)
   assert(host)
   const others = layout.nodes.filter((node) => node !== host)
-  const setPodRoutes = (verb: string) =>
-    runIpBatch(
-      host.namespace,
-      others.flatMap(({ podCidrs, address, address6 }) => [
-        `route ${verb} ${podCidrs.ipv4} via ${address}`,
-        `route ${verb} ${podCidrs.ipv6} via ${address6}`,
-      ]),
-    )
   await cluster.kubectl(["cordon", leader])
   await cluster.kubectl(["delete", "pods", "--selector=app=hello", `--field-selector=spec.nodeName=${leader}`])
   await cluster.powerOff(leader)
-  await setPodRoutes("del")
+  await setPodRoutes(layout, host, "del")
   await waitForArpReply(cluster, web, { not: leader })
   await waitForEcmpRoute(
     cluster,
@@ -65,7 +58,7 @@ async function bootLate(web: string, shop: string): Promise<void> {
       assert(!(await readKernelNextHops(layout, `${shop}/32`)).includes(host.address))
       assert.notEqual(await waitForArpReply(cluster, web), leader)
     }
-    await setPodRoutes("add")
+    await setPodRoutes(layout, host, "add")
     await waitForEcmpRoute(cluster, `${shop}/32`, names)
     await waitForNodeReply(cluster, web, leader)
     log(`${leader} has its Pod routes, and serves both addresses again`)
