@@ -26,7 +26,7 @@ import { apiActor } from "./api.ts"
 import type { BfdCommand } from "./bfd/messages.ts"
 import type { PeeringThreadName, ThreadDemand, PeersCommand, PeersStatus } from "./peers/messages.ts"
 import { peersActor } from "./peers/peers.ts"
-import { nodeWatchActor, type NodeWatchMessage, type NodeProbePorts } from "./node-watch/node-watch.ts"
+import { nodeWatchActor, type NodeWatchMessage } from "./node-watch/node-watch.ts"
 import type { ObserverRequest, ProbeCommand } from "./probe/messages.ts"
 import { probeActor } from "./probe/probe.ts"
 import type { PasswordReader } from "./peers/sessions.ts"
@@ -61,8 +61,8 @@ export interface SpeakerConfig
   readonly frr?: { readonly mode: "frr" | "frr-k8s"; readonly secrets: PasswordReader }
   /** The optional external store that reveals when two nodes announce one address (split brain). */
   readonly witness?: WitnessStore
-  /** The TCP ports on which this speaker checks that other nodes are alive. Requires gossip. Absent if nodes are not checked. */
-  readonly nodeWatch?: NodeProbePorts
+  /** The port on which this speaker checks that other nodes are alive. Requires gossip. Absent if nodes are not checked. */
+  readonly nodeWatch?: { readonly gossipPort: number }
   /** The label selector of the speaker Pods. This speaker contacts those Pods to join the gossip cluster. */
   readonly memberlistLabels?: string
 }
@@ -197,7 +197,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
           api,
           gossip,
           layer2,
-          ports: config.nodeWatch,
+          gossipPort: config.nodeWatch.gossipPort,
           detectionMs: config.livenessConfig?.detectionMs ?? 0,
         },
       })

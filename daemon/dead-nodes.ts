@@ -9,7 +9,7 @@ import { type MetricsExporter, toSingleSample } from "./metrics/exporter.ts"
  * Parses the `--dead-node-*` flags.
  * @throws {UserError} if one is invalid.
  */
-export function readDeadNodeOptions(flags: ControllerFlags): Pick<DeadNodesConfig, "shouldFence" | "limits"> {
+export function readDeadNodeOptions(flags: ControllerFlags): Omit<DeadNodesConfig, "api" | "isLeader"> {
   const mode = flags.text("dead-node-endpoints")
   if (mode !== "report" && mode !== "fence")
     throw new UserError(
@@ -19,7 +19,13 @@ export function readDeadNodeOptions(flags: ControllerFlags): Pick<DeadNodesConfi
   const afterMs = parseDurationMs(after)
   if (afterMs === undefined || afterMs < 0)
     throw new UserError(`--dead-node-after must be a duration such as 5s, got ${JSON.stringify(after)}`)
-  return { shouldFence: mode === "fence", limits: { afterMs, atOnce: flags.number("dead-node-limit") } }
+  return {
+    shouldFence: mode === "fence",
+    limits: { afterMs, atOnce: flags.number("dead-node-limit") },
+    // The speakers have the same metrics port. Firewalls open it to Pods, and it answers if only gossip is blocked.
+    probePorts: [flags.number("ml-bindport"), flags.number("port")].filter((port) => port > 0),
+    nodeName: flags.text("node-name") || undefined,
+  }
 }
 
 /** Exports the metrics about nodes that the controller considers dead. Does nothing if `status` is undefined. */

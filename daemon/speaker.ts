@@ -18,7 +18,6 @@ import { chaosAccount } from "../kubernetes/client/connection/debug-token.ts"
 import { createAccessCheck } from "../kubernetes/client/connection/access.ts"
 import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
 import { watchPodDeletion } from "../kubernetes/client/writers/own-pod.ts"
-import { kubeletPort } from "../common/host-network.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { createRealEnvironment } from "../supervision/real-environment.ts"
 import type { ActorRef } from "../supervision/reference.ts"
@@ -150,7 +149,7 @@ export async function runSpeaker(context: DaemonContext<SpeakerFlags>): Promise<
     witness,
     memberlistLabels: gossip ? flags.text("ml-labels") : undefined,
     history: history.ref,
-    nodeWatch: gossip && getProbePorts(flags, gossip.bindPort),
+    nodeWatch: gossip && { gossipPort: gossip.bindPort ?? 7946 },
   })
   const entries = context.simulation?.inlineThreads(config.threads) ?? config.threads
   system.spawn({ id: "speaker", actor: speakerActor, config: { ...config, threads: entries } })
@@ -267,17 +266,6 @@ export async function runSpeaker(context: DaemonContext<SpeakerFlags>): Promise<
     await cluster.close()
   }
 }
-
-/**
- * Returns the TCP ports to probe to check that another node is alive.
- * A closed port works too, because a TCP reset is an answer.
- */
-const getProbePorts = (flags: SpeakerFlags, gossipPort = 7946) => ({
-  /** The TCP port that this speaker probes periodically to check that another node is up. */
-  routine: flags.number("health-probe-port") || 17_472,
-  /** Extra TCP ports to try when a node does not answer. */
-  others: [gossipPort, kubeletPort],
-})
 
 const createThreadEntry = (name: Parameters<typeof getThreadModule>[0], config: unknown) =>
   ({ kind: "module", url: getThreadModule(name), config }) as const

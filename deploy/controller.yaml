@@ -63,6 +63,10 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
+            - name: TROUPE_NODE_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: spec.nodeName
             - name: METALLB_ML_SECRET_NAME
               value: memberlist
             - name: METALLB_DEPLOYMENT

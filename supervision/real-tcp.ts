@@ -141,6 +141,9 @@ const addMinimumTtl = (
   setMinimumTtl: NonNullable<TcpConnection["setMinimumTtl"]>,
 ): TcpConnection => Object.assign(Object.create(connection) as TcpConnection, { setMinimumTtl })
 
+/** Linux's default limit. Other nodes' probes could fill Node's default of 511 within a minute while a speaker hangs. */
+const backlog = 4096
+
 /** Listens with Node's own sockets. Any socket option fails with ENOTSUP. */
 export const listenTcp: SocketApi["listenTcp"] = (options, callbacks) =>
   new Promise((resolve) => {
@@ -161,7 +164,7 @@ export const listenTcp: SocketApi["listenTcp"] = (options, callbacks) =>
       resolve(ok({ local: { address: local.address, port: local.port }, close: () => void server.close() }))
     }
     try {
-      server.listen({ port: options.port, host: options.address }, onListening)
+      server.listen({ port: options.port, host: options.address, backlog }, onListening)
     } catch (error) {
       resolve(err(toNetworkError(error)))
     }

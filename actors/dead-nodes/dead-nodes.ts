@@ -1,4 +1,3 @@
-import { kubeletPort } from "../../common/host-network.ts"
 import { setOrDelete } from "../../common/collections.ts"
 import type { ClusterApi, ParsedSilentNodeReport } from "../../config/cluster-api.ts"
 import type { ParsedNode } from "../../config/objects.ts"
@@ -22,6 +21,10 @@ export interface DeadNodesConfig {
   /** If true, the Pods of a dead node are marked not ready. Otherwise the node is only reported. */
   readonly shouldFence: boolean
   readonly limits: DeadNodeLimits
+  /** The TCP ports at which a reported node is probed. An accepted or a refused connection proves that it is alive. */
+  readonly probePorts: readonly number[]
+  /** The node on which this controller runs, if known. */
+  readonly nodeName: string | undefined
   /** Returns true if this controller is the leader. Only the leader records Events. */
   readonly isLeader: () => boolean
 }
@@ -111,8 +114,6 @@ const readLeaseEveryMs = 2_000
 const probeEveryMs = 1_000
 /** The timeout of the controller's own probe of a node. It covers two attempts, because a packet may be lost. */
 const probeTimeoutMs = 100
-/** The TCP ports to probe: the kubelet's and the speaker's. An accepted or a refused connection proves that the node is alive. */
-const probePorts = [kubeletPort, 17_472]
 const component = "metallb-controller"
 
 /**
@@ -288,12 +289,13 @@ function startProbe(state: DeadNodesState, node: string, context: ActorContext<M
   context.timers.set(`no answer ${node}`, probeTimeoutMs, { kind: "probe-result", node, answers: "no" })
 }
 
-function probeNode({ nodes }: DeadNodesState, node: string, context: ActorContext<Message>): void {
+function probeNode({ nodes, config }: DeadNodesState, node: string, context: ActorContext<Message>): void {
+  const onReply = () => context.send(context.self, { kind: "probe-result", node, answers: "yes" })
+  // A Pod's packets to its own node are not masqueraded, so a firewall that admits only nodes would drop them.
+  if (node === config.nodeName) return onReply()
   for (const address of nodes.get(node)?.internalIPs ?? [])
-    for (const port of probePorts)
-      probeNodeByTcp(context.environment.network, { address, port, timeoutMs: probeTimeoutMs }, () =>
-        context.send(context.self, { kind: "probe-result", node, answers: "yes" }),
-      )
+    for (const port of config.probePorts)
+      probeNodeByTcp(context.environment.network, { address, port, timeoutMs: probeTimeoutMs }, onReply)
 }
 
 /** Records whether a node answered a TCP probe. `yes` replaces `no`, because a reply can arrive after the probe timed out. */

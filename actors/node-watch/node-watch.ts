@@ -19,23 +19,16 @@ import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { type ApiMessage, apiActor } from "../api.ts"
 import type { Layer2Command, NodeHeartbeatReport } from "../layer2/messages.ts"
-import { probeNodeByTcp } from "./tcp-probe.ts"
+import { GossipPortProber } from "./tcp-probe.ts"
 
 export interface NodeWatchConfig {
   readonly nodeName: string
   readonly api: ClusterApi
   readonly gossip: ActorRef<GossipCommand>
   readonly layer2: ActorRef<Layer2Command>
-  readonly ports: NodeProbePorts
+  /** The only port that is probed, because a host firewall may admit no other. */
+  readonly gossipPort: number
   readonly detectionMs: number
-}
-
-/** The TCP ports on which other nodes are probed. A refused connection counts as a reply. */
-export interface NodeProbePorts {
-  /** The TCP port for the routine, periodic check that another node is up. The port need not be open. */
-  readonly routine: number
-  /** Additional TCP ports to try when a node seems unresponsive: the gossip port and the kubelet port. */
-  readonly others: readonly number[]
 }
 
 /** The layer 2 thread has started or restarted, and needs a new subscription. */
@@ -49,7 +42,7 @@ type Message =
   | NodeHeartbeatReport
   | { readonly kind: "start-round" }
   | { readonly kind: "retry-probes"; readonly round: number }
-  | { readonly kind: "reply"; readonly round: number; readonly node: string; readonly port?: number }
+  | { readonly kind: "reply"; readonly round: number; readonly node: string }
   | { readonly kind: "round-timeout"; readonly round: number }
   | VerifyResult
 
@@ -66,8 +59,7 @@ interface NodeWatchState {
   round: number
   requestedAtMs: number
   answered: Set<string>
-  /** The TCP port on which each node last answered a probe. Later probes prefer this port, as a firewall may block others. */
-  readonly portOf: Map<string, number>
+  readonly prober: GossipPortProber
 }
 
 /**
@@ -94,7 +86,7 @@ export const nodeWatchActor: Actor<NodeWatchConfig, NodeWatchState, Message> = {
       round: 0,
       requestedAtMs: 0,
       answered: new Set(),
-      portOf: new Map(),
+      prober: new GossipPortProber(context.environment.network),
     }
   },
   receive(state, message, context) {
@@ -117,7 +109,6 @@ export const nodeWatchActor: Actor<NodeWatchConfig, NodeWatchState, Message> = {
         if (message.round === state.round) sendProbes(state, context)
         return state
       case "reply":
-        if (message.port !== undefined && state.nodes.has(message.node)) state.portOf.set(message.node, message.port)
         onReply(state, message.round, message.node, context)
         return state
       case "verified":
@@ -146,7 +137,7 @@ function onNodeChanged(
 ) {
   const { nodes, config } = state
   setOrDelete(nodes, name, node)
-  if (node === undefined) state.portOf.delete(name)
+  if (node === undefined) state.prober.forget(name)
   // NotReady nodes are not probed, because Kubernetes has already marked their endpoints as not ready.
   const probed = [...nodes].flatMap(([key, node]) =>
     hasNotReadyTaint(node) || node.internalIPs.length === 0 ? [] : key,
@@ -208,21 +199,18 @@ function startRound(state: NodeWatchState, context: ActorContext<Message>): void
 }
 
 function sendProbes(
-  { config, nodes, probeRound, answered, portOf, round }: NodeWatchState,
+  { config, nodes, probeRound, answered, prober, round }: NodeWatchState,
   context: ActorContext<Message>,
 ) {
   if (probeRound === undefined) return
-  const { routine, others } = config.ports
   for (const name of probeRound.nodes) {
     const node = nodes.get(name)
     if (node === undefined || answered.has(name)) continue
-    const known = portOf.get(name) ?? routine
-    const ports = probeRound.isThorough ? [known, ...[routine, ...others].filter((port) => port !== known)] : [known]
-    for (const address of node.internalIPs)
-      for (const port of ports)
-        probeNodeByTcp(context.environment.network, { address, port, timeoutMs: nodeProbeTimeoutMs }, () =>
-          context.send(context.self, { kind: "reply", round, node: name, port }),
-        )
+    // Gossip uses a node's first address, so a firewall may admit only that family.
+    for (const address of probeRound.isThorough ? node.internalIPs : node.internalIPs.slice(0, 1))
+      prober.probe(name, { address, port: config.gossipPort, timeoutMs: nodeProbeTimeoutMs }, () =>
+        context.send(context.self, { kind: "reply", round, node: name }),
+      )
     if (!probeRound.isThorough) continue
     // Gossip pings the node too, directly and through other members.
     const verify = { kind: "verify", name, timeoutMs: nodeProbeTimeoutMs - probeRetryMs } as const
@@ -243,7 +231,13 @@ function endRound(state: NodeWatchState, context: ActorContext<Message>): void {
   context.timers.cancel("retry-probes")
   // Late replies are ignored.
   state.probeRound = undefined
-  const answers: ProbeRoundResult = { probeRound, answered, requestedAtMs, nowMs: getNowMs(context) }
+  const answers: ProbeRoundResult = {
+    probeRound,
+    answered,
+    stalled: state.prober.stalled,
+    requestedAtMs,
+    nowMs: getNowMs(context),
+  }
   const { report, ...updated } = applyProbeResults(state.watch, answers)
   state.watch = updated.schedule
   const wallMs = context.environment.clock.wallMs()

@@ -24,8 +24,8 @@ export interface NodeWatchSchedule {
 export interface ProbeRound {
   readonly nodes: readonly string[]
   /**
-   * If true, each node is probed on several TCP ports and pinged through gossip, with one retry. If false, each node is
-   * probed once, on one TCP port.
+   * If true, each node is probed at all its addresses and pinged through gossip, with one retry. If false, each node is
+   * probed once, at one address.
    */
   readonly isThorough: boolean
   readonly inMs: number
@@ -34,6 +34,8 @@ export interface ProbeRound {
 export interface ProbeRoundResult {
   readonly probeRound: ProbeRound
   readonly answered: ReadonlySet<string>
+  /** The nodes whose speaker hangs. Their kernel may drop probes, so their silence proves nothing. */
+  readonly stalled: ReadonlySet<string>
   readonly requestedAtMs: number
   readonly nowMs: number
 }
@@ -174,12 +176,12 @@ export function applyProbeResults(
   previous: NodeWatchSchedule,
   roundResult: ProbeRoundResult,
 ): UpdatedNodeProbeSchedule & { readonly report?: NodeSilence } {
-  const { probeRound, answered, requestedAtMs, nowMs } = roundResult
+  const { probeRound, answered, stalled, requestedAtMs, nowMs } = roundResult
   const { nodes, isThorough } = probeRound
   const answeredMs = new Map(previous.answeredMs)
   for (const node of nodes) if (answered.has(node)) answeredMs.set(node, nowMs)
   const isLate = nowMs - requestedAtMs > nodeProbeTimeoutMs + maxLatenessMs
-  const silent = nodes.filter((node) => !answered.has(node) && answeredMs.has(node))
+  const silent = nodes.filter((node) => !answered.has(node) && answeredMs.has(node) && !stalled.has(node))
   const probedAllMs = nodes.length >= Math.min(previous.others.length, maxProbed) ? nowMs : previous.probedAllMs
   const schedule = { ...previous, answeredMs, probedAllMs }
   if (!isThorough || isLate) {
@@ -196,7 +198,8 @@ export function applyProbeResults(
   const limitMs = requestedAtMs + probeRetryMs - previous.detectionMs
   const silentForMs = new Map(
     [...silentSinceMs].flatMap(([node, sinceMs]) =>
-      sinceMs <= limitMs ? [[node, nowMs - sinceMs - previous.detectionMs]] : [],
+      // A node that answers heartbeats is alive, even if a firewall has closed its gossip port.
+      sinceMs <= limitMs && !previous.responsive.has(node) ? [[node, nowMs - sinceMs - previous.detectionMs]] : [],
     ),
   )
   const after = { ...schedule, silentSinceMs, hasReported: silentForMs.size > 0 }

@@ -118,6 +118,13 @@ const controllerOnly = defineFlags([
     help: "Maximum number of nodes that the controller treats as dead at a time (see --dead-node-endpoints). The limit never exceeds a third of all nodes.",
   },
   {
+    name: "ml-bindport",
+    default: 7946,
+    help: "The speakers' gossip port. The controller probes it, and --port, before it declares a node dead.",
+  },
+  // With METALLB_NODE_NAME, the image would start a speaker.
+  { name: "node-name", env: "TROUPE_NODE_NAME", help: "Name of this Pod's node, which it never declares dead." },
+  {
     name: "webhook-mode",
     default: "enabled",
     help: "Whether to serve webhooks: enabled, disabled, or onlywebhook (serve webhooks but assign no addresses).",

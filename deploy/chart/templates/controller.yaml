@@ -65,6 +65,9 @@ spec:
             {{- if eq .Values.controller.deadNodes "fence" }}
             - --dead-node-endpoints=fence
             {{- end }}
+            {{- if ne (toString .Values.speaker.memberlist.mlBindPort) "7946" }}
+            - --ml-bindport={{ .Values.speaker.memberlist.mlBindPort }}
+            {{- end }}
             {{- if include "troupe.resources" . }}
             - --resources-secret={{ $fullName }}-resources
             {{- end }}
@@ -76,6 +79,10 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
+            - name: TROUPE_NODE_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: spec.nodeName
             {{- if or .Values.speaker.frr.enabled .Values.frrk8s.external }}
             - name: METALLB_BGP_TYPE
               value: {{ .Values.speaker.frr.enabled | ternary "frr" "frr-k8s" }}

@@ -31,9 +31,10 @@ spec:
   egress:
     - ports:
         - port: {{ .Values.networkpolicies.apiPort }}
-    {{- /* Kubelets: the controller probes nodes that speakers report as silent. */}}
+    {{- /* The controller probes nodes that speakers report as silent. */}}
     - ports:
-        - port: 10250
+        - port: {{ .Values.speaker.memberlist.mlBindPort }}
+        - port: {{ .Values.prometheus.metricsPort }}
   ingress:
     - ports:
         - port: metricshttps

@@ -377,6 +377,7 @@
     - "DaemonSet metallb-speaker: pod.containers[speaker].env[METALLB_ML_BIND_PORT].value 7000, was 7946"
     - "DaemonSet metallb-speaker: pod.containers[speaker].ports[memberlist-tcp].containerPort 7000, was 7946"
     - "DaemonSet metallb-speaker: pod.containers[speaker].ports[memberlist-udp].containerPort 7000, was 7946"
+    - "Deployment metallb-controller: pod.containers[controller].args --ml-bindport=7000 new"
 - values: {speaker: {memberlist: {mlBindAddrOverride: 192.0.2.1}}}
   changes:
     - "DaemonSet metallb-speaker: pod.containers[speaker].env[METALLB_ML_BIND_ADDR].value 192.0.2.1 new"

@@ -5,6 +5,7 @@ import { nodeWatchActor } from "../../../actors/node-watch/node-watch.ts"
 import type { GossipCommand } from "../../../cluster/messages.ts"
 import type { ClusterApi, SilentNodeReport } from "../../../config/cluster-api.ts"
 import type { Actor } from "../../../supervision/actor.ts"
+import type { Environment, SocketApi } from "../../../supervision/environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { simulate } from "../../../supervision/simulator/environment.ts"
 import { startActorSystem } from "../../../supervision/system.ts"
@@ -13,6 +14,7 @@ import { memoryLog } from "../kubernetes/client/fake-api.ts"
 import { MemoryClusterApi } from "../memory-cluster-api.ts"
 
 const unreachable = { key: "node.kubernetes.io/unreachable", value: "", effect: "NoSchedule" }
+const gossipPort = 7946
 const leaseEveryMs = 10_000
 const graceMs = 40_000
 const startMs = Date.UTC(2026, 0, 1)
@@ -45,7 +47,14 @@ export interface Fence {
 export async function fleet(
   seed: number,
   size: number,
-  { loss = 0, isLeader = (): boolean => true, onOneSegment = true, missedUntilSilent = 5 } = {},
+  {
+    loss = 0,
+    isLeader = (): boolean => true,
+    onOneSegment = true,
+    missedUntilSilent = 5,
+    family = "IPv4",
+    controllerNode = "",
+  } = {},
 ) {
   const simulator = simulate(seed, { network: { loss }, startMs })
   const cluster = new MemoryClusterApi()
@@ -73,7 +82,7 @@ export async function fleet(
     receive(state, message, context) {
       if (message.kind !== "verify") return state
       const { name } = message
-      const isSpeakerAlive = machine(name).state === "on"
+      const isSpeakerAlive = machine(name).state === "on" && !blocked.has(getAddress(name))
       const through = names.filter((other) => machine(other).state === "on" && together(self, other))
       if (isSpeakerAlive && through.some((other) => together(other, name)))
         context.send(message.replyTo, { kind: "verified", name, outcome: "alive" })
@@ -120,25 +129,42 @@ export async function fleet(
       },
     })
 
+  const toAddress = (host: number) => (family === "IPv4" ? `10.0.0.${host}` : `2001:db8::${host}`)
+  const getAddress = (name: string) => toAddress(names.indexOf(name) + 1)
+  const deniedPorts = new Set<number>()
+  const blocked = new Set<string>()
+
+  /** Boots a host. Firewalls drop its connections to all ports but that of gossip. */
+  function boot(name: string, address: string): Environment {
+    const environment = simulator.environment(name, { addresses: [address] })
+    const connectTcp: SocketApi["connectTcp"] = (to, on) => {
+      if (to.port !== gossipPort) deniedPorts.add(to.port)
+      const isDropped = to.port !== gossipPort || blocked.has(to.address)
+      return environment.network.connectTcp(isDropped ? { ...to, address: toAddress(254) } : to, on)
+    }
+    return { ...environment, network: { ...environment.network, connectTcp } }
+  }
+
   function startSpeaker(name: string): void {
-    const environment = simulator.environment(name, { addresses: [`10.0.0.${names.indexOf(name) + 1}`] })
+    const environment = boot(name, getAddress(name))
+    const connection = () => ({ opened() {}, data() {}, closed() {} })
+    void environment.network.listenTcp({ address: getAddress(name), port: gossipPort }, { connection, error() {} })
     const system = startActorSystem({ name: `${name}-${now()}`, environment, log: noLog })
     const ring = system.spawn({ id: "gossip", actor: gossip(name), config: null })
     const wire = system.spawn({ id: "layer2", actor: layer2(name), config: null })
-    const ports = { routine: 17_472, others: [7946, 10_250] }
     system.spawn({
       id: "watch",
       actor: nodeWatchActor,
-      config: { nodeName: name, detectionMs: 0, api: apiOf(name), gossip: ring, layer2: wire, ports },
+      config: { nodeName: name, detectionMs: 0, api: apiOf(name), gossip: ring, layer2: wire, gossipPort },
     })
   }
 
   for (const name of names) {
     machines.set(name, { state: "on", side: 0, stateSinceMs: 0, sideSinceMs: 0, renewedMs: 0 })
-    cluster.putNode(parsedNode(name, { internalIPs: [ip(`10.0.0.${names.indexOf(name) + 1}`)] }))
+    cluster.putNode(parsedNode(name, { internalIPs: [ip(getAddress(name))] }))
   }
   for (const name of names) startSpeaker(name)
-  const environment = simulator.environment("controller", { addresses: ["10.0.1.1"] })
+  const environment = boot("controller", toAddress(253))
   const setDesiredReadiness = cluster.setDesiredPodReadiness.bind(cluster)
   cluster.setDesiredPodReadiness = (node, what) => {
     if (what === "not-ready") fences.push({ node, atMs: now(), machine: { ...machine(node) } })
@@ -147,7 +173,14 @@ export async function fleet(
   startActorSystem({ name: "controller", environment, log }).spawn({
     id: "dead-nodes",
     actor: deadNodesActor,
-    config: { api: cluster, shouldFence: true, limits: { afterMs: 0, atOnce: 1 }, isLeader },
+    config: {
+      api: cluster,
+      shouldFence: true,
+      limits: { afterMs: 0, atOnce: 1 },
+      probePorts: [gossipPort],
+      nodeName: controllerNode,
+      isLeader,
+    },
   })
 
   /** Simulates kubelet Leases and the node lifecycle controller. */
@@ -177,6 +210,9 @@ export async function fleet(
     cluster,
     machines,
     fences,
+    deniedPorts,
+    /** Drops what arrives at the gossip port, as a firewall or a full accept queue does. */
+    blockGossip: (name: string) => void blocked.add(getAddress(name)),
     nowMs: now,
     answers,
     isAway: () => apiAway,

@@ -149,7 +149,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
         memberlistLabels: "component=speaker",
         ...options.speakerOf?.(host),
         witness,
-        nodeWatch: options.nodeWatch && { routine: 17_472, others: [7946, 10_250] },
+        nodeWatch: options.nodeWatch && { gossipPort: 7946 },
         threads: {
           ...(options.gossip === false ? {} : { gossip }),
           layer2,

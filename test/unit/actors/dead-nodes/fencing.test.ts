@@ -89,3 +89,29 @@ test("late reports fence a node once they are confirmed, and the log gives the r
   await cluster.pass(700)
   t.is(cluster.cluster.podReadiness.get("node-2"), "not-ready")
 })
+
+for (const family of ["IPv4", "IPv6"]) {
+  test(`${family}: a dead node is fenced although firewalls admit only gossip, and they drop nothing`, async (t) => {
+    const cluster = await fleet(1, 3, { family })
+    await cluster.pass(15_000)
+    cluster.powerOff("node-2")
+    await cluster.pass(2_000)
+    t.like(cluster.fences, [{ node: "node-2" }])
+    t.deepEqual([...cluster.deniedPorts], [])
+  })
+
+  for (const [title, options, isHung] of [
+    ["its hung speaker's accept queue is full", { onOneSegment: false }, true],
+    ["it answers heartbeats", {}, false],
+    ["it runs the controller", { onOneSegment: false, controllerNode: "node-2" }, false],
+  ] as const)
+    test(`${family}: a node whose gossip port falls silent is not fenced if ${title}`, async (t) => {
+      const cluster = await fleet(1, 3, { family, ...options })
+      await cluster.pass(12_000)
+      if (isHung) cluster.pause("node-2", "process")
+      await cluster.pass(3_000)
+      cluster.blockGossip("node-2")
+      await cluster.pass(10_000)
+      t.deepEqual(cluster.fences, [])
+    })
+}
