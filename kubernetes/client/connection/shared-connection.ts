@@ -144,13 +144,16 @@ class Session {
   readonly #time: Time
   readonly #requests = new Set<ClientHttp2Stream>()
   #unansweredPings = 0
+  /** True after the server's GOAWAY. The end of the session is then no failure, and its watches move to the next one. */
+  #isDismissed = false
   #pendingProbe: AbortSignal | undefined
   #stopPings = () => {}
 
   constructor(origin: string, socket: TLSSocket, time: Time) {
     // Fail the open requests before Node's own `close` listener runs. That listener would treat a truncated response as complete.
     socket.once("close", () => {
-      for (const stream of this.#requests) if (!stream.closed) stream.destroy(createResetError())
+      for (const stream of this.#requests)
+        if (!stream.closed) stream.destroy(this.#isDismissed ? createFailoverError() : createResetError())
     })
     const settings = { enablePush: false, initialWindowSize: streamWindowBytes }
     const session = http2.connect(origin, { createConnection: () => socket, settings })
@@ -158,6 +161,7 @@ class Session {
     this.http = session
     this.#time = time
     session.once("connect", () => session.setLocalWindowSize(connectionWindowBytes))
+    session.once("goaway", (code) => (this.#isDismissed = code === constants.NGHTTP2_NO_ERROR))
     // Ignore session errors here, because each pending request receives the same error.
     session.on("error", () => undefined)
   }
@@ -212,7 +216,9 @@ class Session {
   /** Sends a keepalive PING, which distinguishes a dead server from an idle one. */
   #ping(): void {
     if (this.http.destroyed) return
-    if (this.#unansweredPings >= lostAfterPings) return this.http.destroy(createTimeoutError())
+    // Node sends no PING after a GOAWAY, so such a session ends here too.
+    if (this.#unansweredPings >= lostAfterPings)
+      return this.http.destroy(this.#isDismissed ? createFailoverError() : createTimeoutError())
     this.#unansweredPings++
     this.http.ping((error) => {
       if (error === null) this.#unansweredPings = 0
@@ -230,11 +236,11 @@ function wasNotProcessed(error: unknown): boolean {
   return code === notProcessed || code === "ERR_HTTP2_GOAWAY_SESSION" || code === "ERR_HTTP2_INVALID_SESSION"
 }
 
-/** Returns true if a request failed because its connection to the API server stopped responding and was replaced. */
+/** Returns true if a request failed because its connection to the API server was replaced, after silence or a GOAWAY. */
 export const isFailoverError = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === "FAILOVER"
 
 const createFailoverError = (): Error =>
-  Object.assign(new Error("the connection to the API server stopped responding and was replaced"), { code: "FAILOVER" })
+  Object.assign(new Error("the connection to the API server was replaced"), { code: "FAILOVER" })
 const notProcessed = "REFUSED_STREAM"
 const createRefusedError = (): Error =>
   Object.assign(new Error("the API server refused the HTTP/2 stream without processing the request"), {

@@ -280,3 +280,30 @@ test("a health check moves the watches off a dead connection, without a reported
   gate.close()
   await fake.close()
 })
+
+test("after a GOAWAY, a watch moves to a new connection without a warning", async (t) => {
+  const pair = await certificate()
+  const fake = await fakeApi(pair)
+  const { time, pass } = clock()
+  const cluster = await connectTo(fake, { ...trusting(pair.cert), time })
+  const api = createClusterApi(cluster, { namespace: "metallb-system", log: memoryLog() })
+  t.teardown(async () => {
+    await api.stop()
+    await cluster.close()
+    await fake.close()
+  })
+  const states: boolean[] = []
+  api.watch({ nodes: true }, { synced() {}, connection: (isUp) => states.push(isUp) })
+  await until(() => fake.watches() === 1, "the watch")
+  fake.intercept(
+    () => true,
+    (response) => {
+      ;(response as unknown as Http2ServerResponse).stream.session?.goaway()
+      response.end("{}")
+    },
+  )
+  await list(cluster)
+  await pass(51_000)
+  await until(() => fake.requests.filter(({ url }) => url.searchParams.has("watch")).length > 1, "the next watch")
+  t.deepEqual(states, [true])
+})
