@@ -4,7 +4,7 @@ import { ok } from "../../../common/result.ts"
 import { configStateCollection, selectByName } from "../connection/collections.ts"
 import { type JsonObject, getObjectAt, asString, asObjectArray } from "../connection/json.ts"
 import { getUid, getResourceVersion } from "../connection/metadata.ts"
-import { gatewayAnnotation } from "../watch/parse/cluster.ts"
+import { gatewayConditionType } from "../watch/parse/cluster.ts"
 import { type Reconciler, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import {
   mergePatch,
@@ -22,6 +22,8 @@ const reporters = {
   speaker: { type: "configReconcilerValid", fieldManager: "configReconciler" },
   // MetalLB has no condition for a valid FRR configuration. So this type and field manager are Troupe's own.
   frr: { type: "frrConfigurationValid", fieldManager: "troupe-frr" },
+  // Not an annotation, because MetalLB's test suite compares the metadata.
+  gateways: { type: gatewayConditionType, fieldManager: "troupe-gateways" },
 } as const
 type Reporter = keyof typeof reporters
 
@@ -49,7 +51,6 @@ export function createConfigStateWriter(dependencies: WriterContext): ConfigStat
   const { path, resource, apiVersion, kind } = collection
   const desiredByName = new Map<string, DesiredState>()
   let valuesError: string | undefined
-  let annotations: Readonly<Record<string, string>> | undefined
   const watchedNames = new Set<string>()
   const reconciler = startReconciler({ description: "ConfigurationState", workers: 1, reconcile, log, time })
 
@@ -60,11 +61,7 @@ export function createConfigStateWriter(dependencies: WriterContext): ConfigStat
       const applied = await applyConditions(name, desired, object, send)
       return applied.ok ? updateSummary(name, applied.value, send) : applied
     }
-    return reconcileOwnedObject(
-      dependencies,
-      { collection, name, labels: desired.labels, annotations, writeStatus },
-      signal,
-    )
+    return reconcileOwnedObject(dependencies, { collection, name, labels: desired.labels, writeStatus }, signal)
   }
 
   /** Writes the conditions by server-side apply, which leaves the conditions of other field managers unchanged. */
@@ -132,9 +129,13 @@ export function createConfigStateWriter(dependencies: WriterContext): ConfigStat
   return {
     reconciler,
     report({ component, nodeName = "", condition, source, gateways }: ConfigurationReport): void {
-      if (gateways !== undefined) annotations = { [gatewayAnnotation]: gateways.join() }
-      const reports = { condition, reported: formatTimestamp(time.wallMs()) }
-      setDesired(component, nodeName, new Map([[source ?? component, reports]]))
+      const reported = formatTimestamp(time.wallMs())
+      setDesired(component, nodeName, new Map([[source ?? component, { condition, reported }]]))
+      const message = gateways?.join()
+      const listed = desiredByName.get(`speaker-${nodeName}`)?.reports.get("gateways")?.condition.message
+      if (message === undefined || message === listed) return
+      const found = { status: "True", reason: "Reconciled", message } as const
+      setDesired(component, nodeName, new Map([["gateways", { condition: found, reported }]]))
     },
     keepWithoutReport(): void {
       setDesired("controller", "", new Map())

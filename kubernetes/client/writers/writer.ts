@@ -32,7 +32,6 @@ interface OwnedObject {
   readonly collection: Collection
   readonly name: string
   readonly labels: Readonly<Record<string, string>>
-  readonly annotations?: Readonly<Record<string, string>> | undefined
   readonly spec?: JsonObject
   /** Writes this object's status. `object` is the current copy from the API server. */
   readonly writeStatus: (object: JsonObject, send: SendRequest) => Promise<ObjectResult>
@@ -44,7 +43,7 @@ interface OwnedObject {
  */
 export async function reconcileOwnedObject(
   { cluster, namespace, getOwnPod }: WriterContext,
-  { collection: { path, resource, apiVersion, kind }, name, labels, annotations, spec, writeStatus }: OwnedObject,
+  { collection: { path, resource, apiVersion, kind }, name, labels, spec, writeStatus }: OwnedObject,
   signal: AbortSignal,
 ): Promise<ReconcileResult> {
   let hasWritten = false
@@ -63,7 +62,6 @@ export async function reconcileOwnedObject(
       name,
       namespace,
       labels,
-      annotations,
       ownerReferences: owner.value && [owner.value],
     })
     object = await send({ verb: "create", path, resource, body: { apiVersion, kind, metadata, spec } })
@@ -71,14 +69,14 @@ export async function reconcileOwnedObject(
   if (!object.ok) return toReconcileResult(object.error)
 
   const current = getObjectAt(object.value, "metadata")
-  const lacks = (field: string, wanted: Readonly<Record<string, string>> = {}) =>
-    Object.entries(wanted).some(([key, value]) => (asStringMap(current[field])[key] ?? "") !== value)
+  const lacksLabels = Object.entries(labels).some(
+    ([key, value]) => (asStringMap(current["labels"])[key] ?? "") !== value,
+  )
   const ownerReferences = withOwnerReference(current["ownerReferences"], owner.value)
-  if (ownerReferences !== undefined || lacks("labels", labels) || lacks("annotations", annotations)) {
+  if (ownerReferences !== undefined || lacksLabels) {
     const metadata = omitUndefined({
       resourceVersion: getResourceVersion(object.value),
       labels,
-      annotations,
       ownerReferences,
     })
     object = await send({

@@ -78,12 +78,16 @@ export function parseSpeakerPod(pod: JsonObject): ParsedSpeakerPod | undefined {
   return podIP === "" ? undefined : omitUndefined({ name: getName(pod), podIP, isDeleted })
 }
 
-/** The annotation of a speaker's ConfigurationState that lists its node's gateways, separated by commas. */
-export const gatewayAnnotation = `${apiGroup}/gateways`
+/** The condition of a speaker's ConfigurationState whose message lists its node's gateways, separated by commas. */
+export const gatewayConditionType = `${apiGroup}/Gateways`
 
 /** Reads the gateways from a ConfigurationState. Returns undefined if it lists none. */
 export function parseGateways(state: JsonObject): NodeGateways | undefined {
-  const listed = asString(getObjectAt(state, "metadata", "annotations")[gatewayAnnotation]).split(",", maxGateways)
+  const conditions = asObjectArray(getObjectAt(state, "status")["conditions"])
+  const listed = asString(conditions.find(({ type }) => type === gatewayConditionType)?.["message"]).split(
+    ",",
+    maxGateways,
+  )
   const addresses = listed.flatMap((text) => parseIp(text) ?? [])
   return addresses.length === 0 ? undefined : { node: getName(state).replace(/^speaker-/, ""), addresses }
 }

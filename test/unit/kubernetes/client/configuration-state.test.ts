@@ -44,7 +44,7 @@ test("a speaker's ConfigurationState has its labels, its Pod as owner, its own f
 })
 
 test("the controller learns a speaker's gateways from its ConfigurationState", async (t) => {
-  const { client } = await embeddedCluster(t)
+  const { server, client } = await embeddedCluster(t)
   const [speaker, controller] = [await client(), await client()]
   let known = ""
   controller.api.watch(
@@ -55,6 +55,7 @@ test("the controller learns a speaker's gateways from its ConfigurationState", a
   speaker.api.reportConfiguration({ ...report, gateways: ["192.0.2.1"] })
   await until(() => known.includes("192.0.2.1"), "the gateway")
   t.deepEqual(JSON.parse(known), [{ node: "node-1", addresses: ["192.0.2.1"] }])
+  t.is(state(server, "speaker-node-1")?.metadata.annotations, undefined)
   speaker.api.reportConfiguration({ ...report, gateways: [] })
   await until(() => known === "[]", "no gateway")
 })
