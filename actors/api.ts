@@ -35,6 +35,8 @@ export interface ApiConfig {
   readonly api: ClusterApi
   readonly watched: WatchSelection
   readonly subscriber: ActorRef<ApiMessage>
+  /** If set, a restore of etcd ends the watch, and this actor is told. Otherwise the subscriber gets the differences. */
+  readonly supervisor?: ActorRef<{ readonly kind: "restored" }>
 }
 
 interface ApiState {
@@ -44,12 +46,12 @@ interface ApiState {
 /** Watches Kubernetes resources and forwards the events to a subscriber. After each restart, it sends all objects again. */
 export const apiActor: Actor<ApiConfig, ApiState, never> = {
   kind: "api",
-  start({ api, watched, subscriber }, context) {
+  start({ api, watched, subscriber, supervisor }, context) {
     const services = new Set<ServiceKey>()
     const nodes = new Set<string>()
     const track = <K>(set: Set<K>, key: K, exists: boolean) => (exists ? set.add(key) : set.delete(key))
     const send = (message: ApiMessage) => context.send(subscriber, message)
-    return api.watch(watched, {
+    const watch = api.watch(watched, {
       service(key, service) {
         track(services, key, service !== undefined)
         send({ kind: "service", key, service })
@@ -65,7 +67,13 @@ export const apiActor: Actor<ApiConfig, ApiState, never> = {
       silentNodes: (reports) => send({ kind: "silent-nodes", reports }),
       synced: () => send({ kind: "synced", services: new Set(services), nodes: new Set(nodes) }),
       connection: (connected, reason) => send({ kind: "connection", connected, reason }),
+      restored() {
+        if (supervisor === undefined) return
+        watch.stop()
+        context.send(supervisor, { kind: "restored" })
+      },
     })
+    return watch
   },
   receive: (state) => state,
   stop: (state) => state.stop(),

@@ -2,7 +2,7 @@ import type { ClusterApi } from "../config/cluster-api.ts"
 import type { Actor, ActorContext } from "../supervision/actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import { allocatorActor } from "./allocator/allocator.ts"
-import { statusWriterActor } from "./allocator/writer.ts"
+import { statusWriterActor, type StatusWriterConfig } from "./allocator/writer.ts"
 import { apiActor } from "./api.ts"
 import { serviceConditionsActor } from "./service-conditions/service-conditions.ts"
 import type { AllocatorConfig } from "./allocator/allocator-state.ts"
@@ -10,7 +10,8 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 
 /** The settings of the controller's supervision tree. */
 export interface ControllerConfig
-  extends Pick<AllocatorConfig, "history" | "retention" | "probeStore" | "hasPredecessor"> {
+  extends Pick<AllocatorConfig, "history" | "retention" | "probeStore" | "hasPredecessor">,
+    Pick<StatusWriterConfig, "renewLease"> {
   readonly api: ClusterApi
   /** The class of the managed Services (`--lb-class`). If absent, Services without a class are managed. */
   readonly loadBalancerClass?: string
@@ -26,7 +27,7 @@ export type ControllerCommand =
   /** Makes the controller a standby. It stops its child actors and drops pending API writes. `replyTo` is notified afterward. */
   | { readonly kind: "stand-by"; readonly replyTo: ActorRef<"standing by"> }
 
-type Message = ControllerCommand | { readonly kind: "gone"; readonly path: string }
+type Message = ControllerCommand | { readonly kind: "gone"; readonly path: string } | { readonly kind: "restored" }
 type Self = ActorContext<Message>
 
 interface ControllerState {
@@ -62,7 +63,13 @@ export const controllerActor: Actor<ControllerConfig, ControllerState, Message> 
       case "lead":
         return lead(state, context)
       case "stand-by":
-        return standBy(state, message.replyTo, context)
+        return standBy({ ...state, waiting: [...state.waiting, message.replyTo] }, context)
+      case "restored":
+        if (state.children.length === 0) return state
+        context.log.warn(
+          "the Services have gone back in time, as after a restore of etcd, so the controller reads all addresses anew",
+        )
+        return lead(standBy(state, context), context)
       case "gone":
         return onChildExit(state, message.path, context)
       default:
@@ -82,11 +89,12 @@ function lead(state: ControllerState, context: Self): ControllerState {
     retention,
     probeStore,
     hasPredecessor,
+    renewLease,
   } = state.config
   const writer = context.spawn({
     id: "writer",
     actor: statusWriterActor,
-    config: { api },
+    config: omitUndefined<StatusWriterConfig>({ api, renewLease }),
     mailbox: largeMailbox,
     shutdownMs: 10_000,
   })
@@ -104,13 +112,13 @@ function lead(state: ControllerState, context: Self): ControllerState {
   const watches = context.spawn({
     id: "api",
     actor: apiActor,
-    config: { api, watched, subscriber: allocator },
+    config: { api, watched, subscriber: allocator, supervisor: context.self },
   })
   const conditions = context.spawn({ id: "service-conditions", actor: serviceConditionsActor, config: { api } })
   return { ...state, children: [writer, allocator, watches, conditions], shouldLeadAfterStop: false }
 }
 
-function standBy(state: ControllerState, replyTo: ActorRef<"standing by">, context: Self): ControllerState {
+function standBy(state: ControllerState, context: Self): ControllerState {
   const { children, stopping } = state
   if (children.length > 0) state.config.api.clearDesiredState()
   for (const child of children) context.watch(child, () => ({ kind: "gone", path: child.path }))
@@ -119,7 +127,6 @@ function standBy(state: ControllerState, replyTo: ActorRef<"standing by">, conte
     ...state,
     children: [],
     stopping: new Set([...stopping, ...children.map(({ path }) => path)]),
-    waiting: [...state.waiting, replyTo],
     shouldLeadAfterStop: false,
   }
   return next.stopping.size > 0 ? next : finishStandBy(next, context)

@@ -94,6 +94,8 @@ export interface ClusterHandlers {
   /** Called with the complete list of speaker Pods. */
   speakerPods?(pods: readonly ParsedSpeakerPod[]): void
   synced(): void
+  /** Called when the Services or Nodes have gone back in time, as after a restore of etcd. The differences follow. */
+  restored?(): void
   /** Called when the API connection is lost or restored. The last known state stays active meanwhile. */
   connection?(isConnected: boolean, reason: string): void
 }

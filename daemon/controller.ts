@@ -88,17 +88,22 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
     }).then(() => (isSynced = true))
     let allocatorStarts = 0
     const isLeader = () => leadership.role() === "leader"
-    system.spawn({ id: "dead-nodes", actor: deadNodesActor, config: { api, ...deadNodes, isLeader } })
+    system.spawn({
+      id: "dead-nodes",
+      actor: deadNodesActor,
+      config: { api, ...deadNodes, isLeader: leadership.isLeading },
+    })
     const retention = {
       durationMs: retentionMs,
       store: restrictStore(openConfigMapStore(cluster, namespace, retentionConfigMap, log), leadership.maySave),
     }
-    const probeStore = openConfigMapStore(cluster, namespace, probeConfigMap, log)
+    const probeStore = restrictStore(openConfigMapStore(cluster, namespace, probeConfigMap, log), leadership.maySave)
     const controller = system.spawn({
       id: "controller",
       actor: controllerActor,
       config: omitUndefined({
-        api: restrictToLeader(api, leadership.isLeading),
+        api: restrictToLeader(api, leadership),
+        renewLease: leadership.renew,
         namespace,
         isLeader,
         hasPredecessor: () => allocatorStarts++ > 0 || leadership.term() > 0,
@@ -126,7 +131,7 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
   }
   const exportSourceMetrics =
     isAllocator && flags.boolean("address-sources")
-      ? (await import("./pool-keeper.ts")).startPoolKeeper(system, { cluster, api }, context, leadership.isLeading)
+      ? (await import("./pool-keeper.ts")).startPoolKeeper(system, { cluster, api }, context, leadership)
       : undefined
   // A webhook-only controller still creates its ConfigurationState status object, but reports no validation result in it.
   if (!isAllocator) api.keepConfigurationState()
@@ -141,7 +146,7 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
           namespace,
           secretName,
           hasSources: flags.boolean("address-sources"),
-          isLeader: leadership.isLeading,
+          isLeader: leadership.mayWrite,
           log,
           time: systemTime,
           onChecked: (error) => {
@@ -189,7 +194,8 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
           exportCommonMetrics(to, system, cluster)
           context.ports.exportMetrics(to)
           await history.exportMetrics(to)
-          const leaderState = await readLeaderMetrics()
+          // A leader that is cut off may have a successor, whose numbers are newer.
+          const leaderState = leadership.isLeading() ? await readLeaderMetrics() : undefined
           exportControllerClient(to, leaderState, valuesError !== undefined)
           if (leaderState) exportAllocatorMetrics(to, leaderState.allocator)
           const writes = api.writeCounts()
@@ -222,8 +228,7 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
     })
   } finally {
     gossipKey.stop()
-    await chartResources?.stop()
-    await leadership.stop()
+    await Promise.all([chartResources?.stop(), leadership.stop()])
     await webhooks?.stop()
     await api.stop()
     await cluster.close()

@@ -20,13 +20,14 @@ export interface Leadership {
   readonly term: () => number
   /** Returns the Lease's name, or undefined without leader election. */
   readonly lease: () => string | undefined
-  /**
-   * Returns true while this controller is the leader. It checks whether the renew deadline has passed, so that a process that
-   * was paused for a long time does not act as the leader.
-   */
+  /** Returns true while this controller is the leader, unless it has been failing to renew the Lease. */
   readonly isLeading: () => boolean
-  /** Like `isLeading`, but also true while the controller saves its state at shutdown. */
-  readonly maySave: () => boolean
+  /** Resolves to true if the leader may send a write that it has just decided on. It waits while a renewal of the Lease is late. */
+  readonly mayWrite: () => Promise<boolean>
+  /** Like `mayWrite`, but also true while the controller saves its state at shutdown. */
+  readonly maySave: () => Promise<boolean>
+  /** Resolves when the API server has accepted a new renewal of the Lease, or at once without a Lease. */
+  readonly renew: () => Promise<void>
   /** Returns why this controller cannot become the leader, or undefined if it can. */
   readonly getNotReadyReason: () => string | undefined
   /** Starts taking part in leader election. */
@@ -117,7 +118,8 @@ export function createLeadership(
         async started(newTerm) {
           await endStandalone()
           term = newTerm
-          if (election?.isLeader()) becomeLeader(on, "this controller is the leader", { term })
+          if (election?.getHolder() === identity && !stopping.signal.aborted)
+            becomeLeader(on, "this controller is the leader", { term })
         },
         async stopped(reason) {
           role = "standby"
@@ -133,12 +135,17 @@ export function createLeadership(
     await superviseFallback(on)
   }
 
+  const isLeading = () => (isStandalone ? !election?.getHolder() : (election?.isLeader() ?? false))
+  const maySave = async () => isStandalone || (election?.confirm() ?? false)
+
   return {
     role: () => role,
     term: () => term,
     lease: () => (election === undefined || isStandalone ? undefined : leaseName),
-    isLeading: () => (isStandalone ? !election?.getHolder() : (election?.isLeader() ?? false)),
-    maySave: () => isStandalone || (election?.holdsLease() ?? false),
+    isLeading,
+    mayWrite: async () => (isStandalone ? isLeading() : role === "leader" && maySave()),
+    maySave,
+    renew: async () => election?.renew(),
     getNotReadyReason: () =>
       election?.isForbidden() && !mayRunAlone()
         ? `this controller cannot lead without the permissions to get, create and update the Lease ${namespace}/${leaseName}`
@@ -156,17 +163,26 @@ export function createLeadership(
 }
 
 /** Wraps a ConfigMap, so that a former leader does not overwrite its successor's data with older data. */
-export const restrictStore = (store: ConfigMapStore, maySave: () => boolean): ConfigMapStore => ({
+export const restrictStore = (store: ConfigMapStore, maySave: Leadership["maySave"]): ConfigMapStore => ({
   ...store,
-  apply: async (...request) => (maySave() ? store.apply(...request) : err("this controller is not the leader")),
+  apply: async (...request) => ((await maySave()) ? store.apply(...request) : err("this controller is not the leader")),
 })
 
-/** Wraps the Kubernetes API client, so that the controller's writes are not sent while it is not the leader. */
-export function restrictToLeader(api: ClusterApi, isLeader: () => boolean): ClusterApi {
+/**
+ * Wraps the Kubernetes API client, so that a standby writes nothing. Only addresses wait for a late renewal of the Lease. The
+ * other writes are reports, which a successor corrects.
+ */
+export function restrictToLeader(
+  api: ClusterApi,
+  { role, mayWrite }: Pick<Leadership, "role" | "mayWrite">,
+): ClusterApi {
+  const isLeader = () => role() === "leader"
   return {
     watch: (wanted, on) => api.watch(wanted, on),
     writeServiceStatus: async (write) =>
-      isLeader() ? api.writeServiceStatus(write) : { kind: "failed", message: "this controller is not the leader" },
+      (await mayWrite())
+        ? api.writeServiceStatus(write)
+        : { kind: "failed", message: "this controller is not the leader" },
     recordEvent(event) {
       if (isLeader()) api.recordEvent(event)
     },

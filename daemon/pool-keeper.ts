@@ -8,7 +8,7 @@ import { openSourceStore } from "../kubernetes/client/writers/source-store.ts"
 import { type ActorSystem, createActorRef } from "../supervision/system.ts"
 import type { DaemonContext } from "./context.ts"
 import type { ControllerFlags } from "./flags/daemon.ts"
-import { restrictStore } from "./leadership.ts"
+import { type Leadership, restrictStore } from "./leadership.ts"
 import { exportSourceMetrics } from "./metrics/address-sources.ts"
 import type { MetricsExporter } from "./metrics/exporter.ts"
 import { queryActor } from "./query-actor.ts"
@@ -21,15 +21,15 @@ export function startPoolKeeper(
   system: ActorSystem,
   { cluster, api }: { readonly cluster: ApiClient; readonly api: ClusterApi },
   { flags, namespace, log }: DaemonContext<ControllerFlags>,
-  isLeader: () => boolean,
+  { isLeading, mayWrite }: Leadership,
 ): (exporter: MetricsExporter) => Promise<void> {
   const config = {
     api,
-    store: openSourceStore(cluster, namespace, isLeader, log),
-    exchange: restrictStore(openConfigMapStore(cluster, namespace, sourceConfigMap, log), isLeader),
+    store: openSourceStore(cluster, namespace, mayWrite, log),
+    exchange: restrictStore(openConfigMapStore(cluster, namespace, sourceConfigMap, log), mayWrite),
     retention: openConfigMapStore(cluster, namespace, retentionConfigMap, log),
     loadBalancerClass: flags.text("lb-class"),
-    isLeader,
+    isLeader: isLeading,
   }
   system.spawn({ id: "address-sources", actor: poolKeeperActor, config })
   const keeper = createActorRef<PoolKeeperMessage>("/address-sources")

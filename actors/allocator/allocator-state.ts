@@ -115,6 +115,10 @@ export interface AllocatorState {
    * Undefined outside that wait.
    */
   waitingForPool: Set<ServiceKey> | undefined
+  /** The names of the known Namespaces. Undefined if no pool selects Namespaces by label. */
+  namespaces: ReadonlySet<string> | undefined
+  /** The Services that have arrived before their Namespace, whose labels decide on their pool. */
+  readonly waitingForNamespace: Set<ServiceKey>
   /** The Services to reconcile again because their actor crashed. Each value is the mode of the interrupted reconcile. */
   readonly crashed: Map<ServiceKey, ServiceReconcileRequest["mode"]>
   /** The Services to reconcile again shortly, because the actor that manages an address pool was restarting. */
@@ -144,6 +148,8 @@ export function createAllocatorState(config: AllocatorConfig, context: Allocator
     retentionSync: undefined,
     probes: config.probeStore && new ProbeScheduler(config.probeStore, reservations, context),
     waitingForPool: undefined,
+    namespaces: undefined,
+    waitingForNamespace: new Set(),
     pools: new Map(),
     directory: { definitions: new Map(), refs: new Map(), exhausted: new Set() },
     arePoolsUp: true,

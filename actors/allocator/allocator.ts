@@ -248,8 +248,8 @@ function removeService(state: AllocatorState, key: ServiceKey, context: Allocato
   if (entry === undefined) return
   context.stop(entry.ref)
   state.services.delete(key)
-  const { adopting, converging, crashed, stalled, waitingForRelease } = state
-  for (const keys of [adopting, converging, crashed, stalled, waitingForRelease]) keys.delete(key)
+  const { adopting, converging, crashed, stalled, waitingForRelease, waitingForNamespace } = state
+  for (const keys of [adopting, converging, crashed, stalled, waitingForRelease, waitingForNamespace]) keys.delete(key)
   state.deciding.drop(key)
   state.unfenced.delete(key)
   const nowMs = context.environment.clock.wallMs()

@@ -97,7 +97,7 @@ export interface ServiceReconcileResult {
 export type StatusWriterMessage =
   /** Sets the desired status of a Service, replacing any earlier one. */
   | { readonly kind: "set-desired-status"; readonly service: ParsedService; readonly desired: DesiredServiceStatus }
-  /** Voids earlier leaders' writes to this version of the Service. `allocator` is told if that keeps failing. */
+  /** Voids earlier leaders' writes to this version of the Service. `allocator` is told if that takes too long. */
   | { readonly kind: "fence"; readonly service: ParsedService; readonly allocator: ActorRef<AllocatorInternalMessage> }
   /** Tells the status writer to forget its pending update of a Service's status, because the update is done or obsolete. */
   | { readonly kind: "discard-write"; readonly key: ServiceKey }

@@ -2,6 +2,7 @@ import type { PoolStatus } from "../../config/cluster-api.ts"
 import type { AllocatorState } from "./allocator-state.ts"
 import type { AllocatorMetrics } from "./messages.ts"
 import type { PoolCounters } from "../../decisions/allocation/pool-allocator.ts"
+import { parseCurrentAddresses } from "../../decisions/allocation/request.ts"
 
 const emptyCounters: PoolCounters = { assigned: { ipv4: 0n, ipv6: 0n }, available: { ipv4: 0n, ipv6: 0n } }
 
@@ -28,9 +29,12 @@ export function collectAllocatorMetrics(state: AllocatorState): AllocatorMetrics
   const services = { assigned: 0, waiting: 0, "not-wanted": 0, undecided: 0 }
   const holders = new Map<string, number>()
   const addresses: AllocatorMetrics["addresses"][number][] = []
-  for (const [service, { last }] of state.services) {
-    services[last?.verdict?.decision.state ?? "undecided"]++
-    for (const ip of last?.verdict?.decision.ingress ?? []) addresses.push({ service, ip })
+  for (const [key, { service, last }] of state.services) {
+    // An address counts once the API server has accepted it.
+    const shown = service.type === "LoadBalancer" ? parseCurrentAddresses(service) : []
+    const decided = last?.verdict?.decision.state ?? "undecided"
+    services[decided === "assigned" && shown.length === 0 ? "waiting" : decided]++
+    for (const ip of shown) addresses.push({ service: key, ip })
     for (const pool of last?.assignment?.byPool.keys() ?? []) holders.set(pool, (holders.get(pool) ?? 0) + 1)
   }
   const { byAddress, evictions } = state.reservations.retention

@@ -3,7 +3,7 @@ import type { ConfigurationCondition } from "../../config/cluster-api.ts"
 import { compileConfiguration, omitSpeakerConfig } from "../../config/compile.ts"
 import type { ConfigResources } from "../../config/objects.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import type { AllocatorState } from "./allocator-state.ts"
+import { type AllocatorState, enqueueService } from "./allocator-state.ts"
 import type { AllocatorContext } from "./messages.ts"
 import { poolActor } from "./pool.ts"
 import { onAddressReleased, startResync } from "./reconcile.ts"
@@ -21,6 +21,7 @@ export function applyPoolConfiguration(
 ): void {
   if (state.reservations.setKnownUses("configuration", findConfiguredAddresses(resources))) onAddressReleased(state)
   if (resources.pools.some(hasProbeAnnotation)) state.probes?.configure(resources)
+  updateNamespaces(state, resources)
   // Errors in advertisements and peers affect only the speakers. They must not block allocation.
   const compiled = compileConfiguration(omitSpeakerConfig(resources), { namespace: state.config.namespace })
   if (!compiled.ok) {
@@ -54,6 +55,13 @@ export function applyPoolConfiguration(
   state.snapshot = pools
   context.log.info("config reloaded", { event: "config reloaded", op: "setConfig", pools: [...pools.keys()] })
   startResync(state, updatePoolActors(state, pools, context))
+}
+
+function updateNamespaces(state: AllocatorState, { pools, namespaces }: ConfigResources): void {
+  const hasSelectors = pools.some(({ spec }) => spec.serviceAllocation?.namespaceSelectors?.length)
+  state.namespaces = hasSelectors ? new Set(namespaces.map(({ name }) => name)) : undefined
+  for (const key of state.waitingForNamespace) enqueueService(state, key)
+  state.waitingForNamespace.clear()
 }
 
 /** Writes the ConfigurationState condition if it changed. Also records each activated configuration for `troupe history`. */

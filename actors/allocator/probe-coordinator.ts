@@ -16,6 +16,8 @@ import { getIpFamily, type Ip, ipToNumber } from "../../protocols/ip.ts"
 import type { AllocatorContext } from "./messages.ts"
 
 const timeoutMs = 2_000
+/** The most that a slow API server adds to the timeout. A speaker gives its write up after that. */
+const maxAllowanceMs = 30_000
 const maxNodes = 3
 /** How long the result of an address conflict probe stays valid, for a free address and for one in use. */
 const validForMs = { free: 10_000, conflict: 60_000 } as const
@@ -108,14 +110,20 @@ export class ProbeScheduler {
     if (this.#request === undefined && address !== undefined) {
       this.#request = { id: context.environment.random.u32().toString(16), address, nodes: this.#selectNodes(address) }
       this.#hasChanges = true
-      context.timers.set("probe", timeoutMs, { kind: "probe-timeout" })
     }
     // Write the probe request and the known address conflicts to the ConfigMap that the speakers watch.
     if (!this.#hasChanges || this.#writing !== undefined) return
     this.#hasChanges = false
     const conflicts = new Map<Ip, string>()
     for (const [ip, { status }] of this.#results) if (status.kind === "conflict") conflicts.set(ip, status.mac)
-    this.#writing = this.#store.apply(encodeProbeRequest(this.#request, conflicts)).then((result) => {
+    const request = this.#request
+    const { clock } = context.environment
+    const sentMs = clock.monotonicMs()
+    this.#writing = this.#store.apply(encodeProbeRequest(request, conflicts)).then((result) => {
+      // The speakers answer through the same API server, so their write is about as slow as this one.
+      const allowanceMs = result.ok ? Math.min(2 * (clock.monotonicMs() - sentMs), maxAllowanceMs) : 0
+      if (request !== undefined && request === this.#request)
+        context.timers.set("probe", timeoutMs + allowanceMs, { kind: "probe-timeout" })
       if (!result.ok)
         context.log.warn("cannot write the ConfigMap that asks speakers to probe for address conflicts", {
           configMap: probeConfigMap,

@@ -73,7 +73,8 @@ export function reconcileNext(state: AllocatorState, context: AllocatorContext):
       if (incarnation) context.send(incarnation, { kind: "start-allocating" })
   }
   for (const key of state.converging)
-    if (!deferForPool(state, key)) return startReconcile(state, key, "converge", context)
+    if (!deferForNamespace(state, key) && !deferForPool(state, key))
+      return startReconcile(state, key, "converge", context)
   sendReservations(state, context)
   if (state.crashed.size + state.stalled.size > 0 || state.isReady) return
   state.isReady = true
@@ -88,6 +89,15 @@ function startFencing(state: AllocatorState, context: AllocatorContext): void {
     state.unfenced.set(service.key, service.resourceVersion)
     context.send(state.config.writer, { kind: "fence", service, allocator: context.self })
   }
+}
+
+/** Postpones a Service until its Namespace, which has another watch, has arrived. Returns true if postponed. */
+function deferForNamespace(state: AllocatorState, key: ServiceKey): boolean {
+  const service = state.services.get(key)?.service
+  if (service === undefined || state.namespaces?.has(service.namespace) !== false) return false
+  state.converging.delete(key)
+  state.waitingForNamespace.add(key)
+  return true
 }
 
 /**

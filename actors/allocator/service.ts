@@ -34,9 +34,9 @@ import type {
   ServiceReconcileResult,
   StatusWriterMessage,
 } from "./messages.ts"
-import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
+import type { AllocationVerdict, PendingEvent } from "../../decisions/allocation/outcome.ts"
 import { type Assignment, releasesAddress } from "../../decisions/allocation/sharing.ts"
-import { getSharingConstraints } from "../../decisions/allocation/request.ts"
+import { getRequestedIps, getRequestedPools, getSharingConstraints } from "../../decisions/allocation/request.ts"
 import { findPools } from "../../decisions/allocation/assign.ts"
 
 /** The timeout for requests to a pool actor or the status writer actor. Both reply without I/O, so a timeout means a failure. */
@@ -60,7 +60,20 @@ interface ServiceState extends ServiceAllocationConfig {
   readonly isCertain: boolean
   /** True if this Service may have a pending status update. The next reconcile must then check for one. */
   readonly hasPendingWrite: boolean
+  /** The pools and addresses that the Service requested at the last decision. */
+  readonly requested?: readonly string[]
+  /** The Events of decisions that the Service does not show yet. */
+  readonly heldEvents: readonly HeldEvent[]
 }
+
+interface HeldEvent {
+  readonly uid: string
+  readonly ingress: readonly string[]
+  readonly event: PendingEvent
+}
+
+/** Only the Events of superseded decisions exceed this limit. */
+const maxHeldEvents = 32
 
 type Self = ActorContext<ServiceReconcileRequest>
 
@@ -69,17 +82,19 @@ export const serviceAllocationActor: Actor<ServiceAllocationConfig, ServiceState
   kind: "service",
   start(config, context) {
     context.send(config.allocator, { kind: "service-started", key: config.key })
-    return { ...config, assignment: undefined, isCertain: false, hasPendingWrite: true }
+    return { ...config, assignment: undefined, isCertain: false, hasPendingWrite: true, heldEvents: [] }
   },
   async receive(before, request, context) {
     const state = request.isFirst ? { ...before, isCertain: true } : before
     const pendingWrite = state.hasPendingWrite ? await fetchPendingWrite(state, request.service, context) : undefined
     // If the status writer has exited, the controller is stopping the allocator too. Abandon the reconcile without a reply.
     if (pendingWrite === "writer-exited") return state
-    // A change of the Service voids the write. If its ports or sharing key have changed, the address must be checked as a new one.
+    // A change of the Service voids the write. If its ports, sharing key or request have changed, the address is chosen anew.
     const isStanding =
       predatesWrite(pendingWrite, request.service) ||
-      isDeepStrictEqual(state.assignment?.terms, pendingWrite && getSharingConstraints(request.service))
+      (pendingWrite !== undefined &&
+        isDeepStrictEqual(state.assignment?.terms, getSharingConstraints(request.service)) &&
+        isDeepStrictEqual(state.requested, listRequested(request.service)))
     const observed = {
       service: request.service,
       pendingWrite,
@@ -92,6 +107,8 @@ export const serviceAllocationActor: Actor<ServiceAllocationConfig, ServiceState
     return next
   },
 }
+
+const listRequested = (service: ParsedService) => [...getRequestedPools(service), ...getRequestedIps(service)]
 
 /**
  * Returns the status update that the controller has issued for a Service, if the watched Service does not show that
@@ -208,8 +225,18 @@ async function decideAndApply(
     current = handled.state
     step = steps.next(handled.response)
   }
-  const hasPendingWrite = applyVerdict(current, observed, step.value, findOverwriter(state, observed), context)
-  return [{ ...current, hasPendingWrite }, toResult("done", current, step.value, mayHaveReleased(state, current))]
+  const overwrittenBy = findOverwriter(state, observed)
+  const held = sendEvents(state, observed.service, step.value, overwrittenBy, context)
+  const hasPendingWrite = applyVerdict(current, observed, step.value, overwrittenBy, context)
+  return [
+    {
+      ...current,
+      hasPendingWrite,
+      heldEvents: hasPendingWrite ? held : [],
+      requested: listRequested(observed.service),
+    },
+    toResult("done", current, step.value, mayHaveReleased(state, current)),
+  ]
 }
 
 /**
@@ -278,10 +305,28 @@ function findOverwriter({ assignment }: ServiceState, { service, pendingWrite }:
   return getIngressIps(service).join() === assignment.addresses.join() ? undefined : service.foreignStatusWriter
 }
 
-/**
- * Emits the log lines, Events, history entry and Service status for an allocation decision. Returns true if a status write is
- * pending.
- */
+/** Sends the Events of each decision whose addresses the Service shows. Returns the others, whose write may still fail. */
+function sendEvents(
+  { key, writer, heldEvents }: ServiceState,
+  service: ParsedService,
+  { decision: { hasChanged, ingress, events } }: AllocationVerdict,
+  overwrittenBy: string | undefined,
+  context: Self,
+): readonly HeldEvent[] {
+  const { uid } = service
+  const send = (event: PendingEvent) =>
+    context.send(writer, { kind: "event", event: { key, uid, component: "metallb-controller", ...event } })
+  const added = hasChanged ? events.map((event) => ({ uid, ingress, event })) : []
+  const earlier = heldEvents.filter((held) => held.uid === uid && !added.some((one) => isDeepStrictEqual(one, held)))
+  const waiting: HeldEvent[] = []
+  for (const held of [...earlier, ...added])
+    if (isDeepStrictEqual(held.ingress, getIngressIps(service))) send(held.event)
+    else waiting.push(held)
+  if (hasChanged && overwrittenBy) send(buildOverwrittenEvent(overwrittenBy))
+  return waiting.slice(-maxHeldEvents)
+}
+
+/** Emits the log lines, history entry and Service status for a decision. Returns true if a status write is pending. */
 function applyVerdict(
   state: ServiceState,
   observed: ObservedService,
@@ -300,11 +345,6 @@ function applyVerdict(
       const message = "removed loadbalancer from service, services will be reprocessed"
       context.log.info(message, { event: "serviceUpdated", service: key })
     }
-    for (const event of overwrittenBy ? [...decision.events, buildOverwrittenEvent(overwrittenBy)] : decision.events)
-      context.send(writer, {
-        kind: "event",
-        event: { key, uid: service.uid, component: "metallb-controller", ...event },
-      })
     if (history !== undefined) {
       const atMs = context.environment.clock.wallMs()
       const decided = { atMs, service: key, before, decision, reasons, overwrittenBy }

@@ -11,21 +11,24 @@ import {
   type DesiredServiceStatus,
 } from "../../decisions/allocation/pending-write.ts"
 import { buildFence, fenceConditionType, hasFence } from "../../decisions/allocation/fence.ts"
-import type { ActorRef } from "../../supervision/reference.ts"
-import type { AllocatorInternalMessage, StatusWriterMessage } from "./messages.ts"
+import { type DeadlineMessage, FenceDeadline } from "./fence-deadline.ts"
+import type { StatusWriterMessage } from "./messages.ts"
 
 /** Maximum number of concurrent status writes. */
 const maxInFlight = 16
+/** Further writes, for namespaces that have none in flight. A webhook that hangs for one namespace must not stop the others. */
+const spareWrites = 16
 const backoff = { minMs: 200, maxMs: 30_000, jitter: 0.2 }
-/** A tenant can make its Service unwritable, and must not stop a new leader with it. The back-offs add up to 6 s. */
-const maxFenceAttempts = 6
 
 export interface StatusWriterConfig {
   readonly api: ClusterApi
+  /** Resolves when the API server has accepted a new renewal of the leader's Lease. */
+  readonly renewLease?: () => Promise<void>
 }
 
 type Message =
   | StatusWriterMessage
+  | DeadlineMessage
   | { readonly kind: "outcome"; readonly key: ServiceKey; readonly outcome: WriteOutcome }
   | { readonly kind: "retry"; readonly key: ServiceKey }
 
@@ -50,12 +53,11 @@ interface Entry extends PendingWrite {
 interface WriterState {
   readonly api: ClusterApi
   readonly entries: Map<ServiceKey, Entry>
-  /** The Services whose status is ready to be written, in order. */
-  readonly ready: Set<ServiceKey>
+  /** The Services whose status is ready to be written, by namespace and in order. */
+  readonly ready: Map<string, Set<ServiceKey>>
   readonly inFlight: Map<ServiceKey, Promise<void>>
   readonly writing: WorkQueueMeter
-  /** Set once the allocator has asked for a fence. */
-  allocator?: ActorRef<AllocatorInternalMessage>
+  readonly fences: FenceDeadline
 }
 
 /**
@@ -64,12 +66,13 @@ interface WriterState {
  */
 export const statusWriterActor: Actor<StatusWriterConfig, WriterState, Message> = {
   kind: "writer",
-  start: ({ api }, { environment }) => ({
+  start: ({ api, renewLease }, context) => ({
     api,
     entries: new Map(),
-    ready: new Set(),
+    ready: new Map(),
     inFlight: new Map(),
-    writing: createWorkQueueMeter(() => environment.clock.monotonicMs()),
+    writing: createWorkQueueMeter(() => context.environment.clock.monotonicMs()),
+    fences: new FenceDeadline(context, renewLease),
   }),
   receive(state, message, context) {
     const { entries } = state
@@ -78,8 +81,13 @@ export const statusWriterActor: Actor<StatusWriterConfig, WriterState, Message> 
         setDesired(state, message.service, message.desired)
         break
       case "fence":
-        state.allocator = message.allocator
         fence(state, message.service)
+        if (entries.get(message.service.key)?.phase !== "written")
+          state.fences.add(message.service.key, message.allocator)
+        break
+      case "fence-due":
+      case "fence-renewed":
+        state.fences.receive(message)
         break
       case "discard-write": {
         const entry = entries.get(message.key)
@@ -203,26 +211,35 @@ const mustFence = ({ shown, isFenced, desired, baseIngresses }: Entry): boolean 
 
 function makeReady(state: WriterState, key: ServiceKey, entry: Entry): void {
   state.entries.set(key, { ...entry, phase: "ready" })
-  state.ready.add(key)
+  const namespace = getNamespace(key)
+  state.ready.set(namespace, (state.ready.get(namespace) ?? new Set<ServiceKey>()).add(key))
   state.writing.add(key)
 }
 
 function removeEntry(state: WriterState, key: ServiceKey, context: ActorContext<Message>): void {
   state.entries.delete(key)
-  state.ready.delete(key)
+  state.ready.get(getNamespace(key))?.delete(key)
+  state.fences.remove(key)
   state.writing.drop(key)
   context.timers.cancel(`retry ${key}`)
 }
 
+const getNamespace = (key: ServiceKey): string => key.slice(0, key.indexOf("/"))
+
 function startWrites(state: WriterState, context: ActorContext<Message>): void {
-  for (const key of state.ready) {
-    if (state.inFlight.size >= maxInFlight) return
-    state.ready.delete(key)
-    const entry = state.entries.get(key)
-    if (entry === undefined) continue
-    state.writing.begin(key)
-    state.entries.set(key, { ...entry, phase: "in-flight" })
-    state.inFlight.set(key, write(state.api, key, entry, context))
+  const { ready, inFlight, entries } = state
+  for (const [namespace, keys] of ready) {
+    if (inFlight.size >= maxInFlight + spareWrites) return
+    for (const key of keys) {
+      if (inFlight.size >= maxInFlight && inFlight.keys().some((other) => getNamespace(other) === namespace)) break
+      keys.delete(key)
+      const entry = entries.get(key)
+      if (entry === undefined) continue
+      state.writing.begin(key)
+      entries.set(key, { ...entry, phase: "in-flight" })
+      inFlight.set(key, write(state.api, key, entry, context))
+    }
+    if (keys.size === 0) ready.delete(namespace)
   }
 }
 
@@ -258,8 +275,9 @@ function onWriteCompleted(
     })
 
   // The watch may never report this deletion.
-  if (state.allocator && outcome.kind === "gone" && next === undefined)
-    context.send(state.allocator, { kind: "fence-failed", key })
+  if (outcome.kind === "gone" && next === undefined) state.fences.giveUp(key)
+  // The Service has changed, and the allocator must see how. A retry is no progress, because a tenant can time its success.
+  if (outcome.kind !== "failed" && next === undefined) state.fences.remove(key, entry.failures === 0)
   if ((outcome.kind === "gone" || entry.isSettled) && next === undefined) return removeEntry(state, key, context)
   const after: Entry =
     outcome.kind === "written"
@@ -286,11 +304,10 @@ function onWriteCompleted(
     state.entries.set(key, { ...nextEntry, phase: "delayed" })
   }
   if (outcome.kind === "written") return
-  if (state.allocator && outcome.kind === "failed" && outcome.isOutage !== true && after.failures >= maxFenceAttempts)
-    context.send(state.allocator, { kind: "fence-failed", key })
-  const delayMs = computeBackoffMs(backoff, entry.failures, context.environment.random.u32() / 2 ** 32)
-  const minDelayMs = outcome.kind === "failed" ? (outcome.retryAfterMs ?? 0) : 0
-  context.timers.set(`retry ${key}`, Math.max(minDelayMs, delayMs), { kind: "retry", key })
+  const backoffMs = computeBackoffMs(backoff, entry.failures, context.environment.random.u32() / 2 ** 32)
+  const delayMs = Math.max(backoffMs, outcome.kind === "failed" ? (outcome.retryAfterMs ?? 0) : 0)
+  if (outcome.kind === "failed" && outcome.isOutage) state.fences.onOutage(key, delayMs)
+  context.timers.set(`retry ${key}`, delayMs, { kind: "retry", key })
 }
 
 /** Returns true if the status was written or the Service no longer exists. */

@@ -119,12 +119,12 @@ export function exportAllocatorMetrics(
 /** Exports the gauge `troupe_leader`. If leader election is on, also exports client-go's `leader_election_master_status`. */
 export function exportLeaderMetrics(
   exporter: MetricsExporter,
-  { role, lease }: Pick<Leadership, "role" | "lease">,
+  { isLeading, lease }: Pick<Leadership, "isLeading" | "lease">,
 ): void {
-  const isLeader = role() === "leader"
+  const isLeader = isLeading()
   exporter.gauge(
     "troupe_leader",
-    "1 if this controller assigns addresses, 0 if it stands by",
+    "1 if this controller assigns addresses, 0 if it stands by or cannot renew its Lease",
     [],
     toSingleSample(isLeader),
   )

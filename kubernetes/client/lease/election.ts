@@ -9,7 +9,7 @@ import { buildClaimedLeaseSpec, type LeaseRecord, parseLeaseRecord, buildRelease
 import { apiStartMs, formatMicroTimestamp, sleep, systemTime, type Time } from "../connection/time.ts"
 
 /**
- * Options for leader election, which works as in client-go.
+ * Options for leader election, which works as in client-go, except that only another holder ends a term.
  * The defaults are safe even if one node's clock runs 20% faster than another's.
  */
 export interface ElectionOptions {
@@ -19,7 +19,7 @@ export interface ElectionOptions {
   readonly identity: string
   /** How long the Lease must go without renewal before another candidate takes over as leader. Default 15 s. */
   readonly leaseDurationMs?: number
-  /** A leader steps down this long after it sent its last successful renewal of the Lease. Default 10 s. */
+  /** A leader pauses its writes this long after it sent its last successful renewal of the Lease. Default 10 s. */
   readonly renewDeadlineMs?: number
   /** The interval between attempts to acquire or renew the Lease. Default 2 s. */
   readonly retryPeriodMs?: number
@@ -47,6 +47,9 @@ type Attempt =
   | { readonly kind: "other"; readonly holder: string }
   | { readonly kind: "failed"; readonly error: ApiFailure }
 
+/** How long a shutdown waits for the API server. A Lease that is not released expires. */
+const releaseTimeoutMs = 5_000
+
 /** Starts a leader election. Returns an error if an option is invalid. */
 export function startLeaderElection(
   cluster: Pick<ApiClient, "request">,
@@ -70,11 +73,18 @@ export class Election {
   /** The Lease's `namespace/name`, for messages. */
   readonly #key: string
   readonly #stopping = new AbortController()
+  /** Aborts the requests that would delay the shutdown. */
+  readonly #abandoned = new AbortController()
+  /** Ends the pause before the next renewal. */
+  #wake = new AbortController()
+  /** The callers that wait until the renew deadline has reached `untilMs`. There is one for each paused write. */
+  readonly #waiters = new Set<{ readonly untilMs: number; readonly resolve: (isHeld: boolean) => void }>()
+  #hasFailed = false
   readonly #finished: Promise<void>
   readonly #quietUntilMs: number
   #observed: Observed | undefined
   #isLeader = false
-  #deadlineMs = 0
+  #deadlineMs = Number.NEGATIVE_INFINITY
   /** Set when this process stops leading. Resolves when the `stopped` handler has finished. */
   #draining: Promise<void> | undefined
   #isDrained = false
@@ -98,17 +108,38 @@ export class Election {
     this.#finished = this.#run()
   }
 
-  /**
-   * Returns true if this process is the leader. Call it before each write. It compares the renew deadline with the clock, so it
-   * is correct even right after the process was paused.
-   */
+  /** Returns true during a term, unless the renew deadline has passed and renewals fail. It does not allow a write. */
   isLeader(): boolean {
-    return this.#isLeader && this.#time.monotonicMs() < this.#deadlineMs
+    return this.#isLeader && !(this.#hasFailed && this.#time.monotonicMs() > this.#deadlineMs)
   }
 
-  /** Like `isLeader`, but also true while a stopping leader ends its work. */
-  holdsLease(): boolean {
-    return this.getHolder() === this.#options.identity && this.#time.monotonicMs() < this.#deadlineMs
+  /**
+   * Resolves to true once it is certain that this process held the Lease at the time of the call, and to false if the term ends
+   * first. Call it before each write. After the renew deadline it waits for a renewal, however slow. The write is then like one
+   * that the network has delayed.
+   */
+  confirm(): Promise<boolean> {
+    return this.#waitForDeadline(this.#time.monotonicMs())
+  }
+
+  /** Renews the Lease now. Resolves when the API server has accepted a renewal that was sent after the call, or the term ends. */
+  async renew(): Promise<void> {
+    this.#wake.abort()
+    await this.#waitForDeadline(this.#time.monotonicMs() + this.#options.renewDeadlineMs)
+  }
+
+  async #waitForDeadline(untilMs: number): Promise<boolean> {
+    if (untilMs <= this.#deadlineMs) return true
+    return this.#isLeader && new Promise((resolve) => this.#waiters.add({ untilMs, resolve }))
+  }
+
+  #extendDeadline(sentMs: number): void {
+    this.#deadlineMs = sentMs + this.#options.renewDeadlineMs
+    for (const waiter of this.#waiters) {
+      if (waiter.untilMs > this.#deadlineMs) continue
+      this.#waiters.delete(waiter)
+      waiter.resolve(true)
+    }
   }
 
   /** Returns the identity of the Lease's holder as last observed, or an empty string if there is none. */
@@ -129,20 +160,23 @@ export class Election {
   async stop(): Promise<void> {
     this.#stopping.abort()
     if (this.#isLeader) this.#stepDown("stopped")
+    await this.#draining
+    const cancel = this.#time.after(releaseTimeoutMs, () => this.#abandoned.abort())
     await this.#finished
+    cancel()
   }
 
   async #run(): Promise<void> {
     while (!this.#stopping.signal.aborted) {
       const held = await this.#acquire()
       if (held === undefined) return
-      this.#deadlineMs = held.fromMs + this.#options.renewDeadlineMs
+      this.#extendDeadline(held.fromMs)
       this.#isLeader = true
       void this.#notify(
         () => this.#on.started(held.term),
         "internal error: the controller became the leader but failed to start its work",
       )
-      await this.#renew()
+      await this.#hold(held.fromMs)
       await this.#draining
       this.#draining = undefined
       this.#isDrained = false
@@ -151,7 +185,7 @@ export class Election {
 
   /** Keeps trying to acquire the Lease until this process holds it. Returns undefined if `stop` is called first. */
   async #acquire(): Promise<Extract<Attempt, { kind: "held" }> | undefined> {
-    const { renewDeadlineMs, retryPeriodMs } = this.#options
+    const { retryPeriodMs } = this.#options
     const { signal } = this.#stopping
     while (!signal.aborted) {
       const attempt = await this.#tryAcquireOrRenew(false)
@@ -160,60 +194,38 @@ export class Election {
         return undefined
       }
       this.#record(attempt)
-      if (attempt.kind === "held" && this.#time.monotonicMs() < attempt.fromMs + renewDeadlineMs) return attempt
+      if (attempt.kind === "held") return attempt
       await sleep(this.#time, retryPeriodMs * (1 + 1.2 * this.#time.random()), signal)
     }
     return undefined
   }
 
-  /** Keeps renewing the Lease until leadership is lost or, during shutdown, until the `stopped` handler has finished. */
-  async #renew(): Promise<void> {
-    const { renewDeadlineMs } = this.#options
-    const lost = new AbortController()
-    const lose = (reason = `could not renew the lease ${this.#key} for ${renewDeadlineMs / 1000} s`) => {
-      lost.abort()
-      this.#stepDown(reason)
-    }
-    const startDeadline = () => this.#time.after(this.#deadlineMs - this.#time.monotonicMs(), () => lose())
-    let cancelDeadline = startDeadline()
-    while (!lost.signal.aborted) {
-      await this.#waitForRenewal(lost.signal)
-      if (lost.signal.aborted) break
-      if (this.#isDrained) {
-        await this.#release()
-        break
-      }
-      const attempt = await this.#tryAcquireOrRenew(true, lost.signal)
-      if (this.#time.monotonicMs() >= this.#deadlineMs) {
-        lose()
-        break
-      }
+  /** Keeps renewing the Lease until it has changed hands or, during shutdown, until the `stopped` handler has finished. */
+  async #hold(acquiredMs: number): Promise<void> {
+    let sentMs = acquiredMs
+    for (;;) {
+      const pauseMs = sentMs + this.#options.retryPeriodMs - this.#time.monotonicMs()
+      await sleep(this.#time, Math.max(pauseMs, 0), this.#wake.signal)
+      this.#wake = new AbortController()
+      if (this.#isDrained) return this.#release()
+      sentMs = this.#time.monotonicMs()
+      const attempt = await this.#tryAcquireOrRenew(true)
       this.#record(attempt)
-      if (attempt.kind === "other") lose(`the lease ${this.#key} is held by ${attempt.holder || "nobody"}`)
-      else if (attempt.kind === "held") {
-        this.#deadlineMs = attempt.fromMs + renewDeadlineMs
-        cancelDeadline()
-        cancelDeadline = startDeadline()
-      }
+      if (attempt.kind === "held") this.#extendDeadline(attempt.fromMs)
+      if (attempt.kind !== "other") continue
+      this.#deadlineMs = Number.NEGATIVE_INFINITY
+      return this.#stepDown(`the lease ${this.#key} is held by ${attempt.holder || "nobody"}`)
     }
-    cancelDeadline()
-  }
-
-  /** Waits until the Lease is due for renewal. Returns early if leadership is lost or the process shuts down. */
-  async #waitForRenewal(lost: AbortSignal): Promise<void> {
-    const drained = new AbortController()
-    void this.#draining?.then(() => drained.abort())
-    // Choose the event that cuts short the wait for the next Lease renewal. Normally, that is the start of shutdown.
-    // If shutdown has already begun, it is the end of the leader's work, so that the Lease is then released at once.
-    const early = this.#draining === undefined ? this.#stopping.signal : drained.signal
-    await sleep(this.#time, this.#options.retryPeriodMs, AbortSignal.any([lost, early]))
   }
 
   #stepDown(reason: string): void {
     this.#isLeader = false
+    for (const { resolve } of this.#waiters) resolve(false)
+    this.#waiters.clear()
     const failure = "internal error: the controller is no longer the leader but failed to stop its work"
     this.#draining ??= this.#notify(() => this.#on.stopped(reason), failure).then(() => {
       this.#isDrained = true
+      this.#wake.abort()
     })
   }
 
@@ -231,6 +243,7 @@ export class Election {
    */
   #record(attempt: Attempt): void {
     const error = attempt.kind === "failed" ? attempt.error : undefined
+    this.#hasFailed = error !== undefined
     if (error?.kind === "refused" && error.status === 403) this.#forbiddenSinceMs ??= this.#time.monotonicMs()
     else this.#forbiddenSinceMs = undefined
     if (attempt.kind === "held") this.#lastLoggedError = ""
@@ -244,29 +257,32 @@ export class Election {
     })
   }
 
-  async #tryAcquireOrRenew(isRenewal: boolean, signal?: AbortSignal): Promise<Attempt> {
+  async #tryAcquireOrRenew(isRenewal: boolean): Promise<Attempt> {
     const { identity } = this.#options
     // The leader renews the Lease without reading it first. If another client has changed the Lease, the update fails with a
     // conflict.
     if (isRenewal && this.getHolder() === identity) {
-      const renewed = await this.#claim(this.#observed, signal)
+      const renewed = await this.#claim(this.#observed)
       if (renewed.kind === "held") return renewed
     }
-    const current = await this.#request("get", undefined, signal)
+    const current = await this.#request("get")
     if (!current.ok) {
       const { error } = current
-      return isNotFound(error) ? this.#claim(undefined, signal) : { kind: "failed", error }
+      if (!isNotFound(error)) return { kind: "failed", error }
+      // A deleted Lease does not tell who has held it since the renew deadline.
+      const hasLapsed = isRenewal && this.#time.monotonicMs() > this.#deadlineMs
+      return hasLapsed ? { kind: "other", holder: "" } : this.#claim(undefined)
     }
     const { record, sinceMs } = current.value
     const isHeld = record.holder !== "" && this.#time.monotonicMs() < sinceMs + record.durationMs
     // Do not take a Lease that another candidate holds.
     // A renewal also fails if the Lease has changed hands and is free again.
     if (record.holder !== identity && (isHeld || isRenewal)) return { kind: "other", holder: record.holder }
-    return this.#claim(current.value, signal)
+    return this.#claim(current.value)
   }
 
   /** Writes this process's identity into the Lease as its holder. Creates the Lease if `current` is undefined. */
-  async #claim(current: Observed | undefined, signal: AbortSignal | undefined): Promise<Attempt> {
+  async #claim(current: Observed | undefined): Promise<Attempt> {
     const { namespace, name, identity, leaseDurationMs } = this.#options
     const fromMs = this.#time.monotonicMs()
     const wallMs = this.#time.wallMs()
@@ -278,30 +294,24 @@ export class Election {
     const body = current
       ? { ...current.lease, spec: { ...current.record.spec, ...spec } }
       : { apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata: { name, namespace }, spec }
-    const written = await this.#request(current ? "update" : "create", body, signal)
+    const written = await this.#request(current ? "update" : "create", body)
     return written.ok ? { kind: "held", term, fromMs } : { kind: "failed", error: written.error }
   }
 
   /** Releases the Lease if this process holds it. A failed release is not retried, because the Lease expires anyway. */
   async #release(): Promise<void> {
+    this.#deadlineMs = Number.NEGATIVE_INFINITY
     if (this.#observed?.record.holder !== this.#options.identity) return
     const { lease, record } = this.#observed
     await this.#request("update", { ...lease, spec: buildReleasedLeaseSpec(record.spec, this.#time.wallMs()) })
   }
 
-  /**
-   * Sends an API request for the Lease, and remembers the Lease in the response. The timeout is short enough that the leader can
-   * retry once before its renew deadline.
-   */
-  async #request(
-    verb: "get" | "create" | "update",
-    body: unknown,
-    signal?: AbortSignal,
-  ): Promise<Result<Observed, ApiFailure>> {
-    const { namespace, name, renewDeadlineMs } = this.#options
+  /** Sends an API request for the Lease, and remembers the Lease in the response. */
+  async #request(verb: "get" | "create" | "update", body?: unknown): Promise<Result<Observed, ApiFailure>> {
+    const { namespace, name } = this.#options
     const path = `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases${verb === "create" ? "" : `/${name}`}`
     const response = await this.#cluster.request(
-      omitUndefined({ verb, path, resource: "leases", body, signal, timeoutMs: renewDeadlineMs / 2 }),
+      omitUndefined({ verb, path, resource: "leases", body, signal: this.#abandoned.signal }),
     )
     if (!response.ok) return response
     const lease = getObjectAt(response.value)

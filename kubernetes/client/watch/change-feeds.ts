@@ -12,6 +12,8 @@ export interface ClusterChangeFeed {
   getConnections(): readonly InformerConnection[]
   /** Returns the notifications that give a new subscriber the current state of the watched objects. */
   replay(): Iterable<Deliver>
+  /** Delivers the changes that the feed is holding back. */
+  flush?(): void
   listeners: Set<ChangeFeedListener>
 }
 
@@ -38,6 +40,7 @@ export function createObjectFeed<WatchedObject>(
   informer.listen({
     changed: (key, object) => notifyAll(feed, createDeliveryCallback(key, object)),
     listed: () => notifyReady(feed),
+    restored: () => notifyAll(feed, (on) => on.restored?.()),
     connection: () => notifyConnectionChange(feed),
   })
   return feed
@@ -135,6 +138,7 @@ export function createDebouncedFeed(
     isReady: () => latest !== undefined,
     getConnections: () => informers.map((informer) => informer.connection),
     replay: () => (latest === undefined ? [] : [latest]),
+    flush: () => cancel && flush(),
     listeners: new Set(),
   }
 

@@ -27,6 +27,7 @@ export type InformerConnection =
 export interface InformerListener<T> {
   changed?(key: string, value: T | undefined): void
   listed?(): void
+  restored?(): void
   connection?(): void
 }
 
@@ -63,6 +64,7 @@ export function startInformer<T>({ cluster, collection, keep, log, time }: Infor
         isListed = true
         notifyAll((listener) => listener.listed?.())
       },
+      restored: () => notifyAll((listener) => listener.restored?.()),
       missing() {
         isCrdMissing = true
         if (hasWarnedOfCrd) return

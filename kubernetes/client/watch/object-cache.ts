@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import { type JsonObject, asArray, getObjectAt } from "../connection/json.ts"
-import { getUid } from "../connection/metadata.ts"
+import { getResourceVersion, getUid } from "../connection/metadata.ts"
 
 /** The cache of one collection, keyed by `namespace/name`, or by name for cluster-scoped objects. */
 export interface ObjectCache<T> {
@@ -9,13 +9,16 @@ export interface ObjectCache<T> {
   convert(key: string, object: JsonObject): CacheEntry<T>
   /** Replaces the whole collection. Keys that are not in `entries` are deleted. */
   replace(entries: ReadonlyMap<string, CacheEntry<T>>): void
+  /** Returns the resourceVersion of a cached object. */
+  getVersion(key: string): string | undefined
   put(key: string, object: JsonObject): void
   remove(key: string): void
 }
 
-/** The UID of an API object and the value that is cached for it. `value` is undefined if the cache ignores the object. */
+/** An API object's identity and the value that is cached for it. `value` is undefined if the cache ignores the object. */
 export interface CacheEntry<T> {
   readonly uid: string
+  readonly version: string
   readonly value: T | undefined
 }
 
@@ -29,16 +32,18 @@ export function createObjectCache<T>(
 ): ObjectCache<T> {
   const values = new Map<string, T>()
   const uids = new Map<string, string>()
+  const versions = new Map<string, string>()
 
   function convert(key: string, object: JsonObject): CacheEntry<T> {
     const uid = getUid(object)
     return {
       uid,
+      version: getResourceVersion(object),
       value: toCachedValue(withoutManagedFields(object), uids.get(key) === uid ? values.get(key) : undefined),
     }
   }
 
-  function store(key: string, { uid, value }: CacheEntry<T>): void {
+  function store(key: string, { uid, version, value }: CacheEntry<T>): void {
     // The UID has changed, so the object was deleted and recreated. Report the deletion first, so that listeners drop their state
     // for the old object.
     if (values.has(key) && uids.get(key) !== uid) remove(key)
@@ -46,12 +51,14 @@ export function createObjectCache<T>(
     if (value === undefined) return remove(key)
     values.set(key, value)
     uids.set(key, uid)
+    versions.set(key, version)
     if (previous === undefined || !isDeepStrictEqual(previous, value)) onChange(key, value)
   }
 
   function remove(key: string): void {
     if (!values.delete(key)) return
     uids.delete(key)
+    versions.delete(key)
     onChange(key, undefined)
   }
 
@@ -62,6 +69,7 @@ export function createObjectCache<T>(
       for (const key of values.keys()) if (!entries.has(key)) remove(key)
       for (const [key, entry] of entries) store(key, entry)
     },
+    getVersion: (key) => versions.get(key),
     put: (key, object) => store(key, convert(key, object)),
     remove,
   }

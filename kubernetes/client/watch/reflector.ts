@@ -2,7 +2,7 @@ import { computeBackoffMs } from "../../../common/backoff.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { ApiRequest, ApiClient } from "../connection/api-client.ts"
 import type { Collection } from "../connection/collections.ts"
-import { getResourceVersion } from "../connection/metadata.ts"
+import { getResourceVersion, isVersionAtLeast } from "../connection/metadata.ts"
 import { type ObjectCache, type CacheEntry, createObjectCache, getCacheKey } from "./object-cache.ts"
 import type { ApiFailure } from "../connection/failure.ts"
 import { isObject, type JsonObject, asNumber, getObjectAt, parseJson, asString } from "../connection/json.ts"
@@ -15,6 +15,8 @@ export interface ReflectorEvents<T> {
   changed(key: string, value: T | undefined): void
   /** Called each time a complete list has been applied to the cache. The cache is usable after the first call. */
   listed(): void
+  /** Called before the changes of a list that goes back in time, as after a restore of etcd. */
+  restored(): void
   connected(): void
   disconnected(reason: string): void
   /** Called if the watched resource's CRD is not installed. The cache counts as empty, and the list request is retried. */
@@ -41,6 +43,7 @@ type Outcome =
   | { readonly kind: "expired" }
   | { readonly kind: "missing" }
   | { readonly kind: "unwatchable"; readonly reason: string }
+  | { readonly kind: "unreachable"; readonly reason: string }
   | { readonly kind: "failed"; readonly reason: string; readonly retryAfterMs?: number }
 
 /**
@@ -52,6 +55,8 @@ const pageSize = 500
 const idleTimeoutMs = 90_000
 const healthyMs = 5_000
 const pollMs = 60_000
+/** A server that is down is not burdened by retries, and its return must be noticed soon. */
+const reconnectBackoff = { ...apiBackoff, maxMs: 4_000 }
 
 /** Caches one collection by list and watch, like client-go's Reflector. Starts at once. Errors never clear the cache. */
 export class Reflector<T> {
@@ -64,12 +69,16 @@ export class Reflector<T> {
   readonly #finished: Promise<void>
   /** The resourceVersion at which the next watch starts. Undefined if a list is needed first. */
   #resourceVersion: string | undefined
+  /** The resourceVersion up to which the cache has seen every change. Empty before the first list. */
+  #seenVersion = ""
   #listedMs: number | undefined
   /** False after a continue token has expired. The next list is then requested without pagination. */
   #isPaginated = true
   /** True if the API server has accepted a watch request, and has not rejected one with 403 Forbidden since then. */
   #mayWatch = false
   #failures = 0
+  /** Counted apart from `#failures`, because a server that starts refuses the first requests. */
+  #reconnects = 0
   /** The callers of `relist` that are waiting for the next list request to start. */
   #waiters: readonly (() => void)[] = []
   #currentWatch: AbortController | undefined
@@ -137,6 +146,11 @@ export class Reflector<T> {
         on.connected()
         this.#resourceVersion = undefined
         return sleep(this.#time, pollMs * (0.8 + 0.4 * this.#time.random()), this.#stopped.signal)
+      case "unreachable": {
+        on.disconnected(outcome.reason)
+        const delayMs = computeBackoffMs(reconnectBackoff, this.#reconnects++, this.#time.random())
+        return sleep(this.#time, delayMs, this.#stopped.signal)
+      }
       case "failed":
         on.disconnected(outcome.reason)
         return this.#backOff(outcome.retryAfterMs)
@@ -155,7 +169,8 @@ export class Reflector<T> {
   }
 
   #toOutcome(error: ApiFailure): Outcome {
-    if (error.kind === "unreachable") return this.#fail(error.message)
+    if (error.kind === "unreachable")
+      return { kind: "unreachable", reason: `${this.#collection.resource}: ${error.message}` }
     if (error.status === 410) return { kind: "expired" }
     if (error.status === 404) return { kind: "missing" }
     return this.#fail(error.message, error.retryAfterMs)
@@ -199,13 +214,24 @@ export class Reflector<T> {
       next = asString(getObjectAt(metadata)["continue"]) || undefined
     } while (next !== undefined)
 
+    if (this.#isRestored(version, entries)) this.#on.restored()
     this.#isPaginated = true
-    this.#resourceVersion = version
+    this.#resourceVersion = this.#seenVersion = version
     this.#listedMs = this.#time.monotonicMs()
     this.#on.connected()
     this.#cache.replace(entries)
     this.#on.listed()
     return { kind: "listed" }
+  }
+
+  /**
+   * Returns true if a list contradicts what the cache has seen. The list's own version does not always tell, because a restored
+   * etcd may have passed the old one. Then an object gives it away that is old, and yet new to the cache.
+   */
+  #isRestored(listVersion: string, entries: ReadonlyMap<string, CacheEntry<T>>): boolean {
+    const isRevived = ([key, { version, value }]: [string, CacheEntry<T>]) =>
+      value !== undefined && version !== this.#cache.getVersion(key) && isVersionAtLeast(this.#seenVersion, version)
+    return !isVersionAtLeast(listVersion, this.#seenVersion) || entries.entries().some(isRevived)
   }
 
   async #watch(from: string, isResumed: boolean): Promise<Outcome> {
@@ -287,7 +313,7 @@ export class Reflector<T> {
       return this.#fail(`the watch connection to ${this.#cluster.server} broke`)
     } finally {
       cancelIdleTimer()
-      if (isHealthy()) this.#failures = 0
+      if (isHealthy()) this.#failures = this.#reconnects = 0
     }
   }
 
@@ -310,7 +336,7 @@ export class Reflector<T> {
       else if (event["type"] === "DELETED") this.#cache.remove(key)
       else return failMalformed()
     }
-    this.#resourceVersion = version
+    this.#resourceVersion = this.#seenVersion = version
     return undefined
   }
 }

@@ -45,7 +45,7 @@ export interface SharedWatchOptions {
   readonly readExtras: ((text: string) => void) | undefined
   /**
    * Called when a Service changes.
-   * `object` is undefined if the Service is deleted or this process does not write its status.
+   * `object` is undefined if the Service is deleted, if etcd was restored, or if this process does not write its status.
    */
   readonly onServiceChange: (key: string, object: JsonObject | undefined) => void
   /** Receives each listed or watched IPAddressPool with its status, so that a wrong status can be corrected. */
@@ -170,7 +170,16 @@ export class SharedClusterWatches {
       return { object: isWritten ? object : undefined, service, publishNotReadyAddresses }
     })
     this.#serviceInformer = informer
-    informer.listen({ changed: (key, cached) => onServiceChange(key, cached?.object) })
+    informer.listen({
+      changed: (key, cached) => {
+        // A Service keeps its address, so it must not overtake the pools and Namespaces that arrived before it.
+        if (cached?.object !== undefined) this.#changeFeeds.get("configuration")?.flush?.()
+        onServiceChange(key, cached?.object)
+      },
+      restored: () => {
+        for (const key of informer.values.keys()) onServiceChange(key, undefined)
+      },
+    })
     return createObjectFeed(informer, (key, cached) => (on) => on.service?.(key, cached?.service))
   }
 

@@ -48,6 +48,7 @@ export function subscribeToFeeds(
   void ready.then(() => {
     if (isStopped) return
     for (const feed of feeds) {
+      feed.flush?.()
       for (const notification of feed.replay()) notify(notification)
       feed.listeners.add(listener)
     }

@@ -27,7 +27,7 @@ interface SyncerOptions {
   /** True if the controller may write AddressSources. */
   readonly hasSources?: boolean
   /** Returns true while this controller is the leader. Only the leader writes resources. */
-  readonly isLeader: () => boolean
+  readonly isLeader: () => boolean | Promise<boolean>
   /** Called after each check, with the reason why the values are not applied, or undefined. */
   readonly onChecked: (error: string | undefined) => void
   readonly log: Log
@@ -97,7 +97,7 @@ export class ChartResourceWatcher {
   async #reconcile(signal: AbortSignal): Promise<ReconcileResult> {
     const [secret] = this.#secret.values.values()
     const { isLeader, onChecked } = this.#options
-    if (secret === undefined || !isLeader()) {
+    if (secret === undefined || !(await isLeader())) {
       onChecked(undefined)
       return { kind: "done", hasWritten: false, ...(secret && { requeueAfterMs: leaderPollMs }) }
     }

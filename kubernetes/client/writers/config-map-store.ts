@@ -9,7 +9,6 @@ import { type JsonObject, getObjectAt, asStringMap, getListItems } from "../conn
 import { getResourceVersion } from "../connection/metadata.ts"
 import { systemTime } from "../connection/time.ts"
 
-const timeoutMs = 4_000
 const [labelName, labelValue] = ["app.kubernetes.io/managed-by", "troupe-controller"]
 
 /** Returns the API collection of the ConfigMaps that are labeled `app.kubernetes.io/managed-by=troupe-controller`. */
@@ -32,14 +31,14 @@ export function openConfigMapStore(cluster: ApiClient, namespace: string, name: 
   const { path, resource, apiVersion, kind, fieldSelector } = collection
 
   async function write(request: Pick<ApiRequest, "query" | "contentType" | "body">) {
-    const response = await cluster.request({ verb: "patch", path: `${path}/${name}`, resource, timeoutMs, ...request })
+    const response = await cluster.request({ verb: "patch", path: `${path}/${name}`, resource, ...request })
     if (response.ok) return ok(toStored(response.value).resourceVersion)
     return err(response.error.kind === "refused" && response.error.status === 409 ? "conflict" : response.error.message)
   }
 
   return {
     async read() {
-      const response = await cluster.request({ verb: "list", path, resource, query: { fieldSelector }, timeoutMs })
+      const response = await cluster.request({ verb: "list", path, resource, query: { fieldSelector } })
       return response.ok ? ok(getListItems(response.value).map(toStored)[0]) : err(response.error.message)
     },
     apply(data, resourceVersion) {

@@ -15,8 +15,6 @@ import { getName, getResourceVersion, getUid } from "../connection/metadata.ts"
 import { systemTime } from "../connection/time.ts"
 import { startInformer } from "../watch/informer.ts"
 
-const timeoutMs = 10_000
-
 export const parseSourceObject = (object: JsonObject): SourceObject => ({
   name: getName(object),
   spec: object["spec"],
@@ -32,18 +30,23 @@ export const parseStoredPool = (object: JsonObject): StoredPool => ({
 })
 
 /** Writes by server-side apply, so that the labels and annotations of others stay. Writes fail unless `isLeader` is true. */
-export function openSourceStore(cluster: ApiClient, namespace: string, isLeader: () => boolean, log: Log): SourceStore {
+export function openSourceStore(
+  cluster: ApiClient,
+  namespace: string,
+  isLeader: () => boolean | Promise<boolean>,
+  log: Log,
+): SourceStore {
   const sources = addressSourceCollection(namespace)
   const pools = metallbCollection(namespace, "ipaddresspools", "IPAddressPool")
   let clusterId = ""
 
   async function list({ path, resource, fieldSelector }: Collection) {
-    const response = await cluster.request({ verb: "list", path, resource, query: { fieldSelector }, timeoutMs })
+    const response = await cluster.request({ verb: "list", path, resource, query: { fieldSelector } })
     return response.ok ? ok(getListItems(response.value)) : err(response.error.message)
   }
 
   async function apply(collection: Collection, name: string, subresource: string, fields: JsonObject) {
-    if (!isLeader()) return err("this controller is not the leader")
+    if (!(await isLeader())) return err("this controller is not the leader")
     const { apiVersion, kind } = collection
     const response = await cluster.request({
       verb: "patch",
@@ -52,7 +55,6 @@ export function openSourceStore(cluster: ApiClient, namespace: string, isLeader:
       query: { fieldManager: "troupe-address-source", force: true },
       contentType: "application/apply-patch+yaml",
       body: { apiVersion, kind, metadata: { name }, ...fields },
-      timeoutMs,
     })
     if (response.ok) return response
     return err(response.error.kind === "refused" && response.error.status === 409 ? "conflict" : response.error.message)

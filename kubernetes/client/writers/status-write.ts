@@ -149,6 +149,8 @@ function buildCondition(
 
 function toWriteOutcome(error: ApiFailure): WriteOutcome {
   if (error.kind === "unreachable") return { kind: "failed", message: error.message, isOutage: true }
+  // A webhook chooses the status of its denial, so that status says nothing about the API server or the Service.
+  if (error.message.startsWith("admission webhook ")) return { kind: "failed", message: error.message }
   if (error.status === 409) return { kind: "conflict" }
   if (error.status === 404) return { kind: "gone" }
   const { message, retryAfterMs } = error

@@ -1,7 +1,6 @@
-// Runs two controllers against a real kube-apiserver, with faulty writes, stale watches, and paused and killed leaders. It checks
+// Runs two controllers against a real kube-apiserver, with slow and faulty writes, stale watches, and paused and killed leaders. It checks
 // every revision of the Services: `node bin/with-node.mjs test/e2e/address-faults/nightly.ts [--minutes 10] [--rate 4]`.
 import { randomInt } from "node:crypto"
-import { writeFileSync } from "node:fs"
 import path from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import { parseArgs } from "node:util"
@@ -17,7 +16,7 @@ import { openConfigMapStore } from "../../../kubernetes/client/writers/config-ma
 import { crds } from "../../../kubernetes/resources/definitions.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { AddressChecker } from "../../support/allocator/address-checker.ts"
-import { chooseKey, choosePools, chooseWish } from "../../support/allocator/workload.ts"
+import { chooseKey, choosePools, chooseWish, privateLabels } from "../../support/allocator/workload.ts"
 import { startDaemon } from "../../support/controller/daemon.ts"
 import { memoryLog } from "../../support/kubernetes/client/fake-api.ts"
 import { poolResourcesOf } from "../../support/pools.ts"
@@ -93,15 +92,18 @@ async function changeService(): Promise<void> {
   else await send("patch", `${collection}/${name}`, { metadata: { annotations: { ...cleared, ...annotations } }, spec })
 }
 
-const proxy = await startFaultyProxy(client, dice)
+let teams = 0
+/** Creates a labeled Namespace and its Service at once. */
+async function addTeam(): Promise<void> {
+  const name = `private-${teams++}`
+  await send("create", "/api/v1/namespaces", { metadata: { name, labels: privateLabels } })
+  const spec = { type: "LoadBalancer", ports: [{ port: 80 }] }
+  await send("create", `/api/v1/namespaces/${name}/services`, { metadata: { name: "web" }, spec })
+}
+
 const directory = path.dirname(server.kubeconfig)
 const kubeconfig = path.join(directory, "proxy.kubeconfig")
-const contexts = [{ name: "proxy", context: { cluster: "proxy", user: "proxy" } }]
-const clusters = [{ name: "proxy", cluster: { server: proxy.url } }]
-writeFileSync(
-  kubeconfig,
-  JSON.stringify({ clusters, users: [{ name: "proxy", user: {} }], contexts, "current-context": "proxy" }),
-)
+const proxy = await startFaultyProxy(client, dice, kubeconfig)
 let starts = 0
 const args = [
   `--namespace=${namespace}`,
@@ -134,15 +136,20 @@ async function disturbLeaders(): Promise<void> {
 }
 
 const disturbing = disturbLeaders()
-while (performance.now() < endMs)
-  await Promise.all([dice(15) === 0 ? changePools() : changeService(), sleep(dice(2_000) / Number(values.rate))])
+while (performance.now() < endMs) {
+  // In the last third of every three minutes, a write takes longer than the renew deadline.
+  proxy.state.writeMs = (endMs - performance.now()) % 180_000 < 60_000 ? 7_000 : 0
+  const change = [addTeam, changePools, changePools][dice(30)] ?? changeService
+  await Promise.all([change(), sleep(dice(2_000) / Number(values.rate))])
+}
 await disturbing
 proxy.state.isFaulty = false
+proxy.state.writeMs = 0
 await sleep(45_000)
 checker.finish()
 
 const { violations, counts } = checker
 if (counts.assigned === 0 || counts.retained === 0) violations.push("the run put no promise to the test")
-console.log(violations.join("\n") || "all promises held", { ...counts, deposed, ...proxy.state })
+console.log(violations.join("\n") || "all promises held", { ...counts, deposed, teams, ...proxy.state })
 await server.stop()
 process.exit(violations.length > 0 ? 1 : 0)

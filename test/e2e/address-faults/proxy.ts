@@ -1,3 +1,4 @@
+import { writeFileSync } from "node:fs"
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http"
 import type { AddressInfo } from "node:net"
 import { json } from "node:stream/consumers"
@@ -7,9 +8,12 @@ import type { Dice } from "../../support/allocator/workload.ts"
 
 const verbs = { GET: "get", POST: "create", PUT: "update", PATCH: "patch", DELETE: "delete" } as const
 
-/** Starts a proxy to the API server that delays watch events, and refuses, delays or does not answer writes of Services. */
-export async function startFaultyProxy(client: ApiClient, dice: Dice) {
-  const state = { isFaulty: true, refused: 0, late: 0, unanswered: 0 }
+/**
+ * Starts a proxy to the API server that delays watch events, and refuses, delays or does not answer writes of Services. It adds
+ * `state.writeMs` to every write, and writes its address to the file `kubeconfig`.
+ */
+export async function startFaultyProxy(client: ApiClient, dice: Dice, kubeconfig: string) {
+  const state = { isFaulty: true, writeMs: 0, refused: 0, late: 0, unanswered: 0 }
   const lag = () => sleep(state.isFaulty && dice(15) === 0 ? dice(2_000) : 0)
 
   async function forward(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -22,6 +26,7 @@ export async function startFaultyProxy(client: ApiClient, dice: Dice) {
     const send = () => client.open({ verb, path, resource: "proxy", body, contentType, signal: closed.signal })
     const isStatusWrite = verb === "update" && path.includes("/services/")
     const fault = state.isFaulty && isStatusWrite ? (["refused", "late", "unanswered"] as const)[dice(20)] : undefined
+    if (verb !== "get") await sleep(state.writeMs)
     if (isStatusWrite) await lag()
     if (fault !== undefined) {
       state[fault]++
@@ -47,5 +52,13 @@ export async function startFaultyProxy(client: ApiClient, dice: Dice) {
 
   const server = createServer((request, response) => void forward(request, response).catch(() => response.destroy()))
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve))
-  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, state }
+  const contexts = [{ name: "proxy", context: { cluster: "proxy", user: "proxy" } }]
+  const clusters = [
+    { name: "proxy", cluster: { server: `http://127.0.0.1:${(server.address() as AddressInfo).port}` } },
+  ]
+  writeFileSync(
+    kubeconfig,
+    JSON.stringify({ clusters, users: [{ name: "proxy", user: {} }], contexts, "current-context": "proxy" }),
+  )
+  return { state, close: () => server.close().closeAllConnections() }
 }

@@ -14,6 +14,7 @@ import { comparePermissions } from "./permissions.ts"
 import type { Scenario } from "./scenario.ts"
 import type { Server } from "./servers.ts"
 import { speakerScenarios } from "./speaker.ts"
+import { timingScenarios } from "./timing.ts"
 import { webhookScenarios } from "./webhooks.ts"
 import { ScenarioCluster } from "./cluster.ts"
 import { retentionScenarios } from "./retention.ts"
@@ -24,6 +25,7 @@ const scenarios: readonly Scenario[] = [
   ...familyScenarios,
   ...poolScenarios,
   ...electionScenarios,
+  ...timingScenarios,
   ...conditionScenarios,
   ...operatorScenarios,
   ...commandScenarios,

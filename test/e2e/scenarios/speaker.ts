@@ -316,7 +316,23 @@ export const speakerScenarios: readonly Scenario[] = [
       await apply(pool("p", [`${first}/31`]), layer2Advertisement("all"), service("old"), endpoints("old"))
       await gets("old", [first])
       await answersOnly(first, second)
+      // Two Services swap their addresses after the snapshot.
+      const [x, y, spare] = ["198.51.100.0", "198.51.100.1", "198.51.100.2"]
+      const move = async (
+        name: string,
+        to: string,
+        metallbAnnotations: Record<string, string> = { loadBalancerIPs: to },
+      ) => {
+        await apply(service(name, { metallbAnnotations }))
+        await gets(name, [to])
+      }
+      await apply(pool("swap", [`${x}/30`], { autoAssign: false }))
+      await move("a", x, { "address-pool": "swap" })
+      await move("b", y, { "address-pool": "swap" })
       const restore = cluster.server.snapshot?.()
+      await move("a", spare)
+      await move("b", x)
+      await move("a", y)
 
       await apply(service("new"), endpoints("new"))
       await gets("new", [second])
@@ -330,6 +346,7 @@ export const speakerScenarios: readonly Scenario[] = [
       await gets("later", [second])
       await pollUntil("waiting for an ARP reply", timeoutMs, () => isAnswered(second))
       t.deepEqual((await cluster.see("old")).addresses, [first])
+      t.deepEqual([(await cluster.see("a")).addresses, (await cluster.see("b")).addresses], [[x], [y]])
       // A starting API server forbids everything until it has loaded the roles, so these logs would fail the check of the permissions.
       await cluster.daemons.end(speaker)
       await cluster.daemons.stopController()

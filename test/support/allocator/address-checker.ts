@@ -2,11 +2,12 @@ import { parseAddressRecords } from "../../../config/address-records.ts"
 import type { ParsedService, ServiceKey } from "../../../config/objects.ts"
 
 /*
- * Checks every revision of the Services against three promises. It shares no rule with the allocator.
+ * Checks every revision of the Services against four promises. It shares no rule with the allocator.
  *
  * 1. No write gives an address to a Service that may not share it with one that shows it.
  * 2. No Service loses an address without a cause.
  * 3. No retained address goes to another Service while an equal one is free.
+ * 4. A new address is from the pool that the Service and its Namespace select in that revision.
  *
  * It expects the pools and Services of `workload.ts`.
  */
@@ -25,9 +26,14 @@ const mayShare = (a: ParsedService, b: ParsedService) =>
   getKey(a) === getKey(b) &&
   !a.ports.some(({ port }) => b.ports.some((other) => other.port === port))
 
-/** Returns the pool of an address, which its prefix names. */
+const poolsByPrefix = { "10.0.3.": "tight", "10.0.4.": "flapping", "10.2.": "private", "fc02:": "private" }
 const findPool = (address: string) =>
-  address.startsWith("10.0.3.") ? "tight" : address.startsWith("10.0.4.") ? "flapping" : "open"
+  Object.entries(poolsByPrefix).find(([prefix]) => address.startsWith(prefix))?.[1] ?? "open"
+
+function selectPool(service: ParsedService): string {
+  if (service.loadBalancerIP !== undefined) return findPool(service.loadBalancerIP)
+  return getPool(service) ?? (service.namespace.startsWith("private-") ? "private" : "open")
+}
 
 export class AddressChecker {
   readonly violations: string[] = []
@@ -79,6 +85,10 @@ export class AddressChecker {
   #onAssigned(address: string, service: ParsedService): void {
     this.counts.assigned++
     const { key, resourceVersion } = service
+    if (findPool(address) !== selectPool(service))
+      this.violations.push(
+        `revision ${resourceVersion}: ${key} got ${address}, but selects the pool ${selectPool(service)}`,
+      )
     const holdings = this.#holdings.get(address) ?? new Map<ServiceKey, Holding>()
     for (const [other, { versions }] of holdings)
       if (!versions.some((version) => mayShare(version, service)))

@@ -24,7 +24,8 @@ export interface RunningController {
   readonly duplicates: string[]
 }
 
-export interface RunOptions extends Pick<ControllerConfig, "retention" | "probeStore" | "hasPredecessor"> {
+export interface RunOptions
+  extends Pick<ControllerConfig, "retention" | "probeStore" | "hasPredecessor" | "renewLease"> {
   readonly loadBalancerClass?: string
   /** Populates the cluster before the controller starts. */
   readonly before?: (api: MemoryClusterApi) => void
@@ -45,7 +46,7 @@ export function startController(pools: PoolSpecs, options: RunOptions = {}): Run
     environment: options.environment ?? createRealEnvironment(),
     log,
   })
-  const { loadBalancerClass, history: files, retention, probeStore, hasPredecessor } = options
+  const { loadBalancerClass, history: files, retention, probeStore, hasPredecessor, renewLease } = options
   if (files !== undefined) system.spawn({ id: "history", actor: historyActor, config: { maxEntries: 10_000, files } })
   system.spawn({
     id: "controller",
@@ -56,6 +57,7 @@ export function startController(pools: PoolSpecs, options: RunOptions = {}): Run
       retention,
       probeStore,
       hasPredecessor,
+      renewLease,
       history: files && historyRef,
     }),
   })

@@ -18,11 +18,15 @@ export async function startSimulatedController(t: ExecutionContext, pools: PoolS
   const simulator = simulate(1)
   const [store, probeStore, history] = [new MemoryConfigMap(), new MemoryConfigMap(), disk()]
   const environment = simulator.environment("controller")
+  const sleep = (ms: number) =>
+    new Promise<undefined>((resolve) => void environment.timers.after(ms, () => resolve(undefined)))
+  const lease = { renewMs: 0 }
   const running = startController(pools, {
     environment,
     history: history.files,
     retention: { durationMs, store },
     probeStore,
+    renewLease: () => sleep(lease.renewMs),
   })
   const { api, system } = running
   const advance = async (ms = 50) => {
@@ -38,6 +42,8 @@ export async function startSimulatedController(t: ExecutionContext, pools: PoolS
   await advance()
   return {
     ...running,
+    sleep,
+    lease,
     store,
     probeStore,
     history,

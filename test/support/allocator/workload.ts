@@ -11,11 +11,18 @@ export interface ServiceWish {
   readonly port: number
 }
 
+/** The labels of the namespaces `private-N`, each of which is created together with its Service. */
+export const privateLabels = { network: "private" }
+
 /** The open pools are equally good and never run out. Their names change, which must move nobody. `flapping` comes and goes. */
 export function choosePools(dice: Dice): PoolSpecs {
   return {
     [dice(2) === 0 ? "a" : "a2"]: ["10.0.0.0/30"],
     b: ["10.1.0.0/16", "fc00::/112"],
+    private: {
+      addresses: ["10.2.0.0/16", "fc02::/112"],
+      serviceAllocation: { namespaceSelectors: [{ matchLabels: privateLabels }] },
+    },
     tight: { addresses: ["10.0.3.0/30"], autoAssign: false },
     ...(dice(3) > 0 && { flapping: { addresses: ["10.0.4.0/30"], autoAssign: false } }),
   }

@@ -10,7 +10,7 @@ import type { ActorTreeNode } from "../../../../supervision/introspection.ts"
 import { simulate } from "../../../../supervision/simulator/environment.ts"
 import { type ActorSystem, createActorRef, startActorSystem } from "../../../../supervision/system.ts"
 import { AddressChecker } from "../../../support/allocator/address-checker.ts"
-import { chooseKey, choosePools, chooseWish, type Dice } from "../../../support/allocator/workload.ts"
+import { chooseKey, choosePools, chooseWish, type Dice, privateLabels } from "../../../support/allocator/workload.ts"
 import { MemoryClusterApi } from "../../../support/memory-cluster-api.ts"
 import { MemoryConfigMap } from "../../../support/memory-config-map.ts"
 import { poolResourcesOf } from "../../../support/pools.ts"
@@ -25,6 +25,8 @@ interface World {
   /** The UIDs of the Services whose status cannot be written. */
   readonly unwritable: Set<string>
   isFaulty: boolean
+  /** How long the API server needs for each write. */
+  writeMs: number
 }
 
 /** A controller behind a bad network. While it is paused, it receives nothing, and its writes stay on their way. */
@@ -37,7 +39,7 @@ class Leader {
   constructor(world: World, environment: Environment) {
     this.#world = world
     const api: ClusterApi = {
-      ...restrictToLeader(world.api, () => true),
+      ...restrictToLeader(world.api, { role: () => "leader", mayWrite: async () => true }),
       watch: (selection, on) => this.#watch(selection, on),
       writeServiceStatus: (write) => this.#write(() => world.api.writeServiceStatus(write)),
     }
@@ -47,14 +49,16 @@ class Leader {
       read: () => this.#resumed.then(() => world.store.read()),
       apply: (...request) => this.#resumed.then(() => world.store.apply(...request)),
     }
+    const mayWrite = async () => this.isLeading
     this.system = startActorSystem({ name: "controller", environment, log: recordingLog() })
     this.system.spawn({
       id: "controller",
       actor: controllerActor,
       config: {
-        api: restrictToLeader(api, () => this.isLeading),
-        retention: { durationMs: 3_600_000, store: restrictStore(store, () => this.isLeading) },
+        api: restrictToLeader(api, { role: () => (this.isLeading ? "leader" : "standby"), mayWrite }),
+        retention: { durationMs: 3_600_000, store: restrictStore(store, mayWrite) },
         hasPredecessor: () => true,
+        renewLease: () => this.#sleep(world.writeMs),
       },
     })
   }
@@ -97,10 +101,12 @@ class Leader {
     const { isFaulty, dice } = this.#world
     const fault = isFaulty ? (["refused", "late", "unanswered"] as const)[dice(20)] : undefined
     await this.#delay()
+    await this.#sleep(this.#world.writeMs)
     if (fault === "late") void this.#sleep(dice(6_000)).then(send)
     const outcome = fault === undefined || fault === "unanswered" ? await send() : undefined
     await this.#delay()
-    return outcome && fault === undefined ? outcome : { kind: "failed", message: fault ?? "" }
+    if (fault === "refused") return { kind: "failed", message: fault }
+    return outcome && fault === undefined ? outcome : { kind: "failed", message: "timeout", isOutage: true }
   }
 }
 
@@ -120,17 +126,22 @@ function changeService({ api, dice, unwritable }: World): void {
   else api.putService(omitUndefined<ParsedService>({ ...present, loadBalancerIP: undefined, ...spec }))
 }
 
-/** Plays Service churn with crashing actors, late, lost and failing writes, stale watches and paused leaders. */
+function addNamespace({ api }: World, name: string, labels = {}): void {
+  api.configure({ namespaces: [...api.configuration.namespaces, { name, labels }] })
+}
+
+/** Plays Service churn with crashing actors, slow, late, lost and failing writes, stale watches and paused leaders. */
 export async function playChaos(seed: number): Promise<AddressChecker> {
   const simulator = simulate(seed)
   const environment = simulator.environment("cluster")
   const dice: Dice = (limit) => environment.random.u32() % limit
   const [api, store] = [new MemoryClusterApi(), new MemoryConfigMap()]
-  const world: World = { api, store, environment, dice, unwritable: new Set(), isFaulty: true }
+  const world: World = { api, store, environment, dice, unwritable: new Set(), isFaulty: true, writeMs: 0 }
   const checker = new AddressChecker(() => store.stored?.data["assignments"] ?? "")
   api.onService = (key, value) => checker.observe(key, value)
   api.beforeWrite = ({ uid }) => (world.unwritable.has(uid) ? { kind: "failed", message: "too large" } : undefined)
   api.configure({ pools: poolResourcesOf(choosePools(dice)) })
+  for (const name of ["tenant-0", "tenant-1"]) addNamespace(world, name)
   const settle = <T>(promise: Promise<T>) => simulator.settle(promise, { withinMs: 60_000 })
   let leaders = 0
   const startLeader = () => new Leader(world, simulator.environment(`controller-${leaders++}`))
@@ -138,8 +149,13 @@ export async function playChaos(seed: number): Promise<AddressChecker> {
 
   for (let step = 0; step < 200; step++) {
     const choice = dice(100)
-    if (choice < 85) changeService(world)
-    else if (choice < 91) api.configure({ pools: poolResourcesOf(choosePools(dice)) })
+    // Every fourth seed has a slow API server in its second half.
+    if (step === 100 && seed % 4 === 0) world.writeMs = 2_000 + dice(10_000)
+    if (choice < 82) changeService(world)
+    else if (choice < 85) {
+      addNamespace(world, `private-${step}`, privateLabels)
+      api.putService(service(`private-${step}/web`))
+    } else if (choice < 91) api.configure({ pools: poolResourcesOf(choosePools(dice)) })
     else if (choice < 96) {
       const paths = listPaths(await settle(leader.system.snapshot())).slice(1)
       await settle(leader.system.kill(paths[dice(paths.length || 1)] ?? "/controller", "chaos"))
@@ -152,7 +168,7 @@ export async function playChaos(seed: number): Promise<AddressChecker> {
 
   world.isFaulty = false
   world.unwritable.clear()
-  await simulator.runFor(60_000)
+  await simulator.runFor(60_000 + 10 * world.writeMs)
   checker.finish()
   const allocator = createActorRef<AllocatorMessage>("/controller/allocator")
   const metrics = await settle(

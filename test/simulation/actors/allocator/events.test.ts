@@ -33,6 +33,7 @@ async function reconcileDuringWrite(
   await until(async () => (await metrics()).reconciles > reconciles)
   answer()
   await until(() => addresses("ns/web") === "10.0.0.0")
+  await until(() => api.events.some(({ uid }) => uid === api.services.get("ns/web")?.uid))
   await system.stop()
 }
 
@@ -43,7 +44,7 @@ test("one Event is sent if a pool appears during a status write and the watch ov
   api.putService(service("ns/web"))
   await until(() => api.writes.length === 1)
   pools({ p: ["10.0.0.0/30"] })
-  await until(() => api.events.length > 0)
+  await until(async () => (await running.explain("ns/web"))?.assignment !== undefined)
   await reconcileDuringWrite(running, answer)
   t.deepEqual(reported(api), ['ns/web IPAllocated: Assigned IP ["10.0.0.0"]'])
 })
@@ -54,9 +55,10 @@ test("one Event is sent if a Service is recreated during its predecessor's statu
   const answer = held(api)
   api.putService(service("ns/web"))
   await until(() => api.writes.length === 1)
+  await until(() => api.events.length === 1)
   api.deleteService("ns/web")
   api.putService(service("ns/web"))
-  await until(() => api.events.length === 2)
+  await until(async () => (await running.explain("ns/web"))?.service.uid === api.services.get("ns/web")?.uid)
   await reconcileDuringWrite(running, answer)
   t.deepEqual(reported(api), Array(2).fill('ns/web IPAllocated: Assigned IP ["10.0.0.0"]'))
 })

@@ -1,6 +1,7 @@
-// Status writes that fail, and may still be applied later.
+// Writes and watch events that are late, and failed writes that may still be applied.
 import test from "ava"
 import type { ServiceStatusWrite } from "../../../../config/cluster-api.ts"
+import { parseNode } from "../../../../kubernetes/client/watch/parse/cluster.ts"
 import { startSimulatedController } from "../../../support/allocator/simulated.ts"
 import { poolResourcesOf } from "../../../support/pools.ts"
 import { service } from "../../../support/service.ts"
@@ -44,4 +45,79 @@ test("the address of a write that timed out stays blocked when its Service loses
   api.beforeWrite = () => undefined
   await advance(10_000)
   t.is(addressesOf("other/new"), "10.0.0.1")
+})
+
+for (const count of [1, 40])
+  test(`a webhook that hangs for ${count} pending Services delays the other namespaces by 5 s`, async (t) => {
+    const { api, create, restart, advance, addressOf, sleep } = await startSimulatedController(t, { p: addresses })
+    for (let i = 0; i < count; i++) api.putService(service(`guarded/s${i}`, { loadBalancerIP: "192.0.2.1" }))
+    await advance()
+    api.beforeWrite = ({ key }) => (key.startsWith("guarded/") ? sleep(30_000).then(() => outage) : undefined)
+    await restart()
+    await create("new")
+    await advance(4_500)
+    t.is(addressOf("new"), "10.0.0.1")
+  })
+
+test("a slow API server does not end a new leader's wait for its predecessor's writes", async (t) => {
+  const { api, create, restart, advance, addressOf, sleep, lease } = await startSimulatedController(t, { p: addresses })
+  await create("old")
+  lease.renewMs = 12_000
+  api.beforeWrite = () => sleep(lease.renewMs)
+  await restart(() => api.putService(service("ns/waiting")))
+  await create("new", { loadBalancerIP: "10.0.0.2" })
+  await advance(10_000)
+  // The predecessor's write lands just before the fence.
+  api.changeService("ns/waiting", { ingress: [{ ip: "10.0.0.2" }] })
+  await advance(60_000)
+  t.deepEqual([addressOf("waiting"), addressOf("new")], ["10.0.0.2", ""])
+})
+
+test("Events and metrics show an address only once the API server has accepted it", async (t) => {
+  const { api, create, advance, metrics } = await startSimulatedController(t, { p: addresses })
+  const listReasons = () => api.events.map(({ reason }) => reason)
+  api.beforeWrite = () => ({ kind: "failed", message: "denied" })
+  await create("web")
+  await advance(5_000)
+  const refused = await metrics()
+  t.deepEqual([listReasons(), refused.addresses.length, refused.services.waiting], [[], 0, 1])
+  api.beforeWrite = () => undefined
+  await advance(10_000)
+  const accepted = await metrics()
+  t.deepEqual([listReasons(), accepted.addresses.length, accepted.services.waiting], [["IPAllocated"], 1, 0])
+  t.is(api.writes.filter(({ outcome }) => outcome === "written").length, 1)
+})
+
+test("a probe waits for the speakers while the API server is slow", async (t) => {
+  const { api, create, advance, addressOf, sleep, probeStore, annotatePools } = await startSimulatedController(t, {
+    p: addresses,
+  })
+  api.putNode(parseNode({ metadata: { name: "n1" } }))
+  await annotatePools({ "troupe.dev/probe-before-assign": "true" })
+  const apply = probeStore.apply.bind(probeStore)
+  probeStore.apply = (data) => sleep(5_500).then(() => apply(data))
+  await create("web")
+  await advance(12_000)
+  t.is(addressOf("web"), "")
+  await advance(10_000)
+  t.is(addressOf("web"), "10.0.0.1")
+})
+
+test("a Service that arrives before its Namespace waits for it, and others do not", async (t) => {
+  const labels = { network: "private" }
+  const {
+    api,
+    create,
+    advance,
+    addresses: addressesOf,
+  } = await startSimulatedController(t, {
+    open: addresses,
+    private: { addresses: ["10.2.0.0/24"], serviceAllocation: { namespaceSelectors: [{ matchLabels: labels }] } },
+  })
+  api.configure({ namespaces: [{ name: "ns", labels: {} }] })
+  api.putService(service("team/web"))
+  t.is(await create("other"), "10.0.0.1")
+  api.configure({ namespaces: [...api.configuration.namespaces, { name: "team", labels }] })
+  await advance()
+  t.is(addressesOf("team/web"), "10.2.0.0")
 })

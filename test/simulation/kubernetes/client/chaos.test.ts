@@ -32,6 +32,7 @@ test("the cache converges despite failures, and each object's events arrive in o
             if (value === undefined) delivered.delete(key)
             else delivered.set(key, value)
           },
+          restored() {},
           listed() {},
           connected() {},
           disconnected() {},

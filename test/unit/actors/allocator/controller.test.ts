@@ -13,7 +13,7 @@ const one = { p: ["10.0.0.0/30"] }
 test("a Service gets an address, an annotation and an event, in one write", async (t) => {
   const { api, addresses, system } = startController(one)
   api.putService(service("ns/web"))
-  await until(() => addresses("ns/web") === "10.0.0.0")
+  await until(() => addresses("ns/web") === "10.0.0.0" && api.events.length > 0)
   t.is(api.services.get("ns/web")?.annotations["metallb.io/ip-allocated-from-pool"], "p")
   t.deepEqual(
     api.events.map(({ reason, message, component, type }) => [type, reason, message, component]),
@@ -187,7 +187,7 @@ test("a failed write is retried without blocking other Services", async (t) => {
 })
 
 test("the latest decision replaces a write in flight", async (t) => {
-  const { api, addresses, system } = startController(one)
+  const { api, addresses, explain, system } = startController(one)
   let release = () => {}
   const held = new Promise<void>((resolve) => (release = resolve))
   let first = true
@@ -202,7 +202,7 @@ test("the latest decision replaces a write in flight", async (t) => {
   api.putService(service("ns/web"))
   await until(() => waiting)
   api.changeService("ns/web", { loadBalancerIP: "10.0.0.3" })
-  await until(() => api.events.some(({ message }) => message === 'Assigned IP ["10.0.0.3"]'))
+  await until(async () => (await explain("ns/web"))?.assignment?.addresses[0] === "10.0.0.3")
   release()
   await until(() => addresses("ns/web") === "10.0.0.3")
   await system.stop()
@@ -288,7 +288,7 @@ test("the condition is written with the status, and lists once why each pool was
     q: { addresses: ["10.0.1.0/30"], autoAssign: false },
   })
   api.putService(service("ns/web"))
-  await until(() => addresses("ns/web") !== "")
+  await until(() => addresses("ns/web") !== "" && api.events.length > 0)
   api.putService(service("ns/late"))
   const condition = (key: string) => api.services.get(key)?.conditions?.["troupe.dev/AddressAssigned"]
   await until(() => condition("ns/late") !== undefined)
@@ -403,6 +403,7 @@ test("a label change on a Namespace or Service updates pool eligibility", async 
     red: { addresses: ["10.0.0.0/30"], serviceAllocation: forRed },
     blue: { addresses: ["10.0.1.0/30"], serviceAllocation: forBlue },
   })
+  api.configure({ namespaces: [{ name: "ns", labels: {} }] })
   api.putService(service("ns/web"))
   await until(() => api.events.some(({ reason }) => reason === "AllocationFailed"))
   api.configure({ namespaces: [{ name: "ns", labels: { team: "red" } }] })

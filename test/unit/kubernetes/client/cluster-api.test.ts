@@ -2,6 +2,7 @@ import test, { type ExecutionContext } from "ava"
 import type { WatchSelection } from "../../../../config/cluster-api.ts"
 import type { ConfigResources } from "../../../../config/objects.ts"
 import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { clock } from "../../../support/kubernetes/client/clock.ts"
 import {
   connectTo,
   type FakeApi,
@@ -32,10 +33,9 @@ const pool = (name: string, ...addresses: string[]) => ({
 })
 const node = (name: string, more: object = {}) => ({ metadata: { name, labels: { n: name } }, ...more })
 
-async function start(t: ExecutionContext, prepare: (api: FakeApi) => void = () => {}) {
+async function start(t: ExecutionContext, prepare: (api: FakeApi) => void = () => {}, time = accelerated(20)) {
   const fake = await fakeApi()
   prepare(fake)
-  const time = accelerated(20)
   const cluster = await connectTo(fake, { time })
   const log = memoryLog()
   const api = createClusterApi(cluster, { namespace: "metallb-system", log, time })
@@ -309,4 +309,32 @@ test("a handler that throws is logged and does not stop the others", async (t) =
   fake.put(services, service("b"))
   await waitFor("shop/b ")
   t.true(log.lines.some((line) => line.startsWith("error a handler of Kubernetes watch events threw an error")))
+})
+
+test("a Service does not overtake the pool that arrived before it", async (t) => {
+  const { time } = clock()
+  let isHeldBack = false
+  const { fake, listen } = await start(t, undefined, {
+    ...time,
+    after(ms, run) {
+      isHeldBack ||= ms === 25
+      return time.after(ms, run)
+    },
+  })
+  const { calls, synced, waitFor } = listen({ services: true, configuration: true })
+  await synced()
+  fake.put(pools, pool("new", "10.0.0.0/24"))
+  await until(() => isHeldBack, "the pool has arrived")
+  fake.put(services, service("web", { spec: { type: "LoadBalancer" } }))
+  await waitFor("shop/web ")
+  t.deepEqual(calls.slice(-2), ["pools new=10.0.0.0/24", "shop/web "])
+})
+
+test("a new leader starts with the pools of its fresh list", async (t) => {
+  const { fake, listen } = await start(t, undefined, clock().time)
+  await listen({ configuration: true }).synced()
+  fake.putUnseen(pools, pool("new", "10.0.0.0/24"))
+  const { calls, synced } = listen({ configuration: true, fresh: true })
+  await synced()
+  t.is(calls[0], "pools new=10.0.0.0/24")
 })

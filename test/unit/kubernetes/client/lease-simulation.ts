@@ -13,6 +13,8 @@ export class LeaseSimulation {
   nowMs = 0
   /** The probability of each kind of request failure. */
   faultRate = 0.25
+  /** How long the API server needs for each write. */
+  writeMs = 0
   lease: JsonObject | undefined
   readonly #random: () => number
   readonly #queue: { atMs: number; order: number; run: () => void }[] = []
@@ -149,7 +151,7 @@ export class Machine implements Time {
           return void this.after(20, () => answer(err(toUnreachableFailure("refused"))))
         // Some requests take effect after the client's timeout.
         const thereMs = goesWrong() ? 20_000 * simulation.random() : 100 * simulation.random()
-        simulation.at(thereMs, () => {
+        simulation.at(thereMs + (request.verb === "get" ? 0 : simulation.writeMs), () => {
           const result = simulation.serve(request)
           if (goesWrong()) return
           const backMs = goesWrong() ? 8_000 * simulation.random() : 100 * simulation.random()

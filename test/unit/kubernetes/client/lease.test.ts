@@ -63,21 +63,21 @@ function candidate(simulation: LeaseSimulation, id: string, drainMs = 0): Candid
   return candidate
 }
 
-const leaders = (all: readonly Candidate[]) =>
-  all.filter(({ machine, election, crashed }) => !crashed && !machine.paused && election.isLeader())
 const working = (all: readonly Candidate[]) =>
   all.filter(({ machine, atWork, crashed }) => !crashed && !machine.paused && atWork)
 
-test("there are never two leaders despite failures, and there is one after they end", async (t) => {
+test("despite failures, no write is allowed that was decided after a takeover, and one leader remains", async (t) => {
   let starts = 0
   let losses = 0
   await fc.assert(
     fc.asyncProperty(fc.integer(), fc.integer({ min: 2, max: 5 }), async (seed, count) => {
       const simulation = new LeaseSimulation(seed)
       const all = Array.from({ length: count }, (_, i) => candidate(simulation, `c${i}`))
+      const usurpers: string[] = []
       const check = () => {
-        const [first, second] = leaders(all).length > 1 ? leaders(all) : working(all)
-        if (second) throw new Error(`at ${simulation.nowMs} ms both ${first?.id} and ${second.id} lead`)
+        const holder = getObjectAt(simulation.lease, "spec")["holderIdentity"]
+        for (const { id, election } of working(all))
+          if (id !== holder) void election.confirm().then((isAllowed) => isAllowed && usurpers.push(id))
       }
       const any = () => all[Math.floor(simulation.random() * count)]
       let hasFaults = true
@@ -107,6 +107,7 @@ test("there are never two leaders despite failures, and there is one after they 
         losses += reasons.length
       }
       await simulation.runUntil(300_000, check)
+      t.deepEqual(usurpers, [], `seed ${seed}`)
       t.is(working(all).length, 1, `no leader at the end, seed ${seed}`)
     }),
     { numRuns: 200 },
@@ -120,7 +121,7 @@ test("a crashed leader is replaced after the lease expires, and one that stops g
   const simulation = new LeaseSimulation(7)
   simulation.faultRate = 0
   const all = ["a", "b", "c"].map((id) => candidate(simulation, id))
-  const check = () => t.true(leaders(all).length <= 1 && working(all).length <= 1)
+  const check = () => t.true(working(all).length <= 1)
   const hasLeader = () => working(all).length === 1
   await simulation.runUntil(60_000, check, hasLeader)
   const [first] = working(all)
@@ -168,7 +169,7 @@ test("the lease is held until the leader's work has stopped", async (t) => {
   t.false(a.atWork)
 })
 
-test("a leader that resumes after a long pause knows at once that it lost leadership", async (t) => {
+test("a leader that resumes after a long pause sends no write", async (t) => {
   const simulation = new LeaseSimulation(11)
   simulation.faultRate = 0
   const a = candidate(simulation, "a")
@@ -186,10 +187,11 @@ test("a leader that resumes after a long pause knows at once that it lost leader
     () => b.atWork,
   )
   t.true(b.atWork)
-  t.false(a.election.isLeader())
-  await simulation.runUntil(80_000, () => t.true(leaders([a, b]).length <= 1))
+  const mayWrite = a.election.confirm()
+  await simulation.runUntil(80_000, () => {})
+  t.false(await mayWrite)
   t.false(a.atWork)
-  t.regex(a.reasons[0] ?? "", /^could not renew the lease .* for 10 s$|is held by b$/)
+  t.regex(a.reasons[0] ?? "", /is held by b$/)
 })
 
 test("an overwritten or deleted Lease ends leadership with a reason", async (t) => {
@@ -302,6 +304,18 @@ test.serial("of two clients of the embedded API server, one leads and hands over
   t.regex(String(getObjectAt(stored, "spec")["renewTime"]), /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}Z$/)
 })
 
+function lead(cluster: Machine["cluster"], machine: Machine): Election {
+  const election = startLeaderElection(
+    cluster,
+    { ...lease, identity: "a" },
+    { started() {}, stopped() {} },
+    memoryLog(),
+    machine,
+  )
+  if (!election.ok) throw new Error(election.error)
+  return election.value
+}
+
 for (const [action, answeredWrites] of [
   ["acquisition", 1],
   ["renewal", 2],
@@ -310,7 +324,6 @@ for (const [action, answeredWrites] of [
     const simulation = new LeaseSimulation(1)
     const machine = simulation.machine()
     const writesSentMs: number[] = []
-    let stoppedMs = Number.NaN
     const slowThenDown: Machine["cluster"] = {
       async request(request) {
         if (writesSentMs.length === answeredWrites) return err(toUnreachableFailure("refused"))
@@ -321,17 +334,62 @@ for (const [action, answeredWrites] of [
         return response
       },
     }
-    const stopped = () => {
-      stoppedMs = machine.monotonicMs()
+    const election = lead(slowThenDown, machine)
+    let lastWriteMs = 0
+    const write = () => {
+      void election.confirm().then((isAllowed) => isAllowed && (lastWriteMs = machine.monotonicMs()))
+      machine.after(100, write)
     }
-    startLeaderElection(
-      slowThenDown,
-      { ...lease, identity: "a" },
-      { started: () => undefined, stopped },
-      memoryLog(),
-      machine,
-    )
+    write()
     await simulation.runUntil(30_000, () => undefined)
-    t.is(Math.round(stoppedMs - Number(writesSentMs[answeredWrites - 1])), 10_000)
+    t.is(Math.round((lastWriteMs - Number(writesSentMs[answeredWrites - 1])) / 1_000), 10)
   })
 }
+
+for (const writeMs of [5_500, 12_000, 25_000])
+  test(`if each write takes ${writeMs} ms, the leader keeps its term and may write`, async (t) => {
+    const simulation = new LeaseSimulation(1)
+    Object.assign(simulation, { faultRate: 0, writeMs })
+    const all = [candidate(simulation, "a"), candidate(simulation, "b")]
+    await simulation.runUntil(100_000, () => {})
+    let mayWrite = false
+    void working(all)[0]
+      ?.election.confirm()
+      .then((isAllowed) => (mayWrite = isAllowed))
+    await simulation.runUntil(200_000, () => {})
+    t.true(mayWrite)
+    t.deepEqual(
+      all.flatMap(({ terms }) => terms),
+      [0],
+    )
+  })
+
+for (const isDeleted of [false, true])
+  test(`a write that an outage has paused is ${isDeleted ? "dropped if the Lease is gone" : "sent after it"}`, async (t) => {
+    const simulation = new LeaseSimulation(1)
+    simulation.faultRate = 0
+    const { machine, election, terms } = candidate(simulation, "a")
+    await simulation.runUntil(5_000, () => {})
+    machine.cutOffUntilMs = 65_000
+    await simulation.runUntil(20_000, () => {})
+    let mayWrite: boolean | undefined
+    void election.confirm().then((isAllowed) => (mayWrite = isAllowed))
+    await simulation.runUntil(65_000, () => {})
+    t.deepEqual([mayWrite, election.isLeader()], [undefined, false])
+    if (isDeleted) simulation.lease = undefined
+    await simulation.runUntil(68_000, () => {})
+    t.deepEqual([mayWrite, terms], isDeleted ? [false, [0, 1]] : [true, [0]])
+  })
+
+test("an API server that hangs does not hold up the shutdown", async (t) => {
+  const simulation = new LeaseSimulation(1)
+  simulation.faultRate = 0
+  const { election } = candidate(simulation, "a")
+  await simulation.runUntil(5_000, () => {})
+  simulation.writeMs = 600_000
+  await simulation.runUntil(20_000, () => {})
+  let outcome: unknown
+  void Promise.all([election.confirm(), election.stop()]).then(([isAllowed]) => (outcome = isAllowed))
+  await simulation.runUntil(26_000, () => {})
+  t.is(outcome, false)
+})

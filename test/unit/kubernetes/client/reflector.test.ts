@@ -3,11 +3,17 @@ import test, { type ExecutionContext } from "ava"
 import { serviceCollection } from "../../../../kubernetes/client/connection/collections.ts"
 import { getObjectAt, asString } from "../../../../kubernetes/client/connection/json.ts"
 import { Reflector } from "../../../../kubernetes/client/watch/reflector.ts"
+import { err } from "../../../../common/result.ts"
+import type { ApiClient } from "../../../../kubernetes/client/connection/api-client.ts"
+import { toResponseFailure, toUnreachableFailure } from "../../../../kubernetes/client/connection/failure.ts"
+import { startInformer } from "../../../../kubernetes/client/watch/informer.ts"
+import { clock } from "../../../support/kubernetes/client/clock.ts"
 import {
   connectTo,
   type FakeApi,
   fakeApi,
   accelerated,
+  memoryLog,
   type Request,
   status,
   until,
@@ -35,6 +41,7 @@ async function follow(t: ExecutionContext, prepare: (api: FakeApi) => void = () 
     on: {
       changed: (key, value) => calls.push(`${key} ${value ?? "gone"}`),
       listed: () => calls.push("listed"),
+      restored: () => calls.push("restored"),
       connected: () => calls.push("connected"),
       disconnected: (reason) => calls.push(`lost: ${reason}`),
       missing: () => calls.push("missing"),
@@ -313,7 +320,7 @@ test("a forced relist delivers changes that the watch missed", async (t) => {
   await waitForWatch()
   api.put(all, service("c"))
   await until(() => changes().length === 3, "the next watch delivers the changes")
-  t.false(calls.some((line) => line.startsWith("lost")))
+  t.false(calls.some((line) => line.startsWith("lost") || line === "restored"))
 })
 
 test("after a restore of etcd the lower resourceVersion is noticed, and the cache follows", async (t) => {
@@ -327,10 +334,11 @@ test("after a restore of etcd the lower resourceVersion is noticed, and the cach
   await until(() => reflector.values.has("shop/old"), "the restored Service")
   t.deepEqual([...reflector.values.keys()], ["shop/old"])
   t.true(calls.includes("lost: services: the resourceVersion went back from 103 to 101"))
+  t.true(calls.slice(0, calls.indexOf("shop/a gone")).includes("restored"))
 })
 
 test("after an outage the cache is relisted, because a restored etcd may have passed the old resourceVersion", async (t) => {
-  const { api, reflector, waitForWatch } = await follow(t, (api) => api.put(all, service("a")))
+  const { api, calls, reflector, waitForWatch } = await follow(t, (api) => api.put(all, service("a")))
   await waitForWatch()
   api.restore()
   for (const name of ["x", "y"]) api.putUnseen(all, service(name))
@@ -338,6 +346,7 @@ test("after an outage the cache is relisted, because a restored etcd may have pa
   api.endWatches(all, "reset")
   await until(() => reflector.values.has("shop/x"), "the restored Services")
   t.false(reflector.values.has("shop/a"))
+  t.true(calls.includes("restored"))
 })
 
 test("lists are requested with gzip, and a truncated one is retried", async (t) => {
@@ -351,4 +360,27 @@ test("lists are requested with gzip, and a truncated one is retried", async (t) 
   })
   await waitForWatch()
   t.deepEqual(changes(), ["shop/a plain"])
+})
+
+test("a server that is down is tried every few seconds, and one that is overloaded ever more seldom", async (t) => {
+  const { time, pass } = clock()
+  let failure = toUnreachableFailure("connection refused")
+  let lists = 0
+  const request: ApiClient["request"] = async () => {
+    lists++
+    return err(failure)
+  }
+  const cluster = { request } as ApiClient
+  const informer = startInformer({ cluster, collection: serviceCollection, keep: () => true, log: memoryLog(), time })
+  const countLists = async (ms: number) => {
+    lists = 0
+    await pass(ms)
+    return lists
+  }
+  await pass(65_000)
+  failure = toResponseFailure(503, "", undefined)
+  t.true((await countLists(5_000)) >= 2, "the first refusal of a server that starts is retried at once")
+  await pass(60_000)
+  t.true((await countLists(60_000)) <= 2)
+  await informer.stop()
 })
