@@ -15,7 +15,7 @@ const causes: Readonly<Record<FailureCause, string>> = {
 export const describeCause = (cause: FailureCause): string => causes[cause]
 
 export function findCause(peer: MonitoredPeer | undefined, machine: Machine | undefined): FailureCause {
-  if (peer?.failure === undefined) return "released"
+  if (peer?.phase !== "failed") return "released"
   if (peer.mac === undefined) return "not-on-segment"
   if (machine?.state !== "up") return "node-gone"
   return machine.isRefused ? "process-dead" : "heartbeat-timeout"

@@ -3,7 +3,8 @@ import type { Heartbeat, HeartbeatSuspect } from "../../protocols/heartbeat/mess
 import { LinkTest } from "./link-test.ts"
 import { type Machine, MachineMonitor } from "./machines.ts"
 import { HeartbeatOutbox } from "./outbox.ts"
-import { MonitoredPeer, type PeerSuspicion } from "./peer.ts"
+import { MonitoredPeer } from "./peer.ts"
+import { Ring } from "./ring.ts"
 import {
   burstIntervalMs,
   discoveryMs,
@@ -13,6 +14,7 @@ import {
   monitorsPerNode,
 } from "./settings.ts"
 import type { PortProbeResult, SegmentContext, SegmentMember } from "./state.ts"
+import { minMissedPings, type SuspectTiming, type Suspicion } from "./suspicion.ts"
 
 export interface FailureDetectorListener {
   /** Returns true if a failure or recovery of the speaker could move an address to or from this node. */
@@ -39,12 +41,10 @@ export interface FailureDetectorOptions {
 
 /** The age after which a heartbeat is no evidence. */
 const maxAgeMs = 2000
-/** The unanswered pings after which a peer is silent. */
-const minMissedPings = 6
 /** A timer that is later than this shows that the process was paused. */
 const maxTimerLagMs = 100
 
-/** Finds the speakers of a segment that have been silent for their detection time. */
+/** Finds the speakers of a segment that have been silent for their detection time. `peer.ts` draws their phases. */
 export class FailureDetector {
   readonly peers = new Map<string, MonitoredPeer>()
   readonly machines: MachineMonitor
@@ -55,13 +55,11 @@ export class FailureDetector {
   readonly #outbox: HeartbeatOutbox
   /** The peers whose ping waits for a spare token, oldest first. */
   readonly #deferred = new Set<MonitoredPeer>()
+  /** The peers that are suspect or silent. */
   readonly #suspects = new Set<MonitoredPeer>()
   /** The times at which replaced peers are pinged once more. */
   readonly #rechecks = new Map<MonitoredPeer, number[]>()
-  /** The peers that have not failed, in name order, starting after this node. */
-  #ring: MonitoredPeer[] = []
-  #subjects: readonly MonitoredPeer[] = []
-  #monitors: readonly MonitoredPeer[] = []
+  readonly #ring = new Ring()
   #longestDetectionMs = 0
   #lastAckMs = -Infinity
   /** When this node last returned from a silence that was its own fault. */
@@ -81,8 +79,9 @@ export class FailureDetector {
 
   get dueMs(): number {
     if (!this.#context.config.liveness) return this.#outbox.dueMs
-    const roundMs = Math.min(this.#nextHelloMs, this.#nextRoundMs)
-    let dueMs = Math.min(this.#outbox.dueMs, this.machines.dueMs, this.#ring.length === 0 ? roundMs : this.#nextRoundMs)
+    let dueMs = Math.min(this.#outbox.dueMs, this.machines.dueMs, this.#nextRoundMs)
+    // While there are rounds, a hello waits for the next one.
+    if (this.#ring.size === 0) dueMs = Math.min(dueMs, this.#nextHelloMs)
     if (this.#deferred.size > 0) dueMs = Math.min(dueMs, this.#outbox.spareMs)
     for (const { suspicion } of this.#suspects) dueMs = Math.min(dueMs, suspicion?.dueMs ?? Infinity)
     for (const [atMs = Infinity] of this.#rechecks.values()) dueMs = Math.min(dueMs, atMs)
@@ -90,23 +89,25 @@ export class FailureDetector {
   }
 
   get firstMonitor(): string | undefined {
-    return this.#ring.at(-1)?.name
+    return this.#ring.monitors.at(-1)?.name
   }
 
   /** The speakers that this node monitors and that answer. */
   get responsive(): readonly string[] {
-    return this.#subjects.filter((peer) => peer.isResponsive).map(({ name }) => name)
+    return this.#ring.subjects.filter((peer) => peer.isResponsive).map(({ name }) => name)
   }
 
   /** True if nothing arrives on this link, although gossip knows of live speakers. A single silent one may be at fault itself. */
   get isDeaf(): boolean {
     const isAlive = ({ name }: MonitoredPeer) => this.#context.members.get(name)?.state === "alive"
-    return this.link.isCutOff && this.#subjects.length > 1 && this.#subjects.some(isAlive)
+    return this.link.isCutOff && this.#ring.subjects.length > 1 && this.#ring.subjects.some(isAlive)
   }
 
   get #intervalMs(): number {
     const { detectionMs } = this.#context.config
-    return getPingIntervalMs(Math.min(detectionMs, ...this.#subjects.map((peer) => peer.detectionMs ?? detectionMs)))
+    return getPingIntervalMs(
+      Math.min(detectionMs, ...this.#ring.subjects.map((peer) => peer.detectionMs ?? detectionMs)),
+    )
   }
 
   /** Call it after the members or the configuration have changed. */
@@ -116,24 +117,23 @@ export class FailureDetector {
       const member = members.get(peer.name)
       const hasChanged = member?.state !== before.get(peer.name)?.state
       // Without pings, the peer's state would become stale. If it still runs, its next hello adds it again.
-      const isUnwatched =
-        member?.state !== "alive" && hasChanged && peer.failure === undefined && !this.#isRelevant(peer)
+      const isUnwatched = member?.state !== "alive" && hasChanged && peer.phase !== "failed" && !this.#isRelevant(peer)
       if (!config.liveness || isUnwatched || (member === undefined && !peer.isResponsive)) {
         this.peers.delete(peer.name)
-        this.#clear(peer)
+        this.#ring.delete(peer)
+        this.#acquit(peer)
       } else if (hasChanged && peer.isSilent && peer.suspicion !== undefined) peer.suspicion.dueMs = host.nowMs()
     }
     if (!config.liveness) this.#scheduleHello()
-    this.#ring = this.#ring.filter(({ name }) => this.peers.has(name))
-    this.#updateSubjects()
+    this.#onRingChange()
   }
 
   /** Pings a speaker, unless that was just done. With `deferred`, the ping waits for a spare token. */
   probe(name: string, when: "now" | "deferred" = "now"): void {
     // A segment on which no speaker has been seen may have none.
-    const peer = this.#ring.length > 0 ? this.#getPeer(name) : this.peers.get(name)
+    const peer = this.#ring.size > 0 ? this.#getPeer(name) : this.peers.get(name)
     if (peer === undefined) return
-    const pauseMs = peer.suspicion === undefined && peer.failure === undefined ? minAckTimeoutMs : minPingIntervalMs
+    const pauseMs = peer.isIdle ? minAckTimeoutMs : minPingIntervalMs
     if (this.#context.host.nowMs() - peer.pingedMs < pauseMs) return
     if (when === "now") this.#ping(peer)
     else this.#defer(peer)
@@ -160,7 +160,7 @@ export class FailureDetector {
     this.#outbox.flush()
     if (!config.liveness) return
     const wasPaused = lateMs > maxTimerLagMs
-    if (wasPaused && this.#ring.length > 0) {
+    if (wasPaused && this.#ring.size > 0) {
       counts.pauses++
       host.report({ kind: "paused", lateMs })
       this.#discount(lateMs)
@@ -169,15 +169,8 @@ export class FailureDetector {
     if (nowMs >= this.#nextHelloMs) this.#sendHello(nowMs)
     for (const peer of this.#suspects)
       if (peer.suspicion !== undefined && nowMs >= peer.suspicion.dueMs) this.#investigate(peer, peer.suspicion, nowMs)
-    for (const [peer, times] of this.#rechecks)
-      if (nowMs >= (times[0] ?? Infinity) && times.shift() !== undefined) this.#ping(peer)
-    const [first] = this.#subjects
-    if (
-      first !== undefined &&
-      this.#subjects.every((peer) => peer.isSilent) &&
-      nowMs - this.#lastAckMs > minPingIntervalMs
-    )
-      this.link.run(first.address, this.#intervalMs)
+    this.#pingReplaced(nowMs)
+    this.#testOwnLink(nowMs)
     for (const peer of this.machines.tick(wasPaused || this.link.isCutOff)) this.#listener.onPeerChange(peer)
     this.#pingDeferred()
   }
@@ -192,7 +185,9 @@ export class FailureDetector {
     if (peer === undefined) return
     if (message.kind === "ack") return this.#onAck(peer, message)
     const isNew = peer.mac === undefined
-    if (isNew || peer.isSilent || (peer.suspicion?.pings ?? 0) > 1) this.#learn(peer, message)
+    // A peer that misses pings may have a new MAC.
+    const missesPings = peer.isSilent || (peer.suspicion?.pings ?? 0) > 1
+    if (isNew || missesPings) this.#learn(peer, message)
     if (isNew) this.#onChange(peer)
     if (peer.isSilent) this.probe(peer.name)
     else if (message.kind === "hello") peer.helloMs = this.#context.host.nowMs()
@@ -209,17 +204,34 @@ export class FailureDetector {
   #pingRound(nowMs: number): void {
     const intervalMs = this.#intervalMs
     this.#nextRoundMs = nowMs + intervalMs - ((nowMs + this.#options.clockOffsetMs) % intervalMs)
-    for (const peer of this.#subjects) this.#ping(peer)
+    for (const peer of this.#ring.subjects) this.#ping(peer)
     // A monitor that sends hellos may not have discovered this node yet.
-    for (const peer of this.#monitors) if (peer.helloMs > peer.pingedMs) this.#defer(peer)
+    for (const peer of this.#ring.monitors) if (peer.helloMs > peer.pingedMs) this.#defer(peer)
     const queried = [...this.#listener.listQueriedPeers()].flatMap((name) => this.peers.get(name) ?? [])
     for (const peer of queried.sort((a, b) => a.pingedMs - b.pingedMs).slice(0, monitorsPerNode))
-      if (peer.suspicion === undefined && peer.failure === undefined) this.#defer(peer)
+      if (peer.isIdle) this.#defer(peer)
+  }
+
+  #pingReplaced(nowMs: number): void {
+    for (const [peer, times] of this.#rechecks) {
+      const [nextMs = Infinity] = times
+      if (nowMs < nextMs) continue
+      times.shift()
+      this.#ping(peer)
+    }
+  }
+
+  /** If no speaker answers, the fault may be this node's. */
+  #testOwnLink(nowMs: number): void {
+    const { subjects } = this.#ring
+    const [first] = subjects
+    if (first === undefined || nowMs - this.#lastAckMs <= minPingIntervalMs) return
+    if (subjects.every((peer) => peer.isSilent)) this.link.run(first.address, this.#intervalMs)
   }
 
   #sendHello(nowMs: number): void {
     this.#send("hello", undefined, {})
-    const hasFailures = this.#ring.length < this.peers.size
+    const hasFailures = this.#ring.size < this.peers.size
     // The whole segment carries at most about ten hellos a second.
     const maxMs = this.peers.size === 0 ? 60_000 : Math.max(hasFailures ? 400 : 2000, 100 * this.peers.size)
     this.#helloIntervalMs = Math.min(maxMs, 2 * this.#helloIntervalMs)
@@ -248,24 +260,32 @@ export class FailureDetector {
   #ping(peer: MonitoredPeer): void {
     const { host, counts } = this.#context
     const nowMs = host.nowMs()
-    if (peer.failure === undefined && peer.suspicion === undefined) {
-      peer.suspicion = { sinceMs: nowMs, pings: 0, dueMs: nowMs + this.#getTimeoutMs(peer) }
-      this.#suspects.add(peer)
-    }
+    const timeoutMs = this.#getTimeoutMs(peer)
     this.#deferred.delete(peer)
-    const pings = peer.suspicion === undefined ? 0 : ++peer.suspicion.pings
+    peer.suspect(nowMs, timeoutMs)
     peer.pingedMs = nowMs
     counts.probesSent++
-    if (peer.suspicion !== undefined && nowMs - peer.suspicion.sinceMs >= this.#getTimeoutMs(peer))
-      counts.probesMissed++
-    const suspects: HeartbeatSuspect[] = []
-    for (const other of this.#suspects) {
-      const isSuspected = (other.suspicion?.pings ?? 0) > (this.#subjects.includes(other) ? 2 : 1)
-      if (other !== peer && isSuspected && this.#isRelevant(other)) suspects.push({ name: other.name })
+    const { name, suspicion } = peer
+    if (suspicion !== undefined) {
+      this.#suspects.add(peer)
+      suspicion.pings++
+      if (nowMs - suspicion.sinceMs >= timeoutMs) counts.probesMissed++
     }
-    const fields = { to: peer.name, suspects, ...this.#listener.buildPingPayload(peer.name) }
+    const fields = { to: name, suspects: this.#listSuspects(peer), ...this.#listener.buildPingPayload(name) }
     // One retry is a broadcast, in case the peer's MAC has changed.
-    this.#send("ping", pings === minMissedPings - 1 ? undefined : peer.mac, fields)
+    const isBroadcast = suspicion?.pings === minMissedPings - 1
+    this.#send("ping", isBroadcast ? undefined : peer.mac, fields)
+  }
+
+  /** Lists the peers whose silence a ping asks its recipient to confirm. */
+  #listSuspects(recipient: MonitoredPeer): readonly HeartbeatSuspect[] {
+    const suspects: HeartbeatSuspect[] = []
+    for (const peer of this.#suspects) {
+      const toleratedPings = this.#ring.isSubject(peer) ? 2 : 1
+      const isOverdue = (peer.suspicion?.pings ?? 0) > toleratedPings
+      if (peer !== recipient && isOverdue && this.#isRelevant(peer)) suspects.push({ name: peer.name })
+    }
+    return suspects
   }
 
   #acknowledge(ping: Heartbeat, sender: MonitoredPeer | undefined): void {
@@ -279,38 +299,45 @@ export class FailureDetector {
       peer.queriedMs = nowMs
       const isConfirmed = peer.failure?.isOwnFault === false || undefined
       if (peer.isSilent) suspects.push(omitUndefined({ name, cause: "heartbeat-timeout", isConfirmed }))
-      else if (isRepeated && !this.#subjects.includes(peer)) this.probe(name, "deferred")
+      else if (isRepeated && !this.#ring.isSubject(peer)) this.probe(name, "deferred")
     }
     const { from: to, session, sentMs } = ping
     this.#send("ack", ping.mac, { to, session, sentMs, suspects, ...this.#listener.buildAckPayload(ping) })
   }
 
   #onAck(peer: MonitoredPeer, ack: Heartbeat): void {
-    const { host } = this.#context
-    const nowMs = host.nowMs()
-    if (ack.session !== this.#options.session || ack.sentMs <= peer.ackedMs || nowMs - ack.sentMs > maxAgeMs) return
+    const nowMs = this.#context.host.nowMs()
+    const isFresh = ack.sentMs > peer.ackedMs && nowMs - ack.sentMs <= maxAgeMs
+    if (ack.session !== this.#options.session || !isFresh) return
     const { isResponsive: wasResponsive, isSilent: wasSilent } = peer
-    const wasAbsent = this.#hasLostContact() && (!this.link.isProven || peer.failure !== undefined)
+    const wasAbsent = this.#isAway() || (this.#hasLostContact() && peer.phase === "failed")
     const isReturn = wasAbsent || (ack.isReplaced && !peer.reportsReplaced)
-    if (this.#hasLostContact() && !this.link.isProven) {
-      this.#returnedMs = nowMs
-      host.report({ kind: "returned", wasReplaced: false })
-    }
-    if (wasSilent && this.responsive.length === 0) this.#discount(nowMs - this.#lastAckMs)
-    if (this.#isReplaced(peer)) peer.replacedUntilMs = Math.max(peer.replacedUntilMs, wasSilent ? nowMs + maxAgeMs : 0)
-    this.#lastAckMs = peer.heardMs = nowMs
-    this.link.end()
+    this.#recordContact(peer, nowMs)
+    if (wasSilent && this.#isReplaced(peer)) peer.replacedUntilMs = nowMs + maxAgeMs
     // The ack of a speaker that was paused says nothing about the network.
-    if (!wasSilent || peer.ackedMs === -Infinity) peer.addRoundTrip(nowMs - ack.sentMs)
+    if (!wasSilent || !peer.hasAcked) peer.addRoundTrip(nowMs - ack.sentMs)
+    peer.heardMs = nowMs
     peer.ackedMs = ack.sentMs
     peer.reportsReplaced = ack.isReplaced
     this.#learn(peer, ack)
-    this.#clear(peer)
+    this.#acquit(peer)
     if (!wasSilent) this.#confirm(peer.name, ack.suspects, nowMs)
     if (wasSilent || isReturn) this.#scheduleHello()
     if (isReturn) this.#listener.onReturn()
     if (!wasResponsive) this.#onChange(peer)
     this.#listener.onAck(ack)
+  }
+
+  /** Records what an ack says about this node: its link works. */
+  #recordContact(sender: MonitoredPeer, nowMs: number): void {
+    if (this.#isAway()) {
+      this.#returnedMs = nowMs
+      this.#context.host.report({ kind: "returned", wasReplaced: false })
+    }
+    const wereAllSilent = sender.isSilent && this.responsive.length === 0
+    if (wereAllSilent) this.#discount(nowMs - this.#lastAckMs)
+    this.#lastAckMs = nowMs
+    this.link.end()
   }
 
   #learn(peer: MonitoredPeer, { mac, address, detectionMs }: Heartbeat): void {
@@ -323,36 +350,38 @@ export class FailureDetector {
 
   #hasLostContact(): boolean {
     const { host, config } = this.#context
-    const usualGapMs = this.#intervalMs + (this.#subjects[0]?.timeoutMs ?? 0)
+    const usualGapMs = this.#intervalMs + (this.#ring.subjects[0]?.timeoutMs ?? 0)
     return host.nowMs() - this.#lastAckMs >= config.detectionMs + usualGapMs
   }
 
-  /** Returns true if this node is or was just paused or cut off, as opposed to being on one side of a partition. */
-  #wasAway(): boolean {
-    return this.#context.host.nowMs() - this.#returnedMs < maxAgeMs || (this.#hasLostContact() && !this.link.isProven)
+  /** Returns true if this node has been paused or cut off, as opposed to being on one side of a partition. */
+  #isAway(): boolean {
+    return this.#hasLostContact() && !this.link.isProven
   }
 
+  #wasAway(): boolean {
+    return this.#isAway() || this.#context.host.nowMs() - this.#returnedMs < maxAgeMs
+  }
+
+  /** Returns true if heartbeats have to tell the peer that it was replaced, which starts its hold-down. */
   #isReplaced(peer: MonitoredPeer | undefined): boolean {
-    if (peer?.failure === undefined) return this.#context.host.nowMs() < (peer?.replacedUntilMs ?? 0)
+    if (peer === undefined) return false
+    if (peer.phase !== "failed") return this.#context.host.nowMs() < peer.replacedUntilMs
     return peer.replacedUntilMs > 0 && this.machines.get(peer)?.state === "down"
   }
 
   /** Does not count the time in which this node itself was paused or cut off against the suspects. */
   #discount(lostMs: number): void {
     const nowMs = this.#context.host.nowMs()
-    for (const { suspicion } of this.#suspects) {
-      if (suspicion === undefined) continue
-      suspicion.sinceMs = Math.min(nowMs, suspicion.sinceMs + lostMs)
-      suspicion.expiredMs = suspicion.confirmation = undefined
-    }
+    for (const { suspicion } of this.#suspects) suspicion?.discount(lostMs, nowMs)
   }
 
   #onAlert(monitor: MonitoredPeer, [suspect]: readonly HeartbeatSuspect[]): void {
     const peer = suspect && this.peers.get(suspect.name)
-    if (peer === undefined || peer.failure !== undefined || !this.#isRelevant(peer)) return
+    if (peer === undefined || peer.phase === "failed" || !this.#isRelevant(peer)) return
     this.probe(peer.name)
     if (peer.suspicion === undefined) return
-    peer.suspicion.monitors = [...(peer.suspicion.monitors ?? []), monitor].slice(-monitorsPerNode)
+    peer.suspicion.addMonitor(monitor.name)
     if (suspect?.isConfirmed === true) this.probe(monitor.name)
   }
 
@@ -362,72 +391,84 @@ export class FailureDetector {
       if (suspicion === undefined || cause === undefined) continue
       // The other's verdict may be about an earlier silence.
       const isFinal = isConfirmed && atMs - heardMs >= detectionMs
-      suspicion.confirmation = { by, atMs, isFinal }
-      if (suspicion.pings > 1 && (isFinal || suspicion.expiredMs !== undefined)) suspicion.dueMs = atMs
+      suspicion.confirm({ by, atMs, isFinal })
     }
   }
 
-  /** Pings a suspect again, until it is silent and then until its detection time has run out. */
-  #investigate(peer: MonitoredPeer, suspicion: PeerSuspicion, nowMs: number): void {
-    const { config } = this.#context
-    const [timeoutMs, silentMs] = [this.#getTimeoutMs(peer), nowMs - suspicion.sinceMs]
-    const isSubject = this.#subjects.includes(peer)
-    const retryMs = Math.min(minPingIntervalMs, Math.max(minAckTimeoutMs, timeoutMs / 4))
-    const hasMissedAll = suspicion.pings >= minMissedPings && silentMs >= 2 * timeoutMs + (minMissedPings - 2) * retryMs
-    if (!peer.isSilent && (hasMissedAll || (suspicion.confirmation?.isFinal === true && silentMs >= timeoutMs))) {
-      peer.silentSinceMs = suspicion.sinceMs
-      if (isSubject) this.#alert(peer)
-      if (isSubject) this.machines.test(peer, timeoutMs, false)
-      this.#publishNodes()
-      this.#listener.onPeerChange(peer)
+  /** Moves a suspect or silent peer to its next phase if the evidence suffices, and otherwise gathers more. */
+  #investigate(peer: MonitoredPeer, suspicion: Suspicion, nowMs: number): void {
+    if (peer.phase === "suspect" && suspicion.provesSilence(this.#getTiming(peer, nowMs))) this.#markSilent(peer)
+    const timing = this.#getTiming(peer, nowMs)
+    suspicion.checkExpiry(timing)
+    if (peer.phase === "silent") {
+      const confirmation = this.#findConfirmation(peer, suspicion, timing)
+      if (confirmation !== undefined) return this.#fail(peer, suspicion, confirmation)
+      const isAskedAbout = nowMs - peer.queriedMs <= maxAgeMs
+      if (!this.#isRelevant(peer) && !isAskedAbout) return this.#acquit(peer)
     }
-    const detectionMs = (peer.detectionMs ?? config.detectionMs) + (peer.mac === undefined ? discoveryMs : 0)
-    if (silentMs >= detectionMs) suspicion.expiredMs ??= nowMs
-    const { expiredMs = Infinity } = suspicion
-    const isOver = nowMs >= expiredMs + 2 * timeoutMs && peer.pingedMs >= expiredMs
-    const confirmation = peer.isSilent ? this.#findConfirmation(peer, suspicion, isOver) : undefined
-    if (confirmation !== undefined) return this.#fail(peer, suspicion, confirmation)
-    if (peer.isSilent && !this.#isRelevant(peer) && nowMs - peer.queriedMs > maxAgeMs) return this.#clear(peer)
-    const isUrgent = !peer.isSilent || (nowMs >= expiredMs && !isOver)
-    const waitMs = isUrgent || nowMs - expiredMs < 4 * timeoutMs ? retryMs : this.#intervalMs
-    suspicion.dueMs = Math.min(nowMs + waitMs, silentMs < detectionMs ? suspicion.sinceMs + detectionMs : Infinity)
-    if (
-      nowMs - peer.pingedMs < retryMs &&
-      peer.pingedMs >= Math.min(expiredMs, suspicion.sinceMs) &&
-      nowMs !== expiredMs
-    )
-      return
-    const monitor = suspicion.monitors?.[(this.#options.session + suspicion.pings) % suspicion.monitors.length]
-    const isRetry = suspicion.pings < minMissedPings || (peer.isSilent && isUrgent)
-    if (isRetry && (isSubject || monitor !== undefined || this.machines.get(peer) !== undefined)) this.#ping(peer)
-    else if (isRetry || (!isSubject && nowMs - peer.pingedMs >= silentMs / 4)) this.#defer(peer)
-    if (monitor !== undefined && nowMs >= expiredMs) this.probe(monitor.name, "deferred")
+    suspicion.reschedule(timing, peer.isSilent)
+    if (suspicion.mayRetry(timing)) this.#retry(peer, suspicion, timing)
+  }
+
+  #getTiming(peer: MonitoredPeer, nowMs: number): SuspectTiming {
+    const { mac, pingedMs, detectionMs = this.#context.config.detectionMs } = peer
+    return {
+      nowMs,
+      pingedMs,
+      timeoutMs: this.#getTimeoutMs(peer),
+      intervalMs: this.#intervalMs,
+      // A speaker that has sent nothing yet may still be starting.
+      detectionMs: mac === undefined ? detectionMs + discoveryMs : detectionMs,
+    }
+  }
+
+  #retry(peer: MonitoredPeer, suspicion: Suspicion, timing: SuspectTiming): void {
+    const isSubject = this.#ring.isSubject(peer)
+    const monitor = suspicion.pickMonitor(this.#options.session)
+    const needsPing = suspicion.pings < minMissedPings || (peer.isSilent && suspicion.isLastChance(timing))
+    if (needsPing) {
+      const isUrgent = isSubject || monitor !== undefined || this.machines.get(peer) !== undefined
+      if (isUrgent) this.#ping(peer)
+      else this.#defer(peer)
+    } else if (!isSubject) {
+      // No round pings this peer.
+      const backoffMs = (timing.nowMs - suspicion.sinceMs) / 4
+      if (timing.nowMs - peer.pingedMs >= backoffMs) this.#defer(peer)
+    }
+    if (monitor !== undefined && suspicion.isExpired) this.probe(monitor, "deferred")
   }
 
   /** Returns the evidence that the silence is the peer's fault and not this node's, if it has lasted long enough. */
-  #findConfirmation(peer: MonitoredPeer, { confirmation }: PeerSuspicion, isOver: boolean): string | undefined {
-    const { host, members } = this.#context
-    const isFresh = host.nowMs() - (confirmation?.atMs ?? -Infinity) <= 2 * this.#intervalMs
-    if (isFresh && (isOver || confirmation?.isFinal === true))
-      return `${confirmation?.by} cannot reach ${peer.name} either`
-    if (!isOver) return undefined
-    if (members.get(peer.name)?.state !== "alive") return `gossip does not list ${peer.name} as alive`
+  #findConfirmation(peer: MonitoredPeer, suspicion: Suspicion, timing: SuspectTiming): string | undefined {
+    const confirmer = suspicion.findConfirmer(timing)
+    if (confirmer !== undefined) return `${confirmer} cannot reach ${peer.name} either`
+    if (!suspicion.isOver(timing)) return undefined
+    if (this.#context.members.get(peer.name)?.state !== "alive") return `gossip does not list ${peer.name} as alive`
     if (this.machines.get(peer)?.state === "up" && !this.link.isCutOff) return `the machine of ${peer.name} answers`
-    const isOnlyPeer = this.#ring.length === 1 && this.#ring[0] === peer && peer.ackedMs > -Infinity
+    const isOnlyPeer = this.#ring.size === 1 && this.#ring.isSubject(peer) && peer.hasAcked
     return isOnlyPeer && this.link.isProven
       ? "this node still receives ARP or NDP packets, so its own network link works"
       : undefined
   }
 
-  #fail(peer: MonitoredPeer, { pings, sinceMs }: PeerSuspicion, confirmation: string): void {
+  #markSilent(peer: MonitoredPeer): void {
+    peer.markSilent()
+    if (this.#ring.isSubject(peer)) {
+      this.#alert(peer)
+      this.machines.test(peer, this.#getTimeoutMs(peer), false)
+    }
+    this.#publishNodes()
+    this.#listener.onPeerChange(peer)
+  }
+
+  #fail(peer: MonitoredPeer, { pings, sinceMs }: Suspicion, confirmation: string): void {
     const { host, members } = this.#context
     const missed = `${peer.name} missed ${pings} heartbeats in ${Math.round(host.nowMs() - sinceMs)} ms`
-    peer.failure = { reasons: [missed, confirmation], isOwnFault: this.link.isCutOff }
+    peer.fail({ reasons: [missed, confirmation], isOwnFault: this.link.isCutOff })
     const isFlap = !this.link.isCutOff && peer.mac !== undefined && members.get(peer.name)?.state !== "left"
     peer.replacedUntilMs = isFlap ? host.nowMs() : 0
-    peer.suspicion = undefined
     this.#suspects.delete(peer)
-    if (this.#subjects.includes(peer)) this.#alert(peer)
+    if (this.#ring.isSubject(peer)) this.#alert(peer)
     this.#onChange(peer)
   }
 
@@ -435,20 +476,20 @@ export class FailureDetector {
     this.#send("suspect-node-alert", undefined, { suspects: [failure ? { name, isConfirmed: true } : { name }] })
   }
 
-  #clear(peer: MonitoredPeer): void {
-    peer.suspicion = peer.silentSinceMs = peer.failure = undefined
+  #acquit(peer: MonitoredPeer): void {
+    peer.acquit()
     for (const collection of [this.#suspects, this.#deferred, this.#rechecks]) collection.delete(peer)
     this.machines.forget(peer)
   }
 
   #isRelevant(peer: MonitoredPeer): boolean {
-    return this.#subjects.includes(peer) || this.#listener.dependsOn(peer.name)
+    return this.#ring.isSubject(peer) || this.#listener.dependsOn(peer.name)
   }
 
   #getTimeoutMs(peer: MonitoredPeer): number {
     // Other peers are pinged too rarely to have round trips of their own.
-    if (!this.#subjects.includes(peer)) return Math.max(peer.timeoutMs, this.#subjects.at(-1)?.timeoutMs ?? 0)
-    return peer.ackedMs === -Infinity && peer.mac !== undefined ? minPingIntervalMs : peer.timeoutMs
+    if (!this.#ring.isSubject(peer)) return Math.max(peer.timeoutMs, this.#ring.subjects.at(-1)?.timeoutMs ?? 0)
+    return !peer.hasAcked && peer.mac !== undefined ? minPingIntervalMs : peer.timeoutMs
   }
 
   /** Only gossip members get an entry, so the map is bounded. */
@@ -459,26 +500,21 @@ export class FailureDetector {
   }
 
   #onChange(peer: MonitoredPeer): void {
-    if (this.#ring.length === 0) this.#scheduleHello()
-    const { self } = this.#context.config
-    const isAfter = ({ name }: MonitoredPeer) => (name < self === peer.name < self ? name > peer.name : name < self)
-    this.#ring = this.#ring.filter((other) => other !== peer)
-    const next = this.#ring.findIndex(isAfter)
-    if (peer.failure === undefined) this.#ring.splice(next < 0 ? this.#ring.length : next, 0, peer)
-    this.#updateSubjects()
+    if (this.#ring.size === 0) this.#scheduleHello()
+    if (peer.phase === "failed") this.#ring.delete(peer)
+    else this.#ring.add(peer, this.#context.config.self)
+    this.#onRingChange()
     this.#listener.onPeerChange(peer)
   }
 
-  #updateSubjects(): void {
-    this.#subjects = this.#ring.slice(0, monitorsPerNode)
-    this.#monitors = this.#ring.slice(-monitorsPerNode)
-    if (this.#ring.length === 0) this.#nextRoundMs = Infinity
+  #onRingChange(): void {
+    if (this.#ring.size === 0) this.#nextRoundMs = Infinity
     else if (this.#nextRoundMs === Infinity) this.#nextRoundMs = this.#context.host.nowMs()
     this.#publishNodes()
   }
 
   #publishNodes(): void {
-    const silent = this.#subjects.filter((peer) => peer.isSilent).map(({ name }) => name)
+    const silent = this.#ring.subjects.filter((peer) => peer.isSilent).map(({ name }) => name)
     const detectionMs = this.#longestDetectionMs || undefined
     this.#context.host.onNodesChange(omitUndefined({ responsive: this.responsive, silent, detectionMs }))
   }
@@ -489,7 +525,8 @@ export class FailureDetector {
     const { to = "", session = this.#options.session, sentMs = host.nowMs(), sample, hasReply = false } = fields
     const { suspects = [], addresses = [] } = fields
     const isReplaced = this.#isReplaced(this.peers.get(to))
-    const isRegular = to === "" || (kind === "ack" ? this.#monitors : this.#subjects).some(({ name }) => name === to)
+    const partners = kind === "ack" ? this.#ring.monitors : this.#ring.subjects
+    const isRegular = to === "" || partners.some(({ name }) => name === to)
     this.#outbox.send(
       { kind, from, mac, address, detectionMs, to, session, sentMs, isReplaced, suspects, addresses, sample, hasReply },
       destination,

@@ -69,7 +69,7 @@ export class MachineMonitor {
   /** Returns true if the result has changed. */
   onResult(peer: MonitoredPeer, { isOnSegment, port, isRefused }: PortProbeResult): boolean {
     const test = this.#tests.get(peer)
-    if (test === undefined || (test.state === "down" && peer.failure !== undefined)) return false
+    if (test === undefined || (test.state === "down" && peer.phase === "failed")) return false
     const before = { ...test }
     if (port === "gossip") test.isRefused = isRefused
     if (port === "kubelet") test.isStopped = isRefused
@@ -94,7 +94,7 @@ export class MachineMonitor {
         if (nowMs >= test.deadlineMs) test.state = "down"
         const isOver = !test.mayRestart && nowMs > (peer.silentSinceMs ?? 0) + this.#getDetectionMs(peer) + exitMs
         const isSettled = test.state === "down" || (test.state === "up" && isOver)
-        const isDone = (isSettled && peer.failure !== undefined) || (test.state === "up" && !test.isNeeded)
+        const isDone = (isSettled && peer.phase === "failed") || (test.state === "up" && !test.isNeeded)
         const member = members.get(peer.name)
         const waitMs = test.state === "unknown" ? test.retryMs : this.#getIntervalMs(peer)
         test.dueMs = isDone ? Infinity : Math.min(nowMs + waitMs, test.state === "down" ? Infinity : test.deadlineMs)

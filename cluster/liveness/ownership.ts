@@ -34,7 +34,19 @@ const overlapMs = 50
 /** The minimum interval between two bursts for an address. */
 const burstMs = 3000
 
-/** Decides for which addresses this node answers on one segment. */
+type Sender = Pick<Heartbeat, "from" | "mac">
+type QueryOutcome = "settled" | "ask-again"
+
+/**
+ * Decides for which addresses this node answers on one segment. `evaluate` takes the first rule that applies:
+ *
+ * | condition                                         | entry                                             |
+ * |---------------------------------------------------|---------------------------------------------------|
+ * | the clients' node lacks only its speaker          | `standing-in`                                     |
+ * | this node is elected                              | `own`, or `yielded` while a higher rank answers   |
+ * | all live nodes ahead are down on this segment     | `taken`, or `yielded` while a higher rank answers |
+ * | otherwise                                         | none, after `handing-over` if it was announced    |
+ */
 export class AddressOwnership {
   /** By peer, the addresses about which pings ask whether it answers for them. */
   readonly queries = new Map<string, Set<Ip>>()
@@ -43,6 +55,7 @@ export class AddressOwnership {
   readonly standIn: StandIn
   readonly #context: SegmentContext
   readonly #detector: FailureDetector
+  /** The nodes whose failure or recovery could move an address to or from this node. */
   #dependencies = new Set<string>()
   #previousDependencies = new Set<string>()
   /** After it was replaced, this node leaves addresses where they are until gossip has spread its hold-down. */
@@ -73,7 +86,8 @@ export class AddressOwnership {
     this.#previousDependencies = this.#dependencies
     this.#dependencies = new Set()
     // Without peers, a standby stays a standby.
-    for (const ip of (this.#detector.peers.size === 0 ? this.table.entries : this.table.ranks).keys()) this.evaluate(ip)
+    const addresses = this.#detector.peers.size === 0 ? this.table.entries : this.table.ranks
+    for (const ip of addresses.keys()) this.evaluate(ip)
     this.#previousDependencies.clear()
     for (const name of this.queries.keys()) if (!this.#isReachable(name)) this.queries.delete(name)
     this.standIn.report()
@@ -82,13 +96,13 @@ export class AddressOwnership {
   evaluate(ip: Ip): void {
     const [watched, entry] = this.table.get(ip)
     if (watched === undefined) return
-    const { name: owner = "", mac } = this.standIn.findOwner(watched, this.#dependencies) ?? {}
-    if (mac !== undefined && entry?.state !== "ceased") return this.table.set(ip, { state: "standing-in", owner, mac })
+    const owner = this.standIn.findOwner(watched, this.#dependencies)
+    if (owner?.mac !== undefined && entry?.state !== "ceased")
+      return this.table.set(ip, { state: "standing-in", owner: owner.name, mac: owner.mac })
     if (watched.role === "own") return this.#acquire(watched, entry, undefined)
     const alive = watched.ahead.filter((name) => this.#context.members.get(name)?.state === "alive")
-    const leader = alive.find(
-      (name) => !this.#isDown(name, watched, isActive(entry) || entry?.state === "handing-over"),
-    )
+    const isAnswering = isActive(entry) || entry?.state === "handing-over"
+    const leader = alive.find((name) => this.#isUp(name, watched, isAnswering))
     if (leader === undefined && alive.length > 0) return this.#acquire(watched, entry, alive[0])
     // The election lags behind gossip, so a taken address stays in the meantime.
     const isKept = watched.role === "standby" && entry?.state === "taken" && this.#context.config.liveness
@@ -98,7 +112,9 @@ export class AddressOwnership {
   onPeerChange({ name, isSilent }: MonitoredPeer): void {
     const wasHolder = !isSilent && this.holders.delete(name)
     if (wasHolder || this.dependsOn(name) || this.#dependencies.size === 0) this.evaluateAll()
-    for (const [ip, entry] of isSilent ? [] : this.table.entries)
+    if (isSilent) return
+    // A peer that is back may answer for the same addresses.
+    for (const [ip, entry] of this.table.entries)
       if (isActive(entry) && this.table.getPrecedence(ip, name) !== "ranks-above-peer") this.query(name, ip)
   }
 
@@ -114,9 +130,12 @@ export class AddressOwnership {
     this.#detector.probe(name)
     if (!watched.ahead.includes(name)) return
     this.#yield(ip, name, mac)
-    if (this.#detector.peers.get(name)?.isResponsive !== true && this.holders.add(name, ip, mac)) this.evaluateAll()
+    if (this.#detector.peers.get(name)?.isResponsive === true) return
+    const isNewHolder = this.holders.add(name, ip, mac)
+    if (isNewHolder) this.evaluateAll()
   }
 
+  /** Makes pings ask the peer whether it answers for the address, until an ack settles that. */
   query(name: string, ip: Ip): void {
     if (this.#isReachable(name)) this.queries.set(name, (this.queries.get(name) ?? new Set<Ip>()).add(ip))
   }
@@ -130,35 +149,56 @@ export class AddressOwnership {
     return next.map((ip) => ({ ip, precedence: this.table.getPrecedence(ip, name) }))
   }
 
-  buildAckPayload({ from, mac, addresses }: Heartbeat): readonly HeartbeatAddressState[] {
-    return addresses.map(({ ip, precedence }) => {
-      const entry = this.table.entries.get(ip)
-      if (precedence !== "not-announcing" && isActive(entry)) {
-        if (this.#isHeld && entry.isQuiet === true) {
-          this.#yield(ip, from, mac)
-          this.#extendQuiet()
-        } else if (precedence === "stopped-announcing") this.reannounce(ip)
-        else if (this.table.getPrecedence(ip, from) !== "ranks-above-peer") this.query(from, ip)
-      }
-      return { ip, precedence: this.table.getPrecedence(ip, from) }
+  /** Handles the queries of a ping, and returns the answers. */
+  buildAckPayload(ping: Heartbeat): readonly HeartbeatAddressState[] {
+    return ping.addresses.map(({ ip, precedence }) => {
+      this.#onQuery(ip, ping, precedence)
+      return { ip, precedence: this.table.getPrecedence(ip, ping.from) }
     })
   }
 
-  onAck({ from, mac, addresses }: Heartbeat): void {
-    for (const { ip, precedence } of addresses) {
-      const [watched, entry] = this.table.get(ip)
-      const isAnswered = precedence !== "not-announcing" && precedence !== "stopped-announcing"
-      if (entry?.state === "handing-over") {
-        if (!isAnswered) continue
-        this.onSuccessor(ip, from, mac)
-      } else if (entry?.state === "yielded" && entry.holder === from && watched !== undefined) {
-        if (isAnswered) this.#reportSplit(watched, entry, mac)
-        if (isAnswered || (this.#isHeld && precedence === "stopped-announcing")) continue
-        this.#succeed(watched, from, watched.ahead.indexOf(from) + 1)
-      } else if (isActive(entry) && isAnswered && this.#contest(ip, entry, { from, mac }, precedence)) continue
-      this.queries.get(from)?.delete(ip)
+  #onQuery(ip: Ip, { from, mac }: Sender, theirs: Precedence): void {
+    const entry = this.table.entries.get(ip)
+    if (theirs === "not-announcing" || !isActive(entry)) return
+    if (this.#isHeld && entry.isQuiet === true) {
+      // The sender has replaced this node, and keeps the clients.
+      this.#yield(ip, from, mac)
+      this.#extendQuiet()
+    } else if (theirs === "stopped-announcing") {
+      // Clients may still use the sender's MAC.
+      this.reannounce(ip)
+    } else if (this.table.getPrecedence(ip, from) !== "ranks-above-peer") {
+      // A ping can be replayed, so this node waits for an ack before it yields.
+      this.query(from, ip)
     }
+  }
+
+  onAck(ack: Heartbeat): void {
+    const { from, addresses } = ack
+    for (const { ip, precedence } of addresses)
+      if (this.#onAnswer(ip, ack, precedence) === "settled") this.queries.get(from)?.delete(ip)
     if (this.queries.get(from)?.size === 0) this.queries.delete(from)
+  }
+
+  #onAnswer(ip: Ip, sender: Sender, theirs: Precedence): QueryOutcome {
+    const { from, mac } = sender
+    const [watched, entry] = this.table.get(ip)
+    const isAnswered = theirs !== "not-announcing" && theirs !== "stopped-announcing"
+    if (isActive(entry)) return isAnswered ? this.#contest(ip, entry, sender, theirs) : "settled"
+    if (entry?.state === "handing-over") {
+      if (!isAnswered) return "ask-again"
+      this.onSuccessor(ip, from, mac)
+      return "settled"
+    }
+    if (entry?.state !== "yielded" || entry.holder !== from || watched === undefined) return "settled"
+    if (isAnswered) {
+      this.#reportSplit(watched, entry, mac)
+      return "ask-again"
+    }
+    // The holder has not yet heard of this node's hold-down.
+    if (this.#isHeld && theirs === "stopped-announcing") return "ask-again"
+    this.#succeed(watched, from, watched.ahead.indexOf(from) + 1)
+    return "settled"
   }
 
   /** Records that another host has taken an address that this node hands over. */
@@ -209,21 +249,27 @@ export class AddressOwnership {
   }
 
   tick(): void {
-    const { host } = this.#context
-    const nowMs = host.nowMs()
+    const nowMs = this.#context.host.nowMs()
     const isReleased = nowMs >= (this.#heldUntilMs ?? Infinity)
     if (isReleased) this.#heldUntilMs = undefined
-    if (this.holders.tick() || isReleased) this.evaluateAll()
-    if (nowMs >= (this.table.quietUntilMs ?? Infinity) && this.#detector.isDeaf) this.#extendQuiet()
-    if (nowMs >= (this.table.quietUntilMs ?? Infinity)) {
-      this.table.quietUntilMs = undefined
-      // Gossip may still call nodes dead that have answered by now.
-      for (const [ip, entry] of this.table.entries) {
-        const watched = this.table.ranks.get(ip)
-        if (watched !== undefined && isActive(entry) && entry.isQuiet === true) this.#succeed(watched, undefined)
-      }
+    const hasLostHolder = this.holders.tick()
+    if (hasLostHolder || isReleased) this.evaluateAll()
+    if (nowMs >= (this.table.quietUntilMs ?? Infinity)) this.#endQuiet()
+    if (nowMs >= this.#dueMs) this.#endHandovers(nowMs)
+  }
+
+  #endQuiet(): void {
+    if (this.#detector.isDeaf) return this.#extendQuiet()
+    this.table.quietUntilMs = undefined
+    // Gossip may still call nodes dead that have answered by now.
+    for (const [ip, entry] of this.table.entries) {
+      const watched = this.table.ranks.get(ip)
+      if (watched !== undefined && isActive(entry) && entry.isQuiet === true) this.#succeed(watched, undefined)
     }
-    if (nowMs < this.#dueMs) return
+  }
+
+  #endHandovers(nowMs: number): void {
+    const { host } = this.#context
     this.#dueMs = Infinity
     for (const [ip, entry] of this.table.entries) {
       if (entry.state !== "handing-over") continue
@@ -236,23 +282,32 @@ export class AddressOwnership {
     }
   }
 
-  /** Returns true if heartbeats overrule gossip, which lists the node as alive. */
-  #isDown(name: string, { ip, elsewhere }: RankedAddress, isAnswering: boolean): boolean {
+  /** Watches a node that gossip lists as alive. Returns false if heartbeats overrule gossip. */
+  #isUp(name: string, { ip, elsewhere }: RankedAddress, isAnswering: boolean): boolean {
     const { peers } = this.#detector
-    if (peers.size === 0) return false
+    if (peers.size === 0) return true
     const peer = peers.get(name)
-    const isExpected =
-      peer?.mac !== undefined || (elsewhere?.includes(name) !== true && this.#context.host.isOnLink(ip))
     const isNew = !this.#dependencies.has(name) && !this.#previousDependencies.has(name)
     this.#dependencies.add(name)
-    if (isExpected && (isNew || peer === undefined)) this.#detector.probe(name, "deferred")
-    if (!isExpected || peer?.isSilent !== true || this.holders.has(name)) return false
-    if (isAnswering && peer.failure !== undefined) return true
-    // If the machine answers and the process exists, the network may only be dropping heartbeats.
+    const isExpectedHere =
+      peer?.mac !== undefined || (elsewhere?.includes(name) !== true && this.#context.host.isOnLink(ip))
+    if (!isExpectedHere) return true
+    if (isNew || peer === undefined) this.#detector.probe(name, "deferred")
+    if (peer?.isSilent !== true || this.holders.has(name)) return true
+    // An address does not return to a failed node just because its machine answers.
+    if (isAnswering && peer.phase === "failed") return false
+    return !this.#mayReplace(peer)
+  }
+
+  /** Tests the machine of a silent peer. Returns true if its addresses should move before gossip's verdict. */
+  #mayReplace(peer: MonitoredPeer): boolean {
     const { state, isRefused } = this.#detector.testMachine(peer)
+    if (peer.phase !== "failed") return false
+    if (state === "down") return true
+    // If the machine answers and the process exists, the network may only be dropping heartbeats.
+    if (!isRefused) return false
     // A new speaker cannot stand in for an owner that it has never met, but that is no reason to hurry.
-    const isAwaited = peer.ackedMs === -Infinity && this.#detector.machines.mayRestart(peer)
-    return peer.failure !== undefined && (state === "down" || (isRefused && !isAwaited))
+    return peer.hasAcked || !this.#detector.machines.mayRestart(peer)
   }
 
   /** Returns true if the node may be answering on this segment, whatever gossip says. */
@@ -262,7 +317,7 @@ export class AddressOwnership {
 
   #isReachable(name: string): boolean {
     const peer = this.#detector.peers.get(name)
-    return peer?.mac !== undefined && peer.failure === undefined
+    return peer?.mac !== undefined && peer.phase !== "failed"
   }
 
   /** @param replaced The first live node that is down on this segment. Undefined if this node is elected. */
@@ -285,8 +340,9 @@ export class AddressOwnership {
   }
 
   /** Starts answering, unless a node from `firstIndex` on ranks higher and is present although gossip calls it dead. */
-  #succeed({ ip, role, ahead }: RankedAddress, from: string | undefined, firstIndex = 0): void {
-    const { host, members, counts } = this.#context
+  #succeed(watched: RankedAddress, from: string | undefined, firstIndex = 0): void {
+    const { ip, role, ahead } = watched
+    const { host, members } = this.#context
     const holder = ahead.find(
       (name, i) => i >= firstIndex && members.get(name)?.state === "dead" && this.isPresent(name),
     )
@@ -296,9 +352,13 @@ export class AddressOwnership {
       return this.#detector.probe(holder)
     }
     this.table.set(ip, { state: role === "own" ? "own" : "taken", announcedMs: host.nowMs() })
-    if (from === undefined) return
+    if (from !== undefined) this.#onTakeover(watched, from)
+  }
+
+  #onTakeover({ ip, ahead }: RankedAddress, from: string): void {
+    const { host, members, counts } = this.#context
     const peer = this.#detector.peers.get(from)
-    if (peer?.failure !== undefined) this.#detector.recheck(peer)
+    if (peer?.phase === "failed") this.#detector.recheck(peer)
     // The election has moved the address, and not this rule.
     else if (!ahead.includes(from) || members.get(from)?.state === "left") return
     const cause = findCause(peer, peer && this.#detector.machines.get(peer))
@@ -309,12 +369,8 @@ export class AddressOwnership {
   /** Stops announcing the address, but answers until the new owner does. */
   #release(ip: Ip, role: "standby" | "handing-over", entry: Entry | undefined, to: string | undefined): void {
     if (entry === undefined) return
-    const mac = to === undefined ? undefined : this.#detector.peers.get(to)?.mac
-    const isLedElsewhere =
-      to !== undefined && mac === undefined && this.table.ranks.get(ip)?.elsewhere?.includes(to) === true
-    const isHeldThere = to !== undefined && this.holders.has(to)
-    if (isLedElsewhere || isHeldThere || !(isActive(entry) || entry.state === "handing-over"))
-      return this.table.set(ip, undefined)
+    const isAnswering = isActive(entry) || entry.state === "handing-over"
+    if (!isAnswering || (to !== undefined && !this.#needsHandover(ip, to))) return this.table.set(ip, undefined)
     const returnsTo = entry.state === "taken" ? to : undefined
     const next: Handover =
       entry.state === "handing-over"
@@ -327,12 +383,20 @@ export class AddressOwnership {
     if (to !== undefined) this.query(to, ip)
   }
 
-  /** Handles an ack that shows that both nodes answer. Returns true if this node has to keep asking. */
-  #contest(ip: Ip, entry: Active, { from, mac }: Pick<Heartbeat, "from" | "mac">, theirs: Precedence): boolean {
+  /** Returns false if the new owner answers already, or will do so on another segment. */
+  #needsHandover(ip: Ip, to: string): boolean {
+    if (this.holders.has(to)) return false
+    const isSeenHere = this.#detector.peers.get(to)?.mac !== undefined
+    return isSeenHere || this.table.ranks.get(ip)?.elsewhere?.includes(to) !== true
+  }
+
+  /** Handles an ack that shows that both nodes answer. The weaker claim yields, and the name breaks a tie. */
+  #contest(ip: Ip, entry: Active, { from, mac }: Sender, theirs: Precedence): QueryOutcome {
     const { host, config } = this.#context
     const ours = this.table.getPrecedence(ip, from)
     const lead = claimPrecedences.indexOf(ours) - claimPrecedences.indexOf(theirs)
-    if (ours === "ranks-above-peer" || lead > 0 || (lead === 0 && config.self < from)) return false
+    const isStronger = lead === 0 ? config.self < from : lead > 0
+    if (ours === "ranks-above-peer" || isStronger) return "settled"
     const nowMs = host.nowMs()
     // The ranking depends on a claim or a drain, so gossip gets time to settle it.
     if (ours === "may-rank-above-peer") {
@@ -340,10 +404,10 @@ export class AddressOwnership {
         entry.competitor = { name: from, sinceMs: nowMs }
         host.report({ kind: "contested", ip, by: from, mac, defended: false })
       }
-      if (nowMs - entry.competitor.sinceMs < gossipConvergenceMs) return true
+      if (nowMs - entry.competitor.sinceMs < gossipConvergenceMs) return "ask-again"
     }
     this.#yield(ip, from, mac)
-    return true
+    return "ask-again"
   }
 
   #yield(ip: Ip, holder: string, mac: string): void {

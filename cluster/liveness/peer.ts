@@ -1,18 +1,35 @@
 import type { Ip } from "../../protocols/ip.ts"
 import { minAckTimeoutMs } from "./settings.ts"
+import { Suspicion } from "./suspicion.ts"
 
-/** The evidence against a peer, from the first unanswered ping until an ack or the verdict. */
-export interface PeerSuspicion {
-  /** Moves forward when this node itself was paused or cut off. */
-  sinceMs: number
-  pings: number
-  dueMs: number
-  /** When the detection time ran out. Pings from then on are the peer's last chance. */
-  expiredMs?: number | undefined
-  /** The senders of alerts about the peer. An alert can be replayed, so they are asked again. */
-  monitors?: readonly MonitoredPeer[]
-  /** Another speaker cannot reach the peer either. With `isFinal`, its detection time has run out. */
-  confirmation?: { readonly by: string; readonly atMs: number; readonly isFinal: boolean } | undefined
+/*
+ * The phases of a peer. A healthy one is a suspect from each ping until its ack.
+ *
+ *            ping              six pings missed, or              detection time over, and
+ *                              another speaker's verdict         the fault is not ours
+ *   unseen ────────► suspect ───────────────────────────► silent ────────────────────────► failed
+ *                     ▲   │                                 │                                │
+ *                ping │   │ ack                             │ ack                            │ ack
+ *                     │   ▼                                 │                                │
+ *                   responsive ◄────────────────────────────┴────────────────────────────────┘
+ *
+ * A peer on which nothing depends any more is acquitted without an ack. It returns to where it was before the ping.
+ */
+type PeerPhase =
+  /** It has acknowledged no ping. Its other heartbeats prove nothing, because they can be replayed. */
+  | { readonly kind: "unseen" }
+  | { readonly kind: "responsive" }
+  | { readonly kind: "suspect"; readonly suspicion: Suspicion }
+  /** Another node may stand in for it, but no address moves. `sinceMs` is the time of the first missed ping. */
+  | { readonly kind: "silent"; readonly sinceMs: number; readonly suspicion: Suspicion }
+  /** It has left the ring, and its addresses may move. */
+  | { readonly kind: "failed"; readonly sinceMs: number; readonly failure: Failure }
+
+interface Failure {
+  /** The evidence, as short statements. */
+  readonly reasons: readonly string[]
+  /** This node was cut off itself, so other speakers must not rely on the verdict. */
+  readonly isOwnFault: boolean
 }
 
 const roundTripSamples = 8
@@ -34,34 +51,82 @@ export class MonitoredPeer {
   heardMs = -Infinity
   /** When another speaker last asked about it. */
   queriedMs = -Infinity
-  suspicion: PeerSuspicion | undefined
-  /** Set when it has missed several pings in a row. That alone moves nothing. */
-  silentSinceMs: number | undefined
-  /** The evidence that it has been silent for its detection time. `isOwnFault`: this node was cut off itself. */
-  failure: { readonly reasons: readonly string[]; readonly isOwnFault: boolean } | undefined
   /** Until then, heartbeats tell it that it was replaced. */
   replacedUntilMs = 0
   /** Its last ack said that this node was replaced. */
   reportsReplaced = false
+  #phase: PeerPhase = { kind: "unseen" }
   readonly #roundTripsMs: number[] = []
 
   constructor(name: string) {
     this.name = name
   }
 
-  addRoundTrip(ms: number): void {
-    if (this.#roundTripsMs.push(ms) > roundTripSamples) this.#roundTripsMs.shift()
+  get phase(): PeerPhase["kind"] {
+    return this.#phase.kind
   }
 
+  /** Defined while it is suspect or silent. */
+  get suspicion(): Suspicion | undefined {
+    return "suspicion" in this.#phase ? this.#phase.suspicion : undefined
+  }
+
+  /** Defined while it is silent or has failed. */
+  get silentSinceMs(): number | undefined {
+    return "sinceMs" in this.#phase ? this.#phase.sinceMs : undefined
+  }
+
+  get failure(): Failure | undefined {
+    return this.#phase.kind === "failed" ? this.#phase.failure : undefined
+  }
+
+  /** True if no ping awaits its ack. */
+  get isIdle(): boolean {
+    return this.phase === "unseen" || this.phase === "responsive"
+  }
+
+  /** A failed peer is still silent. */
+  get isSilent(): boolean {
+    return this.phase === "silent" || this.phase === "failed"
+  }
+
+  /** A suspect that has answered before gets the benefit of the doubt. */
+  get isResponsive(): boolean {
+    return this.phase === "responsive" || (this.phase === "suspect" && this.hasAcked)
+  }
+
+  get hasAcked(): boolean {
+    return this.ackedMs > -Infinity
+  }
+
+  /** How long to wait for one ack. */
   get timeoutMs(): number {
     return Math.max(minAckTimeoutMs, 1.5 * Math.max(...this.#roundTripsMs))
   }
 
-  get isSilent(): boolean {
-    return this.silentSinceMs !== undefined
+  addRoundTrip(ms: number): void {
+    if (this.#roundTripsMs.push(ms) > roundTripSamples) this.#roundTripsMs.shift()
   }
 
-  get isResponsive(): boolean {
-    return this.ackedMs > -Infinity && !this.isSilent
+  /** Unseen or responsive → suspect. */
+  suspect(nowMs: number, timeoutMs: number): void {
+    if (this.isIdle) this.#phase = { kind: "suspect", suspicion: new Suspicion(nowMs, timeoutMs) }
+  }
+
+  /** Suspect → silent. */
+  markSilent(): void {
+    if (this.#phase.kind !== "suspect") return
+    const { suspicion } = this.#phase
+    this.#phase = { kind: "silent", sinceMs: suspicion.sinceMs, suspicion }
+  }
+
+  /** Silent → failed. */
+  fail(failure: Failure): void {
+    if (this.#phase.kind === "silent") this.#phase = { kind: "failed", sinceMs: this.#phase.sinceMs, failure }
+  }
+
+  /** Any phase → responsive, or unseen if it has never answered. */
+  acquit(): void {
+    this.#phase = { kind: this.hasAcked ? "responsive" : "unseen" }
   }
 }

@@ -169,7 +169,7 @@ export class SegmentLiveness {
       },
       onPeerChange: (peer) => {
         this.#ownership.onPeerChange(peer)
-        if (peer.failure !== undefined) this.#reachability.forget(peer.name)
+        if (peer.phase === "failed") this.#reachability.forget(peer.name)
       },
       onReturn: () => this.#ownership.beginQuiet(),
       onReplaced: () => this.#ownership.onReplaced(),
