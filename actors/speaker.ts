@@ -483,13 +483,14 @@ async function hasCover({ layer2 }: SpeakerState, context: ActorContext<Message>
 /** The time from the first unanswered ping until another node stands in. */
 const standInMs = 450
 
-/** Stops the heartbeats, and answers ARP and NDP until another node stands in. Gossip is not told. */
+/** Stops the heartbeats, and answers ARP and NDP until another node stands in. It does not leave gossip. */
 async function stepAside(state: SpeakerState, detectionMs: number, context: ActorContext<Message>): Promise<void> {
   context.log.info("this speaker is being replaced, so its node keeps its layer 2 clients", {
     op: "shutdown",
     event: "restart",
   })
   context.stop(state.announcer)
+  if (state.gossip !== undefined) context.send(state.gossip, { kind: "restarting" })
   context.send(state.layer2, { kind: "leaving" })
   await Promise.all([closeSessions(state, false, context), sleep(getPingIntervalMs(detectionMs) + standInMs, context)])
 }

@@ -19,7 +19,7 @@ import { stepSwim } from "./swim/step.ts"
 import { KnownMemberAddresses } from "./known-ring.ts"
 import type { GossipCommand, GossipCounters, GossipKeys, Members, VerifyRequest } from "./messages.ts"
 import { openGossipSockets } from "./sockets.ts"
-import { encodeNodeMeta } from "./node-meta.ts"
+import { decodeNodeMeta, encodeNodeMeta } from "./node-meta.ts"
 import { PeerEncryptionKeys } from "./peer-keys.ts"
 import { GossipStreams } from "./streams.ts"
 import { ErrorCounter } from "./error-counter.ts"
@@ -110,6 +110,11 @@ export const gossipActor: Actor<GossipConfig, GossipState, GossipMessage> = {
         return advance({ ...state, leaveWaiters: [...state.leaveWaiters, message.replyTo] }, { kind: "leave" }, context)
       case "node-meta":
         return advance(state, { kind: "meta", meta: encodeNodeMeta(message.nodeMeta) }, context)
+      case "restarting": {
+        const nodeMeta = decodeNodeMeta(state.machine.meta)
+        if (nodeMeta === undefined) return state
+        return advance(state, { kind: "meta", meta: encodeNodeMeta({ ...nodeMeta, isRestarting: true }) }, context)
+      }
       case "keyring": {
         const active = message.keyring.active.flatMap(deriveMetallbKeys)
         state.security.keys = [...active, ...message.keyring.retired.flatMap(deriveMetallbKeys)]

@@ -12,6 +12,8 @@ export type GossipCommand =
   | { readonly kind: "leave"; readonly replyTo: ActorRef<{ readonly kind: "left" }> }
   /** Replaces this node's metadata. */
   | { readonly kind: "node-meta"; readonly nodeMeta: NodeMeta }
+  /** Adds `isRestarting` to this node's metadata. */
+  | { readonly kind: "restarting" }
   /** Starts a push/pull (full state exchange) with the member now. Ignored if the member is unknown. */
   | { readonly kind: "sync"; readonly name: string }
   /** Replaces the gossip encryption keys, including those that were derived from `secretKey`. */

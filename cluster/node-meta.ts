@@ -16,7 +16,7 @@ const types = {
 const lastResortReasons = ["not-ready", "warming-up", "kube-proxy-down", "hold-down"] as const
 /** Why a speaker reports its own node as last resort (`decisions/announcement/last-resort.ts`). */
 export type ReportedLastResort = (typeof lastResortReasons)[number]
-const flags = { drained: 1, isLivenessOff: 2 } as const
+const flags = { drained: 1, isLivenessOff: 2, isRestarting: 4 } as const
 /** Each section of the gossip metadata starts with a type byte and a two-byte big-endian length. */
 const headBytes = 3
 /** The size limit of the subnet list in a node's gossip metadata. It leaves room for the node's Service addresses. */
@@ -32,13 +32,16 @@ type Sections = Omit<NodeMeta, "version" | "macs">
 
 /** Encodes the optional sections of a node's gossip metadata. Omits list entries that do not fit into `budgetBytes`. */
 function encodeMetaSections(
-  { subnets, claims, drained, isLivenessOff, downLinks, lastResort, missingInterfaces }: Sections,
+  { subnets, claims, drained, isLivenessOff, isRestarting, downLinks, lastResort, missingInterfaces }: Sections,
   budgetBytes: number,
 ): readonly number[] {
   const bytes: number[] = []
   const add = (type: number, content: readonly number[]) =>
     void bytes.push(type, content.length >> 8, content.length & 255, ...content)
-  const flagBits = (drained === true ? flags.drained : 0) | (isLivenessOff === true ? flags.isLivenessOff : 0)
+  const flagBits =
+    (drained === true ? flags.drained : 0) |
+    (isLivenessOff === true ? flags.isLivenessOff : 0) |
+    (isRestarting === true ? flags.isRestarting : 0)
   if (flagBits !== 0) add(types.flags, [flagBits])
   if (lastResort !== undefined) add(types.lastResort, [lastResortReasons.indexOf(lastResort)])
   if (missingInterfaces !== undefined)
@@ -83,6 +86,7 @@ function decodeMetaSections(bytes: Uint8Array): Sections | undefined {
       const [flagBits = 0] = content
       if ((flagBits & flags.drained) !== 0) sections = { ...sections, drained: true }
       if ((flagBits & flags.isLivenessOff) !== 0) sections = { ...sections, isLivenessOff: true }
+      if ((flagBits & flags.isRestarting) !== 0) sections = { ...sections, isRestarting: true }
     } else if (bytes[at] === types.lastResort) {
       // A newer speaker's reason must still count, or the speakers would elect different nodes.
       sections = { ...sections, lastResort: lastResortReasons[content[0] ?? 0] ?? "not-ready" }
@@ -223,6 +227,8 @@ export interface NodeMeta {
   readonly drained?: true
   /** True if the node does not take part in layer 2 failure detection. */
   readonly isLivenessOff?: true
+  /** True if the speaker stops because its Pod was deleted. Its node goes on forwarding, and a new speaker is expected. */
+  readonly isRestarting?: true
   /** The node's links that are down. Absent if all links that affect an election are up. */
   readonly downLinks?: DownLinks
   readonly lastResort?: ReportedLastResort

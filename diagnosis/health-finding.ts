@@ -11,6 +11,7 @@ export const alertsByKind = {
   "no-net-raw": ["TroupeAddressNotAnnounced"],
   "api-unreachable": [],
   "gossip-cut": ["TroupeSpeakerCutOff"],
+  "heartbeats-blocked": [],
   "no-controller": ["TroupeControllerLeaders"],
   "controller-down": [],
   "webhook-unreachable": [],

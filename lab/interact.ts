@@ -89,8 +89,8 @@ async function printChanges(lab: TestLab, stopped: AbortSignal): Promise<void> {
 }
 
 const keyHelp = [
-  "Press k to kill the speaker that announces Service web. Its clients stay.",
-  "Press n to cut the power of that node. Another takes over. Press r to undo both.",
+  "Press k to kill the speaker of Service web. It restarts, and its clients stay.",
+  "Press n to cut the power of that node. Another takes over. Press r to undo it.",
   "Press a to crash a random component of a speaker. The component then restarts.",
   "Press s to add a Service. Press d to delete the last added Service.",
 ]
@@ -102,10 +102,10 @@ function defineKeys(lab: TestLab, added: string[]): Readonly<Record<string, Keyb
       act: () =>
         withLeader(lab, async (leader, ip) => {
           await lab.processes.kill(leader)
-          if (!isAnyRunning(lab))
-            return `Killed the last running speaker, on ${leader}. Press r to restart all speakers.`
+          // As a kubelet would. A speaker that stays away loses its addresses.
+          lab.startSpeaker(leader)
           const node = await actions.waitForArpReply(lab, ip)
-          return `Killed the speaker on ${leader}. Clients ${node === leader ? "stay there" : `moved to ${node}`}.`
+          return `Killed and restarted the speaker on ${leader}. Clients ${node === leader ? "stay there" : `moved to ${node}`}.`
         }),
     },
     n: {

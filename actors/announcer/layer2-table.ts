@@ -174,5 +174,6 @@ function toLivenessMember(member: Member): WireMember[] {
   const address = parseIp(member.address)
   if (address === undefined) return []
   const { name, port, nodeMeta } = member
-  return [{ name, address, port, macs: nodeMeta?.macs ?? [], state: toMemberState(member) }]
+  const { macs = [], isRestarting } = nodeMeta ?? {}
+  return [omitUndefined({ name, address, port, macs, state: toMemberState(member), isRestarting })]
 }

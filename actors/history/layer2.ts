@@ -33,6 +33,7 @@ export function buildLayer2Entry({ atMs, interface: name, event }: Layer2Event):
       return { atMs, type: "stood-in", ips: event.ips, node: event.node, reason: `on interface ${name}` }
     case "contested":
     case "returned":
+    case "stand-in-unheard":
     case "paused":
       return undefined
     default:

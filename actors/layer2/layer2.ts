@@ -36,6 +36,7 @@ import { countRequests } from "./request-counts.ts"
 import type { ActiveInterface, Layer2State } from "./state.ts"
 import type { LivenessActorReport } from "./liveness.ts"
 import { sumLivenessCounts } from "./overrides.ts"
+import { trackUnheardLeaders } from "./unheard-leaders.ts"
 
 /** Configuration of the layer 2 thread. It must survive structured cloning. */
 export interface Layer2Config {
@@ -63,6 +64,7 @@ export type Layer2Message =
   | { readonly kind: "scan-interfaces" }
   | { readonly kind: "ready"; readonly name: string }
   | { readonly kind: "report" }
+  | { readonly kind: "check-leaders" }
 
 type Self = ActorContext<Layer2Message>
 
@@ -108,6 +110,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
       totals: new FrameTotals(table.entries),
       livenessTotals: noLivenessCounts,
       watchReports: new Map(),
+      unheard: { sinceMs: new Map(), lasting: [] },
       reportedMs: Number.NEGATIVE_INFINITY,
       subscribers: [],
       eventSubscriber: undefined,
@@ -134,7 +137,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
         context.timers.set("scan", Math.max(scanEveryMs, scanMsPerInterface * state.answering.size), message)
         // Subscribe to the gossip keys again, because the gossip actor loses its subscriber when it restarts.
         subscribeKeys(state.livenessConfig, context)
-        return scan(state, "resync", context)
+        return checkLeaders(scan(state, "resync", context), context)
       case "ready":
         updateInterface(state, message.name, [], context)
         return onHandedOver(state, message.name, context)
@@ -171,14 +174,10 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
         if (!state.watching.has(message.name)) watchReports.delete(message.name)
         else watchReports.set(message.name, message)
         state.totals.add({ ...noFrameCounts, dropped: message.dropped })
-        return scheduleReport(
-          {
-            ...state,
-            watchReports,
-            livenessTotals: sumLivenessCounts(state.livenessTotals, message.counts),
-          },
-          context,
-        )
+        const livenessTotals = sumLivenessCounts(state.livenessTotals, message.counts)
+        const next = scheduleReport({ ...state, watchReports, livenessTotals }, context)
+        const hasNews = !isDeepStrictEqual(message.heartbeats, state.watchReports.get(message.name)?.heartbeats)
+        return hasNews ? checkLeaders(next, context) : next
       }
       case "layer2-event": {
         const nowMs = context.environment.clock.monotonicMs()
@@ -196,6 +195,8 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
       }
       case "subscribe-nodes":
         return publishNodes({ ...state, nodeWatch: message.to }, context)
+      case "check-leaders":
+        return checkLeaders(state, context)
       case "report":
         return report(state, context)
       default:
@@ -404,6 +405,13 @@ function addSubscriber(state: Layer2State, subscriber: ActorRef<Layer2Report>, c
   )
   context.send(subscriber, buildLayer2Report(state, "all"))
   return { ...state, subscribers: [...others, subscriber].slice(-maxSubscribers) }
+}
+
+function checkLeaders(state: Layer2State, context: Self): Layer2State {
+  const unheard = trackUnheardLeaders(state, context.environment.clock.monotonicMs())
+  if (unheard.sinceMs.size > 0) context.timers.set("leaders", reportPauseMs, { kind: "check-leaders" })
+  const next = { ...state, unheard }
+  return isDeepStrictEqual(unheard.lasting, state.unheard.lasting) ? next : report(next, context)
 }
 
 function scheduleReport(state: Layer2State, context: Self): Layer2State {

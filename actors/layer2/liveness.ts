@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import { type CancelFunction, kubeletPort, type NetworkInterface } from "../../common/host-network.ts"
+import type { CancelFunction, NetworkInterface } from "../../common/host-network.ts"
 import type { ReachabilityResult } from "../../cluster/liveness/reachability.ts"
 import { type HeartbeatStatus, SegmentLiveness } from "../../cluster/liveness/segment.ts"
 import type {
@@ -87,8 +87,6 @@ export type LivenessMessage =
 
 /** Timeout of a connection to a peer's gossip port. */
 export const portProbeTimeoutMs = 900
-/** The kubelet logs each connection that ends without a TLS handshake. */
-const kubeletIntervalMs = 2000
 /** The default route comes first in the kernel's list. */
 const maxRoutes = 64
 const urgentReportMs = 200
@@ -106,7 +104,6 @@ class LivenessState implements SegmentEnvironment {
   #timer: { readonly dueMs: number; readonly cancel: CancelFunction } | undefined
   /** The number of pending TCP probes of other speakers' gossip ports. The Node.js event loop must run while any is pending. */
   #connections = 0
-  readonly #kubeletDueMs = new WeakMap<SegmentMember, number>()
   readonly #events: LivenessEvent[] = []
   readonly #announcements = { burst: [] as Ip[], once: [] as Ip[] }
   #dropped = new Map<string, number>()
@@ -211,22 +208,9 @@ class LivenessState implements SegmentEnvironment {
       this.#schedule()
     }
     this.#connect({ address, port }, (isRefused) => report({ isOnSegment, port: "gossip", isRefused }))
-    this.#probeKubelet(member, (isRefused) => report({ isOnSegment, port: "kubelet", isRefused }))
     if (isOnSegment || local === undefined || !(isIpv6LinkLocal(local) || isNeighbor(local))) return
     const scoped = isIpv6LinkLocal(local) ? `${local}%${link}` : local
     this.#connect({ address: scoped, port }, (isRefused) => report({ isOnSegment: true, port: "nothing", isRefused }))
-  }
-
-  /** The result matters only once gossip has given the member up. A refusal counts if this node's kubelet has that port. */
-  #probeKubelet(member: SegmentMember, onResult: (isRefused: boolean) => void): void {
-    if (member.state === "alive" || this.nowMs() < (this.#kubeletDueMs.get(member) ?? 0)) return
-    this.#kubeletDueMs.set(member, this.nowMs() + kubeletIntervalMs)
-    const own = this.#current?.desired.address
-    const address = own === undefined || isIpv6LinkLocal(own) ? "127.0.0.1" : own
-    this.#connect({ address: member.address, port: kubeletPort }, (isRefused) => {
-      if (isRefused) this.#connect({ address, port: kubeletPort }, (isUnusual) => onResult(!isUnusual))
-      else onResult(false)
-    })
   }
 
   /** `onEnd` is not called after a timeout. */

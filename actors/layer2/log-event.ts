@@ -72,6 +72,11 @@ export function logLivenessEvent(event: LivenessEvent, logFields: Readonly<Recor
         addresses: event.ips.length,
         ...logFields,
       })
+    case "stand-in-unheard":
+      return log.warn(
+        "a host keeps asking for an address although this node replies with its owner's MAC, so the owner's addresses move if gossip gives its speaker up",
+        { event: "standInUnheard", node: event.node, ip: event.ip, senderMAC: event.mac, ...logFields },
+      )
     case "returned":
       if (!event.wasReplaced) return
       return log.warn("the other speakers have replaced this node, because it was silent for its detection time", {

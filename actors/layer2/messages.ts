@@ -143,6 +143,8 @@ export interface LivenessReport {
   readonly counts: LivenessCounts
   /** The state of heartbeats on each interface. Interfaces without other speakers are left out. */
   readonly heartbeats?: Readonly<Record<string, HeartbeatStatus>>
+  /** The live leaders that have not answered this standby's heartbeats for some seconds. Absent if there are none. */
+  readonly unheardLeaders?: readonly string[]
   /** Addresses that this node has taken over because their elected node failed. */
   readonly taken: readonly string[]
   /** Addresses that this node is elected for but does not answer for, because another host does. */

@@ -99,6 +99,7 @@ export function buildLayer2Report(state: Layer2State, counterScope: "all" | "cha
           liveness: omitUndefined({
             counts: livenessTotals,
             heartbeats: collectHeartbeats(watchReports),
+            unheardLeaders: state.unheard.lasting.length === 0 ? undefined : state.unheard.lasting,
             taken: collect("taken"),
             yielded: collect("yielded"),
             handingOver: handingOver.length === 0 ? undefined : handingOver,

@@ -62,6 +62,8 @@ export interface Layer2State {
   readonly livenessTotals: LivenessCounts
   /** The latest report from each interface's failure detection actor, keyed by interface name. */
   readonly watchReports: ReadonlyMap<string, Pick<LivenessCountsReport, "overrides" | "reachability" | "heartbeats">>
+  /** Since when each leader has answered no heartbeats, and those for which that has lasted. */
+  readonly unheard: { readonly sinceMs: ReadonlyMap<string, number>; readonly lasting: readonly string[] }
   readonly reportedMs: number
   readonly subscribers: readonly ActorRef<Layer2Report>[]
   readonly eventSubscriber: ActorRef<Layer2Event> | undefined

@@ -60,6 +60,7 @@ export function toAddressEvent(
     case "contested":
     case "standing-in":
     case "returned":
+    case "stand-in-unheard":
     case "paused":
       return undefined
     default:

@@ -118,6 +118,7 @@ export function checkSpeakers(
       message: `running speakers cannot reach each other by gossip (${formatList(partitions.map((pair) => pair.join(" to ")))}). Check TCP and UDP port 7946 and the gossip key`,
       nodes: deduplicate(partitions.flat()),
     })
+  findings.push(...checkHeartbeats(statuses))
   const asked = new Set(statuses.map(({ node }) => node))
   const lost = deduplicate(statuses.flatMap(listLostMembers)).filter((node) => !down.has(node) && !asked.has(node))
   if (lost.length > 0)
@@ -149,6 +150,28 @@ export function checkSpeakers(
       nodes,
     })
   return findings
+}
+
+/** Warns of running speakers that announce addresses, but that a standby's heartbeats do not reach. */
+function checkHeartbeats(statuses: readonly SpeakerStatus[]): readonly HealthFinding[] {
+  const running = new Set(statuses.flatMap(({ node, liveness }) => (liveness?.state === "on" ? node : [])))
+  const pairs = statuses.flatMap(({ node, liveness }) =>
+    (liveness?.report?.unheardLeaders ?? []).filter((leader) => running.has(leader)).map((leader) => [node, leader]),
+  )
+  if (pairs.length === 0) return []
+  const paths = formatList(pairs.map((pair) => pair.join(" to ")))
+  return [
+    {
+      kind: "heartbeats-blocked",
+      result: "warning",
+      message: `heartbeats do not pass (${paths}), so an upgrade can move layer 2 addresses, and failover can take 5 to 8 s`,
+      nodes: deduplicate(pairs.flat()),
+      fix: [
+        { text: "Let frames with the EtherType 0x88b5 pass between the nodes" },
+        { text: "If the network cannot, set the chart's value speaker.layer2.liveness=false" },
+      ],
+    },
+  ]
 }
 
 /** Reports all that the speakers' statuses show, for commands that do not read the cluster's objects. */

@@ -129,7 +129,7 @@ function describeHeartbeats(interfaces: Readonly<Record<string, HeartbeatStatus>
         : [`heartbeats on interface ${name} get no reply from ${unresponsive.join(", ")}`]),
     ]
   })
-  return lines.length > 0 ? lines : ["this speaker sends no heartbeats to detect failed speakers"]
+  return lines.length > 0 ? lines : ["none are exchanged with other speakers"]
 }
 
 function describePolicies({ state, reason, claims }: ElectionPoliciesStatus): string[] {

@@ -58,7 +58,7 @@ export class ConflictHandler {
       this.#names = undefined
     }
     if (!this.#ownership.table.ranks.has(ip)) return
-    const name = this.#findMemberName(mac)
+    const name = this.findMemberName(mac)
     // A reply with a speaker's MAC is no conflict: a switch, a kernel or a stand-in may have sent it.
     if (name !== undefined && !gratuitous) return this.#ownership.onReply(ip, name, mac)
     if (name !== undefined) this.#ownership.onAnnouncement(ip, name, mac)
@@ -94,7 +94,7 @@ export class ConflictHandler {
 
   #resolve(dispute: Dispute, claim: AddressClaim, nowMs: number): void {
     const { ip, mac, gratuitous } = claim
-    const name = this.#findMemberName(mac)
+    const name = this.findMemberName(mac)
     if (gratuitous) this.#ownership.onSuccessor(ip, name, mac)
     if (name === undefined && this.#lookUpMembers(nowMs)) {
       dispute.dueMs = nowMs + graceMs
@@ -159,7 +159,8 @@ export class ConflictHandler {
     return isPending
   }
 
-  #findMemberName(mac: string): string | undefined {
+  /** Returns the speaker that has this MAC, if any. */
+  findMemberName(mac: string): string | undefined {
     const { members } = this.#context
     this.#names ??= new Map([
       ...this.#lookups.values().map((lookup) => [lookup.mac ?? "", lookup.name] as const),

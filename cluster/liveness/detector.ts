@@ -522,13 +522,13 @@ export class FailureDetector {
   #send(kind: Heartbeat["kind"], destination: string | undefined, fields: Partial<Heartbeat>): void {
     const { config, host } = this.#context
     const { self: from, mac, address, detectionMs } = config
-    const { to = "", session = this.#options.session, sentMs = host.nowMs(), sample, hasReply = false } = fields
+    const { to = "", session = this.#options.session, sentMs = host.nowMs(), sample } = fields
     const { suspects = [], addresses = [] } = fields
     const isReplaced = this.#isReplaced(this.peers.get(to))
     const partners = kind === "ack" ? this.#ring.monitors : this.#ring.subjects
     const isRegular = to === "" || partners.some(({ name }) => name === to)
     this.#outbox.send(
-      { kind, from, mac, address, detectionMs, to, session, sentMs, isReplaced, suspects, addresses, sample, hasReply },
+      { kind, from, mac, address, detectionMs, to, session, sentMs, isReplaced, suspects, addresses, sample },
       destination,
       isRegular ? "high" : "normal",
     )

@@ -7,8 +7,6 @@ export interface Machine {
   state: "unknown" | "up" | "down"
   /** Its gossip port refuses connections, so the speaker's process is gone. */
   isRefused: boolean
-  /** Its kubelet is gone too. Nothing will restart the speaker, and the node may have stopped forwarding. */
-  isStopped?: boolean
 }
 
 interface MachineTest extends Machine {
@@ -72,11 +70,10 @@ export class MachineMonitor {
     if (test === undefined || (test.state === "down" && peer.phase === "failed")) return false
     const before = { ...test }
     if (port === "gossip") test.isRefused = isRefused
-    if (port === "kubelet") test.isStopped = isRefused
     test.hasAnsweredHere ||= isOnSegment
     // The machine may have a firewall on this segment, or no address. A missing process explains the silence, too.
     if (isOnSegment || (test.isRefused && !test.hasAnsweredHere)) this.#renew(peer, test)
-    return test.state !== before.state || test.isRefused !== before.isRefused || test.isStopped !== before.isStopped
+    return test.state !== before.state || test.isRefused !== before.isRefused
   }
 
   /** Sends the probes that are due. Returns the peers whose machine has gone or whose restart time has ended. */

@@ -125,12 +125,13 @@ export class SegmentLiveness {
   onClaim(claim: AddressClaim): void {
     if (claim.mac === this.#context.config.mac) return
     this.#reachability.onClaim(claim.ip)
-    this.#ownership.standIn.onClaim(claim.ip)
     this.#conflicts.onClaim(claim)
   }
 
   /** Handles a request from `mac` that this node has answered as a stand-in. */
   onRequest(ip: Ip, mac: string): void {
+    // Speakers repeat requests that were answered: in reachability checks, and for `troupe diagnose`.
+    if (this.#conflicts.findMemberName(mac) !== undefined) return
     if (this.#ownership.standIn.onRequest(ip, mac)) this.#ownership.evaluateAll()
   }
 
@@ -149,23 +150,14 @@ export class SegmentLiveness {
     return {
       dependsOn: (name) => this.#ownership.dependsOn(name),
       listQueriedPeers: () => this.#ownership.queries.keys(),
-      buildPingPayload: (name) => ({
-        addresses: this.#ownership.buildPingPayload(name),
-        sample: name === this.#detector.responsive[0] ? this.#ownership.standIn.findUnchecked() : undefined,
+      buildPingPayload: (name) => ({ addresses: this.#ownership.buildPingPayload(name) }),
+      buildAckPayload: (ping) => ({
+        addresses: this.#ownership.buildAckPayload(ping),
+        sample: ping.from === this.#detector.firstMonitor ? this.#reachability.takeSample() : undefined,
       }),
-      buildAckPayload: (ping) => {
-        const addresses = this.#ownership.buildAckPayload(ping)
-        if (ping.sample !== undefined && this.#ownership.standIn.ask(ping.sample))
-          return { addresses, sample: ping.sample, hasReply: true }
-        return {
-          addresses,
-          sample: ping.from === this.#detector.firstMonitor ? this.#reachability.takeSample() : undefined,
-        }
-      },
       onAck: (ack) => {
         this.#ownership.onAck(ack)
-        if (ack.hasReply && ack.sample !== undefined) this.#ownership.standIn.onPassed(ack.sample)
-        else this.#reachability.onAck(ack)
+        this.#reachability.onAck(ack)
       },
       onPeerChange: (peer) => {
         this.#ownership.onPeerChange(peer)

@@ -1,16 +1,11 @@
-import { getIpFamily, type Ip } from "../../protocols/ip.ts"
+import { getIpFamily, type Ip, type IpFamily } from "../../protocols/ip.ts"
 import type { AddressTable } from "./address-table.ts"
 import type { FailureDetector } from "./detector.ts"
 import type { Holders } from "./holders.ts"
 import type { MonitoredPeer } from "./peer.ts"
+import { RepeatedRequests } from "./repeated-requests.ts"
 import { minAckTimeoutMs } from "./settings.ts"
 import type { RankedAddress, SegmentContext } from "./state.ts"
-
-/** Hosts repeat an unanswered request within a second (RFC 1122 §2.3.2.1, RFC 4861 §10). */
-const repeatWithinMs = 1500
-const maxRequests = 3
-const maxRequesters = 256
-const askIntervalMs = 400
 
 interface Ownership {
   readonly table: AddressTable
@@ -18,21 +13,25 @@ interface Ownership {
   isPresent(name: string): boolean
 }
 
+/** One absence of an owner's speaker. */
+interface Absence {
+  isReported: boolean
+  readonly requests: RepeatedRequests
+  /** The families in which a host does not get the replies. ARP and NDP are inspected separately. */
+  readonly dropped: Set<IpFamily>
+}
+
 /**
- * Decides when this node answers with the MAC of a node whose speaker is gone. The switch counts as dropping these replies if a
- * host keeps asking, unless another speaker has received one: some hosts ask often for reasons of their own.
+ * Decides when this node answers with the MAC of the *owner*: a node that has an address's clients, but whose speaker is silent.
+ * That lasts while the owner's machine answers, and at most for the restart time.
+ *
+ * It ends when gossip gives the owner up, unless its Pod is being replaced and no host keeps asking.
  */
 export class StandIn {
   readonly #context: SegmentContext
   readonly #detector: FailureDetector
   readonly #ownership: Ownership
-  /** The silent owners, and whether each was reported. */
-  readonly #owners = new Map<MonitoredPeer, boolean>()
-  /** By address family, because ARP and NDP are inspected separately. */
-  readonly #results = new Map<string, "passed" | "dropped">()
-  readonly #requests = new Map<string, { readonly count: number; readonly atMs: number }>()
-  /** The address that this node requests for another stand-in. */
-  #asked: { readonly ip: Ip; readonly atMs: number; hasReply: boolean } | undefined
+  readonly #absences = new Map<MonitoredPeer, Absence>()
 
   constructor(context: SegmentContext, detector: FailureDetector, ownership: Ownership) {
     this.#context = context
@@ -40,87 +39,82 @@ export class StandIn {
     this.#ownership = ownership
   }
 
-  /** Returns the node that has the address's clients, if only its speaker is gone and this node is next. */
-  findOwner({ ip, role, ahead }: RankedAddress, dependencies: Set<string>): MonitoredPeer | undefined {
-    const { peers, machines } = this.#detector
-    const { announcers } = this.#ownership.table
-    const announcer = announcers.get(ip)
-    let owner: MonitoredPeer | undefined
-    for (const name of ahead) {
-      const [peer, state] = [peers.get(name), this.#context.members.get(name)?.state]
-      if (peer?.isSilent !== true || this.#ownership.holders.has(name)) {
-        if (announcer === undefined && peer?.isResponsive === true) {
-          // This node has missed the announcement. The leader has the clients, provided that its speaker still runs.
-          announcers.set(ip, { name, sinceMs: this.#context.host.nowMs() - minAckTimeoutMs })
-          this.#detector.probe(name, "deferred")
-        }
-        if (state !== "alive" && !this.#ownership.isPresent(name)) continue
-        // A speaker that has just started has never met the owner, so it cannot relieve this node.
-        if (this.#ownership.table.getState(ip) === "standing-in") break
-        return undefined
-      }
-      dependencies.add(name)
-      const hasClients = state !== "left" && name === announcer?.name && peer.heardMs > announcer.sinceMs
-      if (hasClients && machines.mayRestart(peer)) owner ??= peer
-    }
-    const machine = owner && this.#detector.testMachine(owner)
-    if (owner === undefined || machine?.state !== "up") return undefined
-    if (!this.#owners.has(owner)) this.#owners.set(owner, false)
-    const isFutile = machine.isStopped === true || this.#results.get(getIpFamily(ip)) === "dropped"
-    // Gossip alone would have moved the address by now.
-    return role === "own" && isFutile ? undefined : owner
+  /** Returns the owner for which this node stands in, if any. Adds the silent nodes ahead to `dependencies`. */
+  findOwner(watched: RankedAddress, dependencies: Set<string>): MonitoredPeer | undefined {
+    const owner = this.#findSilentOwner(watched, dependencies)
+    if (owner === undefined || !this.#detector.machines.mayRestart(owner)) return undefined
+    if (this.#detector.testMachine(owner).state !== "up") return undefined
+    if (!this.#absences.has(owner))
+      this.#absences.set(owner, { isReported: false, requests: new RepeatedRequests(), dropped: new Set() })
+    return this.#shouldTakeOver(watched, owner) ? undefined : owner
   }
 
-  /** Reports each owner once, unless it has only stalled for a moment. Forgets those that are back. */
+  /** Handles a request of a host that is no speaker. Returns true if it is the first sign that the replies are dropped. */
+  onRequest(ip: Ip, mac: string): boolean {
+    const entry = this.#ownership.table.entries.get(ip)
+    const owner = entry?.state === "standing-in" ? this.#detector.peers.get(entry.owner) : undefined
+    const absence = owner && this.#absences.get(owner)
+    const family = getIpFamily(ip)
+    if (owner === undefined || absence === undefined || absence.dropped.has(family)) return false
+    if (!absence.requests.add(ip, mac, this.#context.host.nowMs())) return false
+    absence.dropped.add(family)
+    this.#context.host.report({ kind: "stand-in-unheard", node: owner.name, ip, mac })
+    return true
+  }
+
+  /** Reports each absence once, unless the speaker may only have stalled. Forgets the owners that are back. */
   report(): void {
-    for (const [peer, isReported] of this.#owners) {
-      const { name: node, mac = "", isSilent, failure } = peer
-      if (!isSilent) for (const map of [this.#results, this.#requests]) map.clear()
-      if (!isSilent) this.#owners.delete(peer)
-      if (isReported || (failure === undefined && this.#detector.machines.get(peer)?.isRefused !== true)) continue
+    for (const [owner, absence] of this.#absences) {
+      if (!owner.isSilent) this.#absences.delete(owner)
+      const isGone = owner.phase === "failed" || this.#detector.machines.get(owner)?.isRefused === true
+      if (absence.isReported || !isGone) continue
+      absence.isReported = true
+      const { name: node, mac = "" } = owner
       const ips = [...this.#ownership.table.entries].flatMap(([ip, entry]) =>
-        "owner" in entry && entry.owner === node ? ip : [],
+        entry.state === "standing-in" && entry.owner === node ? ip : [],
       )
       if (ips.length > 0) this.#context.host.report({ kind: "standing-in", node, mac, ips })
-      this.#owners.set(peer, true)
     }
   }
 
-  /** Returns an address for which this node stands in, until another speaker has received such a reply. */
-  findUnchecked(): Ip | undefined {
-    const { table } = this.#ownership
-    const isUnchecked = (ip: Ip) =>
-      table.getState(ip) === "standing-in" && this.#results.get(getIpFamily(ip)) !== "passed"
-    return this.#owners.size === 0 ? undefined : table.entries.keys().find(isUnchecked)
+  #shouldTakeOver({ ip, role }: RankedAddress, owner: MonitoredPeer): boolean {
+    const member = this.#context.members.get(owner.name)
+    // The election lags behind gossip, so this node may still be elected when the owner's new speaker has joined.
+    if (role !== "own" || member?.state === "alive") return false
+    // Nothing says that a crashed speaker will return, or that its node still forwards.
+    if (member?.isRestarting !== true) return true
+    return this.#absences.get(owner)?.dropped.has(getIpFamily(ip)) === true
   }
 
-  /** Returns true if this request shows that the replies are dropped. */
-  onRequest(ip: Ip, mac: string): boolean {
-    if (this.#ownership.table.getState(ip) !== "standing-in" || this.#results.has(getIpFamily(ip))) return false
-    const [key, atMs] = [`${ip} ${mac}`, this.#context.host.nowMs()]
-    const last = this.#requests.get(key)
-    const count = last !== undefined && atMs - last.atMs <= repeatWithinMs ? last.count + 1 : 1
-    if (this.#requests.size < maxRequesters || last !== undefined) this.#requests.set(key, { count, atMs })
-    else for (const [old, seen] of this.#requests) if (atMs - seen.atMs > repeatWithinMs) this.#requests.delete(old)
-    if (count >= maxRequests) this.#results.set(getIpFamily(ip), "dropped")
-    return count >= maxRequests
+  /** Returns the silent node that has the address's clients, unless a running speaker ranks above this one. */
+  #findSilentOwner({ ip, ahead }: RankedAddress, dependencies: Set<string>): MonitoredPeer | undefined {
+    const { table, holders } = this.#ownership
+    let owner: MonitoredPeer | undefined
+    for (const name of ahead) {
+      const peer = this.#detector.peers.get(name)
+      if (peer?.isSilent === true && !holders.has(name)) {
+        dependencies.add(name)
+        if (this.#hasClients(peer, ip)) owner = peer
+      } else if (this.#context.members.get(name)?.state === "alive" || this.#ownership.isPresent(name)) {
+        if (peer?.isResponsive === true) this.#assumeAnnouncer(ip, name)
+        // A speaker that has just started has never met the owner, so it cannot relieve this node.
+        return table.getState(ip) === "standing-in" ? owner : undefined
+      }
+    }
+    return owner
   }
 
-  onPassed(ip: Ip): void {
-    this.#results.set(getIpFamily(ip), "passed")
+  #hasClients({ name, heardMs }: MonitoredPeer, ip: Ip): boolean {
+    const announcer = this.#ownership.table.announcers.get(ip)
+    const hasLeft = this.#context.members.get(name)?.state === "left"
+    return !hasLeft && announcer?.name === name && heardMs > announcer.sinceMs
   }
 
-  /** Requests `ip` for another stand-in. Returns true once a reply has arrived. */
-  ask(ip: Ip): boolean {
-    const atMs = this.#context.host.nowMs()
-    const { ip: last, atMs: lastMs = -Infinity, hasReply = false } = this.#asked ?? {}
-    if (last === ip && hasReply && atMs - lastMs < repeatWithinMs) return true
-    if ((hasReply || atMs - lastMs >= askIntervalMs) && this.#context.host.resolve(ip, undefined) === "sent")
-      this.#asked = { ip, atMs, hasReply: false }
-    return false
-  }
-
-  onClaim(ip: Ip): void {
-    if (this.#asked?.ip === ip) this.#asked.hasReply = true
+  /** If this node has missed the announcement, the leader has the clients, provided that its speaker still runs. */
+  #assumeAnnouncer(ip: Ip, leader: string): void {
+    const { announcers } = this.#ownership.table
+    if (announcers.has(ip)) return
+    announcers.set(ip, { name: leader, sinceMs: this.#context.host.nowMs() - minAckTimeoutMs })
+    this.#detector.probe(leader, "deferred")
   }
 }

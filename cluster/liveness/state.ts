@@ -9,7 +9,7 @@ export interface LivenessSettings {
   readonly conflictPolicy: "defend" | "cease"
   /** How long this node may be silent before it is replaced. */
   readonly detectionMs: number
-  /** How long this node stands in for a speaker whose machine answers. */
+  /** The longest time for which this node stands in for a speaker whose machine answers. */
   readonly restartMs: number
 }
 
@@ -33,6 +33,8 @@ export interface SegmentMember {
   readonly macs: readonly string[]
   /** A member that gossip has forgotten counts as dead. */
   readonly state: "alive" | "dead" | "left"
+  /** See `NodeMeta.isRestarting`. */
+  readonly isRestarting?: true
 }
 
 /** This node's position in the election for one address. */
@@ -60,7 +62,7 @@ export interface PortProbeResult {
   readonly isRefused: boolean
   readonly isOnSegment: boolean
   /** What should listen there. */
-  readonly port: "gossip" | "kubelet" | "nothing"
+  readonly port: "gossip" | "nothing"
 }
 
 /** The clock, the network and the callbacks of a `SegmentLiveness`. The methods must not call it synchronously. */
@@ -69,7 +71,7 @@ export interface SegmentEnvironment {
   /** Sends one frame with these messages to `mac`, or broadcasts it. */
   send(messages: readonly Heartbeat[], mac: string | undefined): void
   countDrop(reason: "heartbeat-queue-full"): void
-  /** Connects to the member's ports, also at `address`. The results go to `SegmentLiveness.onPortProbe`. */
+  /** Connects to the member's gossip port, also at `address`. The results go to `SegmentLiveness.onPortProbe`. */
   probePort(member: SegmentMember, address: Ip | undefined): void
   /** Sends an ARP request or Neighbor Solicitation to `mac`, or to all hosts. */
   resolve(ip: Ip, mac: string | undefined): "sent" | "limited" | "failed"
@@ -173,6 +175,8 @@ export type LivenessEvent =
       readonly afterMs: number
     }
   | { readonly kind: "standing-in"; readonly node: string; readonly mac: string; readonly ips: readonly Ip[] }
+  /** The host with `mac` keeps asking for an address for which this node stands in. */
+  | { readonly kind: "stand-in-unheard"; readonly node: string; readonly ip: Ip; readonly mac: string }
   /** This node is back after it was paused or cut off for its detection time. */
   | { readonly kind: "returned"; readonly wasReplaced: boolean }
   | { readonly kind: "paused"; readonly lateMs: number }

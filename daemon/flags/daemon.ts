@@ -200,7 +200,7 @@ const speakerOnly = defineFlags([
   {
     name: "restart-time",
     default: "60s",
-    help: "How long a node keeps its layer 2 clients while only its speaker is gone, as in an upgrade. Meanwhile another node answers ARP and NDP with its MAC. With 0, the addresses move.",
+    help: "How long a node keeps its layer 2 clients after its speaker's Pod was deleted, as in an upgrade. Meanwhile another node answers ARP and NDP with its MAC. After a crash, that ends when gossip gives the speaker up. With 0, the addresses move.",
   },
   {
     name: "assume-restart",

@@ -185,7 +185,7 @@ speaker:
   layer2:
     # Another node takes over after speaker.detectionTime when the announcing node fails. Needs gossip.
     liveness: true
-    # How long a node keeps its clients while only its speaker is gone, as in an upgrade. 0s: the addresses move.
+    # How long a node keeps its clients after its speaker's Pod was deleted, as in an upgrade. 0s: the addresses move.
     restartTime: 60s
     # What to do when another host uses an address of a Service: defend it, or cease to announce it.
     conflicts: defend

@@ -122,7 +122,7 @@ export function encodeHeartbeats(
     // This field marks the start of a heartbeat, because one Ethernet frame can carry several heartbeats.
     add(fields.message, heartbeatKinds.indexOf(message.kind), scratchMessage)
     add(fields.to, 0, message.to)
-    if (message.sample !== undefined) add(fields.sample, Number(message.hasReply), ipToBytes(message.sample))
+    if (message.sample !== undefined) add(fields.sample, 0, ipToBytes(message.sample))
     for (const { ip, precedence } of message.addresses)
       add(fields.address, claimPrecedences.indexOf(precedence), ipToBytes(ip))
     for (const { name, cause, isConfirmed } of message.suspects) {
@@ -201,12 +201,10 @@ function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> 
         suspects: [],
         addresses: [],
         sample: undefined,
-        hasReply: false,
       })
     } else if (message === undefined) continue
     else if (type === fields.to) message.to = body.toString("utf8", start, at)
-    else if (type === fields.sample)
-      Object.assign(message, { sample: ipFromBytes(body.subarray(start, at)), hasReply: code === 1 })
+    else if (type === fields.sample) message.sample = ipFromBytes(body.subarray(start, at))
     else if (type === fields.suspect || type === fields.confirmedSuspect) {
       const isConfirmed = type === fields.confirmedSuspect || undefined
       message.suspects.push(

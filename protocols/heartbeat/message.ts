@@ -54,8 +54,6 @@ export interface Heartbeat {
   readonly addresses: readonly HeartbeatAddressState[]
   /** An address for which the sender answers. The recipient tests that with a request. */
   readonly sample: Ip | undefined
-  /** In an ack: `sample` is that of the ping, and its request got a reply. */
-  readonly hasReply: boolean
 }
 
 /** A node that does not answer the sender's heartbeats. */

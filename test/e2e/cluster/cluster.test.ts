@@ -1,5 +1,6 @@
 import ava, { type ExecutionContext } from "ava"
 import * as actions from "../../../lab/actions.ts"
+import { setNeighborTimers } from "../../../lab/network.ts"
 import { systemNamespace } from "../../../lab/objects.ts"
 import { buildTroupeCommand } from "../../../lab/processes.ts"
 import { runProgram } from "../../../lab/run.ts"
@@ -184,7 +185,10 @@ test("metrics require authorization by the API server, and a healthy cluster rai
 })
 
 test("replacing all speakers loses no request, and moves no layer 2 address", 4, async (t) => {
-  const prober = probe(cluster, web.ipv4)
+  // A client that asks every few seconds would end the stand-in.
+  await setNeighborTimers(cluster.layout.client, "linux")
+  t.teardown(() => setNeighborTimers(cluster.layout.client, "short"))
+  const prober = probe(cluster, web.ipv4, "passive")
   t.teardown(prober.stop)
   const clients = await underLoad([web.ipv4, web.ipv6, shop.ipv4, shop.ipv6], () => restartSpeakers(cluster))
   for (const client of clients) t.log(client.summary())

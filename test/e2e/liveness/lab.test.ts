@@ -1,4 +1,4 @@
-// Injects faults into a lab of real processes on a real segment, while a client sends an ARP request every 10 ms.
+// Injects faults into a lab of real processes on a real segment, while a client watches which node has an address.
 import fs from "node:fs"
 import { setTimeout } from "node:timers/promises"
 import test from "ava"
@@ -14,6 +14,7 @@ import {
 } from "../../../lab/actions.ts"
 import { getTestLabNode, type TestLab, startTestLab } from "../../../lab/lab.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
+import { setNeighborTimers } from "../../../lab/network.ts"
 import { runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
@@ -42,6 +43,7 @@ async function ensureLab(): Promise<void> {
   lab = await startTestLab(createLabLayout(`liveness-${process.pid}`, 3), { report: () => undefined })
   await applyConfiguration(lab)
   web = await addDualStackService(lab, "web")
+  await setNeighborTimers(lab.layout.client, "linux")
   prober = probe(lab, web.ipv4)
   await waitForSteadyState()
   leader = await pollUntil("waiting for an answer", 30_000, async () => prober.now())
@@ -109,11 +111,16 @@ live("no IPv4 or IPv6 connection breaks in a pause, a flap, a filter, a blip, a 
     "a trunk blips": () =>
       dropping(`iifname ${far} oifname ${near} drop; iifname ${near} oifname ${far} drop`, () => setTimeout(600)),
     "its speaker hangs": () => stopSpeaker(2500),
-    async "its speaker restarts"() {
+    async "its speaker's Pod is replaced"() {
+      // A host that keeps asking would end the stand-in if the new speaker is slow.
+      prober.stop()
+      prober = probe(lab, web.ipv4, "passive")
       const restarts = lab.processes.restarts(leader)
       signal("SIGTERM")
       await pollUntil("waiting for the new speaker", minutes, async () => lab.processes.restarts(leader) > restarts)
       await waitForSteadyState()
+      prober.stop()
+      prober = probe(lab, web.ipv4)
     },
   }
   for (const [what, disturb] of Object.entries(disturbances)) {

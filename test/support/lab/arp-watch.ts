@@ -12,10 +12,14 @@ export interface Change {
   readonly node: string
 }
 
-/** Sends an ARP request every 10 ms, and records the responder. */
-export function probe(lab: Pick<TestLab, "layout" | "macs">, ip: string) {
+/**
+ * Records which node has an address. It sends an ARP request every 10 ms, which ends a long stand-in. If `passive`, it follows
+ * the announcements after the first reply, as a client does.
+ */
+export function probe(lab: Pick<TestLab, "layout" | "macs">, ip: string, mode?: "passive") {
+  const everyMs = mode === "passive" ? "0" : "10"
   const program = fileURLToPath(new URL("./arp-prober.ts", import.meta.url))
-  const args = ["netns", "exec", lab.layout.client.namespace, process.execPath, program, "eth0", ip, "10"]
+  const args = ["netns", "exec", lab.layout.client.namespace, process.execPath, program, "eth0", ip, everyMs]
   // The prober timestamps a reply when it reads it, so it must not wait for a CPU.
   const child = spawn("nice", ["-n", "-20", "ip", ...args], { stdio: ["pipe", "pipe", "inherit"] })
   const changes: Change[] = []

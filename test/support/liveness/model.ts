@@ -22,8 +22,10 @@ export interface ModelOptions {
   readonly liveness?: boolean
   readonly detectionMs?: number
   readonly restartMs?: number
-  /** The switch drops replies that carry another node's MAC. */
-  readonly dropsStandIns?: boolean
+  /** Who drops the replies that carry another node's MAC. */
+  readonly dropsStandIns?: "switch" | "client"
+  /** What each node does with connections to anything but its gossip address and port. */
+  readonly firewall?: "drop" | "reject"
   readonly conflictPolicy?: "defend" | "cease"
   readonly switch?: SwitchOptions
   /** The range of the one-way delay. */
@@ -107,6 +109,12 @@ export class Model {
     return this.nodes.filter((node) => node.answersClients(ip)).map(({ index }) => index)
   }
 
+  /** Lets a client without a cache entry send a request. */
+  ask(ip: Ip): void {
+    for (const node of this.nodes)
+      if (node.canReceive && node.side === 0) node.run((segment) => segment.onRequest(ip, "02:c1:1e:00:00:01"))
+  }
+
   /** Returns true if traffic that a client sends to `mac` is served. Forwarding needs the kernel, not the speaker. */
   serves(ip: Ip, mac: string | undefined): boolean {
     return this.byMac.get(this.switch.resolveDestination(ip, mac) ?? "")?.reachesClients === true
@@ -146,7 +154,7 @@ export class Model {
   sendNeighborPacket(from: ModelNode, type: NeighborPacket["type"], ip: Ip, to?: string): void {
     const mac = type === "reply" ? from.getReplyMac(ip) : from.mac
     this.tap?.(from, { type, ip, mac }, to)
-    if (!from.canSend || (mac !== from.mac && this.options.dropsStandIns === true)) return
+    if (!from.canSend || (mac !== from.mac && this.options.dropsStandIns === "switch")) return
     const action = from.side === 0 ? this.switch.inspect(from.mac, { type, ip, mac }, this.nowMs) : "forward"
     if (action === "drop") return
     if (action !== "forward")
@@ -187,6 +195,8 @@ export class ModelNode implements SegmentEnvironment {
   isPowered = true
   /** The speaker process exists. Without `segment`, its interface is down. */
   isRunning = true
+  /** False if the kernel answers, but has lost the rules for Services. */
+  isForwarding = true
   canSend = true
   canReceive = true
   /** The traffic from and to other speakers that a filter drops. */
@@ -196,6 +206,8 @@ export class ModelNode implements SegmentEnvironment {
   segment: SegmentLiveness | undefined
   /** Indexes of the nodes that this node's gossip calls dead. Call `elect` after a change. */
   readonly dead = new Set<number>()
+  /** Indexes of the nodes whose deleted Pod this node has heard of by gossip. */
+  readonly restarting = new Set<number>()
   /** Indexes of the nodes that rank last in this node's election, because of their hold-down. */
   readonly held = new Set<number>()
   holdDown: HoldDown | undefined
@@ -221,7 +233,7 @@ export class ModelNode implements SegmentEnvironment {
   }
 
   get reachesClients(): boolean {
-    return this.isPowered && this.canSend && this.canReceive && this.side === 0
+    return this.isPowered && this.isForwarding && this.canSend && this.canReceive && this.side === 0
   }
 
   get isHeld(): boolean {
@@ -241,7 +253,7 @@ export class ModelNode implements SegmentEnvironment {
   }
 
   answersClients(ip: Ip): boolean {
-    const isDropped = this.#model.options.dropsStandIns === true && this.getReplyMac(ip) !== this.mac
+    const isDropped = this.#model.options.dropsStandIns !== undefined && this.getReplyMac(ip) !== this.mac
     return this.reachesClients && !this.isPaused && this.answers(ip) && !isDropped
   }
 
@@ -278,10 +290,12 @@ export class ModelNode implements SegmentEnvironment {
       const isOwn = ahead.every((index) => index >= nodes || this.dead.has(index))
       addresses.push({ ip, role: isOwn ? "own" : "standby", ahead: ahead.map(nameOf) })
     }
-    const members =
-      this.dead.size === 0
-        ? all
-        : all.map((each, i): SegmentMember => (this.dead.has(i) ? { ...each, state: "dead" } : each))
+    const withGossip = (member: SegmentMember, i: number): SegmentMember => ({
+      ...member,
+      ...(this.dead.has(i) && { state: "dead" }),
+      ...(this.restarting.has(i) && { isRestarting: true }),
+    })
+    const members = this.dead.size + this.restarting.size === 0 ? all : all.map(withGossip)
     this.run((segment) => {
       this.#own = new Set(addresses.filter(({ role }) => role === "own").map(({ ip }) => ip))
       this.#hasChanged = true
@@ -345,6 +359,7 @@ export class ModelNode implements SegmentEnvironment {
       if (!peer || !model.routes("tcp", this, peer, isOnSegment) || !model.routes("tcp", peer, this, isOnSegment))
         continue
       const isGossipPort = !isOnSegment || model.options.hasManagementNetwork !== true
+      if (!isGossipPort && model.options.firewall === "drop") continue
       const result = {
         isOnSegment,
         port: isGossipPort ? "gossip" : "nothing",

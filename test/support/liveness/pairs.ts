@@ -20,6 +20,15 @@ const filter =
 /** Each function starts or ends a fault of one node. */
 const faults = {
   crash: (node, isOn) => setProcess(node, !isOn),
+  /** Neither run leaves gossip. Whole speakers test the handover of one that does. */
+  upgrade(node, isOn, model) {
+    if (isOn) for (const other of model.nodes) if (model.routes("gossip", node, other)) other.restarting.add(node.index)
+    setProcess(node, !isOn)
+  },
+  "kill-all"(node, isOn) {
+    node.isForwarding = !isOn
+    setProcess(node, !isOn)
+  },
   "power-off"(node, isOn) {
     node.isPowered = !isOn
     setProcess(node, !isOn)
@@ -48,6 +57,9 @@ interface Fault {
   readonly atMs: number
   readonly forMs: number
 }
+
+/** Other speakers can hardly tell these from a crash. */
+const otherExits: readonly Fault["kind"][] = ["upgrade", "kill-all"]
 
 export interface Scenario extends ModelOptions {
   readonly faults: readonly Fault[]
@@ -81,14 +93,13 @@ export function scenarioOf(seed: number): Scenario {
     const node = Math.floor(random() * nodes)
     const last = list.findLast((fault) => fault.node === node)
     const forMs = pick(steps(100, 400), steps(300, 1500), steps(1500, 5000), steps(8000, 12_000))
-    const kind = pick(...(Object.keys(faults) as Fault["kind"][]))
+    const kind = pick(...(Object.keys(faults) as Fault["kind"][]).filter((each) => !otherExits.includes(each)))
     list.push({ kind, node, atMs: Math.max(atMs, last === undefined ? 0 : last.atMs + last.forMs + stepMs), forMs })
   }
   return omitUndefined({
     seed,
     nodes,
     rankings,
-    faults: list,
     hasManagementNetwork: pick(false, false, true),
     loss: pick(0, 0, 0, 0.02, 0.05),
     delayMs: pick<ModelOptions["delayMs"]>(undefined, undefined, undefined, undefined, [2, 10], [100, 200]),
@@ -96,13 +107,15 @@ export function scenarioOf(seed: number): Scenario {
       answers: pick(undefined, undefined, "suppression" as const, "proxy" as const),
       maxPacketsPerSecond: pick(undefined, undefined, 15),
     }),
-    dropsStandIns: pick(undefined, undefined, undefined, true),
+    dropsStandIns: pick(undefined, undefined, "client" as const, "switch" as const),
     detectionMs: pick(defaultDetectionMs, defaultDetectionMs, defaultDetectionMs, minDetectionMs),
+    firewall: pick(undefined, "drop" as const, "reject" as const),
+    faults: list.map((fault) => (fault.kind === "crash" ? { ...fault, kind: pick(fault.kind, ...otherExits) } : fault)),
   })
 }
 
 /**
- * Returns 2 to 4 events of an ordinary week, none of which may move an address: short silences, hung speakers, restarts of one
+ * Returns 2 to 4 events of an ordinary week, none of which may move an address: short silences, hangs and crashes, upgrades of one
  * speaker at a time, and filtered heartbeats. The events of different nodes overlap.
  */
 export function ordinaryWeekOf(seed: number): Scenario {
@@ -111,22 +124,20 @@ export function ordinaryWeekOf(seed: number): Scenario {
   const steps = (minMs: number, maxMs: number) => Math.round((minMs + random() * (maxMs - minMs)) / stepMs) * stepMs
   const nodes = pick(2, 3, 3, 5)
   const list: Fault[] = []
-  const isSilence = (kind: Fault["kind"]) => !/crash|pause|blocked/.test(kind)
+  const isSilence = (kind: Fault["kind"]) => !/upgrade|crash|pause|blocked/.test(kind)
   for (let i = pick(2, 3, 4), atMs = firstFaultMs + stepMs; i > 0; i--, atMs += steps(0, 3000)) {
     const node = pick(0, 0, 1, Math.floor(random() * nodes))
     const kind = pick<Fault["kind"]>(
-      ...(["crash", "crash", "crash", "pause", "link-down", "gap-with-carrier", "partition"] as const),
+      ...(["upgrade", "upgrade", "crash", "pause", "link-down", "gap-with-carrier", "partition"] as const),
       pick("heartbeats-blocked", "heartbeats-blocked-in", "heartbeats-blocked-out"),
     )
     // A new speaker has to meet the owner before it can stand in. Silences in a row add up to a longer one.
-    const earlier = list.filter((other) => isSilence(other.kind) === isSilence(kind))
+    // A silence can swallow the news of a deleted Pod, and the upgrade then counts as a crash.
+    const earlier = list.filter((other) => kind === "upgrade" || isSilence(other.kind) === isSilence(kind))
     atMs = Math.max(atMs, ...earlier.map((other) => other.atMs + other.forMs + (isSilence(kind) ? 500 : 2000)))
-    list.push({
-      kind,
-      node,
-      atMs,
-      forMs: isSilence(kind) ? steps(100, 1200) : pick(steps(300, 3000), steps(8000, 12_000)),
-    })
+    // Gossip gives up a speaker that stays crashed or hung.
+    const longMs = kind === "crash" || kind === "pause" ? steps(2000, 3000) : steps(8000, 12_000)
+    list.push({ kind, node, atMs, forMs: isSilence(kind) ? steps(100, 1200) : pick(steps(300, 3000), longMs) })
   }
   const order = Array.from({ length: nodes }, (_, index) => index)
   const rankings = new Map([
@@ -166,6 +177,7 @@ export function gossipOf(model: Model): () => void {
           node.drops.in.has("gossip") !== node.drops.out.has("gossip"))
       const hasContact = peer.isRunning && !peer.isPaused && isHeard
       if (hasContact && !node.dead.has(peer.index) && model.nowMs % 400 === 0) spreadHoldDown(node, peer)
+      if (hasContact && !node.dead.has(peer.index) && node.restarting.delete(peer.index)) node.elect()
       view.wrongForMs = hasContact === node.dead.has(peer.index) ? view.wrongForMs + stepMs : 0
       // A new process learns no member that the others have already declared dead.
       const isUnknown = hasRestarted && !peer.isRunning && model.nodes.some(({ dead }) => dead.has(peer.index))
@@ -226,7 +238,9 @@ export function runScenario(scenario: Scenario, liveness: boolean) {
     advanceGossip()
     for (const { ip, client, candidates, samples } of series) {
       const best = candidates.find((node) => node.isRunning && !node.isPaused && node.reachesClients)
-      samples.push(sample(model, ip, client, best?.index ?? -1))
+      const now = sample(model, ip, client, best?.index ?? -1)
+      samples.push(now)
+      if (client === "uncached" && now.targets === 0 && model.nowMs % 1000 === 0) model.ask(ip)
     }
   }
   // Hold-downs end, and the addresses return.
@@ -266,11 +280,15 @@ function secondFailureSteps(
 
 /**
  * Returns true if heartbeats may move clients that gossip alone leaves in place: a node is cut off for the detection time, so a
- * move shortens the outage. Two filters together can look like that.
+ * move shortens the outage. Two filters together can look like that. So does a running speaker that falls silent while a
+ * firewall hides its machine on the clients' segment.
  */
-function mayMove({ faults: list, detectionMs = defaultDetectionMs, delayMs, loss = 0 }: Scenario): boolean {
+function mayMove(scenario: Scenario): boolean {
+  const { faults: list, detectionMs = defaultDetectionMs, delayMs, loss = 0 } = scenario
+  const isHidden = scenario.firewall === "drop" && scenario.hasManagementNetwork === true
+  if (isHidden && list.some(({ kind }) => kind === "pause" || kind.startsWith("heartbeats"))) return true
   const isFilter = ({ kind }: Fault) => kind.includes("blocked")
-  const cuts = list.filter((fault) => !isFilter(fault) && fault.kind !== "crash" && fault.kind !== "pause")
+  const cuts = list.filter((fault) => !isFilter(fault) && !["crash", "pause", ...otherExits].includes(fault.kind))
   const isSlow = delayMs !== undefined || loss > 0
   if (list.length > 1 && list.some(({ kind }) => kind === "gossip-blocked")) return true
   return (

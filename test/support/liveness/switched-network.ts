@@ -1,6 +1,6 @@
 // Whole speakers behind a managed switch, and a client with a neighbor cache. All frames are real ARP, NDP and heartbeats.
 import { portProbeTimeoutMs } from "../../../actors/layer2/liveness.ts"
-import { kubeletPort, type PacketSocketApi, type PacketSocketHandlers } from "../../../common/host-network.ts"
+import type { PacketSocketApi, PacketSocketHandlers } from "../../../common/host-network.ts"
 import { buildArpRequestFrame, decodeArpClaim } from "../../../protocols/arp/claim.ts"
 import { respondToArp } from "../../../protocols/arp/respond.ts"
 import { formatMac, parseMac } from "../../../protocols/ethernet/mac.ts"
@@ -15,12 +15,15 @@ import { cluster, type Options } from "./cluster.ts"
 
 export interface NetworkOptions extends Options {
   readonly switch?: SwitchOptions
-  /** The switch drops replies that carry another MAC than their sender's. */
-  readonly inspectsReplies?: boolean
+  /** Who drops the replies that carry another MAC than their sender's. */
+  readonly dropsStandIns?: "switch" | "client"
+  /** What each node's firewall does with connections to other ports than gossip's. Behind it, these ports are open. */
+  readonly firewall?: "drop" | "reject"
   /** The clients are on a second segment, `eth1`: a card with addresses, or a VLAN with the MAC of `eth0` and none. */
   readonly second?: "card" | "vlan"
 }
 
+const newClientPrefix = [2, 0xc1, 0x1e, 0]
 const claimFrames = { ipv4: "arp-claim", ipv6: "neighbor-advertisement" } as const
 
 /** Returns undefined for a heartbeat. */
@@ -34,15 +37,19 @@ function parse(frame: Uint8Array): (NeighborPacket & { readonly ip: Ip }) | unde
   return target && { type: "request", ip: target, mac }
 }
 
-export function switchedNetwork(seed: number, { second, inspectsReplies, ...options }: NetworkOptions) {
+export function switchedNetwork(seed: number, { second, dropsStandIns, firewall, ...options }: NetworkOptions) {
   const device = new SimulatedSwitch(options.switch)
   const hostsByMac = new Map<string, string>()
   /** Hosts whose port on the clients' segment keeps its carrier, and drops all frames, heartbeats, or those to the host. */
   const blocked = new Map<string, "all" | "heartbeats" | "heartbeats-in">()
-  /** Hosts whose kubelet accepts connections. Lab nodes have none either. */
-  const kubelets = new Set<string>()
+  /** The ports of the connections that a firewall has denied. */
+  const denied: number[] = []
   const hasLink = new Map<string, (index: number) => boolean>()
   const sent: (NeighborPacket & { readonly host: string; readonly atMs: number })[] = []
+
+  /** The router also plays the new clients, so it needs their replies. */
+  const redirectToRouter = (frame: Uint8Array): Uint8Array =>
+    newClientPrefix.every((byte, i) => frame[i] === byte) ? Uint8Array.of(...mac, ...frame.subarray(6)) : frame
 
   function attach(host: string, environment: Environment): Environment {
     const links = environment.packets.interfaces()
@@ -58,14 +65,14 @@ export function switchedNetwork(seed: number, { second, inspectsReplies, ...opti
       handlers.set(at.frames, on)
       const send = (frame: Uint8Array) =>
         (!isBlocked() || blocked.get(host) === "heartbeats-in") && isForwarded(frame)
-          ? opened.value.send(frame)
+          ? opened.value.send(redirectToRouter(frame))
           : ({ ok: true, value: undefined } as const)
       return { ok: true, value: { ...opened.value, send } }
     }
     const isForwarded = (frame: Uint8Array): boolean => {
       const packet = parse(frame)
       if (packet === undefined) return true
-      if (inspectsReplies === true && packet.mac !== formatMac(link.mac)) return false
+      if (dropsStandIns === "switch" && packet.mac !== formatMac(frame.subarray(6, 12))) return false
       const atMs = environment.clock.monotonicMs()
       sent.push({ ...packet, host, atMs })
       const action = device.inspect(host, packet, atMs)
@@ -88,8 +95,12 @@ export function switchedNetwork(seed: number, { second, inspectsReplies, ...opti
     const connectTcp: Environment["network"]["connectTcp"] = (to, on) => {
       const number = Number(/^192\.0\.2\.24(\d)$|^fe80::(\d)%eth1$/.exec(to.address)?.findLast(Boolean))
       const peer = speakers.hosts[number - 1] ?? speakers.hosts.find((name) => speakers.addressOf(name) === to.address)
-      if (to.port === kubeletPort && kubelets.has(peer ?? host))
-        return environment.network.connectTcp({ ...to, address: "10.0.0.101" }, on)
+      if (firewall !== undefined && to.port !== 7946) {
+        const isLocal = (peer ?? host) === host
+        if (isLocal) return environment.network.connectTcp({ ...to, port: 7946 }, on)
+        denied.push(to.port)
+        return environment.network.connectTcp(firewall === "drop" ? { ...to, address: "10.9.9.9" } : to, on)
+      }
       if (peer === undefined || to.timeoutMs !== portProbeTimeoutMs) return environment.network.connectTcp(to, on)
       const isSecond = number > 0
       const isCut = [host, peer].some(
@@ -118,21 +129,17 @@ export function switchedNetwork(seed: number, { second, inspectsReplies, ...opti
   })
   const speakers = cluster(seed, { ipv6: true, environmentOf: attach, ...(second && { secondInterface }), ...options })
   const interfaces = [{ name: "eth0", segment: second ? "clients" : "lan", addresses: ["10.0.0.101"] }]
-  const { packets, network } = attach(
-    "router",
-    speakers.sim.environment("router", { addresses: ["10.0.0.101"], interfaces }),
-  )
-  // One listener plays all kubelets, because the simulator kills a host's processes together.
-  const connection = () => ({ opened() {}, data() {}, closed() {} })
-  void network.listenTcp({ address: "10.0.0.101", port: kubeletPort }, { connection, error() {} })
+  const { packets } = attach("router", speakers.sim.environment("router", { addresses: ["10.0.0.101"], interfaces }))
   const mac = parseMac([...hostsByMac.keys()][0] ?? "") ?? new Uint8Array(6)
   /** The host to which the router sends the traffic of each address. Entries do not expire. */
   const cache = new Map<Ip, string | undefined>()
   /** The hosts to which the cache has changed. Each change resets the open connections. */
   const moves: (string | undefined)[] = []
+  let clients = 0
   let replies: (string | undefined)[] = []
   const onClaim = (frame: Uint8Array) => {
     const packet = parse(frame)
+    if (dropsStandIns === "client" && packet?.mac !== formatMac(frame.subarray(6, 12))) return
     const host = packet && hostsByMac.get(device.resolveDestination(packet.ip, packet.mac) ?? "")
     if (packet?.type === "reply") replies.push(host)
     else if (packet !== undefined) {
@@ -150,17 +157,18 @@ export function switchedNetwork(seed: number, { second, inspectsReplies, ...opti
   return {
     ...speakers,
     blocked,
-    kubelets,
+    denied,
     cache,
     moves,
     sent,
     /** Returns the hosts whose MACs answer one request within 10 ms. The cache is not updated. */
-    async resolve(target: Ip): Promise<readonly (string | undefined)[]> {
+    async resolve(target: Ip, from: "router" | "new client" = "router"): Promise<readonly (string | undefined)[]> {
       replies = []
+      const sender = from === "router" ? mac : Uint8Array.of(...newClientPrefix, ++clients >> 8, clients)
       socket?.send(
         getIpFamily(target) === "ipv4"
-          ? buildArpRequestFrame({ mac, target, to: undefined, senderIp: ip("10.0.0.101") })
-          : buildSolicitationFrame({ mac, target, to: undefined, senderIp: ip("fe80::101") }),
+          ? buildArpRequestFrame({ mac: sender, target, to: undefined, senderIp: ip("10.0.0.101") })
+          : buildSolicitationFrame({ mac: sender, target, to: undefined, senderIp: ip("fe80::101") }),
       )
       await speakers.sim.runFor(10)
       return replies

@@ -20,7 +20,6 @@ const ack: Heartbeat = {
   isReplaced: true,
   address: ip("2001:db8::1"),
   detectionMs: 1500,
-  hasReply: false,
   suspects: [
     { name: "charlie", cause: "node-gone" },
     { name: "delta" },

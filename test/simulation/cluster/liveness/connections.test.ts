@@ -1,5 +1,6 @@
 // Everyday disturbances, with whole speakers and the default settings. A move of an address resets its open connections.
 import test from "ava"
+import { checkStatuses } from "../../../../admin/health/speakers.ts"
 import { endpoints, ip } from "../../../support/announcer/objects.ts"
 import { cluster } from "../../../support/liveness/cluster.ts"
 import { type NetworkOptions, switchedNetwork } from "../../../support/liveness/switched-network.ts"
@@ -37,15 +38,22 @@ for (const [family, address] of [
       network,
       leader,
       others: it.hosts.filter((host) => host !== leader),
-      /** Sends ten requests a second, and returns the distinct results. */
+      /** Lets ten new clients a second ask once each, and returns the distinct results. */
       async ask(forMs: number): Promise<readonly string[]> {
         const results = new Set<string>()
         for (let i = 0; i < forMs / 100; i++) {
-          results.add([...new Set(await it.resolve(address))].join())
+          results.add([...new Set(await it.resolve(address, "new client"))].join())
           await it.sim.runFor(90)
         }
         return [...results]
       },
+      /** Lets one host ask until it has a reply, as its kernel would. Returns the number of unanswered requests. */
+      async insist(intervalMs: number): Promise<number> {
+        let misses = 0
+        for (; misses < 20 && (await it.resolve(address)).length === 0; misses++) await it.sim.runFor(intervalMs)
+        return misses
+      },
+      deletePod: () => it.sim.settle(it.leave(leader, true), { withinMs: 4000 }),
       async repeat(times: number, set: (isOn: boolean) => void, onMs: number, offMs: number) {
         for (let i = 0; i < times; i++) {
           set(true)
@@ -122,8 +130,7 @@ for (const [family, address] of [
       const it = await start({ hosts })
       for (const host of [...it.others.slice(0, 1), it.leader]) {
         const stopped = it.leave(host, true)
-        // With two nodes, no speaker can confirm that a stand-in's replies arrive.
-        t.deepEqual(await it.ask(hosts === 2 ? 3000 : 12_000), [it.leader], `without ${host}`)
+        t.deepEqual(await it.ask(12_000), [it.leader], `without ${host}`)
         await stopped
         it.start(host)
         t.deepEqual(await it.ask(3000), [it.leader], `with the new ${host}`)
@@ -148,12 +155,12 @@ for (const [family, address] of [
   })
 
   for (const second of ["card", "vlan"] as const)
-    test(`${family}: a hung speaker keeps its clients for the restart time, while gossip uses another ${second}`, async (t) => {
-      const it = await start({ second, restartMs: 15_000 })
+    test(`${family}: a hung speaker keeps its clients until gossip, on another ${second}, gives it up`, async (t) => {
+      const it = await start({ second })
       it.network.pause(it.leader, "process")
       await it.sim.runFor(400)
-      t.deepEqual([await it.ask(14_000), it.moves], [[it.leader], []])
-      await it.sim.runFor(1500)
+      t.deepEqual([await it.ask(4000), it.moves], [[it.leader], []])
+      await it.sim.runFor(4000)
       t.is(it.moves.length, 1)
       t.deepEqual(await it.ask(100), it.moves)
     })
@@ -178,27 +185,73 @@ for (const [family, address] of [
     t.deepEqual([it.moves.slice(1), await it.ask(100)], [[it.leader], [it.leader]])
   })
 
-  for (const hosts of [2, 3])
-    test(`${family}: if the switch drops a stand-in's replies, one of ${hosts} nodes takes over when gossip would`, async (t) => {
-      const it = await start({ hosts, inspectsReplies: true })
-      it.network.killProcess(it.leader)
-      t.deepEqual(await it.ask(3000), [""])
-      await it.sim.runFor(7000)
-      t.is(it.moves.length, 1)
-      t.deepEqual(await it.ask(100), it.moves)
+  for (const [dropsStandIns, hosts, intervalMs] of [
+    ["switch", 2, 2000],
+    ["switch", 3, 1000],
+    ["client", 3, 1000],
+  ] as const)
+    test(`${family}: if the ${dropsStandIns} drops a stand-in's replies in an upgrade, one of ${hosts} nodes takes over when gossip would`, async (t) => {
+      const it = await start({ hosts, dropsStandIns })
+      await it.deletePod()
+      const waitedMs = intervalMs * (await it.insist(intervalMs))
+      t.true(waitedMs > 0 && waitedMs <= 8000, `${waitedMs} ms`)
+      t.deepEqual([it.moves.length, await it.ask(100)], [1, it.moves])
+      t.is(it.logged("standInUnheard").length, 1)
     })
 
-  for (const kubelet of ["runs", "is gone too"] as const)
-    test(`${family}: clients stay on a node without a speaker only if its kubelet can restart it: ${kubelet}`, async (t) => {
-      const it = await start()
-      for (const host of kubelet === "runs" ? it.hosts : it.others) it.kubelets.add(host)
+  test(`${family}: a dropping switch moves nothing until a client needs a reply`, async (t) => {
+    const it = await start({ dropsStandIns: "switch" })
+    await it.deletePod()
+    await it.sim.runFor(12_000)
+    t.is(it.moves.length, 0)
+    t.deepEqual([await it.insist(1000), it.moves.length], [3, 1])
+  })
+
+  test(`${family}: copies of a request, and a host that asks now and then, do not end a stand-in`, async (t) => {
+    const it = await start()
+    await it.deletePod()
+    for (let round = 0; round < 3; round++) {
+      for (let copy = 0; copy < 3; copy++) t.deepEqual(await it.resolve(address), [it.leader])
+      await it.sim.runFor(6000)
+    }
+    t.deepEqual(it.moves, [])
+  })
+
+  for (const firewall of ["drop", "reject"] as const) {
+    test(`${family}: behind a firewall that ${firewall}s, a slow upgrade and a quick crash move nothing`, async (t) => {
+      const it = await start({ firewall })
+      await it.deletePod()
+      // Gossip forgets a dead member after 30 s.
+      await it.sim.runFor(45_000)
+      t.deepEqual(await it.ask(100), [it.leader])
+      it.start(it.leader)
+      await it.sim.runFor(3000)
+      it.network.killProcess(it.leader)
+      await it.sim.runFor(3500)
+      it.start(it.leader)
+      t.deepEqual([await it.ask(6000), it.moves, it.denied], [[it.leader], [], []])
+    })
+
+    test(`${family}: behind a firewall that ${firewall}s, a crashed speaker that stays away loses its address, also after an upgrade`, async (t) => {
+      const it = await start({ firewall })
+      await it.deletePod()
+      it.start(it.leader)
+      await it.sim.runFor(3000)
       it.network.killProcess(it.leader)
       await it.sim.runFor(500)
       t.deepEqual(await it.ask(2000), [it.leader])
       await it.sim.runFor(6000)
-      t.is(it.moves.length, kubelet === "runs" ? 0 : 1)
-      t.deepEqual(await it.ask(100), kubelet === "runs" ? [it.leader] : it.moves)
+      t.deepEqual([it.moves.length, await it.ask(100), it.denied], [1, it.moves, []])
     })
+  }
+
+  test(`${family}: a deleted Pod that is not replaced keeps its clients for the restart time`, async (t) => {
+    const it = await start({ restartMs: 15_000 })
+    await it.deletePod()
+    t.deepEqual([await it.ask(14_000), it.moves], [[it.leader], []])
+    await it.sim.runFor(1500)
+    t.deepEqual([it.moves.length, await it.ask(100)], [1, it.moves])
+  })
 
   for (const hosts of [3, 9])
     test(`${family}: an address that moves to a node without a speaker is announced, among ${hosts} nodes`, async (t) => {
@@ -241,6 +294,24 @@ for (const [family, address] of [
       await it.sim.settle(it.leave(leader, true), { withinMs: 4000 })
       t.not(it.cache.get(address), leader)
       t.deepEqual([...new Set(await it.resolve(address))], [it.cache.get(address)])
+    })
+
+  for (const where of ["on all ports from the start", "on the leader's port"] as const)
+    test(`${family}: status warns while the clients' segment filters heartbeats ${where}`, async (t) => {
+      const it = switchedNetwork(1, { addresses: [address], second: "card" })
+      const listFindings = async (afterMs: number) => {
+        await it.sim.runFor(afterMs)
+        const statuses = []
+        for (const host of it.hosts) statuses.push((await it.status(host)) ?? [])
+        return checkStatuses(statuses.flat()).map(({ result, message }) => `${result}: ${message}`)
+      }
+      if (where !== "on the leader's port") for (const host of it.hosts) it.blocked.set(host, "heartbeats")
+      await it.settled()
+      const leader = it.cache.get(address) ?? ""
+      it.blocked.set(leader, "heartbeats")
+      t.regex((await listFindings(10_000)).join(), new RegExp(`^warning: heartbeats do not pass .* to ${leader}\\)`))
+      it.blocked.clear()
+      t.deepEqual(await listFindings(17_000), [])
     })
 
   test(`${family}: a node in its hold-down announces at once when it has the only Pod`, async (t) => {

@@ -51,6 +51,7 @@ const examples: readonly (readonly [string, NodeMeta])[] = [
     },
   ],
   ["last resort", { version: 3, macs: [mac], lastResort: "warming-up", missingInterfaces: [1, 65_535] }],
+  ["restarting", { version: 3, macs: [mac], isRestarting: true }],
   ["drained", { version: 2, macs: [mac], drained: true }],
   ["drained, and it does not listen", { version: 2, macs: [], drained: true, isLivenessOff: true, claims: [] }],
   ["empty claims, which differ from absent ones", { version: 2, macs: [], claims: [] }],
