@@ -248,6 +248,3 @@ export interface HostRoutingTableEntry {
   /** The address of the next hop. Absent for a directly connected prefix. */
   readonly gateway?: string
 }
-
-/** The default port of the kubelet's API. */
-export const kubeletPort = 10_250

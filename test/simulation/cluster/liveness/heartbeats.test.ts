@@ -212,3 +212,17 @@ for (const nodes of [2, 3, 6])
     }
     t.deepEqual(takeovers(model), [])
   })
+
+test("a client that keeps asking ends a stand-in, and a speaker does not", (t) => {
+  const model = new Model({ seed: 1, nodes: 3, rankings: new Map([[address, [0, 1, 2]]]) }).run(6000)
+  const [owner, standIn] = [model.node(0), model.node(1)]
+  owner.stop()
+  model.run(5000)
+  standIn.restarting.add(owner.index)
+  standIn.dead.add(owner.index)
+  standIn.elect()
+  for (let i = 0; i < 5; i++) model.run(1000).node(2).resolve(address, undefined)
+  t.is(standIn.getReplyMac(address), owner.mac)
+  for (let i = 0; i < 3; i++) model.run(1000).ask(address)
+  t.is(model.run(10).cache.get(address), standIn.mac)
+})
