@@ -2,7 +2,7 @@ import type { Log } from "../../../common/log.ts"
 import type { ApiClient } from "../connection/api-client.ts"
 import type { Collection } from "../connection/collections.ts"
 import type { JsonObject } from "../connection/json.ts"
-import { Reflector } from "./reflector.ts"
+import { Reflector, type ReflectorOptions } from "./reflector.ts"
 import { apiStartMs, type Time } from "../connection/time.ts"
 
 /** A cached collection with one watch and many listeners, like client-go's shared informer. */
@@ -31,7 +31,7 @@ export interface InformerListener<T> {
   connection?(): void
 }
 
-export interface InformerOptions<T> {
+export interface InformerOptions<T> extends Pick<ReflectorOptions<T>, "mustWait"> {
   readonly cluster: ApiClient
   readonly collection: Collection
   readonly keep: (object: JsonObject, previous: T | undefined) => T | undefined
@@ -40,7 +40,7 @@ export interface InformerOptions<T> {
 }
 
 /** Starts to list and watch a collection. Logs changes of the connection state. */
-export function startInformer<T>({ cluster, collection, keep, log, time }: InformerOptions<T>): Informer<T> {
+export function startInformer<T>({ cluster, collection, keep, mustWait, log, time }: InformerOptions<T>): Informer<T> {
   const listeners: InformerListener<T>[] = []
   let isListed = false
   let isCrdMissing = false
@@ -55,6 +55,7 @@ export function startInformer<T>({ cluster, collection, keep, log, time }: Infor
     cluster,
     collection,
     keep,
+    mustWait,
     time,
     on: {
       changed: (key, value) => notifyAll((listener) => listener.changed?.(key, value)),

@@ -30,6 +30,8 @@ export interface ReflectorOptions<T> {
   readonly collection: Collection
   /** Converts an object to the cached value. Returns undefined to ignore the object. */
   readonly keep: (object: JsonObject, previous: T | undefined) => T | undefined
+  /** While this returns true, a list is held back, for `maxHoldMs` at most. */
+  readonly mustWait?: (() => boolean) | undefined
   readonly on: ReflectorEvents<T>
   readonly time: Time
 }
@@ -55,6 +57,8 @@ const pageSize = 500
 const idleTimeoutMs = 90_000
 const healthyMs = 5_000
 const pollMs = 60_000
+/** Longer than the back-off of another reflector. */
+const maxHoldMs = 40_000
 /** A server that is down is not burdened by retries, and its return must be noticed soon. */
 const reconnectBackoff = { ...apiBackoff, maxMs: 4_000 }
 
@@ -64,6 +68,7 @@ export class Reflector<T> {
   readonly #collection: Collection
   readonly #on: ReflectorEvents<T>
   readonly #time: Time
+  readonly #mustWait: () => boolean
   readonly #cache: ObjectCache<T>
   readonly #stopped = new AbortController()
   readonly #finished: Promise<void>
@@ -83,11 +88,12 @@ export class Reflector<T> {
   #waiters: readonly (() => void)[] = []
   #currentWatch: AbortController | undefined
 
-  constructor({ cluster, collection, keep, on, time }: ReflectorOptions<T>) {
+  constructor({ cluster, collection, keep, mustWait = () => false, on, time }: ReflectorOptions<T>) {
     this.#cluster = cluster
     this.#collection = collection
     this.#on = on
     this.#time = time
+    this.#mustWait = mustWait
     this.#cache = createObjectCache(keep, (key, value) => on.changed(key, value))
     this.#finished = this.#run()
   }
@@ -214,6 +220,8 @@ export class Reflector<T> {
       next = asString(getObjectAt(metadata)["continue"]) || undefined
     } while (next !== undefined)
 
+    for (let heldMs = 0; heldMs < maxHoldMs && this.#mustWait(); heldMs += 100)
+      await sleep(this.#time, 100, this.#stopped.signal)
     if (this.#isRestored(version, entries)) this.#on.restored()
     this.#isPaginated = true
     this.#resourceVersion = this.#seenVersion = version

@@ -97,9 +97,9 @@ export class SharedClusterWatches {
   }
 
   /** Starts an informer that runs until `stop`. `keep` converts each object to its cached value. */
-  startInformer<T>(collection: Collection, keep: InformerOptions<T>["keep"]): Informer<T> {
+  startInformer<T>(collection: Collection, keep: InformerOptions<T>["keep"], mustWait?: () => boolean): Informer<T> {
     const { cluster, log, time } = this.#options
-    const informer = startInformer({ cluster, collection, keep, log, time })
+    const informer = startInformer({ cluster, collection, keep, mustWait, log, time })
     this.#informers.push(informer)
     return informer
   }
@@ -157,7 +157,7 @@ export class SharedClusterWatches {
 
   #startServiceChangeFeed(): ClusterChangeFeed {
     const { isSpeaker, onServiceChange } = this.#options
-    const informer = this.startInformer<CachedService>(serviceCollection, (object, previous) => {
+    const keep: InformerOptions<CachedService>["keep"] = (object, previous) => {
       const isLoadBalancer = getObjectAt(object, "spec")["type"] === "LoadBalancer"
       // A speaker adds only LoadBalancer Services to its cache. It keeps a cached Service whose type changes later, so that the
       // change is not mistaken for a deletion.
@@ -168,7 +168,9 @@ export class SharedClusterWatches {
         (isLoadBalancer || "conditions" in getObjectAt(object, "status") || previous?.object !== undefined)
       const publishNotReadyAddresses = getObjectAt(object, "spec")["publishNotReadyAddresses"] === true
       return { object: isWritten ? object : undefined, service, publishNotReadyAddresses }
-    })
+    }
+    // After an outage, each watch returns in its own time. New Services must not meet the pools from before it.
+    const informer = this.startInformer(serviceCollection, keep, () => !isSpeaker && this.#arePoolsStale())
     this.#serviceInformer = informer
     informer.listen({
       changed: (key, cached) => {
@@ -181,6 +183,13 @@ export class SharedClusterWatches {
       },
     })
     return createObjectFeed(informer, (key, cached) => (on) => on.service?.(key, cached?.service))
+  }
+
+  #arePoolsStale(): boolean {
+    if (!this.#changeFeeds.has("configuration")) return false
+    return [this.#getResourceInformers().pools, this.#getNamespaceInformer()].some(
+      ({ connection }) => connection.kind === "lost",
+    )
   }
 
   #startEndpointsFeed(): ClusterChangeFeed {

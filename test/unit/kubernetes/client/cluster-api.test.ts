@@ -312,19 +312,12 @@ test("a handler that throws is logged and does not stop the others", async (t) =
 })
 
 test("a Service does not overtake the pool that arrived before it", async (t) => {
-  const { time } = clock()
-  let isHeldBack = false
-  const { fake, listen } = await start(t, undefined, {
-    ...time,
-    after(ms, run) {
-      isHeldBack ||= ms === 25
-      return time.after(ms, run)
-    },
-  })
+  const { time, delays } = clock()
+  const { fake, listen } = await start(t, undefined, time)
   const { calls, synced, waitFor } = listen({ services: true, configuration: true })
   await synced()
   fake.put(pools, pool("new", "10.0.0.0/24"))
-  await until(() => isHeldBack, "the pool has arrived")
+  await until(() => delays.has(25), "the pool has arrived")
   fake.put(services, service("web", { spec: { type: "LoadBalancer" } }))
   await waitFor("shop/web ")
   t.deepEqual(calls.slice(-2), ["pools new=10.0.0.0/24", "shop/web "])
@@ -337,4 +330,26 @@ test("a new leader starts with the pools of its fresh list", async (t) => {
   const { calls, synced } = listen({ configuration: true, fresh: true })
   await synced()
   t.is(calls[0], "pools new=10.0.0.0/24")
+})
+
+test("after an outage, the Services wait for the pools", async (t) => {
+  const { time, pass, delays } = clock()
+  const { fake, listen } = await start(t, undefined, time)
+  const { calls, synced } = listen({ services: true, configuration: true })
+  await synced()
+  await until(
+    () => fake.requests.some(({ url }) => url.pathname === pools && url.searchParams.has("watch")),
+    "the watch",
+  )
+  fake.endWatches(pools, "reset")
+  await until(() => calls.some((line) => line.startsWith("lost")), "the outage")
+  fake.putUnseen(pools, pool("new", "10.0.0.0/24"))
+  fake.putUnseen(services, service("web", { spec: { type: "LoadBalancer" } }))
+  // The Services are listed at once, while the pools wait out their back-off.
+  listen({ services: true, fresh: true })
+  await until(() => delays.has(100) || calls.includes("shop/web "), "the list of Services")
+  await pass(400)
+  await until(() => calls.lastIndexOf("connected") > calls.indexOf("synced"), "the list of pools")
+  await pass(200)
+  t.deepEqual(calls.slice(-2), ["pools new=10.0.0.0/24", "shop/web "])
 })
