@@ -32,6 +32,7 @@ const adviceByReason: Readonly<Record<string, readonly Advice[]>> = {
   NotServed: [{ text: "Set the chart value addressSources.enabled=true" }],
   NoOffer: [
     { text: "Check that a DHCP server on this segment has free addresses, and serves unknown MACs" },
+    { text: "If the server runs on a node, let another node ask, or use a pool with fixed addresses" },
     {
       text: "If a switch does DHCP snooping and compares MACs, set spec.dhcp.sendFromSlotMac. Port security may then disable the port",
     },

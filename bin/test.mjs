@@ -51,6 +51,7 @@ const nightlyStages = {
   programs: () => runNode(["test/support/build-programs.ts"]),
   "address-faults": () => runScript("test/e2e/address-faults/nightly.ts"),
   "dhcp-servers": () => runScript("test/e2e/address-source/servers-nightly.ts"),
+  "dhcp-home": () => runScript("test/e2e/address-source/home-nightly.ts"),
   "dhcp-cluster": () => runScript("test/e2e/address-source/cluster-nightly.ts"),
   diagnose: () => runScript("test/e2e/diagnose/nightly.ts"),
   chaos: () => runScript("bin/troupe.mjs", "lab", "--name=nightly", "--script=chaos"),

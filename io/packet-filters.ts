@@ -74,14 +74,15 @@ const bfd: readonly BpfInstruction[] = [
   accept,
 ]
 
-/** Accepts IPv4 UDP to port 68. */
+/** Accepts IPv4 UDP to port 67 or 68. */
 const dhcp: readonly BpfInstruction[] = [
   [halfWordAt, 0, 0, 12],
-  [jumpIfEqual, 0, 5, 0x0800],
+  [jumpIfEqual, 0, 6, 0x0800],
   [byteAt, 0, 0, 23],
-  [jumpIfEqual, 0, 3, 17],
+  [jumpIfEqual, 0, 4, 17],
   [headerLengthAt, 0, 0, 14],
   [halfWordBehindHeader, 0, 0, 16],
+  [jumpIfEqual, 2, 0, 67],
   [jumpIfEqual, 1, 0, 68],
   refuse,
   accept,

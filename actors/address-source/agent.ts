@@ -166,11 +166,18 @@ function sendRequests({ listener, own, nodes, config }: AgentState, context: Act
     context.send(listener, { kind: "requests", requests: own, nodeAddresses, replyTo: context.self })
 }
 
+function isConclusive({ interfaceError, leases, prefixProblem }: SourceReport): boolean {
+  const hasResult = leases.some(({ address }) => address) || leases.every(({ problem }) => problem)
+  return interfaceError !== undefined || (hasResult && prefixProblem !== "asking")
+}
+
 function writeReports(state: AgentState, context: ActorContext<Message>): void {
   const nowMs = context.environment.clock.monotonicMs()
   const changed = state.own.flatMap(({ name }) => {
     const [report, stored] = [state.reports.get(name), decodeReport(state.data, name)]
     if (report === undefined || isDeepStrictEqual(report, stored)) return []
+    // A speaker that has only begun to ask must not erase what its predecessor has found.
+    if (stored !== undefined && isConclusive(stored) && !isConclusive(report)) return []
     const isTakeover = stored !== undefined && stored.node !== report.node
     return isTakeover && nowMs < state.nextTakeoverMs ? [] : { name, report, isTakeover }
   })

@@ -15,7 +15,9 @@ import type { ClusterApi } from "../../config/cluster-api.ts"
 import type { ConfigMapData, ConfigMapStore } from "../../config/config-map-store.ts"
 import type { ConfigResources, ParsedService, ServiceKey } from "../../config/objects.ts"
 import { sourceDefaults } from "../../config/resources/address-source.ts"
-import { planSource, type SourceInput, type SourcePlan } from "../../decisions/address-source/plan.ts"
+import { selectorsAllow } from "../../config/selector.ts"
+import type { SourceInput, SourceTimers } from "../../decisions/address-source/input.ts"
+import { planSource, type SourcePlan } from "../../decisions/address-source/plan.ts"
 import { buildConditions, type SourceReason } from "../../decisions/address-source/reasons.ts"
 import { findConfiguredAddresses } from "../../decisions/allocation/addresses-in-use.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
@@ -59,7 +61,7 @@ interface KeeperState extends Watched {
   readonly config: PoolKeeperConfig
   readonly watches: { stop(): unknown }[]
   readonly services: Map<ServiceKey, ParsedService>
-  /** By source: since when it has more leases than it needs, and the pool that was last written. */
+  /** By source: the timers of its last plan, and the pool that was last written. */
   memory: ReadonlyMap<string, SourceMemory>
   metrics: readonly SourceMetrics[]
   phase: "idle" | "scheduled" | "running" | "outdated"
@@ -67,7 +69,7 @@ interface KeeperState extends Watched {
 }
 
 interface SourceMemory {
-  surplusSinceMs?: number | undefined
+  timers?: SourceTimers
   written?: StoredPool
 }
 
@@ -75,8 +77,6 @@ const debounceMs = 100
 /** Leases expire, and surplus ones are released, without an event. */
 const resyncMs = 30_000
 const leaderPollMs = 1_000
-/** A surplus must last this long. The record of a retained address is written a moment after its Service is gone. */
-const surplusMs = 30_000
 
 /** Keeps the pool and the status of each AddressSource up to date, and tells the speakers what to ask for. */
 export const poolKeeperActor: Actor<PoolKeeperConfig, KeeperState, PoolKeeperMessage> = {
@@ -237,10 +237,17 @@ async function syncSource(
     return finish(lastRequest, before, [{ kind: "foreign-pool" }])
 
   const memory = state.memory.get(name) ?? {}
-  const mayShrink = clock.monotonicMs() - (memory.surplusSinceMs ?? Number.POSITIVE_INFINITY) >= surplusMs
-  const input = { ...pass, source: source.value, status: before, report, mayShrink, nowMs: clock.wallMs() }
-  const { decision: plan, reasons } = planSource(input)
-  memory.surplusSinceMs = plan.hasSurplus ? (memory.surplusSinceMs ?? clock.monotonicMs()) : undefined
+  const { decision: plan, reasons } = planSource({
+    ...pass,
+    source: source.value,
+    status: before,
+    report,
+    lastRequest,
+    nodes: pass.resources.nodes.filter(({ labels }) => selectorsAllow(source.value.spec.nodeSelectors ?? [], labels)),
+    timers: memory.timers ?? {},
+    nowMs: clock.monotonicMs(),
+  })
+  memory.timers = plan.timers
   const { pool } = plan
   if (pool !== undefined && !isCurrent(pool, stored, memory.written)) {
     const written = await state.config.store.writePool(pool)

@@ -2,7 +2,12 @@ import { isDeepStrictEqual } from "node:util"
 import type { NetworkInterface, PacketSocket, PacketSocketFilter } from "../../common/host-network.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import type { SourceReport, SourceRequest } from "../../config/address-source/exchange.ts"
+import {
+  type AdvertisedPrefix,
+  maxAdvertised,
+  type SourceReport,
+  type SourceRequest,
+} from "../../config/address-source/exchange.ts"
 import { completeWithin, parsePrefixes } from "../../config/address-source/source.ts"
 import { buildArpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
 import {
@@ -17,13 +22,15 @@ import { parseMac } from "../../protocols/ethernet/mac.ts"
 import { type Ip, isIpv6LinkLocal, parseIp } from "../../protocols/ip.ts"
 import { allNodesMulticast, toMulticastMac } from "../../protocols/ndp/groups.ts"
 import {
+  findPrefixProblem,
   idleTracker,
+  listAdvertised,
   stepTracker,
   type TrackerEvent,
   type TrackerSettings,
 } from "../../protocols/ndp/prefix-tracker.ts"
 import { buildRouterSolicitation, decodeRouterFrame } from "../../protocols/ndp/router-discovery.ts"
-import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
+import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
 import type { Environment } from "../../supervision/environment.ts"
 
@@ -49,6 +56,7 @@ export class SourceSession {
   #request: SourceRequest
   #nodeAddresses: readonly Ip[] = []
   #link: Result<NetworkInterface, string> = err("")
+  #subnets: readonly Prefix[] = []
   #socketsKey = ""
   #scans = 0
   #client = idleClient
@@ -65,27 +73,36 @@ export class SourceSession {
   configure(request: SourceRequest, nodeAddresses: readonly Ip[]): void {
     this.#request = request
     this.#nodeAddresses = nodeAddresses
+    const wasDown = !this.#link.ok
     this.#link = this.#connect(selectInterface(request.interface, nodeAddresses, this.#context.environment))
     const { dhcp, routerPrefix } = request
-    const own = this.#link.ok ? this.#link.value.addresses.filter(({ address }) => !address.includes(":")) : []
-    const subnets = parsePrefixes(own.map(({ address, prefixLength }) => `${address}/${prefixLength}`))
+    const isLinkBack = wasDown && this.#link.ok
+    const subnets = this.#link.ok ? listSubnets(this.#link.value) : []
+    this.#subnets = subnets
     const leased = (dhcp?.leases ?? []).flatMap(({ address = "" }) => parseIp(address) ?? [])
     // Through a relay, the same server would move all leases into the subnet of whichever node is elected.
     const isElsewhere = leased.length > 0 && !leased.some((ip) => subnets.some((subnet) => prefixContains(subnet, ip)))
     const within = completeWithin(parsePrefixes(request.within), isElsewhere ? [] : subnets)
     const [prefix, router] = [parsePrefix(routerPrefix?.prefix ?? ""), parseIp(routerPrefix?.router ?? "")]
     const known = prefix && router && { prefix, router }
-    if (routerPrefix === undefined) this.#tracker = idleTracker
-    else
+    // Silence on a link that was down says nothing about the router.
+    if (routerPrefix === undefined || isLinkBack) this.#tracker = idleTracker
+    if (routerPrefix !== undefined)
       this.#track({
         kind: "configure",
-        settings: omitUndefined<TrackerSettings>({ length: routerPrefix.length, within, known }),
+        settings: omitUndefined<TrackerSettings>({
+          length: routerPrefix.length,
+          within,
+          known,
+          isRouterGone: routerPrefix.routerGone,
+        }),
       })
     const wanted = (dhcp?.leases ?? []).map((lease) =>
       omitUndefined<WantedLease>({ ...lease, address: parseIp(lease.address ?? "") }),
     )
     const servers = (dhcp?.servers ?? []).flatMap((text) => parseIp(text) ?? [])
     this.#lease({ kind: "configure", settings: { wanted, servers, within, taken: parsePrefixes(dhcp?.taken ?? []) } })
+    if (isLinkBack) this.#lease({ kind: "link-up" })
   }
 
   handle({ kind }: SessionMessage): void {
@@ -198,20 +215,35 @@ export class SourceSession {
       .map(({ mac, address, grant, problem }) =>
         omitUndefined<Report["leases"][number]>({
           mac,
-          ...(grant && { address, server: grant.server, expiresMs: Math.round(this.#epochMs + grant.expiresMs) }),
+          ...(grant && { address, ...grant, expiresMs: Math.round(this.#epochMs + grant.expiresMs) }),
           problem,
         }),
       )
+    const prefixProblem = this.#request.routerPrefix && findPrefixProblem(this.#tracker, clock.monotonicMs())
+    const hasFailed = prefixProblem !== undefined && prefixProblem !== "asking"
+    const advertised = (hasFailed ? listAdvertised(this.#tracker, clock.monotonicMs()) : undefined)
+      ?.slice(0, maxAdvertised)
+      .map((found) => omitUndefined<AdvertisedPrefix>({ ...found, prefix: found.prefix.text }))
     const report = omitUndefined<Report>({
       ...(link.ok ? { interface: link.value.name } : { interfaceError: link.error }),
+      subnets: this.#subnets.map(({ text }) => text),
       leases,
       prefix: current?.prefix.text,
       router: current?.router,
+      prefixProblem,
+      advertised,
     })
     if (isDeepStrictEqual(report, this.#reported)) return
     this.#reported = report
     this.#onReport(report)
   }
+}
+
+function listSubnets({ addresses }: NetworkInterface): readonly Prefix[] {
+  const prefixes = parsePrefixes(addresses.map(({ address, prefixLength }) => `${address}/${prefixLength}`))
+  return [...new Map(prefixes.map((prefix) => [prefix.text, prefix])).values()].filter(
+    ({ family }) => family === "ipv4",
+  )
 }
 
 function selectInterface(

@@ -28,6 +28,8 @@ const requestSchema = objectSchema(
   {
     name: text,
     nodeSelectors: selectorListSchema(""),
+    // The nodes that have got no answer. The election ranks them last, in this order.
+    failedNodes: texts,
     interface: text,
     within: texts,
     dhcp: objectSchema(
@@ -35,25 +37,41 @@ const requestSchema = objectSchema(
       { leases: arraySchema(wantedLease), servers: texts, taken: texts, sendFromSlotMac: booleanSchema() },
       ["leases", "servers", "taken"],
     ),
-    routerPrefix: objectSchema({}, { length: integerSchema(), prefix: text, router: text }, ["length"]),
+    routerPrefix: objectSchema(
+      {},
+      { length: integerSchema(), prefix: text, router: text, routerGone: booleanSchema() },
+      ["length"],
+    ),
   },
   ["name", "nodeSelectors", "within"],
 )
 
 const problemKinds = ["silent", "nak", "unknown-server", "outside", "taken", "answered"]
 const problem = objectSchema({}, { kind: enumSchema({ enum: problemKinds }), server: text, address: text }, ["kind"])
+const leaseSeconds = integerSchema({ minimum: 0 })
+// By the speaker's clock, so it must not be compared with another.
 const expiresMs = integerSchema({ minimum: 0, maximum: Date.UTC(9999, 0) })
 // A lease has an address only after this speaker has received an ACK for it.
-const reportedLease = objectSchema({}, { mac: text, address: text, server: text, expiresMs, problem }, ["mac"])
+const reportedLease = objectSchema({}, { mac: text, address: text, server: text, expiresMs, leaseSeconds, problem }, [
+  "mac",
+])
+const refusal = enumSchema({ enum: ["withdrawn", "deprecated", "off-link", "too-short", "outside"] })
+const advertised = objectSchema({}, { prefix: text, router: text, refusal }, ["prefix", "router"])
+export const maxAdvertised = 4
 const reportSchema = objectSchema(
   {},
   {
     node: text,
     interface: text,
     interfaceError: stringSchema({ maxLength: 1024 }),
+    // The IPv4 subnets of the interface.
+    subnets: texts,
     leases: arraySchema(reportedLease, { maxItems: maxLeases }),
     prefix: text,
     router: text,
+    prefixProblem: enumSchema({ enum: ["asking", "silent", "unusable"] }),
+    // Only beside a problem.
+    advertised: arraySchema(advertised, { maxItems: maxAdvertised }),
   },
   ["node", "leases"],
 )
@@ -61,6 +79,7 @@ const reportSchema = objectSchema(
 export type SourceRequest = TypeOf<typeof requestSchema>
 export type SourceReport = TypeOf<typeof reportSchema>
 export type ReportedProblem = TypeOf<typeof problem>
+export type AdvertisedPrefix = TypeOf<typeof advertised>
 
 export const reportKeyPrefix = "report."
 

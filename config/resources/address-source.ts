@@ -28,7 +28,8 @@ const dhcp = objectSchema("Leases IPv4 addresses from the network's DHCP server.
   }),
   servers: arraySchema(stringSchema(), {
     maxItems: 8,
-    description: "The addresses of the DHCP servers to listen to. Default: the first server that grants a lease.",
+    description:
+      "The addresses of the DHCP servers to listen to. Default: the first that grants a lease, until it is gone.",
   }),
   identity: stringSchema({
     minLength: 1,
@@ -92,6 +93,7 @@ const lease = objectSchema(
     server: stringSchema("The DHCP server that granted the lease."),
     mac: stringSchema("The MAC under which the server lists the lease. No interface has it."),
     hostname: stringSchema("The name that is sent to the server."),
+    leaseSeconds: integerSchema({ minimum: 0, description: "The lease time that the server grants." }),
     expires: stringSchema({ format: "date-time", description: "The lease lasts at least about this long." }),
   },
   ["slot", "address", "server"],

@@ -8,7 +8,7 @@ import { computeElectionDigest } from "../announcement/election.ts"
  * two speakers that renew the same leases do no harm. Without gossip, `speakers` is `all`, and Kubernetes says which nodes are up.
  */
 export function electSourceNode(
-  { name: source, nodeSelectors }: SourceRequest,
+  { name: source, nodeSelectors, failedNodes = [] }: SourceRequest,
   nodes: readonly ParsedNode[],
   speakers: readonly string[] | "all",
 ): string | undefined {
@@ -17,6 +17,6 @@ export function electSourceNode(
     running?.has(name) ?? !taints.some(({ key }) => key === "node.kubernetes.io/unreachable")
   return nodes
     .filter((node) => isUp(node) && selectorsAllow(nodeSelectors, node.labels))
-    .map(({ name }) => ({ name, digest: computeElectionDigest(name, source) }))
-    .sort((a, b) => (a.digest < b.digest ? -1 : 1))[0]?.name
+    .map(({ name }) => ({ name, rank: failedNodes.indexOf(name), digest: computeElectionDigest(name, source) }))
+    .sort((a, b) => a.rank - b.rank || (a.digest < b.digest ? -1 : 1))[0]?.name
 }

@@ -1,34 +1,81 @@
+import { formatDuration } from "../../common/duration.ts"
 import { formatTimestamp } from "../../common/timestamp.ts"
-import type { ReportedProblem, SourceReport } from "../../config/address-source/exchange.ts"
+import type { AdvertisedPrefix, ReportedProblem, SourceReport } from "../../config/address-source/exchange.ts"
 import type { SourceCondition, SourceStatus } from "../../config/address-source/source.ts"
 import { sourceLabel } from "../../config/pools.ts"
+import { minSilenceMs } from "./trust.ts"
+
+export interface LeaseProblem extends ReportedProblem {
+  /** The pool that has the offered address. */
+  readonly pool: string | undefined
+  /** The subnet of the speaker's interface that has it. */
+  readonly subnet: string | undefined
+  /** The IPv4 ranges of `spec.within`. */
+  readonly within: readonly string[]
+  readonly isOnlyNode: boolean
+  /** The trusted servers, and the silence after which others are heard. */
+  readonly servers?: readonly string[]
+  readonly silenceMs?: number | undefined
+}
+
+interface Advertisements {
+  readonly advertised: readonly AdvertisedPrefix[]
+  readonly within: readonly string[]
+}
 
 /** Why a source lacks an address, or why one is at risk. */
 export type SourceReason =
   | { readonly kind: "invalid" | "pool-rejected" | "no-interface"; readonly error: string }
   | { readonly kind: "foreign-pool" | "no-report" | "asking" | "unconfirmed" | "no-prefix" }
-  | { readonly kind: "not-leased"; readonly problem: ReportedProblem }
-  | { readonly kind: "not-renewed"; readonly address: string; readonly problem: ReportedProblem }
+  | { readonly kind: "not-leased"; readonly problem: LeaseProblem }
+  | { readonly kind: "not-renewed"; readonly address: string; readonly problem: LeaseProblem }
   | { readonly kind: "expired"; readonly address: string; readonly expires: string }
-  | {
-      readonly kind: "prefix-refused"
-      readonly prefix: string
-      readonly router: string
-      readonly cause: "outside" | "taken"
-    }
+  | { readonly kind: "full"; readonly maximum: number }
+  | { readonly kind: "prefix-taken"; readonly prefix: string; readonly router: string; readonly pool: string }
+  | ({ readonly kind: "prefix-refused" } & Advertisements)
+  | ({ readonly kind: "router-silent"; readonly router: string } & Advertisements)
 
 type Finding = Omit<SourceCondition, "lastTransitionTime">
 
-function describeProblem({ kind, server, address }: ReportedProblem, place: string): string {
+function describeProblem(problem: LeaseProblem, place: string): string {
+  const { kind, server, address, pool, subnet, within, servers = [], silenceMs } = problem
   const offer = `The DHCP server ${server} offers ${address}`
-  const texts: Readonly<Record<string, string>> = {
-    nak: `The DHCP server ${server} refuses the request.`,
-    "unknown-server": `Only the DHCP server ${server} answers ${place}, and it is not trusted. If it is yours, add it to spec.dhcp.servers.`,
-    outside: `${offer}, which is outside spec.within (default: the interface's subnet, if the leases are in it).`,
-    taken: `${offer}, which belongs to a node, a router or a pool.`,
-    answered: `${offer}, but another host answers for it.`,
+  switch (kind) {
+    case "nak":
+      return `The DHCP server ${server} refuses the request.`
+    case "unknown-server": {
+      const seen = `Only the DHCP server ${server} answers ${place}.`
+      if (servers.length === 0 || servers.includes(server ?? "")) return `${seen} Troupe is changing to it.`
+      if (silenceMs === undefined) return `${seen} If it is yours, add it to spec.dhcp.servers.`
+      return `${seen} Troupe changes to it when ${servers.join(" and ")} has been silent for ${formatDuration(silenceMs)}. To change now, add it to spec.dhcp.servers.`
+    }
+    case "outside":
+      if (within.length > 0) return `${offer}, which is outside spec.within (${within.join(", ")}).`
+      if (subnet === undefined) return `${offer}, which is in no subnet ${place}. To accept it, set spec.within.`
+      return `${offer}, which is outside the subnet of the leases. To move them, set spec.within to ${subnet}.`
+    case "taken":
+      return `${offer}, which ${pool === undefined ? "belongs to a node or a router" : `is already in the pool ${pool}`}.`
+    case "answered":
+      return `${offer}, but another host answers for it.`
+    default: {
+      const limit = " A speaker cannot reach a server on its own node, and there is no other node to ask from."
+      return `No DHCP server answers ${place}.${problem.isOnlyNode ? limit : ""}`
+    }
   }
-  return texts[kind] ?? `No DHCP server answers ${place}.`
+}
+
+function describeAdvertised({ advertised, within }: Advertisements): readonly string[] {
+  const refusals: Readonly<Record<string, string>> = {
+    deprecated: "its preferred lifetime is over",
+    "off-link": "not as on-link",
+    "too-short": "it is shorter than spec.routerPrefix.prefixLength",
+    outside: `it is outside spec.within (${within.join(", ")})`,
+  }
+  return advertised.map(({ prefix, router, refusal }) => {
+    if (refusal === "withdrawn") return `The router ${router} no longer advertises ${prefix}.`
+    const seen = `The router ${router} advertises ${prefix}`
+    return refusal ? `${seen}, but ${refusals[refusal]}.` : `${seen}. To change to it now, set spec.within to it.`
+  })
 }
 
 function describeReason(reason: SourceReason, place: string): Finding {
@@ -60,9 +107,20 @@ function describeReason(reason: SourceReason, place: string): Finding {
       )
     case "no-prefix":
       return { ...waiting(`No router has advertised a usable prefix ${place}.`), reason: "NoPrefix" }
-    case "prefix-refused": {
-      const cause = reason.cause === "taken" ? "another pool has addresses of this range" : "it is outside spec.within"
-      return notReady("PrefixRefused", `The router ${reason.router} advertises ${reason.prefix}, but ${cause}.`)
+    case "full":
+      return notReady("MaximumReached", `No lease is free, and spec.dhcp.maximum is ${reason.maximum}. Raise it.`)
+    case "prefix-taken":
+      return notReady(
+        "PrefixRefused",
+        `The router ${reason.router} advertises ${reason.prefix}, but the pool ${reason.pool} has addresses of this range.`,
+      )
+    case "prefix-refused":
+      return notReady("PrefixRefused", describeAdvertised(reason).join(" "))
+    case "router-silent": {
+      const sentences = [`The router ${reason.router} does not answer ${place}.`, ...describeAdvertised(reason)]
+      if (reason.advertised.some(({ refusal }) => refusal === undefined))
+        sentences.push(`Otherwise, Troupe changes after ${formatDuration(minSilenceMs)}.`)
+      return notReady("RouterSilent", sentences.join(" "))
     }
     case "unconfirmed":
       return { ...waiting("A lease has not been renewed yet."), type: "Renewed" }

@@ -77,7 +77,7 @@ spec:
                     servers:
                       type: array
                       maxItems: 8
-                      description: "The addresses of the DHCP servers to listen to. Default: the first server that grants a lease."
+                      description: "The addresses of the DHCP servers to listen to. Default: the first that grants a lease, until it is gone."
                       items:
                         type: string
                     identity:
@@ -298,6 +298,10 @@ spec:
                       hostname:
                         type: string
                         description: The name that is sent to the server.
+                      leaseSeconds:
+                        type: integer
+                        minimum: 0
+                        description: The lease time that the server grants.
                       expires:
                         type: string
                         format: date-time

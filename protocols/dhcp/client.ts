@@ -2,7 +2,7 @@ import { computeBackoffMs } from "../../common/backoff.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../ip.ts"
 import { type Prefix, prefixContains } from "../prefix.ts"
-import type { DhcpMessage } from "./packet.ts"
+import { type DhcpMessage, isFromServer } from "./packet.ts"
 
 /** A lease to get or to keep. The server knows it by `mac`. */
 export interface WantedLease {
@@ -52,8 +52,10 @@ interface Slot extends WantedLease {
   readonly xid: number
   /** The number of DISCOVERs and INIT-REBOOT REQUESTs since the last ACK. */
   readonly attempts: number
+  /** The value of `attempts` when `problem` was last confirmed by an answer. */
+  readonly answered: number
   /** The last ACK for `address`. `expiresMs` moves in steps of a third of the lease time or more, to spare writes. */
-  readonly grant?: { readonly server: Ip; readonly expiresMs: number }
+  readonly grant?: { readonly server: Ip; readonly expiresMs: number; readonly leaseSeconds: number }
   /** `insisted`: the last ACK came after an offer of another address. `lost`: the server has refused the address since. */
   readonly dispute?: "insisted" | "lost" | undefined
   readonly problem?: LeaseProblem | undefined
@@ -64,6 +66,8 @@ export interface DhcpClient {
   readonly settings: ClientSettings
   readonly slots: readonly Slot[]
   readonly quietUntilMs: number
+  /** When another host's DISCOVER last caused renewals. */
+  readonly doubtedMs: number
 }
 
 export type ClientEvent =
@@ -71,7 +75,7 @@ export type ClientEvent =
   | { readonly kind: "received"; readonly message: DhcpMessage }
   /** A host has said by ARP that it has the address. */
   | { readonly kind: "claimed"; readonly address: Ip }
-  | { readonly kind: "timer" }
+  | { readonly kind: "timer" | "link-up" }
 
 export type ClientEffect =
   | { readonly kind: "send"; readonly message: DhcpMessage }
@@ -90,12 +94,17 @@ const retryBackoff = { minMs: 4_000, maxMs: 64_000 }
 const probeWaitMs = 500
 /** RFC 2131 §3.1.5. */
 const declineWaitMs = 10_000
-const renewLimitsMs = { min: 2_000, max: 86_400_000 }
+const minRenewMs = 2_000
+/** A server that reboots may forget its leases, and tells nobody. Many leases are renewed less often, to spare its log. */
+const refreshMs = { perSlot: 10_000, min: 60_000, max: 300_000 }
+/** A host that gets no offer repeats its DISCOVER for ever. */
+const doubtIntervalMs = 60_000
 
 export const idleClient: DhcpClient = {
   settings: { wanted: [], servers: [], within: [], taken: [] },
   slots: [],
   quietUntilMs: 0,
+  doubtedMs: Number.NEGATIVE_INFINITY,
 }
 
 /** Returns why an address must not get into a pool, if there is a reason. */
@@ -118,11 +127,16 @@ export function stepClient(
   switch (event.kind) {
     case "configure":
       return [configure(client, event.settings, at)]
+    case "link-up":
+      return update((slot) => hasten(slot, at))
     case "received": {
       const { message } = event
-      return update((slot) =>
-        slot.mac === message.mac && slot.xid === message.xid ? receive(client, slot, message, at) : slot,
-      )
+      const [next] = update((slot) => {
+        if (slot.mac === message.mac) return slot.xid === message.xid ? receive(client, slot, message, at) : slot
+        const isContested = slot.address === (message.yourAddress ?? message.requestedAddress)
+        return isContested && slot.phase.kind === "bound" ? hasten(slot, at) : slot
+      })
+      return [doubt(client, next, message, at)]
     }
     case "claimed":
       return update((slot) => {
@@ -148,6 +162,26 @@ const enter = (slot: Slot, kind: OfferPhase, offer: Offer, { nowMs }: Moment): S
   dueMs: nowMs,
 })
 
+/** Makes a slot ask now, unless it is in an exchange with the server. */
+function hasten(slot: Slot, { nowMs }: Moment): Slot {
+  const { phase, problem } = slot
+  const dueMs = Math.min(slot.dueMs, nowMs)
+  if (phase.kind === "bound") return { ...slot, dueMs }
+  const isUnanswered = problem?.kind === "silent" || problem?.kind === "unknown-server"
+  return phase.kind === "asking" && isUnanswered ? { ...slot, dueMs, attempts: 0, answered: 0 } : slot
+}
+
+/** Renews all leases if `message`, which led from `before` to `client`, suggests that they are at risk. */
+function doubt(before: DhcpClient, client: DhcpClient, { type, mac }: DhcpMessage, at: Moment): DhcpClient {
+  const [old, slot] = [before, client].map(({ slots }) => slots.find((other) => other.mac === mac))
+  // The server is about to choose an address. Most first ping it, which leaves time to remind them of the leases.
+  const isJoining = slot === undefined && type === "discover" && at.nowMs - client.doubtedMs >= doubtIntervalMs
+  const isBack = old?.address !== undefined && old.problem?.kind === "silent" && slot?.problem === undefined
+  if (!isJoining && !isBack) return client
+  const slots = client.slots.map((other) => (other === slot ? other : hasten(other, at)))
+  return { ...client, slots, doubtedMs: isJoining ? at.nowMs : client.doubtedMs }
+}
+
 function configure(client: DhcpClient, settings: ClientSettings, at: Moment): DhcpClient {
   const kept = settings.wanted.map((wanted): Slot => {
     const slot = client.slots.find(({ mac, phase }) => mac === wanted.mac && phase.kind !== "releasing")
@@ -155,11 +189,14 @@ function configure(client: DhcpClient, settings: ClientSettings, at: Moment): Dh
     // The caller's address may lag behind the slot's. It counts only when it changes, as after another speaker's work.
     const hasMoved = wanted.address !== undefined && ![before?.address, slot?.address].includes(wanted.address)
     if (slot === undefined || hasMoved)
-      return { ...wanted, phase: { kind: "bound" }, dueMs: at.nowMs, xid: 0, attempts: 0 }
+      return { ...wanted, phase: { kind: "bound" }, dueMs: at.nowMs, xid: 0, attempts: 0, answered: 0 }
     const isRenamed = wanted.hostname !== undefined && wanted.hostname !== slot.hostname
     const renamed = omitUndefined<Slot>({ ...slot, hostname: wanted.hostname })
     const canRestart = slot.phase.kind === "bound" || slot.phase.kind === "asking"
-    return isRenamed && canRestart ? { ...renamed, phase: { kind: "bound" }, dueMs: at.nowMs, attempts: 0 } : renamed
+    const hasNewServer =
+      slot.problem?.kind === "unknown-server" && settings.servers.join() !== client.settings.servers.join()
+    if (!canRestart || !(isRenamed || hasNewServer)) return renamed
+    return { ...renamed, phase: { kind: "bound" }, dueMs: at.nowMs, attempts: 0, answered: 0 }
   })
   const released = client.slots.flatMap((slot) => {
     const { mac, address, grant } = slot
@@ -179,7 +216,9 @@ function transmit(slot: Slot, at: Moment): [Slot | undefined, (ClientEffect | un
   const wait = (next: Phase, ms: number): Slot => ({ ...slot, xid, phase: next, dueMs: at.nowMs + ms })
   const retryMs = computeBackoffMs(retryBackoff, attempts) - at.random * 1_000
   const ask = (): [Slot, ClientEffect] => {
-    const problem = slot.problem ?? (attempts >= 2 ? ({ kind: "silent" } as const) : undefined)
+    // A server may answer only one of the two kinds of packet, so it takes more to outdate what it has said.
+    const isSilent = attempts - slot.answered >= (slot.problem === undefined ? 2 : 4)
+    const problem = isSilent ? ({ kind: "silent" } as const) : slot.problem
     // `ciaddr` stays empty. A server would answer to that address, which another node may hold.
     const type = address !== undefined && attempts % 2 === 0 ? "request" : "discover"
     const next = { ...wait({ kind: "asking" }, retryMs), attempts: attempts + 1, problem }
@@ -218,20 +257,21 @@ const toProblem = (kind: "outside" | "taken" | "answered", { address, server }: 
   server,
 })
 
-function receive(client: DhcpClient, slot: Slot, message: DhcpMessage, at: Moment): Slot {
-  const { phase } = slot
+function receive(client: DhcpClient, before: Slot, message: DhcpMessage, at: Moment): Slot {
+  const { phase, problem, attempts } = before
   const { type, server, yourAddress: address } = message
-  if (server === undefined || phase.kind === "bound" || phase.kind === "releasing") return slot
+  if (server === undefined || !isFromServer(type) || phase.kind === "bound" || phase.kind === "releasing") return before
+  const slot = problem === undefined ? before : { ...before, answered: attempts }
   if (!isTrusted(client, server)) {
-    // The trusted server usually answers a moment later.
-    const isNews = slot.attempts >= 2 && (slot.problem === undefined || slot.problem.kind === "silent")
-    return isNews ? { ...slot, problem: { kind: "unknown-server", server } } : slot
+    if (problem?.kind === "unknown-server") return problem.server === server ? slot : before
+    // Until the trusted server counts as silent, it may answer a moment later.
+    return problem?.kind === "silent" ? { ...slot, problem: { kind: "unknown-server", server } } : before
   }
   if (type === "nak") return receiveNak(client, slot, server, at)
   if (address === undefined) return slot
   if (type === "ack") {
     const isOffered = phase.kind === "requesting" && phase.offer.address === address && !isHeld(client, slot, address)
-    return address === slot.address || isOffered ? bind(slot, { address, server }, message, at) : slot
+    return address === slot.address || isOffered ? bind(client, slot, { address, server }, message, at) : slot
   }
   if (type !== "offer" || phase.kind !== "asking") return slot
   const offer = { address, server, isTaken: [server, message.router].includes(address) }
@@ -263,19 +303,37 @@ const isHeld = ({ slots }: DhcpClient, slot: Slot, address: Ip): boolean =>
   slots.some((other) => other !== slot && other.address === address)
 
 function isTrusted({ settings, slots }: DhcpClient, server: Ip): boolean {
-  const known = settings.servers.length > 0 ? settings.servers : slots.flatMap(({ grant }) => grant?.server ?? [])
+  const granting = slots.flatMap(({ grant, problem }) => (grant && !problem ? grant.server : []))
+  const known = settings.servers.length > 0 ? settings.servers : granting
   return known.length === 0 || known.includes(server)
 }
 
-function bind(slot: Slot, { address, server }: Offer, { leaseSeconds, renewSeconds }: DhcpMessage, at: Moment): Slot {
+function bind(
+  { slots }: DhcpClient,
+  slot: Slot,
+  { address, server }: Offer,
+  { leaseSeconds, renewSeconds }: DhcpMessage,
+  at: Moment,
+): Slot {
   if (!leaseSeconds) return slot
   const leaseMs = leaseSeconds * 1_000
-  const renewMs = Math.min(leaseMs / 2, (renewSeconds || leaseSeconds) * 1_000, renewLimitsMs.max)
+  const maxRenewMs = Math.min(refreshMs.max, Math.max(refreshMs.min, slots.length * refreshMs.perSlot))
+  const renewMs = Math.min(leaseMs / 2, (renewSeconds || leaseSeconds) * 1_000, maxRenewMs)
   // dnsmasq grants the old address even after a reservation of another one, but refuses to renew it. An early renewal shows that.
   const dispute = slot.phase.kind === "insisting" ? "insisted" : undefined
-  const dueMs = at.nowMs + Math.max(renewLimitsMs.min, dispute ? 0 : renewMs * (1 - 0.1 * at.random))
-  const fresh = { server, expiresMs: at.nowMs + leaseMs }
+  const dueMs = at.nowMs + Math.max(minRenewMs, dispute ? 0 : renewMs * (1 - 0.1 * at.random))
+  const fresh = { server, expiresMs: at.nowMs + leaseMs, leaseSeconds }
   const old = address === slot.address && slot.grant?.server === server ? slot.grant : undefined
   const grant = old && Math.abs(fresh.expiresMs - old.expiresMs) < leaseMs / 3 ? old : fresh
-  return { ...slot, address, grant, phase: { kind: "bound" }, dueMs, attempts: 0, dispute, problem: undefined }
+  return {
+    ...slot,
+    address,
+    grant,
+    phase: { kind: "bound" },
+    dueMs,
+    attempts: 0,
+    answered: 0,
+    dispute,
+    problem: undefined,
+  }
 }

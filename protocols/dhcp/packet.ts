@@ -61,7 +61,7 @@ const magicCookie = 0x63825363
 /** Relay agents may drop shorter messages (RFC 1542 §2.1). */
 const minMessageLength = 300
 
-const isFromServer = (type: DhcpMessage["type"]) => type === "offer" || type === "ack" || type === "nak"
+export const isFromServer = (type: DhcpMessage["type"]): boolean => type === "offer" || type === "ack" || type === "nak"
 const viewOf = (bytes: Uint8Array) => new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 
 /**

@@ -9,15 +9,21 @@ interface RouterPrefix {
 }
 
 export interface TrackerSettings {
-  /** Advertised prefixes are cut to this length. Shorter ones are ignored. */
+  /** Advertised prefixes are cut to this length. Shorter ones are refused. */
   readonly length: number
   readonly within: readonly Prefix[]
   /** The prefix that is in use. */
   readonly known?: RouterPrefix
+  /** If true, another router may replace a silent one. */
+  readonly isRouterGone?: boolean
 }
 
 interface Entry extends RouterPrefix {
+  /** Infinity for a prefix that was learned before this tracker started, until it is advertised. */
   readonly preferredUntilMs: number
+  readonly isOnLink: boolean
+  /** The number of solicitations since the router's last advertisement. */
+  readonly unanswered: number
   /** The number of solicited advertisements in a row that lacked the prefix. Absent if the last advertisement had it. */
   readonly misses?: number
 }
@@ -29,14 +35,12 @@ export interface PrefixTracker {
   readonly entries: readonly Entry[]
   /** The number of prefixes that did not fit into `entries`. */
   readonly dropped: number
-  /** When the router of `current` was last heard. All times are monotonic. */
-  readonly heardMs: number
+  /** When to ask whether the router of `current` is still there. All times are monotonic. */
+  readonly checkMs: number
   readonly changedMs: number
   readonly solicitedMs: number
   /** The number of solicitations since the choice was last beyond doubt. */
   readonly solicitations: number
-  /** True from a solicitation until the router of `current` answers. */
-  readonly isAwaiting: boolean
 }
 
 export type TrackerEvent =
@@ -50,20 +54,17 @@ const maxMisses = 3
 const changeIntervalMs = 60_000
 /** RFC 4861 §10 gives the first interval. After five solicitations, the second one applies. */
 const solicitIntervalsMs = [4_000, 60_000] as const
-/** The lifetime of a prefix that was learned before this tracker started. It is radvd's default. */
-const assumedLifetimeMs = 4 * 3_600_000
-/** How long a router must be silent before another router's prefix replaces its own. A reboot takes less. */
-const routerGoneMs = 600_000
+/** A router that is unplugged withdraws nothing, and its prefix may be valid for weeks. */
+const checkIntervalMs = 300_000
 
 export const idleTracker: PrefixTracker = {
   settings: { length: 64, within: [] },
   entries: [],
   dropped: 0,
-  heardMs: 0,
+  checkMs: 0,
   changedMs: Number.NEGATIVE_INFINITY,
   solicitedMs: Number.NEGATIVE_INFINITY,
   solicitations: 0,
-  isAwaiting: false,
 }
 
 /** Returns true if a prefix has the configured length and lies in `within`. */
@@ -72,71 +73,121 @@ export const isPrefixAllowed = ({ length, within }: TrackerSettings, prefix: Pre
 
 /** Returns the next state, and whether to send a Router Solicitation. */
 export function stepTracker(before: PrefixTracker, event: TrackerEvent, nowMs: number): [PrefixTracker, boolean] {
-  if (event.kind === "configure") return [configure(before, event.settings, nowMs), false]
+  if (event.kind === "configure") return [configure(before, event.settings), false]
   if (event.kind === "received") return [choose(receive(before, event.advertisement, nowMs), nowMs), false]
   const tracker = choose(before, nowMs)
-  const { current, entries, solicitations, solicitedMs } = tracker
-  const own = entries.find((entry) => isSame(entry, current))
+  const { current, solicitations, solicitedMs, checkMs } = tracker
+  const own = findCurrent(tracker)
   const isCertain = own !== undefined && own.misses === undefined && isAlive(tracker, own, nowMs)
-  if (isCertain && solicitedMs > Number.NEGATIVE_INFINITY) return [{ ...tracker, solicitations: 0 }, false]
+  if (isCertain && nowMs < checkMs) return [{ ...tracker, solicitations: 0 }, false]
   if (nowMs - solicitedMs < solicitIntervalsMs[solicitations < 5 ? 0 : 1]) return [tracker, false]
-  return [{ ...tracker, solicitedMs: nowMs, solicitations: solicitations + 1, isAwaiting: true }, true]
+  const entries = tracker.entries
+    .map((entry) => ({ ...entry, unanswered: entry.unanswered + 1 }))
+    .filter((entry) => isSame(entry, current) || !isSilent(entry))
+  return [{ ...tracker, entries, solicitedMs: nowMs, solicitations: solicitations + 1 }, true]
+}
+
+/** Returns what is wrong with the current prefix. `asking` means that it is too early to tell. */
+export function findPrefixProblem(tracker: PrefixTracker, nowMs: number): "asking" | "silent" | "unusable" | undefined {
+  const own = findCurrent(tracker)
+  if (own === undefined) return tracker.solicitations > maxMisses ? "silent" : "asking"
+  if (isSilent(own)) return "silent"
+  if (!isAlive(tracker, own, nowMs)) return "unusable"
+  return own.preferredUntilMs === Number.POSITIVE_INFINITY ? "asking" : undefined
+}
+
+type PrefixRefusal = "withdrawn" | "deprecated" | "off-link" | "too-short" | "outside"
+
+/** Returns the prefixes of the routers that answer, usable ones first. */
+export function listAdvertised(
+  tracker: PrefixTracker,
+  nowMs: number,
+): readonly (RouterPrefix & { readonly refusal: PrefixRefusal | undefined })[] {
+  return tracker.entries
+    .filter((entry) => !isSilent(entry))
+    .map((entry) => ({ prefix: entry.prefix, router: entry.router, refusal: findRefusal(tracker, entry, nowMs) }))
+    .sort(
+      (a, b) =>
+        Number(!b.refusal) - Number(!a.refusal) || (a.prefix.text + a.router < b.prefix.text + b.router ? -1 : 1),
+    )
+}
+
+function findRefusal({ settings }: PrefixTracker, entry: Entry, nowMs: number): PrefixRefusal | undefined {
+  if ((entry.misses ?? 0) >= maxMisses) return "withdrawn"
+  if (entry.preferredUntilMs <= nowMs) return "deprecated"
+  if (!entry.isOnLink) return "off-link"
+  if (entry.prefix.length < settings.length) return "too-short"
+  return isPrefixAllowed(settings, entry.prefix) ? undefined : "outside"
 }
 
 const isSame = (a: RouterPrefix, b: RouterPrefix | undefined) =>
   a.prefix.text === b?.prefix.text && a.router === b.router
 
-const isAlive = ({ settings }: PrefixTracker, { prefix, preferredUntilMs, misses = 0 }: Entry, nowMs: number) =>
-  preferredUntilMs > nowMs && misses < maxMisses && isPrefixAllowed(settings, prefix)
+const findCurrent = ({ entries, current }: PrefixTracker) => entries.find((entry) => isSame(entry, current))
 
-function configure(tracker: PrefixTracker, settings: TrackerSettings, nowMs: number): PrefixTracker {
+/** The last solicitation may still be answered. */
+const isSilent = ({ unanswered }: Entry) => unanswered > maxMisses
+
+const isAlive = (tracker: PrefixTracker, entry: Entry, nowMs: number) =>
+  !isSilent(entry) && findRefusal(tracker, entry, nowMs) === undefined
+
+function configure(tracker: PrefixTracker, settings: TrackerSettings): PrefixTracker {
   const { known } = settings
   if (known === undefined || isSame(known, tracker.settings.known) || isSame(known, tracker.current))
     return { ...tracker, settings }
-  const entries = [{ ...known, preferredUntilMs: nowMs + assumedLifetimeMs }]
-  return { ...tracker, settings, current: known, entries, heardMs: nowMs }
+  const entries = [{ ...known, preferredUntilMs: Number.POSITIVE_INFINITY, isOnLink: true, unanswered: 0 }]
+  return { ...tracker, settings, current: known, entries, checkMs: 0, solicitations: 0 }
 }
 
 function receive(tracker: PrefixTracker, { router, prefixes }: RouterAdvertisement, nowMs: number): PrefixTracker {
-  const { settings, current, isAwaiting } = tracker
-  const isOwn = router === current?.router
+  const { settings, current } = tracker
   const heard = new Map<string, Entry>()
-  for (const advertised of prefixes.toSorted((a, b) => a.preferredSeconds - b.preferredSeconds)) {
-    const prefix = toEnclosingPrefix(advertised.prefix.address, settings.length)
-    if (advertised.prefix.length < settings.length || !isPrefixAllowed(settings, prefix)) continue
-    heard.set(prefix.text, { prefix, router, preferredUntilMs: nowMs + advertised.preferredSeconds * 1_000 })
+  // Of the prefixes that are cut to the same one, the best comes last.
+  const sorted = prefixes.toSorted(
+    (a, b) => Number(a.isOnLink) - Number(b.isOnLink) || a.preferredSeconds - b.preferredSeconds,
+  )
+  for (const { prefix: whole, preferredSeconds, isOnLink } of sorted) {
+    const prefix = toEnclosingPrefix(whole.address, Math.min(whole.length, settings.length))
+    heard.set(prefix.text, {
+      prefix,
+      router,
+      preferredUntilMs: nowMs + preferredSeconds * 1_000,
+      isOnLink,
+      unanswered: 0,
+    })
   }
   const others = tracker.entries.flatMap((entry) => {
     if (entry.router !== router) return entry
     if (heard.has(entry.prefix.text) || !isSame(entry, current)) return []
     // An unsolicited advertisement may hold only some prefixes (RFC 4861 §6.2.3). So it only starts the solicitations.
-    return { ...entry, misses: (entry.misses ?? 0) + Number(isAwaiting) }
+    return { ...entry, unanswered: 0, misses: (entry.misses ?? 0) + Number(entry.unanswered > 0) }
   })
-  const rank = (entry: Entry) => (isSame(entry, current) ? 0 : entry.router === current?.router ? 1 : 2)
-  const all = [...others, ...heard.values()]
-    .filter((entry) => isSame(entry, current) || entry.preferredUntilMs > nowMs)
-    .sort((a, b) => rank(a) - rank(b))
-  const dropped = tracker.dropped + Math.max(0, all.length - maxEntries)
-  const next = { ...tracker, entries: all.slice(0, maxEntries), dropped }
-  if (!isOwn) return next
-  // A router with a new prefix is asked quickly again, however long it was away.
-  const hasNews = next.entries.some(
-    (entry) => entry.router === router && !tracker.entries.some((old) => isSame(old, entry)),
-  )
-  const solicitations = hasNews ? 0 : tracker.solicitations
-  return { ...next, heardMs: nowMs, isAwaiting: false, solicitations }
+  const rank = (entry: Entry) => {
+    if (isSame(entry, current)) return 0
+    if (!isAlive(tracker, entry, nowMs)) return 3
+    return entry.router === current?.router ? 1 : 2
+  }
+  const all = [...others, ...heard.values()].sort((a, b) => rank(a) - rank(b))
+  const entries = all.slice(0, maxEntries)
+  const next = { ...tracker, entries, dropped: tracker.dropped + all.length - entries.length }
+  // After a new prefix, the known router is asked quickly again, however long it was away.
+  const hasNews = entries.some((entry) => entry.router === router && !tracker.entries.some((old) => isSame(old, entry)))
+  const solicitations = hasNews && current !== undefined ? 0 : tracker.solicitations
+  if (router === current?.router) return { ...next, solicitations, checkMs: nowMs + checkIntervalMs }
+  return hasNews ? { ...next, solicitations, checkMs: nowMs } : next
 }
 
 /** A second prefix beside a living one changes nothing (RFC 6104). Without a candidate, the prefix stays. */
 function choose(tracker: PrefixTracker, nowMs: number): PrefixTracker {
-  const { current, settings, heardMs, changedMs } = tracker
+  const { current, settings, changedMs } = tracker
+  const own = findCurrent(tracker)
+  if ((own && isAlive(tracker, own, nowMs)) || nowMs - changedMs < changeIntervalMs) return tracker
   const alive = tracker.entries.filter((entry) => isAlive(tracker, entry, nowMs))
-  if (alive.some((entry) => isSame(entry, current)) || nowMs - changedMs < changeIntervalMs) return tracker
-  const isOpen = current === undefined || !isPrefixAllowed(settings, current.prefix) || nowMs - heardMs >= routerGoneMs
+  const isOpen = own === undefined || !isPrefixAllowed(settings, own.prefix) || (settings.isRouterGone && isSilent(own))
   const chosen =
     alive.find(({ router }) => router === current?.router) ??
     (isOpen ? (alive.find(({ prefix }) => prefix.text === current?.prefix.text) ?? alive[0]) : undefined)
   if (chosen === undefined) return tracker
   const { prefix, router } = chosen
-  return { ...tracker, current: { prefix, router }, heardMs: nowMs, changedMs: current ? nowMs : changedMs }
+  return { ...tracker, current: { prefix, router }, changedMs: current ? nowMs : changedMs }
 }

@@ -8,11 +8,15 @@ import { toMulticastMac } from "./groups.ts"
 import { icmpv6NextHeader, ipv6HeaderLength, ndpMessageTypes, ndpOptionTypes } from "./iana.ts"
 import { extractNdpMessage, readIpv6Address } from "./solicitation.ts"
 
-/** The on-link prefixes of a Router Advertisement (RFC 4861 §4.2, §4.6.2). */
+/** The prefixes of a Router Advertisement (RFC 4861 §4.2, §4.6.2). */
 export interface RouterAdvertisement {
   /** The link-local address of the sender. */
   readonly router: Ip
-  readonly prefixes: readonly { readonly prefix: Prefix; readonly preferredSeconds: number }[]
+  readonly prefixes: readonly {
+    readonly prefix: Prefix
+    readonly preferredSeconds: number
+    readonly isOnLink: boolean
+  }[]
 }
 
 type AdvertisementError = NdpClaimError | { readonly kind: "not-link-local"; readonly source: Ip }
@@ -41,9 +45,10 @@ export function decodeRouterFrame(bytes: Uint8Array): Result<RouterAdvertisement
     if (message[at] !== ndpOptionTypes.prefixInformation || length !== prefixOptionLength) continue
     const address = readIpv6Address(message.subarray(at + 16, at + length))
     const bits = view.getUint8(at + 2)
-    if ((view.getUint8(at + 3) & onLinkFlag) === 0 || bits > 128 || getIpFamily(address) === "ipv4") continue
+    if (bits > 128 || getIpFamily(address) === "ipv4") continue
     const preferredSeconds = Math.min(view.getUint32(at + 4), view.getUint32(at + 8))
-    prefixes.push({ prefix: toEnclosingPrefix(address, bits), preferredSeconds })
+    const isOnLink = (view.getUint8(at + 3) & onLinkFlag) !== 0
+    prefixes.push({ prefix: toEnclosingPrefix(address, bits), preferredSeconds, isOnLink })
   }
   return ok({ router, prefixes })
 }

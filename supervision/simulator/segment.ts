@@ -177,7 +177,6 @@ function classifyFrame(frame: Uint8Array): Envelope {
     "neighbor-solicitation": icmpv6 === 135,
     "neighbor-advertisement": icmpv6 === 136,
     "router-advertisement": icmpv6 === 134,
-    // The server's port passes too, so that a simulated host can be the server.
     dhcp: etherType === 0x0800 && frame.length >= 42 && frame[23] === 17 && [67, 68].includes(view.getUint16(36)),
     heartbeat: etherType === 0x88b5,
     bfd: isBfd,

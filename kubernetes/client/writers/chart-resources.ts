@@ -38,6 +38,8 @@ interface Resource {
   readonly collection: Collection
   readonly name: string
   readonly object: JsonObject
+  /** If true, the values give only the first spec, and edits stay. */
+  readonly isEditable?: boolean
 }
 
 /** Configuration resources, keyed by kind and name with a space between them, such as `IPAddressPool default`. */
@@ -179,7 +181,10 @@ export class ChartResourceWatcher {
         ownerReferences: [{ apiVersion: "v1", kind: "Secret", name: secretName, uid: getUid(secret) }],
       }
       const object = { apiVersion: collection.apiVersion, kind, metadata, spec: getObjectAt(spec) }
-      resources.set(`${collection.kind} ${name}`, { collection, name, object })
+      // `addresses=dhcp` stands for a source and its advertisement. No value sets their fields.
+      const isEditable =
+        kind === "AddressSource" || (kind === "L2Advertisement" && resources.has(`AddressSource ${name}`))
+      resources.set(`${collection.kind} ${name}`, { collection, name, object, isEditable })
     }
     return resources
   }
@@ -241,8 +246,9 @@ export class ChartResourceWatcher {
       if (this.#writtenVersions.get(id) === formatVersions(current)) continue
       const { resourceVersion, finalizers } = getObjectAt(current, "metadata")
       const metadata = { ...getObjectAt(resource.object, "metadata"), resourceVersion, finalizers }
+      const { spec } = (resource.isEditable && current) || resource.object
       const verb = current ? "update" : "create"
-      const response = await this.#send(verb, resource, { ...resource.object, metadata }, signal)
+      const response = await this.#send(verb, resource, { ...resource.object, metadata, spec }, signal)
       if (response.ok) this.#writtenVersions.set(id, formatVersions(response.value))
       else if (isRejection(response.error)) rejections.set(id, response.error.message)
       else return err(response.error)

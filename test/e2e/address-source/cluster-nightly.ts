@@ -38,7 +38,7 @@ const findLease = (address: string) =>
     .find((fields) => fields[2] === address)
 
 try {
-  cluster.processes.start(defineDhcpProgram(cluster.layout))
+  cluster.processes.start(defineDhcpProgram(cluster.layout, [], "2m"))
   await cluster.apply([buildDemoDeployment(3), buildService("web")])
   await installTroupe(cluster, "--set", "addresses=dhcp")
   const address = await pollUntil(
@@ -65,7 +65,7 @@ try {
     const isForgotten = period % 5 === 2
     if (isForgotten) fs.rmSync(leaseFile)
     const expiry = Number(findLease(address)?.[0] ?? 0)
-    cluster.processes.start(defineDhcpProgram(cluster.layout))
+    cluster.processes.start(defineDhcpProgram(cluster.layout, [], "2m"))
     await pollUntil("waiting for a renewal", 100_000, async () => Number(findLease(address)?.[0]) > expiry, 500)
     await pollUntil(
       "waiting for another node to report",

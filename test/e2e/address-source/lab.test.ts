@@ -3,12 +3,12 @@ import ava from "ava"
 import * as actions from "../../../lab/actions.ts"
 import { defineDhcpProgram } from "../../../lab/dhcp.ts"
 import { startTestLab, type TestLab } from "../../../lab/lab.ts"
-import { createLabLayout, type Host } from "../../../lab/layout.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
 import { buildService } from "../../../lab/objects.ts"
 import { runIpBatch, runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest, troupe, withoutStandIn } from "../../support/lab/support.ts"
-import { advertisement, buildSource, readAddresses, waitForStatus } from "./support.ts"
+import { advertisement, buildSource, readAddresses, startRadvd, waitForStatus } from "./support.ts"
 
 const test = labTest("dnsmasq", "radvd")
 const layout = createLabLayout(`dhcp${process.pid}`, 2)
@@ -20,18 +20,6 @@ let assigned: Awaited<ReturnType<typeof readAddresses>>
 /** Clients renew after 4 s. dnsmasq pings each address for 3 s before it offers it, unless it is told not to. */
 const startDnsmasq = (...options: string[]) =>
   lab.processes.start(defineDhcpProgram(layout, ["--dhcp-option=option:T1,4", ...options]))
-
-function startRadvd(name: string, host: Host, prefix: string): void {
-  const file = `${layout.directory}/${name}.conf`
-  const options = "AdvSendAdvert on; AdvDefaultLifetime 0; MinRtrAdvInterval 3; MaxRtrAdvInterval 4;"
-  fs.writeFileSync(
-    file,
-    `interface eth0 { ${options} prefix ${prefix} { AdvAutonomous off; DeprecatePrefix on; }; };`,
-    { mode: 0o644 },
-  )
-  const args = ["--nodaemon", "--logmethod=stderr", `--config=${file}`, `--pidfile=${file}.lock`]
-  lab.processes.start({ name, namespace: host.namespace, command: "radvd", args })
-}
 
 const listLeased = () =>
   (fs.existsSync(leaseFile) ? fs.readFileSync(leaseFile, "utf8") : "").split("\n").map((line) => line.split(" ")[2])
@@ -62,7 +50,7 @@ ava.after.always(() => lab?.stop())
 test("ten Services at once get leases and the router's prefix, answer, and have names in DNS", async (t) => {
   t.timeout(300_000)
   startDnsmasq("--no-ping")
-  startRadvd("radvd", layout.router, "2001:db8:a:1::/64")
+  startRadvd(lab, "radvd", layout.router, "2001:db8:a:1::/64")
   await lab.kube.apply(advertisement)
   await lab.kube.apply(buildSource("lan", { dhcp: { spare: 1 }, routerPrefix: { hosts: "::100-::1ff" } }))
   for (const name of names) await lab.kube.apply(buildService(name, undefined, true))
@@ -88,7 +76,7 @@ test("ten Services at once get leases and the router's prefix, answer, and have 
 
 test("Services keep their host parts when radvd stops and returns with a new prefix, beside a rogue router", async (t) => {
   t.timeout(300_000)
-  startRadvd("rogue-radvd", layout.client, "2001:db8:a:bad::/64")
+  startRadvd(lab, "rogue-radvd", layout.client, "2001:db8:a:bad::/64")
   // The lab starts radvd again, with the file as it is then.
   const file = `${layout.directory}/radvd.conf`
   fs.writeFileSync(file, fs.readFileSync(file, "utf8").replace(":a:1:", ":a:2:"))
@@ -115,7 +103,7 @@ test("no lease changes when the speaker dies and dnsmasq forgets its leases, bes
   fs.rmSync(leaseFile)
   startDnsmasq("--no-ping")
   await lab.processes.kill("radvd")
-  startRadvd("radvd", layout.router, "2001:db8:a:3::/64")
+  startRadvd(lab, "radvd", layout.router, "2001:db8:a:3::/64")
   await waitForStatus(lab, "lan", "the other speaker", (status) => status.node !== node)
   await pollUntil(
     "waiting for dnsmasq to list all leases",

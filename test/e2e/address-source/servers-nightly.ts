@@ -31,10 +31,11 @@ const servers: Readonly<Record<string, Server>> = {
   dnsmasq: {
     command: "dnsmasq",
     configure: (first, host) => [
-      defineDhcpProgram(layout, [
-        "--dhcp-option=option:T1,10",
-        ...(host ? [`--dhcp-host=${host.mac},${host.address}`] : []),
-      ]).args.map((arg) =>
+      defineDhcpProgram(
+        layout,
+        ["--dhcp-option=option:T1,10", ...(host ? [`--dhcp-host=${host.mac},${host.address}`] : [])],
+        "2m",
+      ).args.map((arg) =>
         arg
           .replace(/192.0.2.130,192.0.2.190/, `192.0.2.${first},192.0.2.${first + 19}`)
           .replace("dnsmasq.leases", "server.leases"),

@@ -1,6 +1,8 @@
+import fs from "node:fs"
 import type { SourceStatus } from "../../../config/address-source/source.ts"
 import type { LabObject } from "../../../lab/kube.ts"
 import type { TestLab } from "../../../lab/lab.ts"
+import type { Host } from "../../../lab/layout.ts"
 import { systemNamespace as namespace } from "../../../lab/objects.ts"
 import { getServiceIps } from "../../../lab/observe.ts"
 import { pollUntil } from "../../../lab/wait.ts"
@@ -40,4 +42,16 @@ export async function waitForStatus(
 export async function readAddresses(lab: TestLab): Promise<Readonly<Record<string, readonly string[]>>> {
   const services = await lab.kube.list("/api/v1/namespaces/default/services")
   return Object.fromEntries(services.map((service) => [service.metadata.name, getServiceIps(service)]))
+}
+
+export function startRadvd(lab: TestLab, name: string, host: Host, prefix: string): void {
+  const file = `${lab.layout.directory}/${name}.conf`
+  const options = "AdvSendAdvert on; AdvDefaultLifetime 0; MinRtrAdvInterval 3; MaxRtrAdvInterval 4;"
+  fs.writeFileSync(
+    file,
+    `interface eth0 { ${options} prefix ${prefix} { AdvAutonomous off; DeprecatePrefix on; }; };`,
+    { mode: 0o644 },
+  )
+  const args = ["--nodaemon", "--logmethod=stderr", `--config=${file}`, `--pidfile=${file}.lock`]
+  lab.processes.start({ name, namespace: host.namespace, command: "radvd", args })
 }

@@ -11,6 +11,9 @@ export class SimulatedDhcpServer {
   readonly received: (DhcpMessage & { readonly atMs: number; readonly source: string })[] = []
   readonly #declined = new Set<Ip>()
   isSilent = false
+  leaseSeconds = 120
+  /** The Ethernet sources that it does not hear, like that of its own host. */
+  readonly deafTo = new Set<string>()
   /** The answer to a REQUEST from an unknown client that names no server. */
   onUnknown: "ack" | "nak" | "silence" = "nak"
   /** If true, a DISCOVER does not get the address that it asks for, as if that answered ping. */
@@ -25,13 +28,18 @@ export class SimulatedDhcpServer {
         frame: (bytes) => {
           const message = decodeDhcpFrame(bytes)
           if (!message.ok || ["offer", "ack", "nak"].includes(message.value.type) || !socket.ok) return
-          this.received.push({ ...message.value, atMs: clock.monotonicMs(), source: formatMac(bytes.subarray(6, 12)) })
+          const source = formatMac(bytes.subarray(6, 12))
+          if (this.deafTo.has(source)) return
+          this.received.push({ ...message.value, atMs: clock.monotonicMs(), source })
           const answer =
             this.isSilent || (message.value.server ?? server) !== server ? undefined : this.#answer(message.value)
           const { xid, mac } = message.value
           if (answer)
             socket.value.send(
-              encodeDhcpFrame({ ...answer, xid, mac, server, leaseSeconds: 120 }, Uint8Array.of(2, 0, 0, 0, 9, 9)),
+              encodeDhcpFrame(
+                { ...answer, xid, mac, server, leaseSeconds: this.leaseSeconds },
+                Uint8Array.of(2, 0, 0, 0, 9, 9),
+              ),
             )
         },
         error: () => undefined,

@@ -26,6 +26,8 @@ export class SourceCluster {
   source: SourceObject | undefined
   isApiDown = false
   isGossipDown = false
+  /** How far the controller's wall clock is ahead of the speakers'. */
+  skewMs = 0
   readonly #sim: Simulator
   readonly #id: number
   readonly #namespace: string
@@ -73,6 +75,8 @@ export class SourceCluster {
     this.#onChange(source ? 1 : 0)
   }
 
+  edit = (spec: SourceSpec) => this.setSource({ name: "lan", spec, status: this.status })
+
   setApiDown(isDown: boolean): void {
     this.isApiDown = isDown
     for (const store of [this.exchange, this.retention]) store.failure = isDown ? "down" : undefined
@@ -80,7 +84,7 @@ export class SourceCluster {
 
   startController(): void {
     const { api, exchange, retention } = this
-    const system = this.#boot(`controller-${this.#id}`, `10.9.0.${this.#id}` as Ip)
+    const system = this.#boot(`controller-${this.#id}`, `10.9.0.${this.#id}` as Ip, () => this.skewMs)
     const store: SourceStore = {
       watch: (onChange) => {
         this.#onChange = onChange
@@ -132,8 +136,9 @@ export class SourceCluster {
     this.#sim.network.kill(nodeName)
   }
 
-  #boot(name: string, address: Ip) {
-    const environment = this.#sim.environment(name, { addresses: [address] })
+  #boot(name: string, address: Ip, getSkewMs = () => 0) {
+    const host = this.#sim.environment(name, { addresses: [address] })
+    const environment = { ...host, clock: { ...host.clock, wallMs: () => host.clock.wallMs() + getSkewMs() } }
     return startActorSystem({ name, environment, log: this.log, crashed: (...crash) => void this.crashes.push(crash) })
   }
 }

@@ -1,36 +1,10 @@
-import assert from "node:assert/strict"
-import ava, { type ExecutionContext } from "ava"
-import type { SourceSpec } from "../../../../config/address-source/source.ts"
+import ava from "ava"
 import type { Ip } from "../../../../protocols/ip.ts"
-import { simulate } from "../../../../supervision/simulator/environment.ts"
-import { SimulatedDhcpServer } from "../../../support/address-source/server.ts"
+import { listRange, start } from "../../../support/address-source/start.ts"
 import { SourceCluster } from "../../../support/address-source/world.ts"
 
 const test = ava.serial
 const leaseMs = 120_000
-const listRange = (first: number, count: number, subnet = "192.0.2") =>
-  Array.from({ length: count }, (_, i) => `${subnet}.${first + i}`)
-
-async function start(t: ExecutionContext, spec: SourceSpec = { dhcp: {} }, range = listRange(100, 50)) {
-  const sim = simulate(1)
-  const addServer = (address: string, addresses: readonly string[]) =>
-    new SimulatedDhcpServer(sim.environment(address, { addresses: [address] }), address as Ip, addresses)
-  const server = addServer("192.0.2.1", range)
-  const cluster = new SourceCluster(sim, spec)
-  t.teardown(() => assert.deepEqual(cluster.crashes, []))
-  cluster.add("a")
-  cluster.add("b", { annotations: { "troupe.dev/hostname": "wiki" } })
-  await sim.runFor(20_000)
-  const before = cluster.addresses()
-  const count = (type: string) => server.received.filter((message) => message.type === type).length
-  const findMac = (address: string | undefined) =>
-    cluster.status.leases?.find((lease) => lease.address === address)?.mac ?? ""
-  const expectNoChange = () => {
-    t.like(cluster.addresses(), before)
-    t.is(cluster.api.events.filter(({ reason }) => reason === "ClearAssignment").length, 0)
-  }
-  return { sim, server, cluster, before, addServer, count, findMac, expectNoChange }
-}
 
 test("Services get leases under made-up MACs and their names, and spares are kept", async (t) => {
   const { server, cluster, before, findMac } = await start(t)
@@ -48,6 +22,7 @@ test("Services at once get distinct addresses up to the maximum, with at most fi
   await sim.runFor(30_000)
   t.is(new Set(Object.values(cluster.addresses()).filter(Boolean)).size, 12)
   t.is(server.leases.size, 12)
+  t.regex(cluster.condition("Ready"), /^False MaximumReached .*spec.dhcp.maximum is 12/)
   t.true(server.received.every(({ atMs }, i) => atMs - (server.received[i - 6]?.atMs ?? -2_000) > 1_000))
 })
 
@@ -89,9 +64,12 @@ test("a speaker in another subnet of the same server moves no Service there", as
   cluster.add("c")
   await sim.runFor(leaseMs)
   t.deepEqual(cluster.pool?.spec.addresses, addresses)
-  await sim.runUntil(() => /^False NotRenewed .*outside spec.within/.test(cluster.condition("Renewed")), {
-    withinMs: 2 * leaseMs,
-  })
+  await sim.runUntil(
+    () => /^False NotRenewed .*set spec.within to 198.51.100.0\/24/.test(cluster.condition("Renewed")),
+    {
+      withinMs: 2 * leaseMs,
+    },
+  )
   expectNoChange()
 
   const spec = { dhcp: {}, interface: "eth0", within: ["198.51.100.0/24"] }
@@ -114,6 +92,7 @@ test("speakers that do not see each other rarely overwrite each other's report",
 
 test("a silent server takes no address away, shows in the condition, and is asked in both ways until it returns", async (t) => {
   const { sim, server, cluster, before, findMac, expectNoChange } = await start(t)
+  for (const node of cluster.nodes) if (node !== cluster.status.node) cluster.killSpeaker(node)
   server.isSilent = true
   server.received.length = 0
   await sim.runFor(5 * leaseMs)
@@ -165,11 +144,11 @@ test("a Service, and the record of a deleted one, follow their leases to reserve
 })
 
 for (const [title, address, message, declines] of [
-  ["an address outside the subnet", "198.51.100.7", /outside spec.within/, 0],
+  ["an address outside the subnet", "198.51.100.7", /198.51.100.7, which is in no subnet on eth0/, 0],
   ["a node's address", "192.0.2.12", /another host answers/, 1],
   ["the router's address", "192.0.2.1", /another host answers/, 1],
-  ["an address of another pool", "192.0.2.200", /belongs to a node, a router or a pool/, 0],
-  ["another lease's address", undefined, /belongs to a node, a router or a pool/, 0],
+  ["an address of another pool", "192.0.2.200", /already in the pool other/, 0],
+  ["another lease's address", undefined, /already in the pool lan/, 0],
 ] as const)
   test(`an offer of ${title} is refused, and declined only if a host answers`, async (t) => {
     const { sim, server, cluster, before, count, findMac, expectNoChange } = await start(t)
@@ -249,6 +228,12 @@ test("leases that no speaker renews show as expired", async (t) => {
   for (const node of cluster.nodes) cluster.killSpeaker(node)
   await sim.runFor(2 * leaseMs)
   t.regex(cluster.condition("Renewed"), /^False Expired/)
+  cluster.startController()
+  await sim.runFor(10_000)
+  t.regex(cluster.condition("Renewed"), /^False Expired/)
+  cluster.startSpeaker("node-11")
+  await sim.runFor(10_000)
+  t.regex(cluster.condition("Renewed"), /^True/)
   expectNoChange()
 })
 

@@ -16,6 +16,7 @@ async function start(t: ExecutionContext, isLeader = () => true) {
     cluster,
     namespace: ours,
     secretName: "values",
+    hasSources: true,
     isLeader,
     onChecked: () => undefined,
     log: memoryLog(),
@@ -67,6 +68,23 @@ test("a pool that an AddressSource has left stays, until the values list one of 
   t.deepEqual(pools(), ["a 10.9.0.7/32"])
   t.regex(await apply([item("a", "10.0.0.0/24")]), /are applied/)
   t.deepEqual(pools(), ["a 10.0.0.0/24"])
+})
+
+test("edits of the source and the advertisement of addresses=dhcp stay", async (t) => {
+  const { objects, apply } = await start(t)
+  const kinds = [
+    ["troupe.dev/v1beta1", "AddressSource", { dhcp: {} }],
+    [apiVersion, "L2Advertisement", { ipAddressPools: ["a"] }],
+  ] as const
+  const items = kinds.map(([, kind, spec]) => ({ kind, name: "a", spec }))
+  const list = () => kinds.flatMap(([version, kind]) => objects.list(version, kind))
+  await apply(items)
+  const nodeSelectors = [{ matchLabels: { rack: "1" } }]
+  for (const object of list()) objects.put({ ...object, spec: { ...getObjectAt(object, "spec"), nodeSelectors } })
+  t.regex(await apply([...items, item("b", "10.0.1.0/24")]), /are applied/)
+  t.like(list(), [{ spec: { nodeSelectors } }, { spec: { nodeSelectors } }])
+  await apply([])
+  t.deepEqual(list(), [])
 })
 
 test("invalid values change nothing", async (t) => {

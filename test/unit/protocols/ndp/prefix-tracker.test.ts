@@ -1,6 +1,6 @@
 import test from "ava"
 import { parsePrefixes } from "../../../../config/address-source/source.ts"
-import { idleTracker, stepTracker } from "../../../../protocols/ndp/prefix-tracker.ts"
+import { findPrefixProblem, idleTracker, stepTracker } from "../../../../protocols/ndp/prefix-tracker.ts"
 import { decodeRouterFrame } from "../../../../protocols/ndp/router-discovery.ts"
 import { type AdvertisedPrefix, encodeAdvertisement, toRouterFrame } from "../../../support/address-source/router.ts"
 
@@ -8,10 +8,10 @@ const [a, b, c] = ["2001:db8:a::/64", "2001:db8:b::/64", "2001:db8:c::/64"]
 const [router, rogue] = ["fe80::1", "fe80::bad"]
 
 /** A tracker on a segment whose routers answer each solicitation. */
-function start(length = 64) {
+function start(length = 64, isRouterGone = false) {
   let [tracker] = stepTracker(
     idleTracker,
-    { kind: "configure", settings: { length, within: parsePrefixes(["2000::/3"]) } },
+    { kind: "configure", settings: { length, isRouterGone, within: parsePrefixes(["2000::/3"]) } },
     0,
   )
   let nowMs = 0
@@ -22,6 +22,7 @@ function start(length = 64) {
   }
   return {
     routers,
+    problem: () => findPrefixProblem(tracker, nowMs),
     entries: () => tracker.entries.length,
     advertise: (from: string, ...prefixes: readonly (string | AdvertisedPrefix)[]) => {
       routers.set(
@@ -113,10 +114,22 @@ test("a rogue router changes nothing: it cannot deprecate the prefix, flood the 
   t.is(wait(0), b)
 })
 
-test("a new router takes over when the prefix has expired and the old router has been silent for ten minutes", (t) => {
-  const { advertise, wait, routers } = start()
-  advertise(router, { prefix: a, preferredSeconds: 60 })
+test("a router that is unplugged is missed within minutes, however long its prefix lasts", (t) => {
+  const { advertise, wait, routers, problem } = start()
+  advertise(router, { prefix: a, preferredSeconds: 86_400 })
+  wait(1_000)
+  t.is(problem(), undefined)
   routers.clear()
+  t.deepEqual([wait(315), problem()], [a, "silent"])
+})
+
+test("a router that counts as gone is replaced only while it is silent, and only by one that answers", (t) => {
+  const { advertise, wait, routers } = start(64, true)
+  advertise(router, a)
+  advertise(rogue, c)
+  t.is(wait(100), a)
+  routers.clear()
+  t.is(wait(600), a)
   advertise("fe80::2", b)
-  t.deepEqual([wait(599), wait(1)], [a, b])
+  t.is(wait(0), b)
 })

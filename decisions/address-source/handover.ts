@@ -1,0 +1,38 @@
+import type { SourceRequest } from "../../config/address-source/exchange.ts"
+import { electSourceNode } from "./election.ts"
+import type { SourceInput, Turn } from "./input.ts"
+
+/** How long an elected speaker may take to report. */
+const reportWaitMs = 60_000
+const maxTurnMs = 300_000
+
+/**
+ * Passes the job on while the elected speaker gets no answer. Nobody can tell whether the server is down or only this node
+ * cannot reach it, so the nodes take turns, which grow longer. The first that succeeds keeps the job.
+ */
+export function planHandover(
+  { report, nodes, lastRequest, timers, nowMs }: SourceInput,
+  request: SourceRequest,
+  isExpired: boolean,
+): { readonly failedNodes: readonly string[]; readonly turn?: Turn } {
+  const names = new Set(nodes.map(({ name }) => name))
+  const failedNodes = (lastRequest?.failedNodes ?? []).filter((name) => names.has(name))
+  const { node, leases = [], interfaceError, prefixProblem } = report ?? {}
+  const isFirstTurn = node !== undefined && !failedNodes.includes(node)
+  const lacksLeases = leases.length > 0 && leases.every(({ problem }) => problem)
+  // A network without IPv6 must not keep the leases on the move.
+  const lacksRouter = prefixProblem === "silent" && (request.dhcp === undefined || isFirstTurn)
+  const isFailing = report === undefined || isExpired || interfaceError !== undefined || lacksLeases || lacksRouter
+  if (!isFailing) return { failedNodes }
+
+  const failingSinceMs = timers.turn?.failingSinceMs ?? nowMs
+  const lengthMs = Math.min(maxTurnMs, nowMs - failingSinceMs)
+  const next = { node, failingSinceMs, endMs: nowMs + Math.max(reportWaitMs, lengthMs), hasReport: false }
+  const isNewReporter = node !== undefined && node !== timers.turn?.node
+  const turn = isNewReporter
+    ? { ...next, endMs: nowMs + (isFirstTurn ? 0 : lengthMs), hasReport: true }
+    : (timers.turn ?? next)
+  if (nowMs < turn.endMs) return { failedNodes, turn }
+  const failed = turn.hasReport ? node : electSourceNode({ ...request, failedNodes }, nodes, "all")
+  return { failedNodes: failedNodes.filter((name) => name !== failed).concat(failed ?? []), turn: next }
+}

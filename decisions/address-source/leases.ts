@@ -1,0 +1,176 @@
+import { hash } from "node:crypto"
+import { omitUndefined } from "../../common/omit-undefined.ts"
+import { formatTimestamp } from "../../common/timestamp.ts"
+import type { ReportedProblem, SourceRequest } from "../../config/address-source/exchange.ts"
+import { completeWithin, parsePrefixes, type SourceLease } from "../../config/address-source/source.ts"
+import type { ParsedService } from "../../config/objects.ts"
+import { sourceDefaults } from "../../config/resources/address-source.ts"
+import { checkAddress } from "../../protocols/dhcp/client.ts"
+import { formatMac } from "../../protocols/ethernet/mac.ts"
+import { type Ip, ipToNumber, parseIp } from "../../protocols/ip.ts"
+import { prefixContains, toEnclosingPrefix } from "../../protocols/prefix.ts"
+import { getRequestedIps, parseCurrentAddresses } from "../allocation/request.ts"
+import { getHostname, isWaitingFor } from "./demand.ts"
+import type { PoolBlock, SourceInput, SourceTimers } from "./input.ts"
+import type { LeaseProblem, SourceReason } from "./reasons.ts"
+import { chooseServers } from "./trust.ts"
+
+interface LeasePlan {
+  readonly leases: readonly SourceLease[]
+  readonly request: NonNullable<SourceRequest["dhcp"]>
+  readonly newSubnets: readonly string[]
+  readonly timers: SourceTimers
+}
+
+/** A surplus must last this long. The record of a retained address is written a moment after its Service is gone. */
+const surplusMs = 30_000
+
+/** The lease's `chaddr`: locally administered, and never a node's own, to which servers would give the node's address. */
+function deriveLeaseMac(identity: string, source: string, slot: number): string {
+  return formatMac(Uint8Array.of(2, ...hash("sha256", `${identity}/${source}/${slot}`, "buffer").subarray(0, 5)))
+}
+
+/** Decides which leases the pool has, and which the speaker asks for. Adds to `reasons`. */
+export function planLeases(
+  input: SourceInput,
+  known: readonly SourceLease[],
+  blocks: readonly PoolBlock[],
+  reasons: SourceReason[],
+): LeasePlan {
+  const { source, report, services } = input
+  const dhcp = source.spec.dhcp ?? {}
+  const getMac = (slot: number) =>
+    deriveLeaseMac(dhcp.identity ?? input.clusterId, `${input.namespace}/${source.name}`, slot)
+  const users = new Map<string, ParsedService>()
+  for (const service of services.toReversed()) for (const ip of parseCurrentAddresses(service)) users.set(ip, service)
+  const { kept, slots, surplusSinceMs } = chooseSlots(input, known, reasons)
+  const held = new Map(kept.map((lease) => [lease.slot, lease]))
+  const { servers, newSubnets, silenceMs, serverLostMs } = chooseServers(input, known)
+  const renewedMs = findLastRenewal(input)
+  const explain = (problem: ReportedProblem) => ({ ...explainProblem(problem, input, blocks), servers, silenceMs })
+  const taken = [...blocks, ...input.hosts.map((ip) => toEnclosingPrefix(ip, 32))].filter(
+    ({ family }) => family === "ipv4",
+  )
+  // Only the speaker knows the subnets of its interface.
+  const limits = { within: completeWithin(source.within, parsePrefixes(["0.0.0.0/0"])), taken }
+  const wanted = [...slots]
+    .sort((a, b) => a - b)
+    .map((slot) => {
+      const mac = getMac(slot)
+      const {
+        address: text = "",
+        server: serverText = "",
+        expiresMs,
+        leaseSeconds: grantedSeconds,
+        problem,
+      } = report?.leases.find((lease) => lease.mac === mac) ?? {}
+      const [address, server, before] = [parseIp(text), parseIp(serverText), held.get(slot)]
+      if (address !== undefined && server !== undefined && (servers.length === 0 || servers.includes(server))) {
+        const isHeld = held.values().some((lease) => lease.address === address)
+        const refusal = isHeld ? "taken" : address.includes(":") ? "outside" : checkAddress(limits, address)
+        if (address === before?.address) held.set(slot, { ...before, server })
+        else if (refusal === undefined)
+          held.set(slot, omitUndefined<SourceLease>({ slot, address, previous: before?.address, server }))
+        else reasons.push({ kind: "not-leased", problem: explain({ kind: refusal, address, server }) })
+      }
+      const lease = held.get(slot)
+      if (lease === undefined) {
+        if (problem !== undefined) reasons.push({ kind: "not-leased", problem: explain(problem) })
+        return { mac }
+      }
+      const { expires, leaseSeconds } =
+        address === lease.address && expiresMs !== undefined
+          ? { expires: formatTimestamp(expiresMs), leaseSeconds: grantedSeconds }
+          : (input.status.leases?.find((other) => other.address === lease.address) ?? {})
+      // A server that is not trusted, or is in another subnet, may have replaced the one that knows these addresses.
+      if (problem?.kind === "unknown-server" || problem?.kind === "outside")
+        reasons.push({ kind: "not-leased", problem: explain(problem) })
+      if (problem !== undefined)
+        reasons.push({ kind: "not-renewed", address: lease.address, problem: explain(problem) })
+      else if (expires === undefined || leaseSeconds === undefined) reasons.push({ kind: "unconfirmed" })
+      else if (input.nowMs - renewedMs > leaseSeconds * 1_000)
+        reasons.push({ kind: "expired", address: lease.address, expires })
+      const user = users.get(lease.address)
+      const hostname = user && getHostname(user)
+      return omitUndefined<{ mac: string; lease?: SourceLease }>({
+        mac,
+        lease: omitUndefined<SourceLease>({ ...lease, mac, hostname, leaseSeconds, expires }),
+      })
+    })
+  const addresses = new Set(held.values().map(({ address }) => address))
+  const leases = wanted
+    .flatMap(({ lease }) => lease ?? [])
+    .map((lease) =>
+      omitUndefined<SourceLease>({
+        ...lease,
+        previous: addresses.has(lease.previous ?? "") ? undefined : lease.previous,
+      }),
+    )
+  if (leases.length === 0) reasons.push({ kind: "asking" })
+  const request = omitUndefined<NonNullable<SourceRequest["dhcp"]>>({
+    leases: wanted.map(({ mac, lease }) => omitUndefined({ mac, address: lease?.address, hostname: lease?.hostname })),
+    servers,
+    taken: taken.map(({ text }) => text),
+    sendFromSlotMac: dhcp.sendFromSlotMac,
+  })
+  return { leases, request, newSubnets, timers: { surplusSinceMs, renewedMs, serverLostMs } }
+}
+
+const toNumber = (address: string) => Number(ipToNumber(parseIp(address) ?? ("::" as Ip)))
+
+export const compareLeases = (a: Pick<SourceLease, "address">, b: Pick<SourceLease, "address">): number =>
+  toNumber(a.address) - toNumber(b.address)
+
+/** Returns the leases to keep, and the slots to ask for, which include theirs. */
+function chooseSlots(
+  { source, services, retained, timers, nowMs }: SourceInput,
+  known: readonly SourceLease[],
+  reasons: SourceReason[],
+) {
+  const { spare = sourceDefaults.spare, maximum = sourceDefaults.maximum } = source.spec.dhcp ?? {}
+  const omit = (leases: readonly SourceLease[], addresses: ReadonlySet<string>) =>
+    leases.filter(({ address, previous = "" }) => !addresses.has(address) && !addresses.has(previous))
+  const unused = omit(
+    known,
+    new Set([...services.flatMap(parseCurrentAddresses), ...services.flatMap(getRequestedIps)]),
+  )
+  const free = omit(unused, new Set(retained))
+  const waiting = services.filter((service) => isWaitingFor(source.pool, service)).length
+  if (known.length >= maximum && waiting > unused.length) reasons.push({ kind: "full", maximum })
+  // A pool without addresses is invalid.
+  const countWanted = (stock: number) => Math.max(1, Math.min(maximum, known.length - stock + waiting + spare))
+  // The allocator takes the lowest free address, so the highest ones go.
+  const surplus = free
+    .sort((a, b) => compareLeases(b, a))
+    .slice(0, Math.max(0, known.length - countWanted(free.length)))
+  const sinceMs = timers.surplusSinceMs ?? nowMs
+  const mayShrink = nowMs - sinceMs >= surplusMs
+  const kept = known.filter((lease) => !mayShrink || !surplus.includes(lease))
+  const slots = new Set(kept.map(({ slot }) => slot))
+  // A retained address keeps its lease, but counts as stock. Otherwise, short-lived Services would empty the server's range.
+  for (let slot = 0; slots.size < countWanted(unused.length); slot++) slots.add(slot)
+  return { kept, slots, surplusSinceMs: surplus.length > 0 && !mayShrink ? sinceMs : undefined }
+}
+
+/** Returns when a lease's end was last seen to change. The end itself is by the speaker's clock, which may be wrong. */
+function findLastRenewal({ status: { leases = [], conditions }, report, timers, nowMs }: SourceInput): number {
+  const ends = new Map(report?.leases.map(({ mac, expiresMs }) => [mac, expiresMs && formatTimestamp(expiresMs)]))
+  if (leases.length === 0 || leases.some(({ mac = "", expires }) => (ends.get(mac) ?? expires) !== expires))
+    return nowMs
+  return timers.renewedMs ?? (conditions?.some(({ reason }) => reason === "Expired") ? Number.NEGATIVE_INFINITY : nowMs)
+}
+
+/** Adds what only the controller knows. */
+function explainProblem(problem: ReportedProblem, input: SourceInput, blocks: readonly PoolBlock[]): LeaseProblem {
+  const { source, status, report, nodes } = input
+  const ip = parseIp(problem.address ?? "")
+  const isLeased = status.leases?.some(({ address }) => address === ip)
+  const subnets = parsePrefixes(report?.subnets ?? [])
+  return {
+    ...problem,
+    pool: isLeased ? source.name : blocks.find((block) => ip && prefixContains(block, ip))?.pool,
+    within: source.within.filter(({ family }) => family === "ipv4").map(({ text }) => text),
+    subnet: subnets.find((subnet) => ip && prefixContains(subnet, ip))?.text,
+    isOnlyNode: nodes.length === 1,
+  }
+}

@@ -1,0 +1,47 @@
+import { completeWithin, joinHosts, type SourceStatus } from "../../config/address-source/source.ts"
+import { getPrefixBounds } from "../../protocols/ip-range.ts"
+import { ipToNumber, parseIp } from "../../protocols/ip.ts"
+import { isPrefixAllowed } from "../../protocols/ndp/prefix-tracker.ts"
+import { parsePrefix, toEnclosingPrefix } from "../../protocols/prefix.ts"
+import type { PoolBlock, SourceInput } from "./input.ts"
+import type { SourceReason } from "./reasons.ts"
+
+/** Returns the prefix of the pool. Adds to `reasons`. */
+export function choosePrefix(
+  { source: { hosts, within }, report }: SourceInput,
+  learned: SourceStatus,
+  blocks: readonly PoolBlock[],
+  reasons: SourceReason[],
+): { readonly prefix: string; readonly router: string } | undefined {
+  if (hosts === undefined) return undefined
+  const allowed = completeWithin(within, []).filter(({ family }) => family === "ipv6")
+  const limits = { within: allowed.map(({ text }) => text) }
+  const { prefixProblem, advertised = [] } = report ?? {}
+  // A new router with the same prefix harms no address.
+  const isServed = advertised.some(({ prefix, refusal }) => prefix === report?.prefix && refusal === undefined)
+  if (prefixProblem === "silent" && report?.router !== undefined && !isServed)
+    reasons.push({ kind: "router-silent", router: report.router, advertised, ...limits })
+  else if (advertised.length > 0 && !isServed) reasons.push({ kind: "prefix-refused", advertised, ...limits })
+  const [offered, router] = [parsePrefix(report?.prefix ?? ""), parseIp(report?.router ?? "")]
+  if (offered !== undefined && router !== undefined) {
+    const [first = 0n, last = 0n] = joinHosts(offered, hosts).map(ipToNumber)
+    const taken = blocks.find((block) => {
+      const bounds = getPrefixBounds(block)
+      return block.family === "ipv6" && bounds.first <= last && first <= bounds.last
+    })
+    const found = { prefix: offered.text, router }
+    if (taken !== undefined) reasons.push({ kind: "prefix-taken", ...found, pool: taken.pool })
+    else if (isPrefixAllowed({ length: hosts.prefixLength, within: allowed }, offered)) return found
+    else reasons.push({ kind: "prefix-refused", advertised: [{ ...found, refusal: "outside" }], ...limits })
+  }
+  const known = parsePrefix(learned.prefix ?? "")
+  if (known === undefined || learned.router === undefined) return void reasons.push({ kind: "no-prefix" })
+  return { prefix: toEnclosingPrefix(known.address, hosts.prefixLength).text, router: learned.router }
+}
+
+/** Returns since when another router advertises in place of the known one. A node that hears neither changes nothing. */
+export function findRouterLoss({ report, timers, nowMs }: SourceInput): number | undefined {
+  if (report?.interfaceError !== undefined) return timers.routerLostMs
+  if (report?.prefixProblem !== "silent") return undefined
+  return timers.routerLostMs ?? (report.advertised?.some(({ refusal }) => refusal === undefined) ? nowMs : undefined)
+}

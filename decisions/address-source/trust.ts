@@ -1,0 +1,52 @@
+import { parsePrefixes, type SourceLease } from "../../config/address-source/source.ts"
+import { parseIp } from "../../protocols/ip.ts"
+import { prefixContains } from "../../protocols/prefix.ts"
+import type { SourceInput } from "./input.ts"
+
+/** How long a server or a router must be silent before another replaces it. A reboot takes less. */
+export const minSilenceMs = 600_000
+/** A lease may last for ever. */
+const maxSilenceMs = 86_400_000
+/** A speaker has asked for this long when it reports silence. */
+const detectionMs = 12_000
+
+export const isGone = (lostMs: number | undefined, silenceMs: number, nowMs: number): boolean =>
+  lostMs !== undefined && nowMs - lostMs + detectionMs >= silenceMs
+
+interface ServerTrust {
+  /** The servers to listen to. If empty, any. */
+  readonly servers: readonly string[]
+  /** The subnets to which the leases may move, because all nodes have moved there. */
+  readonly newSubnets: readonly string[]
+  /** The silence after which another server is heard. Absent if the user has listed the servers. */
+  readonly silenceMs?: number
+  readonly serverLostMs?: number | undefined
+}
+
+/** No other DHCP server is heard while a known one answers, or while its leases last. */
+export function chooseServers(input: SourceInput, known: readonly SourceLease[]): ServerTrust {
+  const { source, status, report, timers, nowMs } = input
+  const newSubnets = isRenumbered(input, known) ? (report?.subnets ?? []) : []
+  const pinned = source.spec.dhcp?.servers ?? []
+  if (pinned.length > 0) return { servers: pinned, newSubnets }
+  const servers = [...new Set(known.map(({ server }) => server))]
+  const isHeard = report?.leases.some(({ server, problem }) =>
+    servers.includes((problem ? problem.server : server) ?? ""),
+  )
+  const serverLostMs = isHeard === false && known.length > 0 ? (timers.serverLostMs ?? nowMs) : undefined
+  const lasting = newSubnets.length > 0 ? [] : (status.leases ?? [])
+  const leaseTimesMs = lasting.map(({ leaseSeconds = Number.POSITIVE_INFINITY }) => leaseSeconds * 1_000)
+  const silenceMs = Math.min(maxSilenceMs, Math.max(minSilenceMs, ...leaseTimesMs))
+  return { servers: isGone(serverLostMs, silenceMs, nowMs) ? [] : servers, newSubnets, silenceMs, serverLostMs }
+}
+
+/** Returns true if the speaker's subnets have every node and no lease, and the user has set no range. */
+function isRenumbered({ source, report, nodes }: SourceInput, known: readonly SourceLease[]): boolean {
+  if (known.length === 0 || nodes.length === 0 || source.within.some(({ family }) => family === "ipv4")) return false
+  const subnets = parsePrefixes(report?.subnets ?? [])
+  const isOnLink = (address: string) => {
+    const ip = parseIp(address)
+    return ip !== undefined && subnets.some((subnet) => prefixContains(subnet, ip))
+  }
+  return !known.some(({ address }) => isOnLink(address)) && nodes.every(({ internalIPs }) => internalIPs.some(isOnLink))
+}

@@ -1,0 +1,256 @@
+import ava, { type ExecutionContext } from "ava"
+import type { SourceSpec } from "../../../../config/address-source/source.ts"
+import { type DhcpMessage, encodeDhcpFrame } from "../../../../protocols/dhcp/packet.ts"
+import type { Ip } from "../../../../protocols/ip.ts"
+import type { Simulator } from "../../../../supervision/simulator/environment.ts"
+import { type AdvertisedPrefix, encodeAdvertisement, toRouterFrame } from "../../../support/address-source/router.ts"
+import { listRange, start } from "../../../support/address-source/start.ts"
+import { isNightly } from "../../../support/requires.ts"
+
+const test = ava.serial
+const minuteMs = 60_000
+const startHome = (t: ExecutionContext, spec?: SourceSpec, hours = 12) => start(t, spec, undefined, hours * 3_600)
+
+/** Returns a function that puts a frame on the segment. */
+function addHost(sim: Simulator): (frame: Uint8Array) => void {
+  const { packets } = sim.environment("host", { addresses: ["192.0.2.99"] })
+  const socket = packets.open({ interfaceIndex: 2, frames: "bfd" }, { frame: () => undefined, error: () => undefined })
+  return (frame) => void (socket.ok && socket.value.send(frame))
+}
+
+const fromPhone = (fields: Pick<DhcpMessage, "type" | "requestedAddress">) =>
+  encodeDhcpFrame({ ...fields, xid: 1, mac: "02:00:00:00:07:07" }, Uint8Array.of(2, 0, 0, 0, 7, 7))
+
+for (const [spare, minutes] of [
+  [2, 1],
+  [30, 5],
+] as const)
+  test(`a router that forgets ${spare + 2} leases knows them after ${minutes} min, which costs no write`, async (t) => {
+    const { sim, server, cluster } = await startHome(t, { dhcp: { spare } })
+    await sim.runFor(minuteMs)
+    const [leases, { stored }] = [Object.fromEntries(server.leases), cluster.exchange]
+    server.onUnknown = "ack"
+    server.leases.clear()
+    await sim.runFor(minutes * minuteMs)
+    t.deepEqual(Object.fromEntries(server.leases), leases)
+    t.is(cluster.exchange.stored, stored)
+  })
+
+test("a host that joins causes renewals at once, but a host that keeps asking causes no more", async (t) => {
+  const { sim, server, count } = await startHome(t)
+  const send = addHost(sim)
+  server.received.length = 0
+  for (let second = 0; second < 30; second++) {
+    send(fromPhone({ type: "discover" }))
+    await sim.runFor(1_000)
+    t.is(count("request"), 4)
+  }
+})
+
+test("a Service leaves at once an address that the router has given away", async (t) => {
+  const { sim, server, cluster, before } = await startHome(t)
+  server.onUnknown = "ack"
+  server.leases.clear()
+  addHost(sim)(fromPhone({ type: "request", requestedAddress: before["a"] as Ip }))
+  server.range = listRange(100, 60) as Ip[]
+  await sim.runFor(10_000)
+  t.deepEqual(cluster.addresses(), { ...before, a: "192.0.2.159" })
+})
+
+test("leases are renewed when the link returns", async (t) => {
+  const { sim, server, cluster, count } = await startHome(t)
+  cluster.killController()
+  server.received.length = 0
+  for (const isUp of [false, true]) {
+    sim.network.setLink(cluster.status.node ?? "", "eth0", isUp)
+    await sim.runFor(7_000)
+  }
+  t.is(count("request"), 4)
+})
+
+for (const spare of [0, 2])
+  test(`Services that come and go hold no more leases than existed at once, plus ${spare} spares`, async (t) => {
+    const { sim, server, cluster } = await startHome(t, { dhcp: { spare } })
+    for (let i = 0; i < 7; i++) {
+      cluster.add(`preview${i}`)
+      await sim.runFor(10_000)
+      t.truthy(cluster.addresses()[`preview${i}`])
+      cluster.api.deleteService(`ns/preview${i}`)
+      await sim.runFor(10_000)
+      t.is(server.leases.size, 3 + spare)
+    }
+  })
+
+for (const hours of isNightly ? [0.25, 12] : [0.25])
+  test(`a server that has moved is followed when the leases of ${hours} h have ended, and not before`, async (t) => {
+    t.timeout(600_000)
+    const { sim, server, cluster, addServer, expectNoChange } = await startHome(t, { dhcp: { spare: 0 } }, hours)
+    server.isSilent = true
+    addServer("192.0.2.2", listRange(100, 60))
+    cluster.add("c")
+    await sim.runFor(2 * minuteMs)
+    for (let minute = 2; minute < hours * 60; minute++) {
+      await sim.runFor(minuteMs)
+      t.regex(cluster.condition("Ready"), /^False .*Only the DHCP server 192.0.2.2 .* when 192.0.2.1 has been silent/)
+    }
+    t.is(cluster.addresses()["c"], "")
+    await sim.runFor(3 * minuteMs)
+    t.deepEqual(
+      cluster.status.leases?.map((lease) => lease.server),
+      Array(3).fill("192.0.2.2"),
+    )
+    t.regex(cluster.condition("Ready"), /^True/)
+    expectNoChange()
+  })
+
+test("a listed server is never replaced, and the advice works at once", async (t) => {
+  const { sim, server, cluster, addServer, expectNoChange } = await start(t, { dhcp: { servers: ["192.0.2.1"] } })
+  server.isSilent = true
+  addServer("192.0.2.2", listRange(100, 50))
+  await sim.runFor(13 * minuteMs)
+  t.regex(cluster.condition("Ready"), /^False .*192.0.2.2 .*If it is yours, add it to spec.dhcp.servers/)
+  cluster.edit({ dhcp: { servers: ["192.0.2.1", "192.0.2.2"] } })
+  await sim.runFor(10_000)
+  t.regex(cluster.condition("Renewed"), /^True/)
+  expectNoChange()
+})
+
+for (const within of [[], ["192.0.2.0/24"]])
+  test(`a new router moves all nodes to another subnet: Services ${within[0] ? "stay in their range" : "follow"}`, async (t) => {
+    const { sim, server, cluster, addServer, expectNoChange } = await startHome(t, { dhcp: {}, within })
+    server.isSilent = true
+    addServer("198.51.100.1", listRange(100, 50, "198.51.100"))
+    const nodes = cluster.api.configuration.nodes.map((node, i) => ({
+      ...node,
+      internalIPs: [`198.51.100.1${i}` as Ip],
+    }))
+    cluster.api.configure({ nodes })
+    for (const { name, internalIPs } of nodes) cluster.startSpeaker(name, internalIPs[0])
+    await sim.runFor(9 * minuteMs)
+    t.regex(cluster.condition("Ready"), /^False .*198.51.100.1 answers/)
+    expectNoChange()
+    await sim.runFor(3 * minuteMs)
+    if (within.length > 0) return expectNoChange()
+    for (const address of Object.values(cluster.addresses())) t.regex(address, /^198.51.100/)
+    t.regex(cluster.condition("Ready"), /^True/)
+  })
+
+for (const mute of [undefined, 0, 1])
+  test(`a node that the server does not hear passes the job on${mute === undefined ? "" : `, past mute speaker ${mute}`}`, async (t) => {
+    const { sim, server, cluster, expectNoChange } = await startHome(t)
+    const first = cluster.status.node
+    if (mute !== undefined) sim.network.kill(cluster.nodes.filter((node) => node !== first)[mute] ?? "")
+    server.deafTo.add(server.received.at(-1)?.source ?? "")
+    await sim.runFor(3 * minuteMs)
+    t.not(cluster.status.node, first)
+    t.regex(cluster.condition("Renewed"), /^True/)
+    const { stored } = cluster.exchange
+    cluster.startController()
+    await sim.runFor(2 * minuteMs)
+    t.is(cluster.exchange.stored, stored)
+    expectNoChange()
+  })
+
+test("while no server answers, the nodes take ever longer turns, and the condition stays False", async (t) => {
+  const { sim, server, cluster } = await startHome(t)
+  server.isSilent = true
+  await sim.runFor(2 * minuteMs)
+  const listTransitions = () => cluster.status.conditions?.map(({ lastTransitionTime }) => lastTransitionTime)
+  const [transitions, version] = [listTransitions(), Number(cluster.exchange.stored?.resourceVersion)]
+  await sim.runFor(15 * minuteMs)
+  t.regex(cluster.condition("Renewed"), /^False/)
+  t.deepEqual(listTransitions(), transitions)
+  t.true(Number(cluster.exchange.stored?.resourceVersion) - version <= 12)
+})
+
+test("a single node says that it cannot reach a server on itself", async (t) => {
+  const { sim, cluster } = await start(t, { dhcp: {} }, [])
+  t.notRegex(cluster.condition("Ready"), /own node/)
+  cluster.api.configure({ nodes: cluster.api.configuration.nodes.slice(0, 1) })
+  await sim.runFor(20_000)
+  t.regex(cluster.condition("Ready"), /^False NoOffer .*cannot reach a server on its own node/)
+})
+
+for (const hours of [-24, 24])
+  test(`a controller whose clock is off by ${hours} h tells renewed leases from expired ones`, async (t) => {
+    const { sim, cluster } = await start(t)
+    cluster.skewMs = hours * 60 * minuteMs
+    await sim.runFor(3 * minuteMs)
+    t.regex(cluster.condition("Renewed"), /^True/)
+    for (const node of cluster.nodes) cluster.killSpeaker(node)
+    await sim.runFor(3 * minuteMs)
+    t.regex(cluster.condition("Renewed"), /^False Expired/)
+  })
+
+const routerPrefix = { hosts: "::100-::1ff" }
+const old = { prefix: "2001:db8:a::/64", preferredSeconds: 86_400 }
+const fresh = { prefix: "2001:db8:b::/64" }
+
+/** `advertise` runs for some minutes, in which these routers advertise so often that each solicitation has an answer. */
+async function startRouters(t: ExecutionContext, spec: SourceSpec = {}) {
+  const home = await startHome(t, { ...spec, routerPrefix })
+  const send = addHost(home.sim)
+  const advertise = async (minutes: number, routers: Readonly<Record<string, AdvertisedPrefix>>) => {
+    for (let ms = 0; ms < minutes * minuteMs; ms += 3_000) {
+      for (const [router, prefix] of Object.entries(routers)) send(toRouterFrame(router, encodeAdvertisement([prefix])))
+      await home.sim.runFor(3_000)
+    }
+  }
+  return { ...home, advertise }
+}
+
+test("a new router's prefix is followed after ten minutes of the old one's silence, and shown until then", async (t) => {
+  const { cluster, advertise } = await startRouters(t)
+  await advertise(1, { "fe80::1": old })
+  await advertise(5, { "fe80::2": fresh })
+  await advertise(1, { "fe80::1": old, "fe80::2": fresh })
+  t.regex(cluster.condition("Ready"), /^True/, "it was only a reboot")
+  const next = { prefix: "2001:db8:c::/64" }
+  for (let minute = 1; minute < 10; minute++) {
+    await advertise(1, { "fe80::3": next })
+    t.regex(
+      cluster.condition("Ready"),
+      /^False RouterSilent The router fe80::1 does not .*fe80::3 advertises 2001:db8:c::/,
+    )
+    t.is(cluster.status.prefix, old.prefix)
+  }
+  await advertise(2, { "fe80::3": next })
+  t.like(cluster.status, { ...next, router: "fe80::3" })
+  t.regex(cluster.condition("Ready"), /^True/)
+})
+
+test("a range keeps the prefix, and the condition names the one that was refused", async (t) => {
+  const { cluster, advertise } = await startRouters(t, { within: [old.prefix] })
+  await advertise(1, { "fe80::1": old })
+  await advertise(1, { "fe80::1": fresh })
+  t.regex(
+    cluster.condition("Ready"),
+    /^False PrefixRefused .*no longer advertises 2001:db8:a::.*b::\/64, but it is outside/,
+  )
+  await advertise(12, { "fe80::2": fresh })
+  t.regex(
+    cluster.condition("Ready"),
+    /^False RouterSilent .*b::\/64, but it is outside spec.within \(2001:db8:a::\/64\)/,
+  )
+  cluster.edit({ routerPrefix, within: [fresh.prefix] })
+  await advertise(0.25, { "fe80::2": fresh })
+  t.is(cluster.status.prefix, fresh.prefix)
+})
+
+test("a first prefix that is refused is named with its reason", async (t) => {
+  const { cluster, advertise } = await startRouters(t)
+  cluster.api.configure({ pools: [{ name: "other", labels: {}, spec: { addresses: ["2001:db8:b::100/128"] } }] })
+  for (const [prefix, reason] of [
+    [{ prefix: "fd00::/64" }, "it is outside spec.within (2000::/3)"],
+    [{ prefix: "2001:db8::/48" }, "it is shorter than spec.routerPrefix.prefixLength"],
+    [{ ...fresh, flags: 0x40 }, "not as on-link"],
+    [{ ...fresh, preferredSeconds: 0 }, "its preferred lifetime is over"],
+    [fresh, "the pool other has addresses of this range"],
+  ] as const) {
+    await advertise(0.5, { "fe80::1": prefix })
+    t.is(
+      cluster.condition("Ready"),
+      `False PrefixRefused The router fe80::1 advertises ${prefix.prefix}, but ${reason}.`,
+    )
+  }
+})
