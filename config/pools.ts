@@ -66,6 +66,7 @@ function readPool(
     probeBeforeAssign: readProbeSetting(annotations[probeAnnotation], addError),
     networks: readNetworks(annotations[hostBitsAnnotation], blocks, addError),
     replaced: readReplaced(annotations[replacedAnnotation], addError),
+    hasSource: labels[sourceLabel] === name || undefined,
     allocation: readAllocation(name, spec.serviceAllocation, namespaces, addError),
   })
 }

@@ -27,6 +27,8 @@ export interface Pool {
   readonly networks?: Readonly<Partial<Record<IpFamily, Prefix>>>
   /** The successor of each address that a DHCP server has replaced (`troupe.dev/replaced-addresses`). */
   readonly replaced?: ReadonlyMap<Ip, Ip>
+  /** Set if the AddressSource of the same name writes the pool. */
+  readonly hasSource?: true
   /** Restricts which Services can use the pool (`spec.serviceAllocation`). If absent, every Service can use it. */
   readonly allocation?: PoolServiceAllocation
   /** The L2Advertisements that select the pool, in name order. */

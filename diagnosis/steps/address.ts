@@ -10,6 +10,7 @@ import { quoteText } from "../../common/plain-text.ts"
 import type { CauseExplanation, DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
 import { findStatusConflict } from "../flapping.ts"
 import { findMisplacedResource } from "../misplaced.ts"
+import { formatPoolEdit } from "../pool-edit.ts"
 import { buildFailedCheck, buildPassedCheck } from "../checks.ts"
 import type { DiagnosisInput } from "../input.ts"
 import { listServiceAddresses, formatList, deduplicate, inflect } from "../text.ts"
@@ -239,7 +240,7 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Caus
         fix: [
           {
             text: "Request another pool, or allow this Service in the pool's serviceAllocation",
-            run: `kubectl -n ${installNamespace} edit ipaddresspool ${refusal.pool}`,
+            run: formatPoolEdit(input, refusal.pool),
           },
         ],
       }
@@ -252,7 +253,7 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Caus
             text: refusal.addresses.some(isHostPart)
               ? `A host part needs a pool with the annotation ${apiGroup}/keep-host-bits, and must lie in that pool's ranges`
               : "Request another address, or add it to a pool",
-            run: `kubectl -n ${installNamespace} edit ipaddresspools`,
+            run: formatPoolEdit(input),
           },
         ],
       }
@@ -341,7 +342,7 @@ function explainExhaustedPools(
   const full = lacking.filter(({ families }) => families.length === 0)
   const names = deduplicate((full.length > 0 ? full : lacking).map(({ pool }) => pool))
   const list = formatList(names)
-  const run = `kubectl -n ${installNamespace} edit ipaddresspool ${names[0] ?? ""}`
+  const run = formatPoolEdit({ installNamespace, pools }, names[0])
   const blocked = refusals.find(({ router }) => router !== undefined)
   if (blocked !== undefined && names.length === 1 && names[0] === blocked.pool)
     return {
@@ -380,7 +381,7 @@ function explainNoPool(input: DiagnosisInput, reasons: readonly AllocationReason
     cause !== "auto-assign-off" && cause.kind === "pool-exhausted" ? [cause] : [],
   )
   if (full.length > 0) return explainExhaustedPools(input, full)
-  const { installNamespace, service } = input
+  const { service } = input
   const manual = skipped.flatMap(({ pool, cause }) => (cause === "auto-assign-off" ? [pool] : []))
   if (manual.length > 0)
     return {
@@ -398,7 +399,7 @@ function explainNoPool(input: DiagnosisInput, reasons: readonly AllocationReason
     fix: [
       {
         text: "Add a pool for this Service, or allow it in the serviceAllocation of an existing pool",
-        run: `kubectl -n ${installNamespace} edit ipaddresspools`,
+        run: formatPoolEdit(input),
       },
     ],
   }

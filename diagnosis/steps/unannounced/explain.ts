@@ -6,6 +6,7 @@ import { findMisplacedResource } from "../../misplaced.ts"
 import { pluralize, deduplicate } from "../../text.ts"
 import { explainNoBgp } from "./bgp.ts"
 import { explainMissingInterface, explainNoLayer2 } from "./layer2.ts"
+import { formatPoolEdit } from "../../pool-edit.ts"
 
 /** Explains why no node announces the Service. Of several causes, returns the one to fix first. */
 export function explainUnannounced(input: DiagnosisInput): Omit<DiagnosisFinding, "effect"> {
@@ -73,7 +74,7 @@ function explainForeignAddress(input: DiagnosisInput, stopped: ServiceVerdict): 
     cause: "address-in-no-pool",
     reason: "the address is in no pool",
     measured: stopped.reasons.map(describeServiceReason).join("; "),
-    fix: [{ text: "Add the address to a pool", run: `kubectl -n ${input.installNamespace} edit ipaddresspools` }],
+    fix: [{ text: "Add the address to a pool", run: formatPoolEdit(input) }],
   }
 }
 

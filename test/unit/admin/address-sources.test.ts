@@ -2,7 +2,7 @@ import test from "ava"
 import { buildDiagnosisIndex } from "../../../admin/diagnose/diagnosis-index.ts"
 import { applyManifest } from "../../../admin/manifests/apply.ts"
 import { checkManifests } from "../../../admin/manifests/check.ts"
-import { createObjectSet } from "../../../admin/manifests/objects.ts"
+import { createObjectSet, type ObjectSet } from "../../../admin/manifests/objects.ts"
 import { explainService } from "../../../admin/planning/explain.ts"
 import { planChanges } from "../../../admin/planning/plan.ts"
 import { diagnose } from "../../../diagnosis/diagnose.ts"
@@ -44,6 +44,12 @@ const check = (...objects: JsonObject[]) =>
   checkManifests(toManifests(objects), [], { mode: "native", installNamespace, isComplete: true }).findings.map(
     ({ severity, field, text }) => `${severity} ${field}: ${text}`,
   )
+
+function diagnoseWeb(objects: ObjectSet) {
+  const state = { objects, statuses: [], silent: new Map(), hasController: true, nowMs: 0 }
+  const input = buildDiagnosisIndex({ ...options, ...state }).getInput("default/web")
+  return input && diagnose(input)
+}
 
 test("config check accepts an advertisement for a pool that a source will create", (t) => {
   t.deepEqual(check(source({ dhcp: {}, routerPrefix: { hosts: "::100-::1ff" } }), advertisement), [])
@@ -96,18 +102,17 @@ test("explain and diagnose say why a Service waits for its source", (t) => {
   ] as const) {
     const objects = createObjectSet([source({ dhcp: {} }, status), web()], installNamespace)
     t.regex(explainService(objects, "default/web", options)?.notes.join() ?? "", cause)
-    const index = buildDiagnosisIndex({
-      ...options,
-      objects,
-      statuses: [],
-      silent: new Map(),
-      hasController: true,
-      nowMs: 0,
-    })
-    const input = index.getInput("default/web")
-    const diagnosis = input && diagnose(input)
+    const diagnosis = diagnoseWeb(objects)
     t.is(diagnosis?.cause, "source-has-no-address")
     t.regex(JSON.stringify(diagnosis?.steps), cause)
     t.regex(JSON.stringify(diagnosis?.fix), fix)
   }
+})
+
+test("diagnose advises an edit of the source, which would revert one of its pool", (t) => {
+  const service = { ...web(), spec: { ...web().spec, loadBalancerIP: "192.0.2.9" } }
+  const advise = (...objects: JsonObject[]) =>
+    diagnoseWeb(createObjectSet([...objects, service], installNamespace))?.fix?.[0]?.run ?? ""
+  t.regex(advise(source({ dhcp: {} }), pool()), /edit addresssource lan +# spec.pool$/)
+  t.regex(advise(pool({})), /edit ipaddresspools$/)
 })
