@@ -6,7 +6,7 @@ import { defineDhcpProgram } from "../../../lab/dhcp.ts"
 import { getTestLabNode, startTestLab } from "../../../lab/lab.ts"
 import { createLabLayout, type Host } from "../../../lab/layout.ts"
 import { buildService } from "../../../lab/objects.ts"
-import { isInstalled, runProgram } from "../../../lab/run.ts"
+import { isInstalled } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { buildSource, readAddresses, startRadvd, waitForStatus } from "./support.ts"
 
@@ -57,8 +57,8 @@ async function checkLeases(): Promise<void> {
   console.log("a rebooted router knows the name again")
 
   await bootServer(layout.router)
-  const udhcpc = ["busybox", "udhcpc", "-i", "eth0", "-nq", "-t", "10", "-s", "/bin/true", "-x", "hostname:phone"]
-  await runProgram("ip", ["netns", "exec", layout.client.namespace, ...udhcpc])
+  const args = ["udhcpc", "-f", "-i", "eth0", "-s", "/bin/true", "-x", "hostname:phone"]
+  lab.processes.start({ name: "phone", namespace: layout.client.namespace, command: "busybox", args })
   await waitForLease(" phone ")
   assert.match(readLeases().find((line) => line.includes(` ${address} `)) ?? "", /wiki-default/)
   console.log("a phone that joins right after a reboot gets another address")
