@@ -1,7 +1,8 @@
-import fs from "node:fs"
+import { isMainThread } from "node:worker_threads"
 import type { Log } from "../common/log.ts"
 import { escapeControlCharacters, truncateText } from "../common/plain-text.ts"
 import { findLogCaller } from "./log-caller.ts"
+import { LogOutput } from "./log-output.ts"
 
 /** The rank of each log level. A message is logged if its rank is at least that of the configured level. */
 const levels = { all: 0, debug: 0, info: 1, warn: 2, error: 3, none: 4 } as const
@@ -14,17 +15,15 @@ export const isLogLevel = (text: string): text is LogLevel => Object.hasOwn(leve
 const maxTextLength = 2_000
 const maxListLength = 200
 
-/**
- * Creates a logger that writes JSON lines with MetalLB's keys (`level`, `ts`, `caller`, `msg`). Writes are synchronous,
- * so the last line before an exit is not lost.
- */
-export function createJsonLogger(level: LogLevel, fd = 1): Log {
+/** Creates a logger that writes JSON lines with MetalLB's keys (`level`, `ts`, `caller`, `msg`). It never waits for a reader. */
+export function createJsonLogger(level: LogLevel, fd = openStdout()): Log {
+  const output = new LogOutput(fd)
   const createWriter =
     (at: "debug" | "info" | "warn" | "error"): Log["info"] =>
     (message, fields) => {
       if (levels[at] < levels[level]) return
       const head = { level: at, ts: new Date().toISOString(), caller: findLogCaller() }
-      write(fd, escapeControlCharacters(`${stringifyLine({ ...head, ...fields, msg: message })}\n`))
+      output.write(escapeControlCharacters(`${stringifyLine({ ...head, ...fields, msg: message })}\n`))
     }
   const isDebugEnabled = levels.debug >= levels[level]
   return {
@@ -35,6 +34,9 @@ export function createJsonLogger(level: LogLevel, fd = 1): Log {
     error: createWriter("error"),
   }
 }
+
+/** A container's pipe starts in blocking mode. The first use of `process.stdout` ends that for all threads. */
+const openStdout = (): number => (isMainThread ? process.stdout.fd : 1)
 
 /** Truncates long strings and lists, recursively. */
 function truncate<T>(value: T): T
@@ -63,24 +65,5 @@ function stringifyLine(line: object): string {
     // Serialization failed, for example because of a circular reference. Log only the string fields.
     const texts = Object.entries(line).filter(([, value]) => typeof value === "string")
     return JSON.stringify({ ...truncate(Object.fromEntries(texts)), unreadable: String(error).split("\n")[0] })
-  }
-}
-
-const clock = new Int32Array(new SharedArrayBuffer(4))
-/** While the log's pipe is full, a write is retried every `ms` milliseconds. After `max` waits, the line is dropped. */
-const waits = { ms: 5, max: 20 }
-
-/** Writes a log line to the file descriptor. If the pipe stays full or is closed, the unwritten part of the line is dropped. */
-function write(fd: number, text: string): void {
-  let rest = Buffer.from(text)
-  for (let waited = 0; rest.length > 0 && waited < waits.max; ) {
-    try {
-      rest = rest.subarray(fs.writeSync(fd, rest))
-    } catch (error) {
-      // A full non-blocking pipe returns EAGAIN.
-      if ((error as NodeJS.ErrnoException).code !== "EAGAIN") return
-      Atomics.wait(clock, 0, 0, waits.ms)
-      waited++
-    }
   }
 }

@@ -2,6 +2,7 @@ import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts
 import type { EventCounts } from "../../kubernetes/client/writers/events.ts"
 import { deadLetterReasons } from "../../supervision/counters.ts"
 import type { ActorSystem } from "../../supervision/system.ts"
+import { countDroppedLines } from "../log-output.ts"
 import { type MetricsExporter, toSingleSample, toSamplesByKey } from "./exporter.ts"
 import { exportRequestMetrics } from "./request.ts"
 
@@ -58,6 +59,12 @@ export function exportCommonMetrics(
   cluster: Pick<ApiClient, "server" | "counters">,
 ): void {
   const { actors, messages, restarts } = system.counters()
+  exporter.counter(
+    "troupe_log_dropped_lines_total",
+    "Log lines that were dropped because the output was full or closed",
+    [],
+    toSingleSample(countDroppedLines()),
+  )
   exporter.gauge(
     "troupe_actors",
     "Number of actors that are running in this process, such as one for each BGP session",

@@ -1,0 +1,24 @@
+import test from "ava"
+import { spawn } from "node:child_process"
+import { once } from "node:events"
+import { createInterface } from "node:readline"
+import { fileURLToPath } from "node:url"
+
+const program = fileURLToPath(new URL("./programs/log-burst.ts", import.meta.url))
+
+for (const thread of ["main", "worker"])
+  test(`a ${thread} thread goes on while nobody reads its log, and each line arrives whole or is counted`, async (t) => {
+    const total = 5_000
+    const child = spawn(process.execPath, [program, thread, String(total)])
+    t.teardown(() => void child.kill())
+    const dropped = Number(String(await once(child.stderr, "data")))
+    t.true(dropped > 0 && dropped < total - 500, `${dropped} lines were dropped`)
+    const numbers: number[] = []
+    for await (const line of createInterface(child.stdout))
+      if (numbers.push((JSON.parse(line) as { number: number }).number) === total - dropped) break
+    t.is(new Set(numbers).size, total - dropped)
+    t.deepEqual(
+      numbers,
+      numbers.toSorted((a, b) => a - b),
+    )
+  })
