@@ -46,6 +46,8 @@ interface EventSeries {
   /** The name of the Event object. If that object expires, a new one is created under a new name. */
   name: string
   readonly first: string
+  /** The monotonic time of the last Event. */
+  lastMs: number
   count: number
   isCreated: boolean
 }
@@ -70,6 +72,8 @@ const refillMs = 300_000
 const queueLimit = 20_000
 const laneCount = 4
 const rememberedEvents = 4096
+/** By default, the API server deletes an Event an hour after its last change. */
+const seriesTtlMs = 3_600_000
 const messageLimit = 1024
 /** The namespace for Events of cluster-scoped objects. */
 const nodeEventNamespace = "default"
@@ -103,12 +107,16 @@ export function createEventRecorder(cluster: ApiClient, time: Time): EventRecord
 
   function enqueue(event: ObjectEvent): void {
     if (stopped.signal.aborted) return
+    const nowMs = time.monotonicMs()
+    dropExpired(seriesByIdentity, ({ lastMs }) => nowMs - lastMs >= seriesTtlMs)
+    dropExpired(buckets, (bucket) => bucket.readyMs(burst) <= nowMs)
     const last = formatTimestamp(time.wallMs())
     const { kind, namespace = "", name, uid } = event.object
     const object = [kind, namespace, name, uid].join("\0")
     const identity = [event.component, object, event.type, event.reason, event.message].join("\0")
     const series = seriesByIdentity.get(identity) ?? startSeries(event, last)
     series.count++
+    series.lastMs = nowMs
     setLruEntry(seriesByIdentity, identity, series, rememberedEvents)
     // A rate-limited Event is not sent, but it is included in the `count` of the next identical Event.
     if (!takeObjectToken(`${event.component}\0${object}`)) counts.suppressed++
@@ -123,7 +131,7 @@ export function createEventRecorder(cluster: ApiClient, time: Time): EventRecord
 
   function startSeries({ object }: ObjectEvent, first: string): EventSeries {
     const name = `${object.name}.${randomBytes(8).toString("hex")}`
-    return { namespace: object.namespace ?? nodeEventNamespace, name, first, count: 0, isCreated: false }
+    return { namespace: object.namespace ?? nodeEventNamespace, name, first, lastMs: 0, count: 0, isCreated: false }
   }
 
   function takeObjectToken(object: string): boolean {
@@ -204,6 +212,14 @@ export function createEventRecorder(cluster: ApiClient, time: Time): EventRecord
       aggregator.stop()
       await Promise.all(lanes.flatMap(({ sending }) => sending ?? []))
     },
+  }
+}
+
+/** Deletes the oldest entries of an LRU map, up to the first that is still needed. */
+function dropExpired<Value>(map: Map<string, Value>, isExpired: (value: Value) => boolean): void {
+  for (const [key, value] of map) {
+    if (!isExpired(value)) return
+    map.delete(key)
   }
 }
 

@@ -152,3 +152,21 @@ test("Events beyond the queue limit are dropped and counted", async (t) => {
   // Each of four lanes has one Event in flight, and 20,000 are queued.
   t.is(recorder.counts().lost, 100)
 })
+
+test("an Event that repeats after an hour of silence starts a new series", async (t) => {
+  const { recorder, bodies, settled, pass } = await start(t)
+  for (const [index, minutes] of [0, 59, 59, 60].entries()) {
+    pass(minutes * 60_000)
+    recorder.record(event())
+    await settled(index + 1)
+  }
+  t.deepEqual(
+    bodies().map(({ method, body }) => [method, body["count"]]),
+    [
+      ["POST", 1],
+      ["PATCH", 2],
+      ["PATCH", 3],
+      ["POST", 1],
+    ],
+  )
+})
