@@ -6,8 +6,8 @@ import { runInNewContext } from "node:vm"
 const startMs = 30_000
 /** A compaction takes up to 0.1 s of CPU time on all threads. One every 30 s would double the cost of an idle controller. */
 const checkEveryMs = 180_000
-/** `--optimize-for-size` makes V8 collect more often, which would slow the start. */
-const optimizeForSizeDelayMs = 10_000
+/** The flags that trade CPU time for memory would slow the start. */
+const favorSizeDelayMs = 10_000
 /** A larger heap is left to V8's incremental collector, because the pause of a compaction grows with the heap. */
 const maxHeapBytes = 24 * 2 ** 20
 const minGrowthBytes = 2 ** 20
@@ -16,7 +16,17 @@ const minGrowthBytes = 2 ** 20
 export function tuneV8(): void {
   // The baseline compiler fills each thread with machine code for functions that run once a second. Hot ones are still optimized.
   setFlagsFromString("--no-sparkplug")
-  setTimeout(() => setFlagsFromString("--optimize-for-size"), optimizeForSizeDelayMs).unref()
+  setTimeout(favorSize, favorSizeDelayMs).unref()
+}
+
+function favorSize(): void {
+  setFlagsFromString("--optimize-for-size")
+  // The other flags save a few MiB, which is not worth the CPU time of a large cluster.
+  if (readOldBytes() > maxHeapBytes) return
+  // Over the hours, the mid-tier compiler translates every function that a change runs.
+  setFlagsFromString("--no-maglev")
+  // Start a collection when garbage fills this percentage of the room that V8 allows it.
+  setFlagsFromString("--incremental-marking-hard-trigger=40")
 }
 
 /** Tunes a thread that answers packets, and so is never compacted. Call it before the thread opens a socket, because it pauses. */
