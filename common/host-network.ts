@@ -89,6 +89,7 @@ export interface PacketSocketFilter {
     /**
      * Makes the packet socket receive the replies to Troupe's diagnostic TCP connection attempts.
      * It selects ICMP errors and TCP on the probes' ports (61440 to 61503).
+     * It receives before the interface's tc programs, with which an eBPF data plane translates Service addresses.
      */
     | "connection"
     | "connection-ipv6"
@@ -106,7 +107,8 @@ export interface PacketSocketHandlers {
 }
 /** A socket for raw Ethernet frames on one interface. */
 export interface PacketSocket {
-  send(frame: Uint8Array): NetworkResult<void>
+  /** Sends an Ethernet frame. With `direct`, it bypasses the qdisc and the tc programs of this interface. */
+  send(frame: Uint8Array, mode?: "direct"): NetworkResult<void>
   /** Delivers an ICMPv6 message to this host's own kernel, which does not see the frames of `send`. */
   loopBack?(message: Uint8Array): NetworkResult<void>
   /** Joins an Ethernet multicast group, such as `33:33:…`. `mac` has six bytes. */

@@ -94,3 +94,7 @@ export function buildUnprobedCheck(
       : `the ${probeName} probe on ${probingNode} did not complete (${answer.error.message})`,
   )
 }
+
+/** Says why no other node could be asked to probe a node. */
+export const explainNoProber = ({ silentSpeakers }: DiagnosisInput): string =>
+  silentSpeakers.size > 0 ? "no other speaker on its segment responded" : "no other node is on its segment"

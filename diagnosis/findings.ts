@@ -21,7 +21,13 @@ export function judgeFindings(findings: readonly HealthFinding[]): HealthVerdict
 }
 
 /** Selects the findings about the components, and about the nodes and peers that carry the Service or could take it over. */
-export function selectPathFindings({ findings, pool, announced, endpoints }: DiagnosisInput): readonly HealthFinding[] {
+export function selectPathFindings({
+  findings,
+  service,
+  pool,
+  announced,
+  endpoints,
+}: DiagnosisInput): readonly HealthFinding[] {
   if (findings.length === 0) return findings
   const { l2Advertisements = [], bgpAdvertisements = [] } = pool ?? {}
   const isOnPath = (node: string) =>
@@ -30,9 +36,9 @@ export function selectPathFindings({ findings, pool, announced, endpoints }: Dia
     endpoints.some(({ nodeName }) => nodeName === node)
   const isUsed = (peer: string) => bgpAdvertisements.some(({ peers }) => peers.length === 0 || peers.includes(peer))
   return findings.filter(
-    ({ result, nodes, peer, pool: name }) =>
+    ({ result, nodes, peer, pool: name, services }) =>
       result !== "forbidden" &&
-      (name === undefined || pool?.name.split(",").includes(name) === true) &&
+      (name === undefined || pool?.name.split(",").includes(name) || services?.includes(service.key)) &&
       (nodes?.some(isOnPath) ?? true) &&
       (peer === undefined || isUsed(peer)),
   )

@@ -154,6 +154,23 @@ const buildInterfaceFilter = (interfaceIndex: number): readonly BpfInstruction[]
   refuse,
 ]
 
+/** The packet type of a frame that this host sends (PACKET_OUTGOING). */
+const outgoing = 4
+/** SKF_AD_OFF + SKF_AD_VLAN_TAG, and SKF_AD_OFF + SKF_AD_VLAN_TAG_PRESENT. */
+const vlanTagOffset = 0xfffff02c
+const hasVlanTagOffset = 0xfffff030
+
+/** Drops what only a socket for all EtherTypes gets: outgoing frames, and those that still have a VLAN ID. */
+const incomingUntagged: readonly BpfInstruction[] = [
+  [wordAt, 0, 0, packetTypeOffset],
+  [jumpIfEqual, 4, 0, outgoing],
+  [wordAt, 0, 0, hasVlanTagOffset],
+  [jumpIfEqual, 3, 0, 0],
+  [wordAt, 0, 0, vlanTagOffset],
+  [jumpIfAnyBit, 0, 1, 0x0fff],
+  refuse,
+]
+
 const filters = {
   arp: arpRequests,
   "arp-claim": arpClaims,
@@ -164,8 +181,8 @@ const filters = {
   // Heartbeats need no filtering, because the socket is bound to their EtherType.
   heartbeat: [accept],
   bfd,
-  connection: connections,
-  "connection-ipv6": connections6,
+  connection: [...incomingUntagged, ...connections],
+  "connection-ipv6": [...incomingUntagged, ...connections6],
 }
 
 export const buildBpfFilterProgram = (filterKind: PacketSocketFilter["frames"], interfaceIndex: number): Buffer =>

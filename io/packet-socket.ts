@@ -54,16 +54,27 @@ export class AfPacketSocket {
     this.#unwatch = loop.add(fd, () => this.#read())
   }
 
-  send(frame: Uint8Array): SyscallResult<void> {
+  send(frame: Uint8Array, mode?: "direct"): SyscallResult<void> {
     if (!this.#isOpen)
       return toSyscallFailure("cannot send an Ethernet frame on a closed packet socket", errno.noDevice)
     if (frame.length > maxFrameBytes)
       return toSyscallFailure(`cannot send an Ethernet frame of ${frame.length} bytes`, errno.messageSize)
+    // A busy card refuses a direct frame, which then has to wait in the qdisc.
+    if (mode === "direct" && this.#sendDirect(frame).ok) return syscallSuccess
     // Copy the frame into a reused buffer. Passing a small array to a system call would make V8 allocate off-heap memory each
     // time.
     this.#out.set(frame)
     const sent = sendOnSocket(this.#fd, this.#out, frame.length, messageFlag.doNotWait | messageFlag.noSignal)
     return sent < 0 ? toSyscallFailure("cannot send an Ethernet frame on a packet socket", sent) : syscallSuccess
+  }
+
+  #sendDirect(frame: Uint8Array): SyscallResult<void> {
+    const setBypass = (value: 0 | 1) =>
+      setsockopt(this.#fd, socketLevel.packet, packetOption.qdiscBypass, Uint8Array.of(value, 0, 0, 0), 4)
+    setBypass(1)
+    const sent = this.send(frame)
+    setBypass(0)
+    return sent
   }
 
   loopBack(message: Uint8Array): SyscallResult<void> {
@@ -173,7 +184,7 @@ function setReceiveMode(fd: number, { interfaceIndex, receive }: PacketSocketFil
     : undefined
 }
 
-/** The EtherType that a packet socket binds to, by kind of frame. Such a socket receives only incoming frames. */
+/** The EtherType that a packet socket binds to, by kind of frame. */
 const etherTypeByFrames = {
   arp: etherType.arp,
   "arp-claim": etherType.arp,
@@ -183,8 +194,9 @@ const etherTypeByFrames = {
   dhcp: etherType.ipv4,
   heartbeat: etherType.heartbeat,
   bfd: etherType.ipv4,
-  connection: etherType.ipv4,
-  "connection-ipv6": etherType.ipv6,
+  // Only a socket for all EtherTypes gets a frame before tc does.
+  connection: etherType.all,
+  "connection-ipv6": etherType.all,
 } as const
 
 /** Binds a packet socket to an interface and an EtherType. In struct sockaddr_ll, the EtherType is in network byte order. */

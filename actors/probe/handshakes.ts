@@ -48,7 +48,7 @@ interface Waiting {
 
 /**
  * Probes TCP and UDP ports with raw frames. With an ordinary socket, kube-proxy would intercept packets to a Service
- * address.
+ * address. An eBPF data plane intercepts raw frames too, unless they bypass tc.
  */
 export class HandshakeProber {
   readonly #link: ProbeLink
@@ -98,7 +98,7 @@ export class HandshakeProber {
       const waiting = { segment, isUdp, dataBytes, end }
       this.#waiting.add(waiting)
       const transmit = () => {
-        this.#socket.send(frame)
+        this.#socket.send(frame, "direct")
         return timers.after(timeoutMs, () => {
           if (!this.#waiting.has(waiting)) return
           if (clock.monotonicMs() - sentMs < 2 * timeoutMs - 1) transmit()
@@ -113,7 +113,7 @@ export class HandshakeProber {
     // Send a RST, so that the server does not keep the half-open connection.
     if (result.outcome === "accepted") {
       const reset = { ...segment, sequence: (segment.sequence + 1) >>> 0, syn: false, rst: true }
-      this.#socket.send(buildTcpFrame(mac, this.#link.mac, reset))
+      this.#socket.send(buildTcpFrame(mac, this.#link.mac, reset), "direct")
     }
     return result
   }

@@ -51,7 +51,11 @@ export function assessInstallation(
   const findings = [
     ...checkController(installation),
     ...byNodes,
-    ...(state.findings ?? []),
+    ...(state.findings ?? []).map((finding) =>
+      finding.kind === "webhook-unreachable" && controller === "does-not-run"
+        ? { ...finding, fix: [{ text: "The controller serves the webhook, so repair the controller first" }] }
+        : finding,
+    ),
     ...checkConfiguration(reported.length > 0 ? reported : configurationErrors),
     ...checkSpeakers(state.polled ?? state, down),
     ...checkSessions(sessions.filter(({ node }) => isCurrent(node))),

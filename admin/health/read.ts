@@ -1,4 +1,5 @@
 import { randomUUID } from "node:crypto"
+import type { Advice } from "../../diagnosis/diagnosis.ts"
 import type { HealthFinding } from "../../diagnosis/health-finding.ts"
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
 import { defineCollection, metallbCollection } from "../../kubernetes/client/connection/collections.ts"
@@ -36,10 +37,7 @@ export async function checkWebhook(
         result: "failed",
         message: `the API server cannot call the webhook, so no pool, advertisement or peer can be changed (${message.slice(message.lastIndexOf('": ') + 3)})`,
         fix: [
-          {
-            text: "Let the API server reach the controller Pods on TCP port 9443: check firewalls, NetworkPolicies and the Pod network",
-          },
-          { text: "If the API server uses a proxy, add .svc and the Service and Pod networks to its NO_PROXY" },
+          ...suggestWebhookFix(message, namespace),
           {
             text: "To change resources without validation meanwhile, set the chart's value crds.validationFailurePolicy=Ignore",
           },
@@ -55,4 +53,24 @@ export async function checkWebhook(
       },
     ]
   return [{ kind: "unchecked", result: "unknown", message: `the dry run that tests the webhook failed (${message})` }]
+}
+
+function suggestWebhookFix(error: string, namespace: string): readonly Advice[] {
+  if (error.includes("x509:"))
+    return [
+      {
+        text: "The API server rejects the webhook's certificate. Check the nodes' clocks, and that no other tool overwrites the caBundle of the ValidatingWebhookConfiguration",
+      },
+    ]
+  if (/no endpoints available|service "[^"]*" not found/.test(error))
+    return [
+      { text: "Check that the webhook's Service exists and selects a ready controller Pod" },
+      { run: `kubectl -n ${namespace} get services,endpointslices` },
+    ]
+  return [
+    {
+      text: "Let the API server reach the controller Pods on TCP port 9443: check firewalls, NetworkPolicies and the Pod network",
+    },
+    { text: "If the API server uses a proxy, add .svc and the Service and Pod networks to its NO_PROXY" },
+  ]
 }

@@ -26,8 +26,11 @@ export async function runDiagnoseCommand(name: string | undefined, options: Diag
     timeout === undefined ? new AbortController().signal : AbortSignal.timeout(Math.ceil(parseTimeoutMs({ timeout })))
   // Without a selection, the question is whether all is well, which includes Troupe itself.
   const isWhole = name === undefined && options.only === undefined && options.namespace === undefined
+  // Both the exit code and the output come from these two, and from nothing else.
   let found: readonly Diagnosis[] = []
   let findings: readonly HealthFinding[] = []
+  const isRelevant = ({ result, services }: HealthFinding) =>
+    result !== "forbidden" && (isWhole || found.some(({ service }) => services?.includes(service)))
   async function attempt() {
     const earlier = new Map(found.map((diagnosis) => [diagnosis.service, diagnosis]))
     const later = await diagnoseServices(name, { ...options, signal, onProgress: showProgress }).finally(clearProgress)
@@ -35,9 +38,8 @@ export async function runDiagnoseCommand(name: string | undefined, options: Diag
     found = later.diagnoses.map((diagnosis) =>
       signal.aborted && diagnosis.state === "unknown" ? (earlier.get(diagnosis.service) ?? diagnosis) : diagnosis,
     )
-    findings = later.findings.filter(
-      ({ result, services }) => result !== "forbidden" && (isWhole || services !== undefined),
-    )
+    // The diagnosis of a named Service has its findings as warnings.
+    findings = name === undefined ? later.findings.filter(isRelevant) : []
     return Math.max(summarizeChecks(found.flatMap(({ checks }) => checks)).exitCode, judgeFindings(findings).exitCode)
   }
   const code = await repeatUntilOk(
@@ -47,7 +49,7 @@ export async function runDiagnoseCommand(name: string | undefined, options: Diag
   )
   const width = getTextWidth()
   const [only] = found
-  const health = name === undefined ? describeFindings(findings, width) : ""
+  const health = describeFindings(findings, width)
   if (isStructuredOutput(output)) {
     printStructured(output, name === undefined ? found : only)
     if (health !== "") printError(health)

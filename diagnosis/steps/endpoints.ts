@@ -1,4 +1,4 @@
-import type { DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
+import type { Advice, DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { ObservedEndpoint } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
@@ -103,7 +103,7 @@ function explainEndpointFailure(
         },
         policy,
       ],
-      fix: [{ text: `Add a readiness probe for port ${port}, so that Pods that refuse connections get no traffic` }],
+      fix: [suggestRefusalFix(input, port)],
     }
   return {
     ...common,
@@ -116,5 +116,16 @@ function explainEndpointFailure(
       podNetwork,
       nodeDown,
     ],
+  }
+}
+
+/** A readiness probe helps only if some Pod accepts the port. Otherwise it would remove every endpoint, for all ports. */
+function suggestRefusalFix(input: DiagnosisInput, port: number): Advice {
+  const seen = input.speakers.flatMap((node) => getObservation(input, node, "endpoints")?.endpoints ?? [])
+  if (seen.some((endpoint) => endpoint.port === port && endpoint.outcome === "accepted"))
+    return { text: `Add a readiness probe for port ${port}, so that Pods that refuse connections get no traffic` }
+  return {
+    text: `If the application does not listen on port ${port}, correct the Service's targetPort`,
+    run: `kubectl -n ${input.service.namespace} edit service ${input.service.name}`,
   }
 }

@@ -7,6 +7,7 @@ import {
   buildFailedCheck,
   isProbeInapplicable,
   buildUnprobedCheck,
+  explainNoProber,
   buildPassedCheck,
   getObservation,
   buildUnknownCheck,
@@ -76,13 +77,12 @@ export function checkIngress(input: DiagnosisInput, plan: ProbePlan): readonly S
     const isStoodIn = kind === "layer2" && input.announced.isStandIn
     const [name, subject] = isStoodIn ? ["the node without a speaker", { address }] : [node, { address, node }]
     const probeName = kind === "layer2" ? "ingress" : "nextHop"
+    const unprobed = kind === "layer2" ? resolvers.filter((from) => !getObservation(input, from, "answerers")) : []
+    if (probers.length === 0 && unprobed.length > 0)
+      return unprobed.map((from) => buildUnprobedCheck(input, from, "answerers", subject))
     if (probers.length === 0)
       return [
-        buildUntestableCheck(
-          subject,
-          ["path", toNodes],
-          `${node} cannot be probed because no other node is on its segment`,
-        ),
+        buildUntestableCheck(subject, ["path", toNodes], `${node} cannot be probed because ${explainNoProber(input)}`),
       ]
     return probers.flatMap((from) => {
       const probes = getObservation(input, from, probeName)?.filter((probe) => probe.address === address)

@@ -7,6 +7,7 @@ import type { ProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
   buildUnprobedCheck,
+  explainNoProber,
   buildPassedCheck,
   getObservation,
   buildUnknownCheck,
@@ -32,7 +33,7 @@ export function checkResolution(input: DiagnosisInput, { leader, resolvers }: Pr
     )
     if (leader === undefined || !usesProtocol(input, address, "layer2"))
       return [...missing, ...resolutions.flatMap((attempt) => checkBgpOnly(input, attempt))]
-    return [...missing, ...checkLayer2(input, leader, address, resolutions)]
+    return [...missing, ...checkLayer2(input, leader, address, resolutions, missing.length > 0)]
   })
 }
 
@@ -43,6 +44,7 @@ function checkLayer2(
   node: string,
   address: string,
   all: readonly ResolutionAttempt[],
+  hasMissingProbes: boolean,
 ): readonly ServiceCheck[] {
   const subject = { address, node }
   const protocol = getNeighborProtocol(address)
@@ -58,8 +60,7 @@ function checkLayer2(
   const resolutions = all.filter(({ isInSubnet }) => isInSubnet === hasSubnet)
   const subnetChecks = hasSubnet ? [] : checkForeignSubnet(input, address)
   if (resolutions.length === 0) {
-    const why =
-      input.silentSpeakers.size > 0 ? "no other speaker on its segment responded" : "no other node is on its segment"
+    const why = hasMissingProbes ? "the other nodes' probes did not complete" : explainNoProber(input)
     const [port] = input.service.ports.filter((candidate) => candidate.protocol === "TCP")
     const commands = port === undefined ? [] : [suggestClientTest(address, port.port)]
     return [buildUnknownCheck(subject, `${protocol} to ${node} was not tested: ${why}`, { commands }), ...subnetChecks]

@@ -7,8 +7,9 @@ import { createLabLayout as layoutOf, nodeAsn, routerAsn } from "../../lab/layou
 import { pollUntil } from "../../lab/wait.ts"
 import { bgp, layer2, peer, pool } from "../e2e/diagnose/broken-services.ts"
 import { diagnoseLab } from "../e2e/diagnose/diagnose-lab.ts"
+import { interceptWithTc } from "../e2e/diagnose/fixture.ts"
 import { servingNodes } from "./client.ts"
-import { addVlan, shell } from "./wiring.ts"
+import { addVlan, bondNodes, shell } from "./wiring.ts"
 
 const layout = layoutOf("diagnose", 2)
 const { router, nodes, directory } = layout
@@ -82,3 +83,30 @@ test.serial(
     t.like(broken, { cause: "bgp-wrong-password", certainty: "probable" }, broken?.line)
   },
 )
+
+test.serial("tc programs on a bond and on its VLAN do not take the probes", async (t) => {
+  await bondNodes(layout, "miimon 100 mode active-backup")
+  for (const [i, host] of [...nodes, layout.client].entries())
+    await shell(
+      host,
+      `ip link add link eth0 name eth0.300 up type vlan id 300; ip address add 10.30.0.1${i}/24 dev eth0.300; ip neigh flush all`,
+    )
+  await waitForConvergence(lab)
+  for (const [name, link, address] of [
+    ["bond", "eth0", "192.0.2.230"],
+    ["tagged", "eth0.300", "10.30.0.200"],
+  ] as const) {
+    for (const node of nodes)
+      await shell(node, `ip route replace local ${address} dev lo; ${interceptWithTc(link, address)}`)
+    for (const object of [pool(name, `${address}/32`), layer2(name, { interfaces: [link] })])
+      await lab.kube.apply(object)
+    await addService(lab, name, name)
+    await shell(layout.client, `curl -fsS -m 2 --retry 10 --retry-all-errors http://${address}/`)
+    const found = await diagnose(name)
+    // Only the checks that name a node come from probes between nodes.
+    const probed = found?.checks.filter(
+      ({ step, node, port }) => step === "ingress" && node !== undefined && port === 80,
+    )
+    t.deepEqual([...new Set(probed?.map(({ result }) => result))], ["passed"], found?.line)
+  }
+})

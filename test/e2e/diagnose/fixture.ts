@@ -108,3 +108,12 @@ nft 'table ip proxy${this.id} {
       await lab.kube.apply(object)
   }
 }
+
+/** Returns a script with which tc takes a node's own packets to and from an IPv4 address, as an eBPF data plane does. */
+export function interceptWithTc(link: string, address: string): string {
+  const value = Buffer.from(address.split(".").map(Number)).readUInt32BE()
+  // Classic BPF: load the address at this offset of the frame, and drop the frame if it matches.
+  const drop = (hook: string, offset: number) =>
+    `tc filter add dev ${link} ${hook} protocol ip bpf da bytecode '4,32 0 0 ${offset},21 0 1 ${value},6 0 0 2,6 0 0 0'`
+  return `tc qdisc replace dev ${link} clsact && ${drop("egress", 30)} && ${drop("ingress", 26)}`
+}

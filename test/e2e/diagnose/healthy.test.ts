@@ -145,6 +145,15 @@ async function lastIsDead(t: ExecutionContext, lab: TestLab): Promise<void> {
   const status = await troupe("status")
   t.regex(status.out, /^1 problem found:\n {2}default\/pending has no address/)
   t.is(status.code, 2)
+
+  // A source that waits for a prefix does not concern Services of other pools.
+  const metadata = { name: "six", namespace: systemNamespace }
+  const spec = { routerPrefix: { hosts: "::100-::1ff" } }
+  await lab.kube.apply({ apiVersion: "troupe.dev/v1beta1", kind: "AddressSource", metadata, spec })
+  for (const names of [["web"], ["web", "shop"]]) {
+    const ran = await troupe("diagnose", "svc", ...names)
+    t.is(ran.code, 0, ran.out)
+  }
 }
 
 /** Returns two Services that share an address, and one with the traffic policy Local. */

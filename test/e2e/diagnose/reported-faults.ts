@@ -2,7 +2,7 @@ import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
 import type { LabLayout } from "../../../lab/layout.ts"
 import { bgp, peer, pool, service, slice } from "./broken-services.ts"
 import { rule, sh } from "./injected-faults.ts"
-import { listen, type Fixture } from "./fixture.ts"
+import { interceptWithTc, listen, type Fixture } from "./fixture.ts"
 
 export interface ReportedFault {
   /** The public report, as a GitHub issue, after which the fault is modelled. */
@@ -338,6 +338,13 @@ export function reportedFaults({
       async build({ lab, name, address }) {
         await lab.kube.apply({ ...pool(name, `${address}/32`), metadata: { name, namespace: "default" } })
         await lab.kube.apply(service(name, { annotations: { "address-pool": name } }))
+      },
+    },
+    "ebpf-data-plane": {
+      verdict: "works",
+      async build(s) {
+        for (const node of nodes) await sh(node, interceptWithTc("eth0", s.address))
+        await s.announceByLayer2()
       },
     },
   }

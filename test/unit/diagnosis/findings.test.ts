@@ -273,6 +273,13 @@ test("the dry run tells an unreachable webhook from a denial and from a missing 
   }
   const cut = await check(500, 'failed calling webhook "a": failed to call webhook: Post "https://b": i/o timeout')
   t.regex(describeFindings(cut, 200), /\(i\/o timeout\)[^]*9443[^]*NO_PROXY[^]*crds\.validationFailurePolicy/)
+  const withoutController = assess([...healthy, pod("controller", "n1", false)], { findings: cut }).findings
+  const others = ["x509: certificate signed by unknown authority", 'no endpoints available for service "b"']
+  const unblocked = await Promise.all(others.map((error) => check(500, `failed calling webhook "a": ${error}`)))
+  for (const findings of [withoutController, ...unblocked]) {
+    t.regex(describeFindings(findings, 200), /cannot call the webhook/)
+    t.notRegex(describeFindings(findings, 200), /firewall|proxy/)
+  }
   t.deepEqual(await check(403, 'admission webhook "a" denied the request: overlap'), [])
   const forbidden = await check(403, "communities.metallb.io is forbidden")
   t.is(judgeFindings(forbidden).exitCode, 0)

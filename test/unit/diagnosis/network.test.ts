@@ -748,3 +748,21 @@ test("a last-resort node is named, and is not probed as a next hop while the rou
   const { text } = diagnose(input).steps.find(({ step }) => step === "announced") ?? {}
   t.regex(text ?? "", /n2 is the last resort because the node is shutting down/)
 })
+
+test("a readiness probe is advised only if some Pod accepts the port", (t) => {
+  const advise = (first: ConnectionAttempt) =>
+    JSON.stringify(verdictOf(layer2, segment({ pods: [first, refused, refused], ingress: first })).fix)
+  t.regex(advise(accepted), /readiness probe/)
+  t.regex(advise(refused), /targetPort/)
+  t.notRegex(advise(refused), /readiness/)
+})
+
+test("a forbidden probe is not taken for a segment without other nodes", (t) => {
+  const forbidden = { error: { reason: "failed", message: "forbidden" } } as const
+  const others = [one, two].map((node) => ({ ...by(node, {}), answers: { answerers: forbidden, ingress: forbidden } }))
+  for (const own of [[], [by(leader, { interfaces: interfaces() })]]) {
+    const found = verdictOf(layer2, { kind: "probed", observations: [...others, ...own] })
+    t.regex(found.steps.find(({ step }) => step === "ingress")?.text ?? "", /forbidden/)
+    t.notRegex(JSON.stringify(found), /no other node/)
+  }
+})
