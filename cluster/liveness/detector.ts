@@ -462,13 +462,15 @@ export class FailureDetector {
   }
 
   #fail(peer: MonitoredPeer, { pings, sinceMs }: Suspicion, confirmation: string): void {
-    const { host, members } = this.#context
+    const { config, host, members } = this.#context
     const missed = `${peer.name} missed ${pings} heartbeats in ${Math.round(host.nowMs() - sinceMs)} ms`
     peer.fail({ reasons: [missed, confirmation], isOwnFault: this.link.isCutOff })
     const isFlap = !this.link.isCutOff && peer.mac !== undefined && members.get(peer.name)?.state !== "left"
     peer.replacedUntilMs = isFlap ? host.nowMs() : 0
     this.#suspects.delete(peer)
     if (this.#ring.isSubject(peer)) this.#alert(peer)
+    // The peer may have taken the clients while this node was cut off, and no ack will tell.
+    if (this.link.outageMs >= config.detectionMs) this.#listener.onReturn()
     this.#onChange(peer)
   }
 

@@ -20,6 +20,11 @@ export class LinkTest {
     return this.#test !== undefined && !this.isProven
   }
 
+  /** How long the proof took. 0 without one. */
+  get outageMs(): number {
+    return this.#test !== undefined && this.isProven ? this.#test.provenMs - this.#test.startMs : 0
+  }
+
   /** Starts or continues the test. `peer` is asked besides the gateway and recent neighbors. */
   run(peer: Ip | undefined, roundMs: number): void {
     const nowMs = this.#host.nowMs()

@@ -330,7 +330,10 @@ export class AddressOwnership {
     if (entry.state === "yielded") {
       const { holder } = entry
       const mayKeep = this.#isHeld || getRank(watched, holder) !== "ranks-above-peer"
-      return mayKeep && this.isPresent(holder) ? this.table.set(ip, entry) : this.#succeed(watched, holder)
+      if (!mayKeep || !this.isPresent(holder)) return this.#succeed(watched, holder)
+      // Its heartbeats may have returned only now. The query also makes its failure matter to this node.
+      this.query(holder, ip)
+      return this.table.set(ip, entry)
     }
     const state = role === "own" ? "own" : "taken"
     if (entry.state === state) return
