@@ -56,6 +56,9 @@ const nightlyStages = {
   diagnose: () => runScript("test/e2e/diagnose/nightly.ts"),
   chaos: () => runScript("bin/troupe.mjs", "lab", "--name=nightly", "--script=chaos"),
   "late-events": () => runScript("test/e2e/cluster/nightly.ts"),
+  ...(process.env.TROUPE_TEST_METALLB_SOURCE && {
+    "real-metallb": () => runScript("test/e2e/cluster/real-metallb.ts"),
+  }),
   "nftables-reject": () =>
     runScript(
       "dev-cluster/command.ts",

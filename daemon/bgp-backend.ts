@@ -56,7 +56,10 @@ export function selectBgpBackend(type = "native", flags: SpeakerFlags, ownNamesp
 }
 
 /** Runs the FRR actor on the main thread, because its work is not time-critical. */
-export const createFrrEntry = (host: FrrHost, takenOver = Promise.resolve()): ThreadEntry<BgpCommand> => ({
+export const createFrrEntry = (
+  host: FrrHost,
+  takenOver: Promise<unknown> = Promise.resolve(),
+): ThreadEntry<BgpCommand> => ({
   kind: "inline",
   actor: frrActor as unknown as Actor<unknown, unknown, BgpCommand>,
   config: {

@@ -1,3 +1,4 @@
+import type { BgpSessionReport } from "../actors/session/messages.ts"
 import type { Clock } from "../common/clock.ts"
 
 /** After this time, the speaker is ready even without BGP sessions, so an unreachable router cannot block a rolling update. */
@@ -6,14 +7,28 @@ const maxWaitMs = 30_000
 /**
  * Delays readiness until every BGP peer has this node's routes, so that a rolling update never leaves the router without
  * routes. Once ready, the speaker stays ready.
+ *
+ * `takenOver` gives the addresses of the peers whose sessions this speaker took from frr-k8s. They are awaited without a limit:
+ * they worked a moment ago, and the next speaker would lose its sessions in the same way.
  */
-export function createBgpReadiness(clock: Pick<Clock, "monotonicMs">) {
+export function createBgpReadiness(clock: Pick<Clock, "monotonicMs">, takenOver?: Promise<readonly string[]>) {
+  let inherited: readonly string[] | undefined = takenOver === undefined ? [] : undefined
+  void takenOver?.then((addresses) => (inherited = addresses))
   let fromMs: number | undefined
   let isReady = false
   return {
     isReady: () => isReady,
     /** Returns the reason to wait. `awaitedPeers` is undefined while the node's peers are not known. */
-    getWaitReason(awaitedPeers: readonly string[] | undefined): string | undefined {
+    getWaitReason(
+      awaitedPeers: readonly string[] | undefined,
+      sessions: readonly Pick<BgpSessionReport, "address" | "state">[] = [],
+    ): string | undefined {
+      if (inherited === undefined) return "waiting for frr-k8s to close its BGP sessions"
+      inherited = inherited.filter(
+        (peer) => !sessions.some(({ address, state }) => address === peer && state === "established"),
+      )
+      if (inherited.length > 0 && awaitedPeers?.length !== 0)
+        return `waiting for the BGP sessions that frr-k8s had: ${inherited.join(", ")}`
       fromMs ??= clock.monotonicMs()
       isReady ||= awaitedPeers?.length === 0 || clock.monotonicMs() - fromMs >= maxWaitMs
       if (isReady) return undefined

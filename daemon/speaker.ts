@@ -175,7 +175,7 @@ export async function runSpeaker(context: DaemonContext<SpeakerFlags>): Promise<
   }
   if (flags.boolean("address-sources") && !context.simulation)
     (await import("./source-agent.ts")).startSourceAgent(system, { cluster, api }, context, queryStatus)
-  const bgpReadiness = createBgpReadiness(systemTime)
+  const bgpReadiness = createBgpReadiness(systemTime, takenOver)
   const queryDrainStatus = () => querySpeaker<DrainStatus>((replyTo) => ({ kind: "drain-status", replyTo }))
   const probeEndpoint = new ProbeEndpoint((service, probeNames, targets) =>
     querySpeaker<ProbeReply>(
@@ -195,7 +195,7 @@ export async function runSpeaker(context: DaemonContext<SpeakerFlags>): Promise<
         if (!isConfigured) return "the configuration is invalid, and this speaker has never loaded a valid one"
         // A rolling update must not stop the next speaker before this one can take over its addresses.
         if (!hasJoinedGossip) return secret?.getWaitReason() ?? "the speaker has not joined the gossip cluster yet"
-        return bgpReadiness.getWaitReason(current?.awaitedPeers)
+        return bgpReadiness.getWaitReason(current?.awaitedPeers, current?.sessions)
       },
       metrics: () =>
         scrape(async (to) => {
@@ -285,7 +285,7 @@ function configureBgpThreads(
   frr: FrrHost | undefined,
   logLevel: LogLevel,
   /** The backend starts when this resolves. */
-  takenOver: Promise<void> | undefined,
+  takenOver: Promise<unknown> | undefined,
 ): Pick<SpeakerConfig["threads"], "bgp" | "bfd"> {
   if (frr !== undefined) return { bgp: createFrrEntry(frr, takenOver) }
   const bgp: BgpThreadConfig = { logLevel }

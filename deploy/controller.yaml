@@ -11,6 +11,12 @@ metadata:
 spec:
   replicas: 2
   revisionHistoryLimit: 3
+  # Over MetalLB, the Deployment first scales the old controller to two, although it has no leader election. If one Pod may be
+  # unavailable, the second is deleted at once.
+  strategy:
+    type: RollingUpdate
+    rollingUpdate:
+      maxUnavailable: 50%
   selector:
     matchLabels:
       app: metallb

@@ -276,7 +276,7 @@ rules:
     resources: [servicel2statuses, configurationstates]
     verbs: [list, watch]
 ---
-# The same for MetalLB's speakers that hand BGP to frr-k8s.
+# The same for MetalLB's speakers that hand BGP to frr-k8s. A speaker that replaces one deletes its FRRConfiguration.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -78,6 +78,11 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: status.hostIP
+            # If MetalLB's frr-k8s runs there, the speaker takes its node's BGP sessions over.
+            - name: FRRK8S_NAMESPACE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
             - name: METALLB_ML_BIND_ADDR
               valueFrom:
                 fieldRef:

@@ -48,7 +48,7 @@ export function createAdminClient(kubeconfig: string): AdminClient {
     kubectl,
     async helm(args, options) {
       try {
-        return await run(await getProgramPath("helm"), args, options)
+        return await run(process.env["TROUPE_TEST_HELM"] ?? (await getProgramPath("helm")), args, options)
       } catch (error) {
         const namespace = args[args.indexOf("--namespace") + 1]
         if (!(error instanceof UserError) || !args.includes("--wait") || namespace === undefined) throw error

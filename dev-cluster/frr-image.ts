@@ -14,6 +14,13 @@ const scripts = ["frrcommon.sh", "watchfrr.sh", "frr-reload.py"].map((script) =>
 
 /** Builds a substitute for FRR's image from this machine's Debian packages, with the same paths. */
 export async function writeFrrImage(file: string, platform: PlatformImage["platform"]): Promise<void> {
+  await writeArchive(file, frrImage, [
+    { platform, layers: await buildFrrLayers(), entrypoint: ["/sbin/tini", "--"], environment: ["PATH=/usr/bin"] },
+  ])
+}
+
+/** Builds the layers of that image. */
+export async function buildFrrLayers(): Promise<PlatformImage["layers"]> {
   const programs = tools.split(" ").map((tool) => `/usr/bin/${tool}`)
   const libraries = new Set(
     execFileSync("ldd", [...programs, ...daemons], { encoding: "utf8", stdio: ["ignore", "pipe", "ignore"] }).match(
@@ -45,11 +52,8 @@ export async function writeFrrImage(file: string, platform: PlatformImage["platf
     { path: "var/tmp/frr", directoryMode: 0o755 },
     { path: "var/lib/frr", directoryMode: 0o755 },
   ])
-  const layers = [
+  return [
     { description: "This image layer contains the FRR routing daemons and their dependencies.", tar },
     { description: "This image layer contains the scripts that start FRR.", tar: start },
   ]
-  await writeArchive(file, frrImage, [
-    { platform, layers, entrypoint: ["/sbin/tini", "--"], environment: ["PATH=/usr/bin"] },
-  ])
 }

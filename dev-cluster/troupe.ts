@@ -41,8 +41,8 @@ export const runTroupe = (cluster: AdminClient, ...args: readonly string[]): Pro
   cluster.kubectl([...inSystem, "exec", speakerDaemonSet, "--", "/troupe", ...args])
 
 /** Applies the demo address pools, advertisements and BGP peer to the development cluster. */
-export async function configureCluster(cluster: DevCluster): Promise<void> {
-  await cluster.apply(buildLabConfiguration(cluster.layout))
+export async function configureCluster(cluster: DevCluster, { gracefulRestart = true } = {}): Promise<void> {
+  await cluster.apply(buildLabConfiguration(cluster.layout, true, gracefulRestart))
 }
 
 /** After SIGTERM it closes each connection with its next response, as web servers do. */

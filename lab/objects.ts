@@ -101,7 +101,7 @@ export const buildLayer2Pool = (name: string, addresses: readonly string[]): Lab
 ]
 
 /** Returns the lab's MetalLB resources: a layer 2 pool and, if the lab has a router, a BGP pool and a BGPPeer. */
-export function buildLabConfiguration(lab: LabLayout, hasRouter = true): LabObject[] {
+export function buildLabConfiguration(lab: LabLayout, hasRouter = true, enableGracefulRestart = true): LabObject[] {
   const layer2 = buildLayer2Pool("segment", ["192.0.2.200-192.0.2.219", "2001:db8:1::200-2001:db8:1::21f"])
   if (!hasRouter) return layer2
   return [
@@ -117,7 +117,7 @@ export function buildLabConfiguration(lab: LabLayout, hasRouter = true): LabObje
       peerASN: routerAsn,
       peerAddress: lab.router.address,
       dualStackAddressFamily: true,
-      enableGracefulRestart: true,
+      enableGracefulRestart,
     }),
   ]
 }

@@ -74,7 +74,7 @@ const titles: Readonly<Record<MigrationImpact, string>> = {
 }
 
 /** Formats the result of `troupe migrate check`. */
-export function describeMigration({ installed, findings, ready, next }: MigrationCheck): string {
+export function describeMigration({ installed, findings, ready, next, rollback }: MigrationCheck): string {
   const byImpact = Object.groupBy(findings, ({ impact }) => impact)
   return [
     describeInstallation(installed),
@@ -82,6 +82,7 @@ export function describeMigration({ installed, findings, ready, next }: Migratio
     "",
     ready ? "Nothing was changed. Next step:" : "Nothing was changed. Resolve the findings above before this step:",
     next.replace(/^/gm, "  "),
+    ...(rollback === undefined ? [] : ["To go back:", rollback.replace(/^/gm, "  ")]),
   ].join("\n")
 }
 

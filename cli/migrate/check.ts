@@ -5,7 +5,7 @@ import { type ObjectWithSource, checkManifests } from "../../admin/manifests/che
 import { getObjectId, formatObjectId, isMetalLBResource, createObjectSet } from "../../admin/manifests/objects.ts"
 import { planChanges } from "../../admin/planning/plan.ts"
 import { migrationImpacts, createMigrationFinding, type MigrationFinding } from "./finding.ts"
-import { type DetectedInstallation, detectInstallation } from "./installed.ts"
+import { type DetectedInstallation, detectInstallation, findDaemonContainer } from "./installed.ts"
 import { parseClusterObjects } from "../../admin/manifests/parse-objects.ts"
 import { checkBehaviorChanges } from "./behavior.ts"
 import { checkDeletions } from "./deletions.ts"
@@ -13,6 +13,7 @@ import { checkPrometheusRules, checkScraping } from "./monitoring.ts"
 import { checkResourceLimits, checkPodSpec, readWorkloads, checkSettings } from "./workloads.ts"
 import { type HelmRelease, findHelmRelease } from "./release.ts"
 import { checkEnvironment } from "./environment.ts"
+import { checkFrrK8sHandover } from "./frr-k8s.ts"
 import { checkHelmValues } from "./values.ts"
 
 /** The result of `troupe migrate check`. */
@@ -24,6 +25,8 @@ export interface MigrationCheck {
   readonly ready: boolean
   /** The next step of the migration: a command, or instructions. */
   readonly next: string
+  /** The commands that go back to the installed revision. Absent without a Helm release. */
+  readonly rollback?: string
 }
 
 /**
@@ -58,6 +61,7 @@ export function checkMigration(
     findings,
     ready: isReady,
     next: describeNextStep(installed, release, installNamespace, version),
+    rollback: release && describeRollback(release, installNamespace, installed?.bgp !== "native"),
   })
 }
 
@@ -104,6 +108,7 @@ function* checkInstallation(
       "value speaker.frr.enabled",
       "Helm does not record which values you set for the MetalLB subchart, so check your chart's values. With speaker.frr.enabled=true, the speakers keep the FRR sidecar. Otherwise, built-in BGP replaces FRR.",
     )
+  if (installed.bgp === "frr-k8s" && kept === undefined) yield* checkFrrK8sHandover(installed, release, objects)
   yield* checkBgpBackend(installed, kept)
 }
 
@@ -120,6 +125,12 @@ function* checkBgpBackend({ bgp }: DetectedInstallation, kept: KeptFrr | undefin
       "same",
       "BGP backend",
       "The speakers keep using built-in BGP. The upgrade restarts each BGP session once.",
+    )
+  else if (bgp === "frr-k8s")
+    yield createMigrationFinding(
+      "different",
+      "BGP backend",
+      "Built-in BGP takes the sessions over from frr-k8s, one node at a time. The other nodes carry the traffic meanwhile. Remove frr-k8s afterwards (docs/guides/from-metallb.md).",
     )
   else
     yield createMigrationFinding(
@@ -164,7 +175,7 @@ function* checkCustomFrr(
     yield createMigrationFinding(
       "lost",
       formatObjectId(getObjectId(object, "")),
-      "This object has no effect without frr-k8s. BGPPeer annotations can replace most FRR settings (docs/reference/annotations.md).",
+      "This object does not apply to built-in BGP, and a speaker cannot connect to a router while frr-k8s does. Keep frr-k8s as the backend (Helm value frrk8s.external=true), or use BGPPeer annotations (docs/reference/annotations.md).",
     )
   const isOfChart = typeof installed?.by === "object" || installed?.by === "chart"
   if (!isOfChart || own.length === 0) return
@@ -262,4 +273,16 @@ function describeNextStep(
   return by === "operator"
     ? "Make MetalLB's operator use Troupe's image. See docs/guides/from-metallb.md."
     : `kubectl apply -f troupe-${version}.yaml`
+}
+
+function describeRollback({ name, revision, objects }: HelmRelease, namespace: string, usesFrr: boolean): string {
+  const rollback = `helm rollback ${name} ${revision} -n ${namespace}`
+  const speaker = objects.find(({ object }) => findDaemonContainer(object, "speaker") !== undefined)
+  if (!usesFrr || speaker === undefined) return rollback
+  // MetalLB's speakers are ready before FRR has a session, so their rollout must be slowed.
+  return [
+    `kubectl -n ${namespace} patch daemonset ${getObjectId(speaker.object, "").name} \\`,
+    `  -p '{"spec": {"minReadySeconds": 30}}' && sleep 30`,
+    rollback,
+  ].join("\n")
 }

@@ -76,6 +76,8 @@ function isReplaced({ template, object }: HelmRelease["objects"][number], { valu
   const { kind, name } = getObjectId(object, "")
   if (kind === "CustomResourceDefinition")
     return name.endsWith(".frrk8s.metallb.io") || crds.some(({ metadata }) => metadata.name === name)
+  // Troupe's chart keeps the bundled frr-k8s.
+  if (template.startsWith("charts/frr-k8s/")) return true
   if (template.startsWith("charts/") || !upstreamTemplates.test(template)) return false
   if (name.endsWith("-frr-startup")) return getObjectAt(values, "speaker", "frr")["enabled"] === true
   return replacedNames[kind]?.test(name) === true

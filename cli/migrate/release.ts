@@ -13,6 +13,7 @@ import { findDaemonContainer } from "./installed.ts"
 /** The parts of a Helm release that belong to MetalLB's chart, which may be a subchart. */
 export interface HelmRelease {
   readonly name: string
+  readonly revision: number
   /** Name of the top-level chart. */
   readonly chart: string
   /** The path from the top-level chart to MetalLB's chart, as subchart names or aliases. Empty if they are the same chart. */
@@ -54,6 +55,7 @@ export function findHelmRelease(secrets: readonly JsonObject[], name: string): H
     subchartPath.length === 0 ? {} : withoutChangedDefaults(getObjectAt(record, "chart", "values", ...subchartPath))
   return {
     name,
+    revision: Number(newest?.labels["version"]),
     chart,
     subchartPath,
     values: mergeValues(inherited, getObjectAt(record, "config", ...subchartPath)),

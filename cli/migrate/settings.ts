@@ -93,8 +93,10 @@ export function predictSettings(
   const { prefix, labels } = computeChartNames(chart)
   const own = getObjectAt(chart?.values, component)
   const hasGossip = getObjectAt(chart?.values, "speaker", "memberlist")["enabled"] !== false
+  const replacesFrrK8s = chart === undefined || (readValue("frrk8s.enabled") && !readValue("frrk8s.external"))
   const secretKey = `${component}MetricsTLSSecret`
   const defaults = {
+    "--node-name": "spec.nodeName",
     "--pod-name": "metadata.name",
     "--history-dir": component === "speaker" ? "/var/lib/troupe" : "/dev/shm/troupe",
     "--ml-secret-name": readValue("speaker.secretName") || `${prefix}memberlist`,
@@ -103,11 +105,11 @@ export function predictSettings(
     ...(component === "controller"
       ? { "--deployment": `${prefix}controller`, "--leader-elect-required": "true" }
       : {
-          "--node-name": "spec.nodeName",
           "--host": "status.hostIP",
           "--ml-bindaddr": "status.podIP",
           "--ml-bindport": "7946",
           "--ml-labels": labels,
+          "--frrk8s-namespace": replacesFrrK8s ? "metadata.namespace" : "",
           "--ml-secret-key-path": "/etc/ml_secret_key",
         }),
   }

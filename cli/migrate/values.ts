@@ -25,9 +25,6 @@ export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFindin
       "false",
     )
   const { frr, bgpDebounceTimeout } = getObjectAt(values, "speaker")
-  const { enabled, external } = getObjectAt(values, "frrk8s")
-  if (enabled === true && external !== true)
-    yield reportIgnored("frrk8s.enabled", "Troupe's speakers implement BGP themselves and do not need frr-k8s.")
   if (isValueSet(bgpDebounceTimeout) && getObjectAt(frr)["enabled"] !== true)
     yield reportIgnored(
       "speaker.bgpDebounceTimeout",

@@ -78,7 +78,7 @@ export function readWorkloads(
 /** Matches the flags and environment variables whose change in the migration is harmless or is checked elsewhere. */
 const harmlessSettings =
   // These settings do not affect addresses or announcements, or they have a migration check of their own.
-  /^(--(port|host|log-level|tls-min-version|tls-cipher-suites|health-probe-port|pprof-bind-address|bgp-debounce-timeout|frrk8s-namespace)|METALLB_(BGP_TYPE|ML_SECRET_KEY)|FRR_\w+|GO[A-Z]+)$/
+  /^(--(port|host|log-level|tls-min-version|tls-cipher-suites|health-probe-port|pprof-bind-address|bgp-debounce-timeout)|METALLB_(BGP_TYPE|ML_SECRET_KEY)|FRR_\w+|GO[A-Z]+)$/
 
 /** Compares each flag and environment variable of MetalLB's running Pods with its value after the migration to Troupe. */
 export function* checkSettings(

@@ -90,6 +90,8 @@ controller:
   # How the Deployment replaces its Pods.
   strategy:
     type: RollingUpdate
+    rollingUpdate:
+      maxUnavailable: 50%
   serviceAccount:
     # Creates the service account.
     create: true
@@ -411,6 +413,7 @@ dashboards:
   annotations: {}
 
 # A frr-k8s of your own speaks BGP instead of the speakers. Needed only if other programs share its BGP sessions.
+# After a migration, frrk8s.enabled=false removes the frr-k8s of MetalLB's chart.
 frrk8s:
   # Hands BGPPeers and routes to it, as FRRConfigurations.
   external: false

@@ -48,20 +48,3 @@
 {{- end -}}
 {{- end -}}
 {{- end }}
-
-{{/*
-Not empty if speakers of MetalLB that hand BGP to frr-k8s may still run. They need its FRRConfigurations in all namespaces.
-Where no cluster is asked, as with `helm template` and Argo CD, the values and the known kinds decide.
-*/}}
-{{- define "troupe.replacesFrrK8s" -}}
-{{- if not .Values.speaker.enabled -}}
-{{- else if lookup "v1" "Namespace" "" "default" -}}
-{{- range (lookup "v1" "Pod" .Release.Namespace "").items -}}
-{{- $containers := toJson .spec.containers -}}
-{{- /* Only Troupe has the flag --history-dir. */ -}}
-{{- if and (contains "\"value\":\"frr-k8s\"" $containers) (not (contains "--history-dir" $containers)) }}true{{ end -}}
-{{- end -}}
-{{- else if or .Values.frrk8s.enabled .Values.frrk8s.external (.Capabilities.APIVersions.Has "frrk8s.metallb.io/v1beta1") -}}
-true
-{{- end -}}
-{{- end }}

@@ -13,11 +13,11 @@ metadata:
     {{ $label }}: {{ $value | quote }}
     {{- end }}
 spec:
-  replicas: {{ .Values.controller.replicas }}
+  replicas: {{ include "troupe.controllerReplicas" . }}
   revisionHistoryLimit: {{ toJson .Values.controller.revisionHistoryLimit }}
   {{- with .Values.controller.strategy }}
   strategy:
-    {{- toYaml . | nindent 4 }}
+    {{- toYaml (eq .type "Recreate" | ternary (omit . "rollingUpdate") .) | nindent 4 }}
   {{- end }}
   selector:
     matchLabels:

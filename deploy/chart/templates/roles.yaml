@@ -268,7 +268,7 @@ rules:
     verbs: [list, watch]
 {{- if include "troupe.replacesFrrK8s" . }}
 ---
-# The same for MetalLB's speakers that hand BGP to frr-k8s.
+# The same for MetalLB's speakers that hand BGP to frr-k8s. A speaker that replaces one deletes its FRRConfiguration.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -134,9 +134,14 @@ spec:
             - name: METALLB_BGP_TYPE
               value: frr-k8s
             {{- end }}
-            {{- with .Values.frrk8s.namespace }}
+            {{- if .Values.frrk8s.namespace }}
             - name: FRRK8S_NAMESPACE
-              value: {{ . | quote }}
+              value: {{ .Values.frrk8s.namespace | quote }}
+            {{- else if and (not .Values.frrk8s.external) (include "troupe.replacesFrrK8s" .) }}
+            - name: FRRK8S_NAMESPACE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
             {{- end }}
             {{- if $speaker.memberlist.enabled }}
             - name: METALLB_ML_BIND_ADDR

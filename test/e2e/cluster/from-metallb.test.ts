@@ -63,8 +63,12 @@ const runTroupe = (...args: readonly string[]) => troupe([...args, `--kubeconfig
 /** Returns the names and contents of the user's objects, without server-managed counters. */
 async function objectsOfTheUser(): Promise<string> {
   const columns = "KIND:.kind,NAME:.metadata.name,UID:.metadata.uid,SPEC:.spec"
-  return cluster.kubectl(["get", kept, "--all-namespaces", `--output=custom-columns=${columns}`])
+  const notOfSpeakers = "--field-selector=metadata.name!=metallb-node-1,metadata.name!=metallb-node-2"
+  return cluster.kubectl(["get", kept, "--all-namespaces", notOfSpeakers, `--output=custom-columns=${columns}`])
 }
+
+const identifyFrrK8s = () =>
+  inSystem("get", "pods,services", "--selector=app=frr-k8s", "--output=jsonpath={..metadata.uid}")
 
 /** Returns the accounts that may write FRRConfigurations outside the release's namespace. */
 async function listFrrWriters(): Promise<readonly string[]> {
@@ -198,11 +202,42 @@ test("--reuse-values would leave out our defaults: the chart says what to use in
   t.regex(refused?.message ?? "", /Use --reset-then-reuse-values: it keeps the values that you set/)
 })
 
+test("the chart refuses an upgrade that would leave the router without a route", async (t) => {
+  const selectNodes = (nodeSelectors: object | null) =>
+    inSystem(
+      "patch",
+      "bgpadvertisement/routed",
+      "--type=merge",
+      `--patch=${JSON.stringify({ spec: { nodeSelectors } })}`,
+    )
+  const waitForAnnouncers = (count: number) =>
+    pollUntil(`waiting for ${count} nodes to announce`, 60_000, async () => {
+      const prefixes = await inSystem("get", "frrconfigurations", "--output=jsonpath={..routers[*].prefixes}")
+      return prefixes.split("/32").length - 1 === count
+    })
+  await selectNodes([{ matchLabels: { "kubernetes.io/hostname": "node-1" } }])
+  await addClusterService(cluster, "routed", "routed")
+  await waitForAnnouncers(1)
+  const upgrade = (...args: string[]) => helm("upgrade", chart, "--reset-then-reuse-values", ...args)
+  await t.throwsAsync(upgrade(), { message: /only node-1 announces .* --set frrk8s.external=true/ })
+  await selectNodes(null)
+  await t.throwsAsync(upgrade("--set=frrk8s.enabled=false"), { message: /would stop frr-k8s while it announces/ })
+  await waitForAnnouncers(2)
+})
+
 test("helm upgrade puts Troupe in its place: no request and no object is lost", async (t) => {
-  await nothingIsLost(t, () => helm("upgrade", chart, "--reset-then-reuse-values", ...waiting))
+  const frrK8s = await identifyFrrK8s()
+  await nothingIsLost(t, async () => {
+    await helm("upgrade", chart, "--reset-then-reuse-values", ...waiting)
+    await waitForSpeakers(cluster)
+  })
+  t.is(await identifyFrrK8s(), frrK8s, "frr-k8s keeps running")
+  t.is(await inSystem("get", "frrconfigurations", "--output=jsonpath={..metadata.name}"), "own")
+  const scalings = await inSystem("get", "events", "--field-selector=reason=ScalingReplicaSet")
+  t.notRegex(scalings, / to 2/, "MetalLB's controller has no leader election")
   const output = "--output=jsonpath={..metadata.labels.helm\\.sh/chart}"
   const charts = await cluster.kubectl(["--namespace", systemNamespace, "get", "daemonsets,deployments", output])
-  t.regex(charts, /^troupe-\S+ troupe-\S+$/)
+  t.regex(charts, /^frr-k8s-\S+ troupe-\S+ troupe-\S+$/)
   t.deepEqual(await listFrrWriters(), ["speaker"], "MetalLB's speakers need it until they are replaced")
 
   const { ipv4 } = await addClusterService(cluster, "backup", "routed")
@@ -213,11 +248,13 @@ test("helm upgrade puts Troupe in its place: no request and no object is lost", 
     async () => /as_path: (.*)/.exec((await runProgram("birdc", showRoute)).out)?.[1],
   )
   t.regex(asPath, /^(\d+) \1 \1$/)
-  await cluster.kubectl(["delete", "service", "backup"])
+  await cluster.kubectl(["delete", "service", "backup", "routed"])
 })
 
 test("helm rollback puts it back: no request and no object is lost", async (t) => {
+  const frrK8s = await identifyFrrK8s()
   await nothingIsLost(t, () => helm("rollback", ...waiting))
+  t.is(await identifyFrrK8s(), frrK8s)
 })
 
 /** Writes a chart that has a pool of its own, and `subchart` as a dependency with the alias metallb. */

@@ -47,7 +47,6 @@ function plainNames(object: Manifest): Manifest {
     .replaceAll('"app.kubernetes.io/instance":"metallb",', "")
     // Kubernetes' defaults, which values.yaml spells out.
     .replaceAll(/"(initialDelaySeconds":0|successThreshold":1),/g, "")
-    .replaceAll('"strategy":{"type":"RollingUpdate"},', "")
     .replaceAll(',"helm.sh/resource-policy":"keep"', "")
     .replaceAll('"annotations":{"helm.sh/resource-policy":"keep"},', "")
   return JSON.parse(text) as Manifest

@@ -170,6 +170,7 @@
     - "Deployment metallb-controller: pod.containers[controller].imagePullPolicy Always new"
 - values: {controller: {strategy: {type: Recreate}}}
   changes:
+    - "Deployment metallb-controller: spec.strategy.rollingUpdate.maxUnavailable gone"
     - "Deployment metallb-controller: spec.strategy.type Recreate, was RollingUpdate"
 - values: {controller: {serviceAccount: {create: false}}}
   changes:

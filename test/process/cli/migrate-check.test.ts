@@ -82,7 +82,6 @@ test("Helm values that Troupe's chart ignores, rejects or does not know are repo
     found.findings.flatMap(({ impact, subject }) => (impact === "same" ? [] : [`${impact} ${subject}`])),
     [
       "first value speaker.image.repository",
-      "ignored value frrk8s.enabled",
       "ignored value speaker.bgpDebounceTimeout",
       "ignored value controller.image",
       "ignored value speaker.image.tag",
@@ -103,6 +102,36 @@ test("a separately installed frr-k8s stays, with its sessions", (t) => {
     found.findings.filter(({ subject }) => subject === "BGP backend").map(({ impact }) => impact),
     ["same"],
   )
+})
+
+const announcing = (node: string): JsonObject => ({
+  ...frrConfiguration(`metallb-${node}`),
+  spec: { bgp: { routers: [{ prefixes: ["10.0.0.1/32"] }] } },
+})
+
+test("frr-k8s is replaced in one step only if each route has a second node", (t) => {
+  const installed = [...installedMetalLB({ values: {}, bgp: "frr-k8s" }), announcing("n1"), announcing("deleted")]
+  const found = check(...installed, announcing("n2"))
+  t.true(found.ready)
+  t.regex(
+    describeMigration(found),
+    /To go back:\n.* daemonset metallb-speaker .*\n.*minReadySeconds.*\n  helm rollback lb 2 /,
+  )
+  t.like(check(...installed), {
+    ready: false,
+    findings: [{ subject: "Route 10.0.0.1/32", command: "--set frrk8s.external=true" }],
+  })
+})
+
+test("a tool that renders the chart must not prune frr-k8s while it announces", (t) => {
+  const installed = installedMetalLB({ rendered: true, bgp: "frr-k8s" })
+  t.true(check(...installed).ready)
+  t.true(changes(...installed, announcing("n1"), announcing("n2")).includes("first frr-k8s"))
+})
+
+test("the manifests must name a frr-k8s in another namespace, or it would keep the sessions", (t) => {
+  const installed = installedMetalLB({ bgp: "frr-k8s", speaker: { args: ["--frrk8s-namespace=frr"] } })
+  t.true(changes(...installed).includes("first speaker flag --frrk8s-namespace=frr"))
 })
 
 test("the FRR sidecar and bgpextras stay if the release enables them", (t) => {

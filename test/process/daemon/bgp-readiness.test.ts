@@ -24,3 +24,16 @@ test("a router that is down delays readiness by 30 s", (t) => {
   t.truthy(at(29_000, ["router"]))
   t.is(at(30_000, ["router"]), undefined)
 })
+
+test("a speaker that cannot restore a session of frr-k8s halts the rollout", async (t) => {
+  let nowMs = 0
+  const takenOver = Promise.resolve(["192.0.2.1"])
+  const readiness = createBgpReadiness({ monotonicMs: () => (nowMs += 60_000) }, takenOver)
+  t.is(readiness.getWaitReason([]), "waiting for frr-k8s to close its BGP sessions")
+  await takenOver
+  t.is(
+    readiness.getWaitReason(["router", "dead"], [{ address: "192.0.2.1", state: "active" }]),
+    "waiting for the BGP sessions that frr-k8s had: 192.0.2.1",
+  )
+  t.is(readiness.getWaitReason(["dead"], [{ address: "192.0.2.1", state: "established" }]), undefined)
+})

@@ -17,7 +17,20 @@ test("the next backend starts only when FRR has closed its connection to the rou
   const frr = net.connect(port, "127.0.0.1")
   await once(frr, "connect")
 
-  const configuration = { spec: { bgp: { routers: [{ neighbors: [{ address: "127.0.0.1", port }] }] } } }
+  const configuration = {
+    spec: {
+      bgp: {
+        routers: [
+          {
+            neighbors: [
+              { address: "127.0.0.1", port },
+              { address: "192.0.2.1", port },
+            ],
+          },
+        ],
+      },
+    },
+  }
   const deleted = Promise.withResolvers<unknown>()
   const host = { desire: deleted.resolve, follow: () => ({ stop: () => undefined }) }
   const log = { ...memoryLog(), warn: (message: string) => void t.fail(message) }
@@ -26,5 +39,5 @@ test("the next backend starts only when FRR has closed its connection to the rou
   t.is(await deleted.promise, undefined)
   t.is(await Promise.race([takenOver, sleep(500, "waiting")]), "waiting")
   frr.end()
-  await takenOver
+  t.deepEqual(await takenOver, ["127.0.0.1"], "the other peer was down before")
 })

@@ -5,11 +5,7 @@ would delete every object of theirs. So those of this release are rendered again
 */}}
 {{- range $plural := list "bgpsessionstates" "frrconfigurations" "frrk8sconfigurations" "frrnodestates" }}
 {{- $found := lookup "apiextensions.k8s.io/v1" "CustomResourceDefinition" "" (printf "%s.frrk8s.metallb.io" $plural) }}
-{{- if $found }}
-{{- $annotations := $found.metadata.annotations | default dict }}
-{{- $releaseName := index $annotations "meta.helm.sh/release-name" }}
-{{- $releaseNamespace := index $annotations "meta.helm.sh/release-namespace" }}
-{{- if and (eq (toString $releaseName) $.Release.Name) (eq (toString $releaseNamespace) $.Release.Namespace) }}
+{{- if include "troupe.isOfRelease" (dict "root" $ "object" $found) }}
 ---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -19,6 +15,5 @@ metadata:
     helm.sh/resource-policy: keep
 spec:
   {{- toYaml $found.spec | nindent 2 }}
-{{- end }}
 {{- end }}
 {{- end }}

@@ -1,0 +1,29 @@
+import { spawn } from "node:child_process"
+import { readFileSync } from "node:fs"
+import { createInterface } from "node:readline"
+import type { DevCluster } from "../../../dev-cluster/cluster.ts"
+import { killAndWait } from "../../../dev-cluster/process.ts"
+import { systemNamespace } from "../../../lab/objects.ts"
+import { getRouterLogPath } from "../../../lab/router.ts"
+
+/** Returns BIRD's log lines for each time that it lost the last route to an address. Unlike polling, this misses no gap. */
+export const listRouteLosses = ({ layout }: DevCluster, ip: string): readonly string[] =>
+  readFileSync(getRouterLogPath(layout), "utf8")
+    .split("\n")
+    .filter((line) => line.includes(`removed [sole] ${ip}/`))
+
+/** Starts to watch the Pods. `stop` returns the most controllers of MetalLB that ran at one time. */
+export function watchControllers({ kubeconfig }: DevCluster): { stop(): Promise<number> } {
+  const row = '{.type} {.object.metadata.name} {.object.status.phase} {.object.spec.containers[0].image}{"\\n"}'
+  const watch = ["get", "pods", "--watch", "--output-watch-events", `--output=jsonpath=${row}`]
+  const kubectl = spawn("kubectl", [`--kubeconfig=${kubeconfig}`, "--namespace", systemNamespace, ...watch])
+  const running = new Set<string>()
+  let most = 0
+  createInterface(kubectl.stdout).on("line", (line) => {
+    const [event, name = "", phase, image = ""] = line.split(" ")
+    if (event !== "DELETED" && phase === "Running" && image.includes("metallb/controller")) running.add(name)
+    else running.delete(name)
+    most = Math.max(most, running.size)
+  })
+  return { stop: () => killAndWait(kubectl).then(() => most) }
+}
