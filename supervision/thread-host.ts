@@ -8,6 +8,7 @@ import type { ActorTreeNode } from "./introspection.ts"
 import type { ActorRuntime } from "./kernel.ts"
 import type { ActorRef } from "./reference.ts"
 import { type ThreadControl, ThreadPort, type ThreadEnvelope } from "./thread-port.ts"
+import { readThreadUsage } from "./thread-usage.ts"
 
 /** The data that a new worker thread receives from its parent, as Node's `workerData`. */
 export interface ThreadStartData {
@@ -33,8 +34,10 @@ export interface WorkerThreadSpec {
   readonly started: ResolvedChildSpec["started"]
 }
 
-/** The default timing of the check for a hung worker thread. A thread that ignores pings for four to six seconds is restarted. */
+/** The default timing of the check for a hung worker thread. A thread that ignores pings for about six seconds is restarted. */
 export const defaultWatchdog = { everyMs: 2_000, silentMs: 6_000 }
+/** A thread that gets no CPU has this many times as long. With the default, that is BGP's default hold time of 90 s. */
+const starvedFactor = 15
 /** The timeout for a new worker to call `serveThread`. */
 const loadMs = 30_000
 /** The timeout for `terminate`. A worker in a system call does not exit immediately. */
@@ -126,6 +129,11 @@ class ThreadHost {
   #reason: string | undefined
   #ended: Exit | undefined
   #silentMs = 0
+  /** The part of the silence in which the worker waited for a CPU. A restart would only cost more of it. */
+  #starvedMs = 0
+  #threadId: string | undefined
+  /** The worker's CPU time at the previous unanswered ping. */
+  #cpuMs: number | undefined
   #silentLimitMs = loadMs
   #cancelTimer: CancelFunction | undefined
   #cancelTerminateTimeout: CancelFunction | undefined
@@ -181,7 +189,8 @@ class ThreadHost {
     this.#kernel.threads.set(cell.location, link)
     cell.mailbox.drain((message) => link.send(cell.ref(), message, false))
     worker.on("message", (batch: readonly ThreadEnvelope[]) => {
-      this.#silentMs = 0
+      this.#silentMs = this.#starvedMs = 0
+      this.#cpuMs = undefined
       link.receiveBatch(batch)
     })
     worker.on("messageerror", (error) =>
@@ -271,6 +280,7 @@ class ThreadHost {
     switch (message.kind) {
       case "hello":
         this.#isLoaded = true
+        this.#threadId = message.threadId
         if (this.#reason !== undefined) void this.#worker?.terminate()
         this.#silentLimitMs = this.#thread.liveness.silentMs
         return
@@ -308,12 +318,23 @@ class ThreadHost {
     const nextMs = Math.round(nowMs / everyMs + 1) * everyMs
     this.link?.control({ kind: "ping" })
     this.#cancelTimer = timers.after(nextMs - nowMs, () => {
+      if (this.#silentMs > 0) this.#countStarvation(everyMs)
       this.#silentMs += everyMs
-      if (this.#silentMs < this.#silentLimitMs) return this.#ping()
+      const hungMs = Math.max(this.#silentMs - this.#starvedMs, this.#silentMs / starvedFactor)
+      if (hungMs < this.#silentLimitMs) return this.#ping()
       this.terminate(
         `the worker thread "${this.#thread.id}" was terminated because it did not respond for ${this.#silentMs} ms`,
       )
     })
+  }
+
+  /** A hung worker sleeps or spins. One that is active without using the CPU is starved. */
+  #countStarvation(intervalMs: number): void {
+    const usage = this.#threadId === undefined ? undefined : readThreadUsage(this.#threadId)
+    if (usage === undefined) return
+    const usedMs = usage.cpuMs - (this.#cpuMs ?? usage.cpuMs)
+    this.#cpuMs = usage.cpuMs
+    if (usage.isActive) this.#starvedMs += Math.max(0, intervalMs - usedMs)
   }
 
   #finish(fallback: string): void {

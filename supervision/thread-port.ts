@@ -32,7 +32,7 @@ export type ThreadEnvelope =
   | ThreadControl
 /** Lifecycle messages between a worker and its parent thread. */
 export type ThreadControl =
-  | { readonly kind: "hello" }
+  | { readonly kind: "hello"; readonly threadId?: string | undefined }
   | { readonly kind: "ready" }
   | { readonly kind: "ping" }
   | { readonly kind: "pong"; readonly counted: ThreadCounters }

@@ -6,6 +6,7 @@ import { ChildSupervisor } from "./family.ts"
 import { ActorRuntime } from "./kernel.ts"
 import type { ThreadStartData } from "./thread-host.ts"
 import { type ThreadControl, ThreadPort, type ThreadEnvelope } from "./thread-port.ts"
+import { readThreadId } from "./thread-usage.ts"
 import type { Environment } from "./environment.ts"
 
 export interface ThreadOptions<Config> {
@@ -57,7 +58,7 @@ export function serveThread<Config, State, Message>(
   })
   kernel.uplink = { link, rootPath: path }
   port.on("message", (batch: readonly ThreadEnvelope[]) => link.receiveBatch(batch))
-  link.control({ kind: "hello" })
+  link.control({ kind: "hello", threadId: readThreadId() })
   const family = new ChildSupervisor(kernel.guardian)
   kernel.guardian.family = family
   const root = family.add({ ...spec, ready: () => link.control({ kind: "ready" }) })

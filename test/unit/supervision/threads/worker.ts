@@ -13,7 +13,7 @@ export type WorkerMessage =
   | { readonly kind: "get"; readonly replyTo: ActorRef<number> }
   | { readonly kind: "never"; readonly replyTo: ActorRef<number> }
   | { readonly kind: "throw" | "exit" | "hang" | "late-throw" | "late-reject" | "stop" | "child-throw" }
-  | { readonly kind: "block"; readonly ms: number }
+  | { readonly kind: "block" | "compute"; readonly ms: number }
   | { readonly kind: "relay"; readonly to: ActorRef<string>; readonly text: string }
   | { readonly kind: "ask"; readonly to: ActorRef<WorkerMessage>; readonly replyTo: ActorRef<string> }
   | { readonly kind: "watch"; readonly target: ActorRef<never>; readonly notify: ActorRef<string> }
@@ -27,6 +27,8 @@ const child: Actor<undefined, number, WorkerMessage> = {
     return message.kind === "add" ? state + message.by : state
   },
 }
+
+const sumCpuMs = ({ user, system }: NodeJS.CpuUsage) => (user + system) / 1000
 
 function spin(ms: number): void {
   const endMs = performance.now() + ms
@@ -61,6 +63,9 @@ const root: Actor<WorkerConfig, { sum: number; slow: boolean }, WorkerMessage> =
         return state
       case "block":
         spin(message.ms)
+        return state
+      case "compute":
+        for (const start = process.cpuUsage(); sumCpuMs(process.cpuUsage(start)) < message.ms; );
         return state
       case "late-throw":
         setTimeout(() => {

@@ -1,0 +1,34 @@
+import fs from "node:fs"
+import path from "node:path"
+
+/** What Linux knows about a thread of this process. */
+export interface ThreadUsage {
+  /** False while it sleeps. True while it runs, or waits for a CPU or for a page from disk. */
+  readonly isActive: boolean
+  readonly cpuMs: number
+}
+
+/** USER_HZ is 100 on amd64 and arm64. */
+const tickMs = 10
+
+/** Returns the kernel's ID of the calling thread, or undefined without /proc. */
+export function readThreadId(): string | undefined {
+  try {
+    return path.basename(fs.readlinkSync("/proc/thread-self"))
+  } catch {
+    return undefined
+  }
+}
+
+/** Returns undefined if the thread has ended. */
+export function readThreadUsage(threadId: string): ThreadUsage | undefined {
+  try {
+    const stat = fs.readFileSync(`/proc/self/task/${threadId}/stat`, "latin1")
+    // See proc_pid_stat(5). The name in parentheses may contain spaces.
+    const [state, ...fields] = stat.slice(stat.lastIndexOf(")") + 2).split(" ")
+    const [userTicks, systemTicks] = [Number(fields[10]), Number(fields[11])]
+    return { isActive: state === "R" || state === "D", cpuMs: (userTicks + systemTicks) * tickMs }
+  } catch {
+    return undefined
+  }
+}
