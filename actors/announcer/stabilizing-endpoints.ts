@@ -1,5 +1,10 @@
-import type { ServiceEndpoints } from "../../config/objects.ts"
-import { isEndpointReady, listEndpointNodes, listServingEndpoints } from "../../decisions/announcement/endpoints.ts"
+import type { EndpointSliceEntry, ServiceEndpoints } from "../../config/objects.ts"
+import {
+  canServe,
+  isEndpointReady,
+  listEndpointNodes,
+  listServingEndpoints,
+} from "../../decisions/announcement/endpoints.ts"
 
 /**
  * How long a node that gains its first endpoint waits before it may take over the Service's address, if other nodes can
@@ -8,7 +13,7 @@ import { isEndpointReady, listEndpointNodes, listServingEndpoints } from "../../
 const delayMs = 3_000
 /**
  * How long a node with a new endpoint waits for kube-proxy before it may announce the Service.
- * Applies only if all older endpoints are terminating, and so may soon stop serving.
+ * Applies if an older endpoint is terminating, and so may soon stop serving.
  */
 const shortDelayMs = 1_000
 
@@ -40,7 +45,7 @@ export function selectStableEndpoints(
   const established = listServingEndpoints(allEndpoints).filter(({ nodeName = "" }) => known.has(nodeName))
   if (established.length === 0) return { counted: allEndpoints }
   // With `externalTrafficPolicy: Local`, a node drops requests until kube-proxy has synced its new endpoint.
-  const waitMs = established.some(isEndpointReady) ? delayMs : shortDelayMs
+  const waitMs = established.every(isEndpointReady) ? delayMs : shortDelayMs
   // The delay is the same on every speaker, so all still elect the same node.
   const sinceMs = new Map(
     [...listEndpointNodes(listServingEndpoints(allEndpoints)).difference(known)]
@@ -48,10 +53,14 @@ export function selectStableEndpoints(
       .filter(([, atMs]) => nowMs < atMs + waitMs),
   )
   if (sinceMs.size === 0) return { counted: allEndpoints }
+  // A node whose Pod starts to terminate keeps its rank until the wait ends, so that the address moves only once.
+  const wasReady = listEndpointNodes(listServingEndpoints(previousResult.counted).filter(isEndpointReady))
+  const keepRank = (endpoint: EndpointSliceEntry): EndpointSliceEntry =>
+    canServe(endpoint) && wasReady.has(endpoint.nodeName ?? "") ? { ...endpoint, ready: true } : endpoint
   return {
     counted: {
       ...allEndpoints,
-      endpoints: allEndpoints.endpoints.filter(({ nodeName = "" }) => !sinceMs.has(nodeName)),
+      endpoints: allEndpoints.endpoints.filter(({ nodeName = "" }) => !sinceMs.has(nodeName)).map(keepRank),
       waitingNodes: [...sinceMs.keys()],
     },
     stabilizing: { all: allEndpoints, sinceMs, dueMs: Math.min(...sinceMs.values()) + waitMs },

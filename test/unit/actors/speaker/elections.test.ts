@@ -107,6 +107,21 @@ for (const [family, addressOf] of Object.entries(families)) {
     t.deepEqual([speaker.answering(address), speaker.advertising()], [[second], [second]])
   })
 
+  test(`${family}: in a rolling update, the address visits no other old Pod, and returns to no terminating one`, async (t) => {
+    const speaker = await ring("troupe", (cluster) => {
+      cluster.putEndpoints(endpointsOn("a", [second, third]))
+      put(cluster, "a", address, local)
+    })
+    const roll = async (ready: readonly string[], ending: readonly string[], thenMs: number) => {
+      await speaker.change((cluster) => cluster.putEndpoints(endpointsOn("a", ready, ending)), thenMs)
+      return speaker.answering(address)
+    }
+    t.deepEqual(await roll([first, third], [second], 900), [second])
+    t.deepEqual(await roll([first, third], [second], 100), [first])
+    t.deepEqual(await roll([third], [first], 100), [third])
+    t.deepEqual(await roll([second, third], [first], 100), [third])
+  })
+
   test(`${family}: MetalLB's rules stay in force in a mixed ring`, async (t) => {
     t.deepEqual((await ring("mixed", disjoint)).answering(address), [first, second].sort())
     const speaker = await ring("mixed", terminating)
