@@ -77,6 +77,8 @@ const scanEveryMs = 10_000
 const scanMsPerInterface = 250
 /** The minimum time between two scans of the interfaces. When many Pods start together, one scan covers many link events. */
 const scanPauseMs = 50
+/** Duplicate address detection takes up to 2 s by default. It follows a flap of the link, and must move no address. */
+const ndpGraceMs = 4000
 const reportPauseMs = 1000
 const maxSubscribers = 16
 
@@ -326,7 +328,10 @@ function scan(state: Layer2State, mode: "changes-only" | "resync", context: Self
   const answering = new Map<string, ActiveInterface>()
   for (const { link, use, downSinceMs } of wanted) {
     const child = state.answering.get(link.name)?.child ?? spawn(state, link.name, context)
-    answering.set(link.name, { child, link, arp: use.arp, ndp: use.ndp, downSinceMs })
+    const ndpDueMs = use.ndp ? undefined : getNdpDueMs(state.answering.get(link.name), scannedMs)
+    if (ndpDueMs !== undefined)
+      context.timers.set(`ndp ${link.name}`, ndpDueMs - scannedMs + 1, { kind: "links-changed" })
+    answering.set(link.name, { child, link, arp: use.arp, ndp: use.ndp, downSinceMs, ndpDueMs })
   }
   const present = classified.filter(({ use }) => use.isPresent).map(({ link }) => link.name)
   const down = classified
@@ -370,6 +375,11 @@ function bridgeFlap(
   if (link.up || before?.link.index !== link.index || livenessConfig?.liveness !== true) return { link }
   const { downSinceMs = nowMs } = before
   return nowMs - downSinceMs < livenessConfig.detectionMs ? { link: before.link, downSinceMs } : { link }
+}
+
+function getNdpDueMs(before: ActiveInterface | undefined, nowMs: number): number | undefined {
+  const dueMs = before?.ndp === true ? nowMs + ndpGraceMs : before?.ndpDueMs
+  return dueMs !== undefined && nowMs < dueMs ? dueMs : undefined
 }
 
 function spawn(

@@ -112,6 +112,7 @@ class LivenessState implements SegmentEnvironment {
   #hasAnsweringChanged = false
   #isFlushQueued = false
   #isStopped = false
+  readonly #onHandedOver = (ip: Ip) => this.#runSupervised(() => this.#segment.onHandedOver(ip))
 
   constructor(config: LivenessActorConfig, context: ActorContext<LivenessMessage>) {
     this.#config = config
@@ -121,6 +122,7 @@ class LivenessState implements SegmentEnvironment {
       session: random.u32(),
       clockOffsetMs: clock.wallMs() - clock.monotonicMs(),
     })
+    config.resources.handoverListeners.add(this.#onHandedOver)
     config.activity.onStandIn = (ip, mac) =>
       this.#runSupervised(() => {
         this.#segment.onRequest(ip, mac)
@@ -180,6 +182,7 @@ class LivenessState implements SegmentEnvironment {
 
   stop(): void {
     this.#isStopped = true
+    this.#config.resources.handoverListeners.delete(this.#onHandedOver)
     this.#config.activity.onStandIn = undefined
     this.#timer?.cancel()
     this.#sockets?.close()
@@ -290,6 +293,8 @@ class LivenessState implements SegmentEnvironment {
   }
 
   report(event: LivenessEvent): void {
+    if (event.kind === "handed-over" && event.mac !== undefined)
+      for (const listener of this.#config.resources.handoverListeners) listener(event.ip)
     this.#events.push(event)
     this.#scheduleFlush()
   }

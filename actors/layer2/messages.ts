@@ -121,7 +121,7 @@ export interface Layer2Report {
   readonly macs?: readonly string[]
   /** The subnets of the interfaces that can currently answer ARP or NDP. */
   readonly subnets?: NodeMetaSubnets
-  /** The interfaces that are down, and their subnets. Omits subnets that a working interface also has. Absent if all are up. */
+  /** The interfaces that are down, and the subnets on which none can answer, also for lack of NDP. Absent if there are none. */
   readonly down?: { readonly interfaces: readonly string[]; readonly subnets: NodeMetaSubnets["list"] }
   /**
    * True if the report's ARP and NDP counters list only the addresses whose counts have changed since the last report.

@@ -33,6 +33,8 @@ export class SharedLayer2Resources {
   flapping: ReadonlySet<string> = new Set()
   /** True once the kernel has denied a packet socket, because the process lacks NET_RAW. */
   isDenied = false
+  /** One callback per monitored interface. Each is called when any interface has seen an address's successor. */
+  readonly handoverListeners = new Set<(ip: Ip) => void>()
   readonly #clock: Environment["clock"]
   readonly #maxPacketsPerSecond: number | undefined
   /** A rate limiter for each switch port, keyed by interface MAC. VLAN interfaces share their parent's MAC and switch port. */

@@ -4,6 +4,7 @@ import { memoize } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import type { Ip } from "../../protocols/ip.ts"
+import { parsePrefix } from "../../protocols/prefix.ts"
 import { includesInterface } from "./answers.ts"
 import type { NodeHeartbeatReport, Layer2Address, Layer2Report } from "./messages.ts"
 import type { ActiveInterface, Layer2State } from "./state.ts"
@@ -30,16 +31,21 @@ export const summarizeLinks = (state: Layer2State): NetworkInterfacesSummary =>
     interfaces: state.present,
     masters: state.masters.size > 0 ? state.masters : undefined,
     macs: state.macs,
-    down: state.down.length > 0 ? describeDownLinks(state) : undefined,
+    down: describeDownLinks(state),
     subnets: collectSubnets(state.answering.values().map(({ link }) => link)),
   })
 
-function describeDownLinks({ down, answering }: Layer2State): NonNullable<Layer2Report["down"]> {
-  const up = new Set(collectSubnets(answering.values().map(({ link }) => link)).list.map(({ prefix }) => prefix))
-  return {
-    interfaces: down.map(({ name }) => name),
-    subnets: collectSubnets(down).list.filter(({ prefix }) => !up.has(prefix)),
+function describeDownLinks({ down, answering }: Layer2State): Layer2Report["down"] {
+  const lost = [...collectSubnets(down).list]
+  const up = new Set<string>()
+  for (const { link, ndp, ndpDueMs } of answering.values()) {
+    const lacksNdp = !ndp && ndpDueMs === undefined
+    for (const subnet of getLinkSubnets(link))
+      if (lacksNdp && parsePrefix(subnet.prefix)?.family === "ipv6") lost.push(subnet)
+      else up.add(subnet.prefix)
   }
+  const subnets = lost.filter(({ prefix }) => !up.has(prefix))
+  return down.length + subnets.length === 0 ? undefined : { interfaces: down.map(({ name }) => name), subnets }
 }
 
 /** Returns a copy of `resultsByInterface` that has the latest heartbeat results from one network interface. */

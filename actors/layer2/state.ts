@@ -27,6 +27,8 @@ export interface ActiveInterface {
   readonly ndp: boolean
   /** When the link went down. `link` is then its last working state. */
   readonly downSinceMs?: number | undefined
+  /** Set for a few seconds after NDP was lost: the time until which duplicate address detection may restore it. */
+  readonly ndpDueMs?: number | undefined
 }
 
 /** The state of the root actor of the layer 2 thread. */

@@ -135,6 +135,14 @@ export class SegmentLiveness {
     if (this.#ownership.standIn.onRequest(ip, mac)) this.#ownership.evaluateAll()
   }
 
+  /** Ends a handover that another interface has confirmed. No announcement crosses a CNI's tunnel or bridge. */
+  onHandedOver(ip: Ip): void {
+    const { table } = this.#ownership
+    // On a segment of the address that has other speakers, one of them has yet to take over.
+    if (this.#detector.responsive.length > 0 && this.#context.host.isOnLink(ip)) return
+    if (table.getState(ip) === "handing-over") table.set(ip, undefined)
+  }
+
   /** It is not called for a probe that times out. */
   onPortProbe(name: string, result: PortProbeResult): void {
     this.#detector.onPortProbe(name, result)

@@ -150,10 +150,9 @@ export function findLiveExclusion(node: string, context: ElectionContext): Exclu
 
 function hasLostLink(node: string, { ips, advertisements, view }: ElectionContext): boolean {
   const down = view.downLinks?.get(node)
-  return (
-    down !== undefined &&
-    isLinkDown(ips[0], mergeInterfaces(advertisements.filter(({ nodes }) => nodes.has(node))), down)
-  )
+  if (down === undefined) return false
+  const interfaces = mergeInterfaces(advertisements.filter(({ nodes }) => nodes.has(node)))
+  return ips.some((ip) => isLinkDown(ip, interfaces, down))
 }
 
 function findNodeExclusion(node: string, context: ElectionContext): ExclusionReason | undefined {
@@ -196,7 +195,7 @@ export function describeExclusion(reason: ExclusionReason): string {
     case "address-of-other-node":
       return "the Service's address is another node's own IP address"
     case "link-down":
-      return "the node's link to the network of the Service's address is down"
+      return "the node's link to the network of the Service's address is down, or has no usable IPv6 link-local address"
     case "drain-unsupported":
       return "the node's speaker does not support `troupe drain`, and another node is being drained"
     case "network-unavailable":
