@@ -55,6 +55,8 @@ interface GossipState {
   readonly subscriber: ActorRef<Members> | undefined
   /** When the gossip member list was last published to `subscriber`, on the monotonic clock. */
   readonly publishedMs: number
+  /** See `Members`. */
+  readonly isJoining: boolean
   readonly leaveWaiters: readonly ActorRef<{ readonly kind: "left" }>[]
   /** The pending requests to check whether a member responds, by ID. */
   readonly verifying: ReadonlyMap<string, VerifyRequest>
@@ -218,6 +220,7 @@ async function initialize(config: ResolvedGossipConfig, context: Gossip): Promis
     keySubscriber: undefined,
     subscriber: undefined,
     publishedMs: Number.NEGATIVE_INFINITY,
+    isJoining: true,
     leaveWaiters: [],
     verifying: new Map(),
     lastVerifyId: 0,
@@ -320,7 +323,7 @@ function perform(state: GossipState, effect: SwimEffect, context: Gossip): Gossi
       return state
     case "join-ended":
       logJoin(effect, context)
-      return state
+      return state.isJoining ? schedulePublish({ ...state, isJoining: false }, context) : state
     case "members-changed":
       // Nothing to do here. The caller publishes the gossip member list once per batch of membership changes.
       return state
@@ -390,7 +393,8 @@ function schedulePublish(state: GossipState, context: Gossip): GossipState {
 }
 
 function publishMembers(state: GossipState, context: Gossip): GossipState {
-  if (state.subscriber) context.send(state.subscriber, { kind: "members", members: listMembers(state.machine) })
+  const { subscriber, machine, isJoining } = state
+  if (subscriber) context.send(subscriber, { kind: "members", members: listMembers(machine), isJoining })
   context.timers.cancel("publish-members")
   return { ...state, publishedMs: context.environment.clock.monotonicMs() }
 }

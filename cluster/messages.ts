@@ -79,6 +79,8 @@ export interface GossipCounters {
 export interface Members {
   readonly kind: "members"
   readonly members: readonly Member[]
+  /** True until each peer has answered the first attempt to join it, or that attempt has failed. */
+  readonly isJoining?: boolean
 }
 
 /** A member of the gossip cluster. */

@@ -12,10 +12,10 @@ const types = {
   lastResort: 6,
   missingInterfaces: 7,
 } as const
-/** The index of a reason is its code on the wire, so add new ones at the end. */
-const lastResortReasons = ["not-ready", "warming-up", "kube-proxy-down", "hold-down"] as const
+/** The index of a reason is its code on the wire, so add new ones at the end. Code 2 is retired. */
+const lastResortReasons = ["not-ready", "warming-up", undefined, "hold-down"] as const
 /** Why a speaker reports its own node as last resort (`decisions/announcement/last-resort.ts`). */
-export type ReportedLastResort = (typeof lastResortReasons)[number]
+export type ReportedLastResort = NonNullable<(typeof lastResortReasons)[number]>
 const flags = { drained: 1, isLivenessOff: 2, isRestarting: 4 } as const
 /** Each section of the gossip metadata starts with a type byte and a two-byte big-endian length. */
 const headBytes = 3
@@ -243,7 +243,7 @@ export interface DownLinks {
    * (`hashInterfaceName`).
    */
   readonly interfaces: readonly number[]
-  /** The subnets that the node reaches only through links that are down. */
+  /** The subnets that the node reaches only through links that are down or, for IPv6, cannot answer NDP. */
   readonly subnets: readonly NodeMetaSubnet[]
 }
 

@@ -14,7 +14,7 @@ export function listLastResorts({ announced: { layer2, verdicts }, nodes }: Diag
       if (reason === undefined) return []
       const condition = reason === "not-ready" ? nodes.get(node)?.notReady : undefined
       const text = `${node} is the last resort because ${describeLastResort(reason)}${condition ? ` (${condition})` : ""}`
-      return { node, text, isFault: reason === "not-ready" || reason === "kube-proxy-down" }
+      return { node, text, isFault: reason === "not-ready" }
     })
     .sort((a, b) => Number(b.isFault) - Number(a.isFault))
     .slice(0, maxListed)

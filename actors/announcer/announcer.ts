@@ -23,6 +23,7 @@ import { collectAnnouncements, storeEndpoints, withNode, pruneDeleted } from "./
 import { describeJoinBlocker } from "./joining.ts"
 import { recordIpFailoverEvent, withLayer2Report } from "./layer2-table.ts"
 import {
+  awaitsFirstReply,
   receiveMembers,
   type GossipMembership,
   endDiscovery,
@@ -184,9 +185,12 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Actor
       return
     case "members": {
       const { membership, speakerAddresses } = state.members
-      return onMembership(state, receiveMembers(membership, message.members, speakerAddresses), context)
+      const current = { ...membership, isJoining: message.isJoining }
+      return onMembership(state, receiveMembers(current, message.members, speakerAddresses), context)
     }
     case "settle":
+      if (message.retries > 0 && awaitsFirstReply(state.members, cache.nodes, config.nodeName))
+        return context.timers.set("settle", settleRetryMs, { kind: "settle", retries: message.retries - 1 })
       return onMembership(state, endDiscovery(state.members.membership), context)
     case "joining-due":
       return logJoinBlocker(state, message.lastLogged, context)
@@ -339,14 +343,14 @@ function onSpeakerPods(
 }
 
 /**
- * Joins the gossip cluster once this speaker has listed all Services and has a valid configuration. Joining earlier would drop
- * traffic: as soon as this node joins, other speakers stop announcing the addresses for which it wins the election.
+ * Joins the gossip cluster once this speaker has all Services, a valid configuration and a layer 2 thread. Joining earlier would
+ * drop traffic: as soon as this node joins, other speakers stop announcing the addresses for which it wins the election.
  */
 function joinWhenReady(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const { config, members } = state
   const { speakerAddresses, joined, membership } = members
   if (config.gossip === undefined || speakerAddresses === undefined || speakerAddresses === joined) return
-  if (joined === undefined && !canDecide(state)) return
+  if (joined === undefined && (!canDecide(state) || state.layer2.report === undefined)) return
   state.members = { ...members, joined: speakerAddresses }
   // The others must not see a last-resort node without its reason.
   publishNodeMeta(state, context)
@@ -374,9 +378,13 @@ function logJoinBlocker(
 
 /** How long elections wait for a complete member list after gossip starts. */
 const memberListTimeoutMs = 2_000
+/** A speaker that has had no reply waits up to 10 s longer. */
+const settleRetries = 20
+const settleRetryMs = 500
 
 function scheduleAcceptMembers({ members }: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
-  if (members.joined !== undefined) context.timers.set("settle", memberListTimeoutMs, { kind: "settle" })
+  if (members.joined !== undefined)
+    context.timers.set("settle", memberListTimeoutMs, { kind: "settle", retries: settleRetries })
 }
 
 function onMembership(

@@ -1,5 +1,6 @@
 import type { SpeakerConfiguration } from "./configuration.ts"
 import type { AnnouncerCache } from "./cache.ts"
+import type { Layer2TableState } from "./layer2-table.ts"
 import type { KnownMembers } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
@@ -7,6 +8,7 @@ interface JoinState {
   readonly config: Pick<AnnouncerConfig, "gossip">
   readonly cache: Pick<AnnouncerCache, "isSynced" | "connection">
   readonly configuration: Pick<SpeakerConfiguration, "snapshot">
+  readonly layer2: Pick<Layer2TableState, "report">
   readonly members: Pick<KnownMembers, "speakerAddresses" | "membership">
 }
 
@@ -16,7 +18,7 @@ const maxNamed = 5
  * Describes why this speaker has not joined the other speakers in gossip yet. The text is a clause that can follow
  * "because". Returns undefined if the speaker has joined, or if gossip is off.
  */
-export function describeJoinBlocker({ config, cache, configuration, members }: JoinState): string | undefined {
+export function describeJoinBlocker({ config, cache, configuration, layer2, members }: JoinState): string | undefined {
   const { speakerAddresses, membership } = members
   if (config.gossip === undefined) return undefined
   if (!cache.isSynced || speakerAddresses === undefined) {
@@ -31,6 +33,7 @@ export function describeJoinBlocker({ config, cache, configuration, members }: J
   const joined = new Set(membership.received.map(({ address }) => address))
   const silent = speakerAddresses.filter((address) => !joined.has(address))
   if (silent.length === 0) return undefined
+  if (layer2.report === undefined) return "the thread that answers ARP and NDP has not started"
   const more = silent.length > maxNamed ? [`${silent.length - maxNamed} more`] : []
   return `no gossip reply has arrived from the speakers at ${[...silent.slice(0, maxNamed), ...more].join(", ")}`
 }

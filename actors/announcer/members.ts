@@ -3,6 +3,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { SegmentMember as WireMember } from "../../cluster/liveness/state.ts"
 import type { Member } from "../../cluster/messages.ts"
 import type { DownLinks, NodeMeta } from "../../cluster/node-meta.ts"
+import { hasNotReadyTaint } from "../../config/node-taints.ts"
 import type { ParsedNode } from "../../config/objects.ts"
 import type { Layer2Event } from "../layer2/messages.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
@@ -30,6 +31,8 @@ export interface GossipMembership {
   readonly received?: readonly Member[]
   /** False while a newly started speaker waits for gossip to discover the other speakers. */
   readonly hasDiscoveryEnded: boolean
+  /** True while gossip's first attempt to join the other speakers has no result. */
+  readonly isJoining?: boolean | undefined
 }
 
 export const initialMembership: GossipMembership = {
@@ -68,6 +71,20 @@ export function receiveMembers(
   if (!current.hasDiscoveryEnded && !listsAllSpeakers(latestMembers, current.speakers, expectedSpeakerPodIps))
     return next
   return endDiscovery(next)
+}
+
+/**
+ * Returns true if this speaker is alone only because the speakers on Ready nodes have not replied yet.
+ * On a slow node that takes many seconds, and an election would give it every address.
+ */
+export function awaitsFirstReply(
+  { membership, speakerAddresses = [] }: KnownMembers,
+  nodes: ReadonlyMap<string, ParsedNode>,
+  nodeName: string,
+): boolean {
+  if (membership.isJoining !== true || membership.received?.length !== 1) return false
+  const hasSpeaker = ({ internalIPs }: ParsedNode) => internalIPs.some((ip) => speakerAddresses.includes(ip))
+  return nodes.values().some((node) => node.name !== nodeName && !hasNotReadyTaint(node) && hasSpeaker(node))
 }
 
 /** Elections then use the speakers found so far. */

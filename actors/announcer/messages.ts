@@ -81,6 +81,8 @@ export interface SpeakerStatus extends PeersStatus {
   readonly ineligibleReason?: IneligibleReason
   /** Why this node announces only what no other node can. Absent if it ranks as usual. */
   readonly lastResort?: LastResortReason
+  /** False once kube-proxy has failed its health check for a minute. Absent if it has never passed it. */
+  readonly kubeProxyUp?: boolean
   readonly connection?: { readonly connected: boolean; readonly reason: string }
   readonly configuration: ConfigurationStatus
   readonly gossip: "off" | "unknown" | GossipStatus
@@ -183,6 +185,7 @@ export interface SpeakerMetrics extends PeersStatus {
   /** The reason why this node may not announce. Absent if it is eligible. */
   readonly ineligibleReason?: IneligibleReason
   readonly lastResort?: LastResortReason
+  readonly isKubeProxyUp?: boolean
   /** Handovers that the successor confirmed, and those that timed out. */
   readonly handovers: { readonly confirmed: number; readonly timeout: number }
   readonly layer2: Pick<Layer2Report, "requestsReceived" | "responsesSent" | "gratuitousSent" | "dropped" | "liveness">

@@ -30,12 +30,18 @@ export function startHealthChecks({ healthChecks }: AnnouncerConfig, { timers }:
 
 /** Returns why the checks make this node the last resort. */
 export function findHealthProblem(health: NodeHealth): ReportedLastResort | undefined {
-  const { awaitsReady, roundsLeft, proxyMisses = 0 } = health
+  const { awaitsReady, roundsLeft } = health
   if (awaitsReady) return "not-ready"
   if (roundsLeft > 0) return "warming-up"
-  if (proxyMisses > maxProxyMisses) return "kube-proxy-down"
   return health.isHeldDown === true ? "hold-down" : undefined
 }
+
+/**
+ * Returns false once kube-proxy has failed its health check for a minute, and undefined if it has never passed it.
+ * This moves no address: its rules outlive it, and a CNI may have replaced it.
+ */
+export const isKubeProxyUp = ({ proxyMisses }: NodeHealth): boolean | undefined =>
+  proxyMisses === undefined ? undefined : proxyMisses <= maxProxyMisses
 
 /** Ends the wait for the Node to become Ready, and then starts the warm-up. Call it after the first sync and Node updates. */
 export function checkOwnNode(state: HealthState, context: Context): void {

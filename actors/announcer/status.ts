@@ -21,6 +21,7 @@ import type {
   StatusQuery,
   WitnessStatus,
 } from "./messages.ts"
+import { isKubeProxyUp } from "./node-health.ts"
 import { listAnnounced, listUnannounced, sampleMembers } from "./outages.ts"
 import type { AnnouncerState } from "./state.ts"
 
@@ -32,6 +33,7 @@ export function buildSpeakerStatus(state: AnnouncerState, bgp: PeersStatus, quer
     synced: cache.isSynced,
     ineligibleReason: findOwnIneligibleReason(state),
     lastResort: findOwnLastResort(state),
+    kubeProxyUp: isKubeProxyUp(state.health),
     connection: cache.connection,
     configuration: {
       loaded: configuration.snapshot !== undefined,
@@ -177,6 +179,7 @@ export function collectSpeakerMetrics(state: AnnouncerState, bgp: PeersStatus): 
     members: sampleMembers(state.members, config.nodeName),
     ineligibleReason: findOwnIneligibleReason(state),
     lastResort: findOwnLastResort(state),
+    isKubeProxyUp: isKubeProxyUp(state.health),
     handovers: { ...drain.handoverCounts },
     layer2: omitUndefined({ requestsReceived, responsesSent, gratuitousSent, dropped, liveness }),
     policies: buildPoliciesStatus(state),

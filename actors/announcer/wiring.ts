@@ -54,7 +54,7 @@ type InternalMessage =
   /** A timer message: kube-proxy has had time to sync a Service's new endpoints, so layer 2 elections can now use them. */
   | { readonly kind: "endpoints-due"; readonly key: ServiceKey }
   /** Ends the wait for gossip to discover all speakers. */
-  | { readonly kind: "settle" }
+  | { readonly kind: "settle"; readonly retries: number }
   /** The timer for logging why this node has not joined gossip yet. `lastLogged` prevents logging the same reason again. */
   | { readonly kind: "joining-due"; readonly lastLogged?: string }
   | { readonly kind: "evaluate-due" | "flush" | "check-versions" | "claims-due" | "reports-due" | "gateways-due" }

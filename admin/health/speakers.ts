@@ -1,6 +1,5 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { describeLastResort } from "../../decisions/announcement/last-resort.ts"
 import { describeIneligible } from "../../decisions/announcement/node-eligibility.ts"
 import type { HealthFinding } from "../../diagnosis/health-finding.ts"
 import type { NodeSession } from "../../diagnosis/input.ts"
@@ -98,6 +97,15 @@ export const listLostMembers = ({ gossip }: SpeakerStatus): readonly string[] =>
     ? []
     : gossip.members.flatMap(({ name, state }) => (state === "alive" || state === "left" ? [] : name))
 
+function checkKubeProxy(statuses: readonly SpeakerStatus[]): readonly HealthFinding[] {
+  const nodes = statuses.flatMap(({ node, kubeProxyUp }) => (kubeProxyUp === false ? node : []))
+  // If no node has kube-proxy, the CNI has replaced it.
+  if (nodes.length === 0 || !statuses.some(({ kubeProxyUp }) => kubeProxyUp)) return []
+  const message = `${formatList(nodes)}: kube-proxy has failed its health check for a minute`
+  const fix = [{ text: "Show kube-proxy's Pods", run: "kubectl -n kube-system get pods -o wide" }]
+  return [{ kind: "kube-proxy-down", result: "warning", message, nodes, fix }]
+}
+
 /** Reports what only the speakers know. It says nothing more about the nodes in `down`, which have a finding already. */
 export function checkSpeakers(
   { statuses, silent, isForbidden = false }: SpeakerAnswers,
@@ -109,6 +117,7 @@ export function checkSpeakers(
         listFaults(status, down.size > 0).map(([kind, text]) => ({ node: status.node, kind, text })),
       ),
     ),
+    ...checkKubeProxy(statuses),
   ]
   const partitions = findGossipPartitions(statuses)
   if (partitions.length > 0)
@@ -197,7 +206,6 @@ function listFaults(status: SpeakerStatus, isAnyDown: boolean): readonly (readon
   const hasPeers = typeof status.gossip !== "string" && status.gossip.speakers.length > 1
   if (missingToJoin !== undefined && !(isAnyDown && hasPeers))
     faults.push(["gossip-cut", `the speaker has not joined the gossip cluster yet because ${missingToJoin}`])
-  if (status.lastResort === "kube-proxy-down") faults.push(["kube-proxy-down", describeLastResort(status.lastResort)])
   if (status.lacksNetRaw && status.counts.layer2 > 0)
     faults.push(["no-net-raw", "the speaker cannot answer ARP or NDP, because it lacks the capability NET_RAW"])
   if (problem !== undefined) faults.push(["frr-not-applied", `FRR has not applied the configuration (${problem})`])

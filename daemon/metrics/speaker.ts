@@ -102,6 +102,12 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
     ["reason"],
     metrics.lastResort === undefined ? [] : [[[metrics.lastResort], 1]],
   )
+  exporter.gauge(
+    "troupe_kube_proxy_up",
+    "0 once kube-proxy on this node has failed its health check for a minute, otherwise 1. Absent if it has never passed it",
+    [],
+    metrics.isKubeProxyUp === undefined ? [] : [[[], Number(metrics.isKubeProxyUp)]],
+  )
   exporter.counter(
     "troupe_layer2_handovers_total",
     "Layer 2 addresses handed over to another node, by outcome. The outcome is confirmed if the other node announced the address before the deadline, and timeout otherwise",

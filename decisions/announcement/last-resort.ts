@@ -53,8 +53,6 @@ export function describeLastResort(reason: LastResortReason): string {
       return "the node has been NotReady since its speaker started"
     case "warming-up":
       return "the node has just booted and cannot reach Pods on other nodes yet"
-    case "kube-proxy-down":
-      return "kube-proxy on the node has failed its health check for a minute"
     case "hold-down":
       return "the node was recently replaced because it was silent"
     case "no-interface":

@@ -115,12 +115,13 @@ groups:
             A host that is not a node of this cluster answers ARP or NDP for a service address. `kubectl get events -A
             --field-selector reason=addressConflict` names the address and the MAC address of that host.
       - alert: TroupeSplitBrain
-        expr: increase(troupe_layer2_split_brains_total[5m]) > 0 or troupe_witness_conflicts > 0
+        expr: troupe_layer2_yielded_addresses > 0 and troupe_layer2_split_brains_total > 0 or troupe_witness_conflicts > 0
+        for: 1m
         labels: {severity: critical}
         annotations:
-          summary: Two nodes claimed the same address, seen by {{ or $labels.node $labels.instance }}
+          summary: Two nodes claim the same address, seen by {{ or $labels.node $labels.instance }}
           description: >-
-            Two nodes of this cluster claimed the same service address, because they do not reach each other.
+            Two nodes of this cluster claim the same service address, because they do not reach each other.
             `kubectl get events -A --field-selector reason=splitBrain` names both nodes and the address.
       - alert: TroupeControllerLeaders
         expr: (sum by () (max by (instance) (troupe_leader)) or 0 * group by () (troupe_actors)) != 1
@@ -199,14 +200,14 @@ groups:
             The speaker keeps stalling, because the node is overloaded or the Pod has a CPU limit. It answers no ARP or NDP
             request during a stall. `kubectl top node` shows the load.
       - alert: TroupeKubeProxyDown
-        expr: troupe_last_resort{reason="kube-proxy-down"} == 1
+        expr: troupe_kube_proxy_up == 0 and on () troupe_kube_proxy_up == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: kube-proxy on {{ or $labels.node $labels.instance }} fails its health check
           description: >-
-            The node's forwarding rules no longer follow changes of Services and Pods. It announces only the addresses that no
-            other node can. `kubectl -n kube-system get pods -o wide` shows the state of kube-proxy.
+            The node's forwarding rules no longer follow changes of Services and Pods. It keeps its addresses until you
+            drain it. `kubectl -n kube-system get pods -o wide` shows the state of kube-proxy.
       - alert: TroupeActorsRestart
         expr: increase(troupe_actor_restarts_total[10m]) > 3
         labels: {severity: warning}

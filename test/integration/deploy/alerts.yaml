@@ -63,13 +63,14 @@ tests:
         eval_time: 25m
         exp_samples:
           - {labels: 'ALERTS{alertname="TroupeAddressNotAnnounced", alertstate="firing", service="default/web", ip="192.0.2.1", severity="critical"}', value: 1}
-  - name: a kube-proxy that stays down alerts, and a reboot or a drain does not
+  - name: a kube-proxy that stays down alerts, and a reboot, a drain or its removal from all nodes does not
     interval: 1m
     input_series:
       - {series: 'troupe_actors', values: "9x20"}
       - {series: 'troupe_leader', values: "1x20"}
-      - {series: 'troupe_last_resort{node="a", reason="kube-proxy-down"}', values: "1x20"}
-      - {series: 'troupe_last_resort{node="b", reason="kube-proxy-down"}', values: "_x7 1x3 stale"}
+      - {series: 'troupe_kube_proxy_up{node="a"}', values: "0x20"}
+      - {series: 'troupe_kube_proxy_up{node="b"}', values: "1x7 0x12"}
+      - {series: 'troupe_kube_proxy_up{node="c"}', values: "1x10 0x9"}
       - {series: 'troupe_last_resort{node="c", reason="shutting-down"}', values: "1x20"}
       - {series: 'troupe_last_resort{node="d", reason="maintenance"}', values: "1x20"}
       - {series: 'troupe_last_resort{node="e", reason="not-ready"}', values: "1x20"}
@@ -78,7 +79,10 @@ tests:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 10m
         exp_samples:
-          - {labels: 'ALERTS{alertname="TroupeKubeProxyDown", alertstate="firing", node="a", reason="kube-proxy-down", severity="warning"}', value: 1}
+          - {labels: 'ALERTS{alertname="TroupeKubeProxyDown", alertstate="firing", node="a", severity="warning"}', value: 1}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 19m
+        exp_samples: []
   - name: a speaker that is not scraped gives one warning, and hides no outage
     interval: 1m
     input_series:
@@ -222,6 +226,9 @@ tests:
       - {series: 'troupe_layer2_conflicts_total{instance="b"}', values: "7x13"}
       - {series: 'troupe_layer2_split_brains_total{instance="a"}', values: "7x13"}
       - {series: 'troupe_layer2_split_brains_total{instance="b"}', values: "0x3 2x10"}
+      - {series: 'troupe_layer2_yielded_addresses{instance="b"}', values: "0x3 2x10"}
+      - {series: 'troupe_layer2_split_brains_total{instance="brief"}', values: "0x4 1x9"}
+      - {series: 'troupe_layer2_yielded_addresses{instance="brief"}', values: "0x4 1 0x8"}
       - {series: 'troupe_witness_conflicts{instance="a"}', values: "0x13"}
       - {series: 'troupe_witness_conflicts{instance="c"}', values: "0x3 1x10"}
     promql_expr_test:

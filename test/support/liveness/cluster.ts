@@ -65,6 +65,8 @@ export interface Options {
   /** Returns the second interface of the host with this number, counted from 1. */
   readonly secondInterface?: (host: number) => SimulatedInterface
   readonly layer2?: Layer2Config
+  /** How long the layer 2 thread of a host takes to start. */
+  readonly layer2LoadMs?: Readonly<Record<string, number>>
   /** The interfaces that the L2Advertisement names. */
   readonly interfaces?: readonly string[]
   /** Returns further settings of the host's speaker. */
@@ -135,9 +137,14 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
       }),
     }
     const actor = layer2Actor as unknown as Actor<unknown, unknown, Layer2Message>
+    const loadMs = options.layer2LoadMs?.[host] ?? 0
+    const startLate: typeof actor.start = async (config, context) => {
+      await new Promise<void>((resolve) => environment.timers.after(loadMs, () => void resolve()))
+      return actor.start(config, context)
+    }
     const layer2: ThreadEntry<Layer2Command> = {
       kind: "inline",
-      actor,
+      actor: loadMs === 0 ? actor : { ...actor, start: startLate },
       config: options.layer2 ?? {},
     }
     system.spawn({

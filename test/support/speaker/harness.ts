@@ -41,7 +41,7 @@ export async function speaker(over: Partial<SpeakerConfig> & Harness = {}) {
   const time = virtualTime(over.seed)
   const lines: LogLine[] = []
   const system = startActorSystem({ name: "speaker", environment: time.environment, log: logTo(lines) })
-  const layer2 = recorder<Layer2Command, Layer2Report>()
+  const layer2 = recorder<Layer2Command, Layer2Report>(noReport)
   const bgp = recorder<BgpCommand, BgpReport>()
   const gossip = recorder<GossipCommand, Members>()
   const bfd = recorder<BfdCommand, BfdReport>()
@@ -228,7 +228,8 @@ interface Subscribe<R> {
   readonly subscriber: ActorRef<R>
 }
 
-function recorder<M extends { readonly kind: string }, R>(): Recorder<M, R> {
+/** A new subscriber gets `firstReport` at once, as from the real thread. */
+function recorder<M extends { readonly kind: string }, R>(firstReport?: R): Recorder<M, R> {
   const received: Received<M> = []
   const state: { subscriber: ActorRef<R> | undefined } = { subscriber: undefined }
   let replica = new DesiredStateReplica()
@@ -251,7 +252,10 @@ function recorder<M extends { readonly kind: string }, R>(): Recorder<M, R> {
         replica.apply(message.update as StateUpdate<unknown, unknown, unknown>, context)
       }
       if (!isVersionCheck(message)) received.at(-1)?.push(message)
-      if (message.kind === "subscribe") state.subscriber = (message as M & Subscribe<R>).subscriber
+      if (message.kind === "subscribe") {
+        state.subscriber = (message as M & Subscribe<R>).subscriber
+        if (firstReport !== undefined) context.send(state.subscriber, firstReport)
+      }
       if ("replyTo" in message) {
         const kind = message.kind === "leave" ? "left" : "shut-down"
         context.send(message.replyTo as ActorRef<{ kind: string }>, { kind })
@@ -274,7 +278,7 @@ function lastOf<M extends { readonly kind: string }, K extends M["kind"]>(receiv
   return received.at(-1)?.findLast((message): message is Extract<M, { readonly kind: K }> => message.kind === kind)
 }
 
-const noReport: Layer2Report = {
+export const noReport: Layer2Report = {
   kind: "layer2-report",
   interfaces: ["eth0"],
   requestsReceived: {},

@@ -10,7 +10,7 @@ import { type Simulator, simulate } from "../../../../supervision/simulator/envi
 import { createActorRef, startActorSystem, type ActorSystem } from "../../../../supervision/system.ts"
 import { node } from "../../../support/announcer/objects.ts"
 import { MemoryClusterApi } from "../../../support/memory-cluster-api.ts"
-import { plain, pods, put } from "../../../support/speaker/harness.ts"
+import { noReport, plain, pods, put } from "../../../support/speaker/harness.ts"
 import { isVersionCheck, tablesAfter } from "../../../support/speaker/tables.ts"
 
 /** Runs three speakers on simulated hosts with real gossip. Their layer 2 thread only records its table. */
@@ -49,7 +49,8 @@ function ring(seed: number): Ring {
     const actor: Actor<unknown, unknown, Layer2Command> = {
       kind: "table",
       start: () => void tables.set(host, []),
-      receive(_, message) {
+      receive(_, message, context) {
+        if (message.kind === "subscribe") context.send(message.subscriber, noReport)
         if (message.kind !== "table" || isVersionCheck(message)) return
         received.push(message)
         const ips =

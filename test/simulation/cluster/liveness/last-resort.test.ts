@@ -128,32 +128,6 @@ test("the warm-up ends after 90 s if no Pod ever answers", async (t) => {
   t.deepEqual(await watchAnswers(it, 10_000), ["bravo", "charlie"])
 })
 
-test("a node is the last resort from a minute after kube-proxy fails until it answers again", async (t) => {
-  let status = "200 OK"
-  const environmentOf = (host: string, environment: Environment): Environment => {
-    if (host !== "charlie") return environment
-    const { network } = environment
-    const at = { address: "10.0.0.3", port: 10_256 }
-    void network.listenTcp(at, {
-      connection: (connection) => ({
-        opened() {},
-        data: () => void connection.send(Buffer.from(`HTTP/1.0 ${status}\r\n\r\n`)),
-        closed() {},
-      }),
-      error() {},
-    })
-    const connectTcp: typeof network.connectTcp = (to, on) =>
-      network.connectTcp(to.port === at.port ? { ...to, ...at } : to, on)
-    return { ...environment, network: { ...network, connectTcp } }
-  }
-  const it = await start({ environmentOf, speakerOf: () => ({ healthChecks: { hasJustBooted: false } }) })
-  status = "503 Service Unavailable"
-  await it.sim.runFor(58_000)
-  t.deepEqual(await watchAnswers(it, 10_000), ["charlie", "bravo"], "a node without kube-proxy ranks as usual")
-  status = "200 OK"
-  t.deepEqual(await watchAnswers(it, 7000), ["bravo", "charlie"])
-})
-
 for (const address of [web, ip("2001:db8::10")])
   test(`${address} goes to the only node that has the advertisement's interface`, async (t) => {
     const secondInterface = (host: number) => ({

@@ -101,6 +101,7 @@ for (const secretKey of ["MDEyMzQ1Njc4OWFiY2RlZg", undefined]) {
     ]
     t.deepEqual(a.updates[0], {
       kind: "members",
+      isJoining: true,
       members: [{ name: "a", address: "127.0.0.1", port: a.port(), state: "alive" }],
     })
     join(system, b, a)
