@@ -30,7 +30,7 @@ export interface ReflectorOptions<T> {
   readonly collection: Collection
   /** Converts an object to the cached value. Returns undefined to ignore the object. */
   readonly keep: (object: JsonObject, previous: T | undefined) => T | undefined
-  /** While this returns true, a list is held back, for `maxHoldMs` at most. */
+  /** While this returns true, no watch resumes, and a list is held back for `maxHoldMs` at most. */
   readonly mustWait?: (() => boolean) | undefined
   readonly on: ReflectorEvents<T>
   readonly time: Time
@@ -253,6 +253,11 @@ export class Reflector<T> {
     if (!opened.ok)
       return watch.signal.aborted ? { kind: "ended", isHealthy: true } : this.#handleWatchFailure(opened.error)
     this.#mayWatch = true
+    // A list takes the place of this watch, because only a list can be held back without blocking the shared connection.
+    if (isResumed && this.#mustWait()) {
+      void this.relist()
+      return { kind: "ended", isHealthy: true }
+    }
     this.#on.connected()
     const ended = new AbortController()
     if (isResumed) void this.#detectRollback(from, ended.signal)

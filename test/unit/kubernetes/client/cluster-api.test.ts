@@ -353,3 +353,26 @@ test("after an outage, the Services wait for the pools", async (t) => {
   await pass(200)
   t.deepEqual(calls.slice(-2), ["pools new=10.0.0.0/24", "shop/web "])
 })
+
+test("the Services also wait for the pools if their watch could resume without a list", async (t) => {
+  const { time, pass, delays } = clock()
+  const { fake, listen } = await start(t, undefined, time)
+  const { calls, synced, waitFor } = listen({ services: true, configuration: true })
+  await synced()
+  fake.put(services, service("old"))
+  await waitFor("shop/old ")
+  await until(
+    () => fake.requests.some(({ url }) => url.pathname === pools && url.searchParams.has("watch")),
+    "the watch",
+  )
+  fake.endWatches(pools, "reset")
+  await until(() => calls.some((line) => line.startsWith("lost")), "the outage")
+  fake.endWatches(services, "end")
+  fake.put(pools, pool("new", "10.0.0.0/24"))
+  fake.put(services, service("web", { spec: { type: "LoadBalancer" } }))
+  await until(() => delays.has(100) || calls.includes("shop/web "), "the return of the Services")
+  await pass(300)
+  await until(() => delays.has(25), "the pool has arrived")
+  await pass(200)
+  t.deepEqual(calls.slice(-2), ["pools new=10.0.0.0/24", "shop/web "])
+})
