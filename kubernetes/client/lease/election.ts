@@ -266,19 +266,22 @@ export class Election {
       if (renewed.kind === "held") return renewed
     }
     const current = await this.#request("get")
-    if (!current.ok) {
-      const { error } = current
-      if (!isNotFound(error)) return { kind: "failed", error }
-      // A deleted Lease does not tell who has held it since the renew deadline.
-      const hasLapsed = isRenewal && this.#time.monotonicMs() > this.#deadlineMs
-      return hasLapsed ? { kind: "other", holder: "" } : this.#claim(undefined)
-    }
-    const { record, sinceMs } = current.value
-    const isHeld = record.holder !== "" && this.#time.monotonicMs() < sinceMs + record.durationMs
-    // Do not take a Lease that another candidate holds.
+    if (!current.ok && !isNotFound(current.error)) return { kind: "failed", error: current.error }
+    const holder = this.getHolder()
+    // Do not take a Lease that another candidate holds, even if it is deleted: its holder still writes.
     // A renewal also fails if the Lease has changed hands and is free again.
-    if (record.holder !== identity && (isHeld || isRenewal)) return { kind: "other", holder: record.holder }
-    return this.#claim(current.value)
+    if (holder !== identity && (this.#isHeld() || isRenewal)) return { kind: "other", holder }
+    if (current.ok) return this.#claim(current.value)
+    // A deleted Lease does not tell who has held it since the renew deadline.
+    const hasLapsed = isRenewal && this.#time.monotonicMs() > this.#deadlineMs
+    return hasLapsed ? { kind: "other", holder: "" } : this.#claim(undefined)
+  }
+
+  /** Returns true if the Lease, as last observed, has a holder and has not expired. */
+  #isHeld(): boolean {
+    if (this.#observed === undefined) return false
+    const { record, sinceMs } = this.#observed
+    return record.holder !== "" && this.#time.monotonicMs() < sinceMs + record.durationMs
   }
 
   /** Writes this process's identity into the Lease as its holder. Creates the Lease if `current` is undefined. */

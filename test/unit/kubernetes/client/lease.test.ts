@@ -393,3 +393,16 @@ test("an API server that hangs does not hold up the shutdown", async (t) => {
   await simulation.runUntil(26_000, () => {})
   t.is(outcome, false)
 })
+
+test("a standby takes a deleted Lease only when it would have expired", async (t) => {
+  const simulation = new LeaseSimulation(1)
+  simulation.faultRate = 0
+  const a = candidate(simulation, "a")
+  await simulation.runUntil(5_000, () => {})
+  const b = candidate(simulation, "b")
+  await simulation.runUntil(20_000, () => {})
+  a.machine.cutOffUntilMs = Number.POSITIVE_INFINITY
+  simulation.lease = undefined
+  await simulation.runUntil(45_000, () => t.false(a.election.isLeader() && b.atWork))
+  t.true(b.atWork)
+})
