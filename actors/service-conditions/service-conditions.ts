@@ -49,6 +49,8 @@ interface ServiceConditionsState {
   /** True once the initial list of ServiceReports has arrived. */
   hasListedReports: boolean
   isSynced: boolean
+  /** When the watches were lost. Undefined while they work. */
+  lostAtMs: number | undefined
   /** The Service conditions that this actor last asked the Kubernetes client to write, by condition type. */
   readonly lastSent: Map<string, DesiredServiceConditions["services"]>
 }
@@ -71,6 +73,7 @@ export const serviceConditionsActor: Actor<ServiceConditionsConfig, ServiceCondi
       received: new Map(),
       hasListedReports: false,
       isSynced: false,
+      lostAtMs: undefined,
       lastSent: new Map(),
     }
   },
@@ -79,8 +82,9 @@ export const serviceConditionsActor: Actor<ServiceConditionsConfig, ServiceCondi
       if (!updateService(state, message.key, message.service)) return state
     } else if (message.kind === "service-reports") onReports(state, message.reports, context)
     else if (message.kind === "synced") state.isSynced = true
+    else if (message.kind === "connection") onConnection(state, message.connected, context)
     else if (message.kind !== "reconcile") return state
-    if (state.isSynced) reconcile(state, context)
+    if (state.isSynced && state.lostAtMs === undefined) reconcile(state, context)
     return state
   },
 }
@@ -100,6 +104,15 @@ function updateService(
   else services.set(key, { uid: service.uid, conditions: Object.fromEntries(present) })
   const isSet = kinds.some(({ type, status }) => service?.conditions?.[type]?.status === status)
   return !isDeepStrictEqual(known, services.get(key)) && (received.size > 0 || isSet)
+}
+
+/** A report does not age while its renewals cannot arrive. Otherwise an outage would count as the end of each problem. */
+function onConnection(state: ServiceConditionsState, isConnected: boolean, context: ActorContext<Message>): void {
+  const nowMs = context.environment.clock.monotonicMs()
+  const outageMs = nowMs - (state.lostAtMs ?? nowMs)
+  for (const [node, received] of state.received)
+    state.received.set(node, { ...received, atMs: Math.min(received.atMs + outageMs, nowMs) })
+  state.lostAtMs = isConnected ? undefined : nowMs
 }
 
 function onReports(

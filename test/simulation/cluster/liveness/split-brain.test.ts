@@ -128,3 +128,18 @@ test("a stale report keeps an existing condition for a while, but creates none",
   await it.sim.runFor(reportTtlMs)
   t.like(condition(it), { status: "False", reason: "Healed" })
 })
+
+test("a controller that is cut off from the reports does not call a split healed", async (t) => {
+  const it = cluster(1)
+  await it.sim.runFor(1_000)
+  const finding = { service: key, uid: it.api.services.get(key)?.uid ?? "", message: "split" }
+  it.api.reportServices({ nodeName: "delta", findings: [{ ...finding, reason: "GossipSplit" }] })
+  await it.sim.runFor(1_000)
+  it.api.disconnect("timeout")
+  await it.sim.runFor(reportTtlMs)
+  it.api.connect()
+  await it.sim.runFor(10_000)
+  t.deepEqual(history(it), ["True"])
+  await it.sim.runFor(reportTtlMs)
+  t.deepEqual(history(it), ["True", "False"])
+})
