@@ -1,6 +1,6 @@
 import type { ConfigurationCondition } from "../../config/cluster-api.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
-import type { ParsedService, ServiceKey } from "../../config/objects.ts"
+import type { ConfigResources, ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-meter.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
@@ -90,6 +90,8 @@ export interface AllocatorState {
   readonly unfenced: Map<ServiceKey, string>
   /** The pools of the active configuration, by name. Undefined until the first valid configuration has been loaded. */
   snapshot: ReadonlyMap<string, Pool> | undefined
+  /** The resources of the last valid configuration. */
+  validResources: ConfigResources | undefined
   /** Errors in the latest configuration. If there are any, the last valid configuration stays active. */
   errors: readonly ValidationError[]
   reported: ConfigurationCondition | undefined
@@ -160,6 +162,7 @@ export function createAllocatorState(config: AllocatorConfig, context: Allocator
     mustFence: config.hasPredecessor?.() ?? false,
     unfenced: new Map(),
     snapshot: undefined,
+    validResources: undefined,
     errors: [],
     reported: undefined,
     phase: "adopting",

@@ -21,7 +21,6 @@ export function applyPoolConfiguration(
 ): void {
   if (state.reservations.setKnownUses("configuration", findConfiguredAddresses(resources))) onAddressReleased(state)
   if (resources.pools.some(hasProbeAnnotation)) state.probes?.configure(resources)
-  updateNamespaces(state, resources)
   // Errors in advertisements and peers affect only the speakers. They must not block allocation.
   const compiled = compileConfiguration(omitSpeakerConfig(resources), { namespace: state.config.namespace })
   if (!compiled.ok) {
@@ -31,9 +30,11 @@ export function applyPoolConfiguration(
     const message = `configuration error: ${errors.map(({ text }) => text).join("\n")}`
     reportConfiguration(state, { status: "False", reason: "ConfigurationError", message }, "refused", context)
     context.log.error("failed to parse the configuration", { op: "setConfig", error: errors[0]?.text, errors: texts })
-    return
+    return addNewNamespaces(state, resources, context)
   }
   state.errors = []
+  state.validResources = resources
+  updateNamespaces(state, resources)
   const { pools } = compiled.value
   const isSame = state.snapshot !== undefined && isDeepStrictEqual(state.snapshot, pools)
   reportConfiguration(
@@ -55,6 +56,22 @@ export function applyPoolConfiguration(
   state.snapshot = pools
   context.log.info("config reloaded", { event: "config reloaded", op: "setConfig", pools: [...pools.keys()] })
   startResync(state, updatePoolActors(state, pools, context))
+}
+
+/** Lets the last valid pools select Namespaces that were created since. Their Services would keep an address of another pool. */
+function addNewNamespaces(state: AllocatorState, { namespaces }: ConfigResources, context: AllocatorContext): void {
+  const valid = state.validResources
+  if (valid === undefined) return
+  const known = new Set(valid.namespaces.map(({ name }) => name))
+  const resources = {
+    ...valid,
+    namespaces: [...valid.namespaces, ...namespaces.filter(({ name }) => !known.has(name))],
+  }
+  updateNamespaces(state, resources)
+  const compiled = compileConfiguration(omitSpeakerConfig(resources))
+  if (!compiled.ok || isDeepStrictEqual(state.snapshot, compiled.value.pools)) return
+  state.snapshot = compiled.value.pools
+  startResync(state, updatePoolActors(state, state.snapshot, context))
 }
 
 function updateNamespaces(state: AllocatorState, { pools, namespaces }: ConfigResources): void {

@@ -276,8 +276,10 @@ function onWriteCompleted(
 
   // The watch may never report this deletion.
   if (outcome.kind === "gone" && next === undefined) state.fences.giveUp(key)
+  // A mutating webhook can make a write change nothing. No watch event follows it.
+  const isUnchanged = outcome.kind === "written" && outcome.resourceVersion === entry.resourceVersion
   // The Service has changed, and the allocator must see how. A retry is no progress, because a tenant can time its success.
-  if (outcome.kind !== "failed" && next === undefined) state.fences.remove(key, entry.failures === 0)
+  if (outcome.kind !== "failed" && !isUnchanged && next === undefined) state.fences.remove(key, entry.failures === 0)
   if ((outcome.kind === "gone" || entry.isSettled) && next === undefined) return removeEntry(state, key, context)
   const after: Entry =
     outcome.kind === "written"

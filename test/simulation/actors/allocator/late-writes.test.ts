@@ -121,3 +121,26 @@ test("a Service that arrives before its Namespace waits for it, and others do no
   await advance()
   t.is(addressesOf("team/web"), "10.2.0.0")
 })
+
+test("a new Namespace gets its pool while another pool is invalid", async (t) => {
+  const labels = { network: "private" }
+  const pools = {
+    open: addresses,
+    private: { addresses: ["10.2.0.0/24"], serviceAllocation: { namespaceSelectors: [{ matchLabels: labels }] } },
+  }
+  const { api, create } = await startSimulatedController(t, pools)
+  api.configure({ pools: poolResourcesOf({ ...pools, overlapping: addresses }), namespaces: [{ name: "ns", labels }] })
+  t.is(await create("web"), "10.2.0.0")
+})
+
+test("a webhook that removes the fence from a write does not stop a new leader", async (t) => {
+  const { api, create, restart, advance, addressOf } = await startSimulatedController(t, { p: addresses })
+  await create("pending", { loadBalancerIP: "192.0.2.1" })
+  // The API server accepts a write that changes nothing, and sends no watch event.
+  api.beforeWrite = ({ key, resourceVersion }) =>
+    key === "ns/pending" ? { kind: "written", resourceVersion } : undefined
+  await restart()
+  t.is(await create("new"), "")
+  await advance(5_000)
+  t.is(addressOf("new"), "10.0.0.1")
+})
