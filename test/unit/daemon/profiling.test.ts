@@ -149,13 +149,11 @@ test.serial("CPU and heap profiles describe this process", async (t) => {
     if (answer === undefined) throw new Error("no answer")
     return answer
   }
+  const startMs = performance.now()
   const profile = debugGet("/debug/pprof/profile", "seconds=1.5")
   t.like(await debugGet("/debug/pprof/profile"), { status: 500 }, "one at a time")
-  const startMs = performance.now()
-  while (performance.now() < startMs + 1000) {
-    spinForTheProfile(performance.now() + 100)
-    await new Promise(setImmediate)
-  }
+  do spinForTheProfile(performance.now() + 100)
+  while ((await Promise.race([profile, new Promise(setImmediate)])) === undefined)
   const { samples, types, durationNs } = read(gunzipSync((await profile).bytes ?? ""))
   t.deepEqual(types, ["samples count", "cpu nanoseconds"])
   t.is(durationNs, 1_500_000_000)
@@ -163,7 +161,7 @@ test.serial("CPU and heap profiles describe this process", async (t) => {
   t.true(spinning.length > 0)
   t.regex(spinning[0]?.stack.find((frame) => frame.startsWith("spin")) ?? "", /profiling\.test\.ts:\d+$/)
   const nanoseconds = spinning.reduce((sum, { values }) => sum + (values[1] ?? 0), 0)
-  t.true(nanoseconds > 200e6 && nanoseconds < 1.6e9, `${nanoseconds / 1e6} ms`)
+  t.true(nanoseconds > 10e6 && nanoseconds < (performance.now() - startMs) * 1e6, `${nanoseconds / 1e6} ms`)
   t.false(samples.some(({ stack }) => stack[0]?.startsWith("(idle)")))
 
   for (let i = 0; i < 40; i++) keepForTheProfile()

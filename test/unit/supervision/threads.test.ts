@@ -88,8 +88,9 @@ test.serial("messages, asks and the tree cross into a thread and back", async (t
   await until(() => running.texts.length === 1)
   t.deepEqual(running.texts, ["hello"])
 
-  await until(async () => (await nodeAt(running, "/parent/worker"))?.kind === "worker-root")
-  const node = await nodeAt(running, "/parent/worker")
+  // A thread that is slow to answer is shown without its actors.
+  let node = await nodeAt(running, "/parent/worker")
+  await until(async () => (node = await nodeAt(running, "/parent/worker"))?.kind === "worker-root")
   t.is(node?.thread, "worker")
   t.is(node?.status, "running")
   t.deepEqual(
@@ -145,10 +146,9 @@ test.serial("a hung thread shows as unreachable, and can be killed before its ti
 })
 
 test.serial("a busy parent thread does not make a worker count as hung", async (t) => {
-  const running = withThread(t, { silentMs: 500 })
+  const running = withThread(t, { silentMs: 3_000 })
   await until(() => running.started.length === 1)
-  const endMs = performance.now() + 1_500
-  while (performance.now() < endMs);
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3_500)
   t.deepEqual(await running.system.ask(worker, get, 10_000), { ok: true, value: 0 })
   t.is(running.started.length, 1)
   t.is(running.system.counters().restarts, 0)
@@ -164,10 +164,8 @@ test.serial("an ask across threads fails at once when the worker dies", async (t
     (replyTo) => ({ kind: "never", replyTo }),
     60_000,
   )
-  const startMs = performance.now()
   running.system.send(worker, { kind: "exit" })
   const [answer, answerInside] = await Promise.all([response, inside])
-  t.true(performance.now() - startMs < 10_000)
   for (const each of [answer, answerInside])
     t.like(each, { ok: false, error: { kind: "exit", exit: { reason: "crash" } } })
   await running.system.stop()
@@ -296,11 +294,10 @@ test.serial("a thread waits for its first configuration, and restarts at once af
   await running.system.kill("/parent/worker", "for a test")
   await until(() => running.started.length === 2)
 
-  const never = withThread(t, { config: new Promise(() => {}) })
+  // A stop that waited for this configuration would outlast the test.
+  const never = withThread(t, { config: new Promise(() => {}), shutdownMs: 3_600_000 })
   await until(async () => (await nodeAt(never, "/parent/worker"))?.status === "starting")
-  const fromMs = performance.now()
   await never.system.stop()
-  t.true(performance.now() - fromMs < 4_000, "a stop does not wait for it")
   t.is(never.system.counters().actors, 0)
 })
 

@@ -86,8 +86,11 @@ test("without a link it retries every second and logs once, then restarts the in
 
 test.serial("each link with an unnumbered peer has one sender, until its last such peer is removed", async (t) => {
   const devices: string[] = []
+  const { timers } = createRealEnvironment()
   const speaker = startSpeaker({
     parts: {
+      // No advertisement is repeated, however long the test takes.
+      timers: { after: (delayMs, run) => (delayMs > 1_000 ? () => {} : timers.after(delayMs, run)) },
       network: {
         supportsTcpRouting: true,
         sendToAllNodes(device) {

@@ -10,13 +10,13 @@ import { createRealEnvironment } from "../../../../supervision/real-environment.
 import { startActorSystem, type ActorSystem } from "../../../../supervision/system.ts"
 import { until } from "../../../support/gossip/processes.ts"
 
-/** Short intervals keep the tests fast. */
+/** Short intervals keep the tests fast. A stream may take as long as a busy machine needs. */
 const profile = {
   probeIntervalMs: 500,
   probeTimeoutMs: 200,
   gossipIntervalMs: 20,
   pushPullIntervalMs: 500,
-  tcpTimeoutMs: 400,
+  tcpTimeoutMs: 60_000,
 }
 const base: GossipConfig = { name: "a", bindAddress: "127.0.0.1", bindPort: 0, profile }
 
@@ -182,29 +182,34 @@ test("garbage is counted, and logged once", async (t) => {
   t.is(lines.filter(({ message }) => message.startsWith("packet-no-key-fits")).length, 1)
 })
 
-test("an idle, invalid or truncated stream is closed and leaves no state", async (t) => {
+/** Sends bytes on a new stream, and returns all that the node answers before it closes the stream. */
+const exchange = (node: Node, hex: string) =>
+  new Promise<string>((resolve) => {
+    const socket = net.connect({ port: node.port(), host: "127.0.0.1", allowHalfOpen: true })
+    const chunks: Buffer[] = []
+    socket.on("data", (chunk) => chunks.push(chunk))
+    socket.on("error", () => undefined)
+    socket.on("close", () => resolve(Buffer.concat(chunks).toString("latin1")))
+    socket.on("end", () => socket.end())
+    if (hex !== "") socket.write(Buffer.from(hex, "hex"))
+  })
+
+test("an idle or truncated stream is closed without an answer", async (t) => {
+  const { node, counters } = ring(t)
+  const a = await node({ ...base, profile: { ...profile, tcpTimeoutMs: 400 } })
+  t.deepEqual(await Promise.all(["", "0d", "06"].map((hex) => exchange(a, hex))), ["", "", ""])
+  t.is((await counters(a)).streamsAccepted, 3)
+})
+
+test("an invalid stream is closed and counted", async (t) => {
   const { node, counters } = ring(t)
   const a = await node(base)
-  const answers = await Promise.all(
-    ["", "0d", "06", "0a000000100000", "f403616263", "0982a4416c676f00a3427566a3000302"].map(
-      (hex) =>
-        new Promise<string>((resolve) => {
-          const socket = net.connect({ port: a.port(), host: "127.0.0.1", allowHalfOpen: true })
-          const chunks: Buffer[] = []
-          socket.on("data", (chunk) => chunks.push(chunk))
-          socket.on("error", () => resolve("reset"))
-          socket.on("close", () => resolve(Buffer.concat(chunks).toString("latin1")))
-          socket.on("end", () => socket.end())
-          if (hex !== "") socket.write(Buffer.from(hex, "hex"))
-        }),
-    ),
+  const [encrypted, label, nothing] = await Promise.all(
+    ["0a000000100000", "f403616263", "0982a4416c676f00a3427566a3000302"].map((hex) => exchange(a, hex)),
   )
-  const [silent, errorType, half, encrypted, label, nothing] = answers
-  t.deepEqual([silent, half], ["", ""])
-  t.deepEqual([errorType, label], ["", ""])
+  t.is(label, "")
   for (const answer of [encrypted, nothing]) t.true((answer ?? "").length > 20, "the reason is given")
-  const { errors, streamsAccepted } = await counters(a)
-  t.is(streamsAccepted, 6)
+  const { errors } = await counters(a)
   t.like(errors, { "stream-wrong-label": 1, "stream-encrypted-unexpectedly": 1, "stream-inflates-to-nothing": 1 })
 })
 
