@@ -1,4 +1,4 @@
-import { execFileSync } from "node:child_process"
+import { execFileSync, spawnSync } from "node:child_process"
 import { hash } from "node:crypto"
 import fs from "node:fs"
 import path from "node:path"
@@ -19,6 +19,12 @@ const libraries = {
 }
 
 const dayMs = 24 * 60 * 60 * 1000
+
+/** Returns true if this machine can download Debian's libraries. Ubuntu has apt, too, but its sources have other packages. */
+export function hasDebianApt(): boolean {
+  const isDebian = fs.existsSync("/etc/os-release") && /^ID=debian$/m.test(fs.readFileSync("/etc/os-release", "utf8"))
+  return isDebian && ["apt-get", "dpkg-deb"].every((program) => spawnSync(program, ["--version"]).status === 0)
+}
 
 /**
  * Downloads the C and C++ libraries of this machine's Debian release for an architecture. Includes copyright files, and

@@ -4,22 +4,32 @@ import path from "node:path"
 import { fileURLToPath } from "node:url"
 import { Command } from "commander"
 import { writeAtomically } from "../image/cache.ts"
-import { fetchDebianFiles } from "../image/debian.ts"
-import { buildImage, getImageName, platforms } from "../image/image.ts"
+import { fetchDebianFiles, hasDebianApt } from "../image/debian.ts"
+import { buildImage, getImageName } from "../image/image.ts"
+import type { LayerFile } from "../image/layer.ts"
+import type { Platform } from "../image/oci.ts"
+import { formatDockerHint, platformOption } from "../image/options.ts"
 import { isQualifiedRepository, placeholderRepository } from "../image/repository.ts"
 import { buildChartArchive, buildCommandArchive, renderManifests, readPackageJson } from "./files.ts"
 import { buildSbom } from "./sbom.ts"
+
+interface Options {
+  readonly output: string
+  readonly repository: string
+  readonly platform: readonly Platform[]
+}
 
 // The entry point of `npm run release`.
 const project = fileURLToPath(new URL("../..", import.meta.url)).replace(/\/$/, "")
 const { version } = readPackageJson(project)
 const command = new Command("npm run release --")
-  .description(`Build all files of release ${version}`)
+  .description(`Build the files of release ${version}. The image is built only on Debian.`)
   .option("--output <directory>", "output directory; other files in it are kept", "dist")
   .option("--repository <name>", "image repository for the chart and the manifests", placeholderRepository)
+  .addOption(platformOption)
   .showHelpAfterError()
   .parse()
-const { output, repository } = command.opts<{ output: string; repository: string }>()
+const { output, repository, platform: platforms } = command.opts<Options>()
 
 if (!isQualifiedRepository(repository)) {
   command.error(
@@ -34,26 +44,39 @@ try {
 
 // Standard output has the checksums alone.
 const showStep = (step: string) => console.error(`[${Math.round(process.uptime())} s] ${step} …`)
-const image = `troupe-${version}-image.tar`
-await buildImage(path.join(output, image), platforms, getImageName(repository), showStep)
-showStep("Packing the chart, the manifests, the command and the SBOM")
-const debian = [...(await fetchDebianFiles("amd64")), ...(await fetchDebianFiles("arm64"))]
-const files = {
-  [`troupe-${version}.tgz`]: await buildChartArchive(project, repository),
-  [`troupe-${version}.yaml`]: renderManifests(project, repository),
-  [`troupe-${version}-address-sources.yaml`]: fs.readFileSync(path.join(project, "deploy/address-sources.yaml")),
-  [`troupe-${version}-fence-dead-nodes.yaml`]: fs.readFileSync(path.join(project, "deploy/fence-dead-nodes.yaml")),
-  [`troupe-command-${version}.tgz`]: await buildCommandArchive(project),
-  [`troupe-${version}.cdx.json`]: buildSbom(project, debian),
+const written: string[] = []
+function write(name: string, content: string | Buffer): void {
+  writeAtomically(path.join(output, name), Buffer.from(content))
+  written.push(name)
 }
-for (const [name, content] of Object.entries(files)) writeAtomically(path.join(output, name), Buffer.from(content))
 
-const checksums = [image, ...Object.keys(files)]
+// These files come first, because they need no download.
+showStep("Packing the chart, the manifests and the command")
+write(`troupe-${version}.tgz`, await buildChartArchive(project, repository))
+write(`troupe-${version}.yaml`, renderManifests(project, repository))
+for (const name of ["address-sources.yaml", "fence-dead-nodes.yaml"]) {
+  write(`troupe-${version}-${name}`, fs.readFileSync(path.join(project, "deploy", name)))
+}
+write(`troupe-command-${version}.tgz`, await buildCommandArchive(project))
+
+const image = `troupe-${version}-image.tar`
+const hasImage = hasDebianApt()
+const debianFiles: LayerFile[] = []
+if (hasImage) {
+  await buildImage(path.join(output, image), platforms, getImageName(repository), showStep)
+  written.push(image)
+  for (const { architecture } of platforms) debianFiles.push(...(await fetchDebianFiles(architecture)))
+}
+write(`troupe-${version}.cdx.json`, buildSbom(project, debianFiles))
+
+const checksums = written
   .sort()
   .map((name) => `${hash("sha256", fs.readFileSync(path.join(output, name)))}  ${name}\n`)
   .join("")
 writeAtomically(path.join(output, "SHA256SUMS"), Buffer.from(checksums))
 process.stdout.write(checksums)
-if (repository === placeholderRepository) {
+if (!hasImage) {
+  console.error(formatDockerHint(getImageName(repository), platforms))
+} else if (repository === placeholderRepository) {
   console.error(`Nodes cannot pull ${getImageName()}. Import ${image} on each node, or set --repository.`)
 }

@@ -30,7 +30,7 @@ export function buildChartArchive(project: string, repository = placeholderRepos
   const chart = path.join(project, "deploy/chart")
   const files = fs
     .readdirSync(chart, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile() && entry.name !== ".helmignore")
+    .filter((entry) => entry.isFile() && !entry.name.startsWith("."))
     .map((entry) => path.join(entry.parentPath, entry.name))
   return buildArchive(
     files.map((file) => ({

@@ -46,7 +46,7 @@ live("a release names the given repository, and keeps other files in its output 
     { encoding: "utf8" },
   )
   t.is(built.status, 0, built.stderr)
-  t.regex(built.stderr, /^\[\d+ s\] Bundling[^]* arm64 …[^]* Packing/m, "it shows its progress")
+  t.regex(built.stderr, /^\[\d+ s\] Packing[^]* Bundling[^]* arm64 …/m, "it shows its progress")
   const shell = (script: string) => execFileSync("sh", ["-ec", script], { cwd: output, encoding: "utf8" })
   t.is(shell("cat notes.txt"), "mine")
   t.regex(shell("sha256sum --check SHA256SUMS"), /^(troupe-\S+: OK\n){7}$/)

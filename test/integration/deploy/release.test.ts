@@ -6,12 +6,7 @@ import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import test from "ava"
 import { parseAllDocuments } from "yaml"
-import {
-  buildChartArchive,
-  buildCommandArchive,
-  renderManifests,
-  readPackageJson,
-} from "../../../deploy/release/files.ts"
+import { buildChartArchive, renderManifests, readPackageJson } from "../../../deploy/release/files.ts"
 import { addresses, namespace, pool, service, stage } from "../../support/controller/processes.ts"
 import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { linux } from "../../support/prerequisites.ts"
@@ -62,10 +57,21 @@ test("the chart's archive has the version of the package, and the same bytes eac
   t.regex(chart, new RegExp(`^version: ${version}$`, "m"))
 })
 
-test("the command runs where npm installs it, from any directory", async (t) => {
-  const directory = temporaryDirectory()
+test("without apt, a release has all but the image, and its command runs where npm installs it", async (t) => {
+  t.timeout(300_000)
+  const [directory, output, programs] = [temporaryDirectory(), temporaryDirectory(), temporaryDirectory()]
+  fs.symlinkSync(process.execPath, path.join(programs, "node"))
+  await promisify(execFile)("sh", ["-c", 'ln -s "$(command -v npm)" "$(command -v sh)" .'], { cwd: programs })
+  const flags = [`--output=${output}`, "--platform=linux/arm64", "--repository=registry.example/troupe"]
+  const { stderr } = await promisify(execFile)("npm", ["run", "release", "--", ...flags], {
+    env: { ...process.env, PATH: programs },
+  })
+  t.true(stderr.endsWith(`docker build --platform linux/arm64 --tag registry.example/troupe:${version} .\n`), stderr)
+  const checked = await promisify(execFile)("sha256sum", ["--check", "SHA256SUMS"], { cwd: output })
+  t.regex(checked.stdout, /^(troupe-\S+\.(tgz|yaml|json): OK\n){6}$/)
+
   const packageDirectory = path.join(directory, "lib/node_modules/troupe")
-  await unpack(await buildCommandArchive(project), path.join(directory, "unpacked"))
+  await unpack(fs.readFileSync(path.join(output, `troupe-command-${version}.tgz`)), path.join(directory, "unpacked"))
   fs.mkdirSync(path.dirname(packageDirectory), { recursive: true })
   fs.renameSync(path.join(directory, "unpacked/package"), packageDirectory)
   const run = (program: string, ...args: readonly string[]) =>
@@ -118,5 +124,6 @@ test("the build commands reject an unsafe output directory or repository", (t) =
   t.regex(run("deploy/release/build.ts", "--output", file), /cannot be used as a directory/)
   t.is(fs.readFileSync(file, "utf8"), "mine")
   t.regex(run("deploy/release/build.ts", "--repository", "team/troupe"), /must be a lowercase registry host/)
+  t.regex(run("deploy/release/build.ts", "--platform", "darwin/arm64"), /Available: linux\/amd64,linux\/arm64/)
   t.regex(run("deploy/image/build.ts", "--output", link), /is not a regular file/)
 })
