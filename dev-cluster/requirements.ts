@@ -17,6 +17,10 @@ const packages = {
   "/usr/lib/cni/bridge": "containernetworking-plugins",
 }
 
+/** With cgroup v2, only the host's root cgroup can both hold processes and delegate controllers. It alone has no type. */
+const isCgroupRootBusy = (): boolean =>
+  fs.existsSync("/sys/fs/cgroup/cgroup.type") && fs.readFileSync("/sys/fs/cgroup/cgroup.procs", "utf8") !== ""
+
 /**
  * Returns what this machine lacks to run the development cluster, such as "needs root", or undefined. `extraPrograms` lists
  * additional required programs with their Debian packages.
@@ -26,6 +30,7 @@ export async function findMissingRequirements(
 ): Promise<string | undefined> {
   if (process.platform !== "linux") return "needs Linux"
   if (process.getuid?.() !== 0) return "needs root"
+  if (isCgroupRootBusy()) return "needs the host's cgroups: start this container with --cgroupns=host"
   const missing: string[] = []
   for (const [requirement, inPackage] of Object.entries({ ...packages, ...extraPrograms })) {
     const exists = requirement.startsWith("/") ? fs.existsSync(requirement) : await isInstalled(requirement)

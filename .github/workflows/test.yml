@@ -15,8 +15,8 @@ jobs:
     timeout-minutes: 75
     container:
       image: node:24-bookworm
-      # The tests create network namespaces and run containers.
-      options: --privileged --init
+      # The tests create network namespaces and run containers. Their nodes need cgroups below the host's root cgroup.
+      options: --privileged --init --cgroupns=host
     steps:
       - uses: actions/checkout@v5
         with:

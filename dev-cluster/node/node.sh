@@ -20,6 +20,8 @@ unified=$(test -e /sys/fs/cgroup/cgroup.controllers && echo yes || true)
 # 1. On the machine: create the node's cgroups and join them.
 join_cgroups() {
   if [ "$unified" ]; then
+    # After a power loss, the old cgroup still delegates its controllers, so no process could join it.
+    [ ! -d "/sys/fs/cgroup/$CGROUP" ] || find "/sys/fs/cgroup/$CGROUP" -depth -type d -exec rmdir {} +
     # Create it directly below the root, because a cgroup with processes cannot delegate controllers.
     mkdir -p "/sys/fs/cgroup/$CGROUP/first"
     pass_controllers /sys/fs/cgroup
@@ -43,7 +45,13 @@ join_cgroups() {
 }
 
 pass_controllers() {
-  for controller in $(cat "$1/cgroup.controllers"); do echo "+$controller" >"$1/cgroup.subtree_control" || true; done
+  for controller in $(cat "$1/cgroup.controllers"); do
+    # Unlike the shell's echo, tee prints the kernel's reason.
+    echo "+$controller" | tee "$1/cgroup.subtree_control" >/dev/null || {
+      echo "$NAME cannot enable the cgroup controller $controller in $1." >&2
+      exit 1
+    }
+  done
 }
 
 # 2. In the node's cgroup namespace: create the other namespaces, and start their first process.
