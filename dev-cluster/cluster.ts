@@ -11,7 +11,7 @@ import { type AdminClient, createAdminClient, succeeds } from "./administrator.t
 import { kubeProxyRoleBinding, startControlPlane } from "./control-plane.ts"
 import { startNamespaceProxy } from "./proxy.ts"
 import { installFirewalls } from "./firewall.ts"
-import { writeImages } from "./images.ts"
+import { type ImageOptions, writeImages } from "./images.ts"
 import { type ClusterLayout, createClusterLayout, type NodeHost, type NodeSettings } from "./layout.ts"
 import { buildClusterNetwork } from "./network.ts"
 import { defineNodeProgram, removeNodeCgroups } from "./node.ts"
@@ -38,13 +38,11 @@ export interface DevCluster extends AdminClient {
   stop(): Promise<void>
 }
 
-export interface DevClusterOptions extends Partial<NodeSettings> {
+export interface DevClusterOptions extends Partial<NodeSettings>, ImageOptions {
   readonly name?: string
   readonly nodes?: number
   /** If true, etcd and the control plane run on each of the first three nodes. */
   readonly stacked?: boolean
-  /** If true, the nodes import an FRR image that is built from this machine's Debian packages. */
-  readonly frr?: boolean
   /** Receives progress messages. */
   readonly onProgress?: (line: string) => void
   /** Aborts the startup. `startCluster` then cleans up, and throws the error "interrupted". */
@@ -86,7 +84,7 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
     processes.start(defineRouterProgram(layout))
 
     const images = `${layout.directory}/images`
-    await awaitUnlessStopped(writeImages(images, { hasFrr: options.frr === true }))
+    await awaitUnlessStopped(writeImages(images, options))
     onProgress("built the images for Troupe and for the pause container")
     const boot = (host: NodeHost) => processes.start(defineNodeProgram(layout, host, programs, images))
     layout.nodes.forEach(boot)

@@ -100,7 +100,6 @@ async function runInteractively(
       listenToKeys({ o: () => powerOff(cluster, web.ipv4), ...boots }, report, () => stopped.abort())
     }
   } else {
-    await cluster.apply([buildDemoDeployment(cluster.layout.nodes.length)])
     console.log(await formatInstallHints(cluster))
     if (process.stdin.isTTY) listenToKeys(boots, report, () => stopped.abort())
   }
@@ -165,13 +164,15 @@ keys  o  power off the node that announces ${ipv4}
 
 async function formatInstallHints({ layout, kubeconfig }: DevCluster): Promise<string> {
   return `
-export KUBECONFIG=${kubeconfig}
-export PATH=$PATH:${path.dirname(await getProgramPath("helm"))}
+Paste this into a root shell, in the same directory:
 
-install Troupe  helm install metallb deploy/chart --namespace ${systemNamespace} --create-namespace --wait
-for your pool   ${layout.subnets.layer2} and ${layout.subnets.layer2v6} are free
-add a Service   kubectl expose deployment hello --type=LoadBalancer --port=80
-be the client   ip netns exec ${layout.client.namespace} curl http://ADDRESS/
+export KUBECONFIG=${kubeconfig}
+export PATH="$PATH:${path.dirname(await getProgramPath("helm"))}"
+troupe() { "${process.execPath}" bin/troupe.mjs "$@"; }
+curl() { ip netns exec ${layout.client.namespace} curl "$@"; }
+
+Then follow docs/tutorial.md from step 1. The nodes have the image.
+${layout.subnets.layer2} and ${layout.subnets.layer2v6} are free for pools.
 
 keys  b  boot nodes that have no power     q  end the cluster
 `

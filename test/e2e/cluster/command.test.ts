@@ -1,45 +1,25 @@
-import { spawn } from "node:child_process"
 import { readFileSync } from "node:fs"
-import { fileURLToPath } from "node:url"
-import { pollUntil } from "../../../lab/wait.ts"
 import { leftovers } from "../../support/lab/support.ts"
 import { findMissingRequirements } from "../../../dev-cluster/requirements.ts"
 import { kubernetesBuild, namespaces } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
+import { startCommand } from "./command.ts"
 
 const name = `command${process.pid}`
 const missing = await findMissingRequirements()
 const test = requires(namespaces, kubernetesBuild, () => missing).serial
 
-/** `npm run cluster -- …` */
-function command(...args: readonly string[]) {
-  const child = spawn(process.execPath, [
-    fileURLToPath(new URL("../../../dev-cluster/command.ts", import.meta.url)),
-    ...args,
-  ])
-  let output = ""
-  for (const stream of [child.stdout, child.stderr]) {
-    stream.setEncoding("utf8").on("data", (text: string) => {
-      output += text
-    })
-  }
-  const ended = new Promise<number | null>((resolve) => child.once("close", resolve))
-  const waitForOutput = (text: string) =>
-    pollUntil(`waiting for "${text}"`, 300_000, async () => output.includes(text) || child.exitCode !== null)
-  return { child, ended, waitForOutput, output: () => output }
-}
-
 test("interrupting a starting cluster cleans up, and the next start cleans up after a killed one", async (t) => {
   t.timeout(600_000)
-  const killed = command("--name", name, "--nodes", "1")
+  const killed = startCommand("--name", name, "--nodes", "1")
   await killed.waitForOutput("created the virtual network")
   killed.child.kill("SIGKILL")
   await killed.ended
   t.not(leftovers(name).length, 0, "something was left")
 
-  const next = command("--name", name, "--nodes", "1")
+  const next = startCommand("--name", name, "--nodes", "1")
   await next.waitForOutput("the API server is now accepting requests")
-  const second = command("--name", name)
+  const second = startCommand("--name", name)
   t.is(await second.ended, 1)
   t.regex(second.output(), /^cluster: A test lab named \S+ is already running/)
   next.child.kill("SIGTERM")
@@ -54,7 +34,7 @@ test("each invalid option gets a one-line error", async (t) => {
     [["--nodes", "many"], /--nodes must be a number from 1 to 9/],
     [["--name", "../x"], /lowercase letters, digits and dashes/],
   ] as const) {
-    const wrong = command(...args)
+    const wrong = startCommand(...args)
     t.is(await wrong.ended, 1)
     t.regex(wrong.output(), message)
   }

@@ -18,3 +18,9 @@ test("only one source file spells out the API group", (t) => {
     ["common/api-group.ts"],
   )
 })
+
+test("the docs give the image the tag that the chart expects", (t) => {
+  const text = fs.globSync(["README.md", "{docs,deploy}/**/*.md"]).map(read).join("\n")
+  const tags = [...text.matchAll(/\/troupe:(\d[\w.-]*)/g)].map(([, tag]) => tag)
+  t.deepEqual([...new Set(tags)], [/^appVersion: "?([\w.-]+)/m.exec(read("deploy/chart/Chart.yaml"))?.[1]])
+})
