@@ -36,6 +36,12 @@ export async function fetchHistories(daemons: readonly Daemon[], query: HistoryF
   return { responses, silent }
 }
 
+/** Returns true if every controller among `daemons` has said that it does not lead. */
+export function isLeaderless(daemons: readonly Daemon[], responses: readonly HistoryResponse[]): boolean {
+  const standbys = responses.filter(({ history }) => history.leader === false)
+  return standbys.length > 0 && standbys.length === daemons.filter(({ component }) => component === "controller").length
+}
+
 /** Reads one daemon's history. Returns an error message if that fails. */
 export async function tryFetchHistory(daemon: Daemon, query: HistoryFetchOptions): Promise<HistoryResponse | string> {
   try {

@@ -21,7 +21,7 @@ export function formatTable(
   const maxWidth = fit?.width ?? Infinity
   const columns = Array.from({ length: rows.reduce((count, row) => Math.max(count, row.length), 0) }, (_, i) => {
     const layout = fit?.columns[i]
-    const [title = "", ...cells] = rows.map((row) => (fit ? flattenText(row[i] ?? "") : (row[i] ?? "")))
+    const [title = "", ...cells] = rows.map((row) => flattenText(row[i] ?? ""))
     const width = cells.reduce((widest, cell) => Math.max(widest, cell.length), title.length)
     const minWidth = Math.min(width, Math.max(title.length, layout?.minWidth ?? width))
     return { ...layout, title, cells, width, minWidth }

@@ -72,6 +72,7 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
   const history = startHistory(system, context, {
     component: "controller",
     name: flags.text("pod-name") || "controller",
+    isLeader: () => leadership.role() === "leader",
   })
   const isAllocator = mode !== "onlywebhook"
   let isSynced = false

@@ -35,6 +35,7 @@ interface Self {
   readonly component: "controller" | "speaker"
   /** The node name for a speaker, or the Pod name for a controller. */
   readonly name: string
+  readonly isLeader?: () => boolean
 }
 
 /**
@@ -44,7 +45,7 @@ interface Self {
 export function startHistory(
   system: ActorSystem,
   { flags, log }: Pick<DaemonContext, "flags" | "log">,
-  { component, name }: Self,
+  { component, name, isLeader }: Self,
 ): DaemonHistory {
   const maxEntries = flags.number("history-entries")
   if (maxEntries > 1_000_000) throw new UserError(`--history-entries must be at most 1000000, got ${maxEntries}`)
@@ -82,7 +83,14 @@ export function startHistory(
     const page = await queryActor(system, historyRef, createRequest, waitMs + replyTimeoutMs)
     if (page === undefined) return textResponse("timed out reading the event history", 503)
     const { lines, ...rest } = page
-    const header = JSON.stringify({ component, name, nowMs: Date.now(), subnets: listSubnets(), ...rest })
+    const header = JSON.stringify({
+      component,
+      name,
+      nowMs: Date.now(),
+      leader: isLeader?.(),
+      subnets: listSubnets(),
+      ...rest,
+    })
     // Each history entry is stored as a line of JSON, so the lines are inserted into the response without parsing.
     return { status: 200, type: "application/json", body: `${header.slice(0, -1)},"entries":[${lines.join(",")}]}\n` }
   }

@@ -229,7 +229,7 @@ export async function runSpeaker(context: DaemonContext<SpeakerFlags>): Promise<
       guards: [requireDebugToken(cluster, namespace)],
       handlers: [
         async ({ path, query }) =>
-          path === "/debug/status" ? jsonResponse((await queryStatus(parseStatusQuery(query))) ?? null) : undefined,
+          path === "/debug/status" ? jsonResponse(withTime(await queryStatus(parseStatusQuery(query)))) : undefined,
         async ({ path, query }) => {
           if (path !== "/debug/bgp/routes") return undefined
           const name = query.get("peer") ?? ""
@@ -372,3 +372,6 @@ const parseStatusQuery = (query: URLSearchParams): StatusQuery =>
     services: (["none", "announced", "all"] as const).find((choice) => choice === query.get("services")),
     continue: query.get("continue") ?? undefined,
   })
+
+const withTime = (status: SpeakerStatus | undefined): SpeakerStatus | null =>
+  status === undefined ? null : { ...status, nowMs: Date.now() }

@@ -1,3 +1,4 @@
+import type { HostBitsCidr } from "../config/host-bits.ts"
 import type { AllocationVerdict } from "../decisions/allocation/outcome.ts"
 import type { ServiceVerdict } from "../decisions/announcement/service.ts"
 import type { EndpointSliceEntry, ParsedNode, ParsedService } from "../config/objects.ts"
@@ -39,6 +40,8 @@ export interface DiagnosisInput {
   readonly isConfirmed: boolean
   readonly nodes: ReadonlyMap<string, ParsedNode>
   readonly pools: readonly Pool[]
+  /** The CIDRs with host bits in all pools. */
+  readonly hostBits: readonly HostBitsCidr[]
   /** The Service's `spec.loadBalancerSourceRanges`. */
   readonly sourceRanges: readonly string[]
   /** The Service's `spec.externalIPs`. */
@@ -88,10 +91,12 @@ export interface ServiceAnnouncers {
 }
 
 /** One BGP session of a node. Some fields are optional, because they are unknown if the source is a BGPSessionState object. */
-export type NodeSession = { readonly node: string; readonly blockedFamilies?: readonly BlockedFamily[] } & Pick<
-  ObservedBgpSession,
-  "peer" | "address" | "state"
-> &
+export type NodeSession = {
+  readonly node: string
+  /** The node's time, in Unix milliseconds, if its speaker responded. */
+  readonly nowMs?: number
+  readonly blockedFamilies?: readonly BlockedFamily[]
+} & Pick<ObservedBgpSession, "peer" | "address" | "state"> &
   Partial<ObservedBgpSession>
 
 /** A recent event from the daemons' history that affected clients of the Service. */

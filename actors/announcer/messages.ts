@@ -76,6 +76,8 @@ export interface StatusQuery {
 /** The status of a speaker, for `troupe status`. Plain data without secrets. */
 export interface SpeakerStatus extends PeersStatus {
   readonly node: string
+  /** The node's time, in Unix milliseconds. The debug port adds it. */
+  readonly nowMs?: number
   readonly synced: boolean
   /** The reason why this node may not announce, such as a drain. Absent if it is eligible. */
   readonly ineligibleReason?: IneligibleReason

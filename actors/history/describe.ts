@@ -1,3 +1,4 @@
+import { toSingleLine } from "../../common/plain-text.ts"
 import type { HistoryEntry } from "./entry.ts"
 import type { SourcedHistoryEntry } from "./merge.ts"
 
@@ -6,13 +7,21 @@ export const formatEntrySource = (entry: SourcedHistoryEntry): string =>
   entry.component === "controller" ? "controller" : entry.by
 
 /** Describes a history entry, as in "node-1 shuts down". `daemonName` names the node or controller that recorded it. */
-export function describeEntry(entry: HistoryEntry, daemonName: string): string {
+export function describeEntry(
+  entry: HistoryEntry & Pick<SourcedHistoryEntry, "isStandIn">,
+  daemonName: string,
+): string {
+  if (entry.isStandIn && "service" in entry) return describeStandIn(entry.type, daemonName, entry.service)
   const action = describeAction(entry, daemonName)
   if (!entry.reason) return action
   const isDetail =
     detailedTypes.has(entry.type) || (entry.type === "announcement-started" && entry.protocol === "layer2")
-  return isDetail ? `${action} (${entry.reason})` : `${action}: ${entry.reason}`
+  return toSingleLine(isDetail ? `${action} (${entry.reason})` : `${action}: ${entry.reason}`)
 }
+
+/** Describes the start or end of an election that `markStandIns` has marked. */
+export const describeStandIn = (type: HistoryEntry["type"], nodes: string, services: string): string =>
+  `${nodes} ${type === "announcement-started" ? "won" : "lost"} the election for ${services} while standing in`
 
 /** The entries whose `reason` adds a detail rather than a cause. */
 const detailedTypes: ReadonlySet<HistoryEntry["type"]> = new Set([

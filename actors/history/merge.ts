@@ -2,7 +2,12 @@ import type { HistoryEntry } from "./entry.ts"
 import type { History } from "./messages.ts"
 
 /** A history entry with its source. `by` is the speaker's node or the controller's Pod. */
-export type SourcedHistoryEntry = HistoryEntry & Pick<History, "component"> & { readonly by: string }
+export type SourcedHistoryEntry = HistoryEntry &
+  Pick<History, "component"> & {
+    readonly by: string
+    /** Set by `markStandIns`. */
+    readonly isStandIn?: true
+  }
 
 /** One daemon's history, with the request times that are needed to estimate its clock offset. */
 export interface FetchedHistory {
@@ -29,7 +34,7 @@ export function mergeHistories(histories: readonly FetchedHistory[]): readonly S
 }
 
 /** Estimates how far a daemon's clock is ahead of the client's. Returns 0 if the offset is within the round-trip time. */
-function estimateClockOffsetMs(
+export function estimateClockOffsetMs(
   nowMs: number,
   { requestedAtMs, receivedAtMs }: Pick<FetchedHistory, "requestedAtMs" | "receivedAtMs">,
 ): number {

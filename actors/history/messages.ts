@@ -96,6 +96,8 @@ export interface History extends Omit<HistoryPage, "lines"> {
   readonly name: string
   /** The daemon's current time, in Unix milliseconds. */
   readonly nowMs: number
+  /** Whether this controller leads. Speakers and older versions omit it. */
+  readonly leader?: boolean
   /** The subnets of the daemon's host, in CIDR notation. Older versions of Troupe omit this field. */
   readonly subnets?: readonly string[]
   /** The entries, oldest first. */

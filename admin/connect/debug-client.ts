@@ -4,7 +4,7 @@ import type { DrainStatus } from "../../actors/announcer/drain-messages.ts"
 import type { ServiceStatus, SpeakerStatus, StatusQuery } from "../../actors/announcer/messages.ts"
 import type { CapturedFrames } from "../../actors/capture/messages.ts"
 import type { DeadNodesStatus } from "../../actors/dead-nodes/messages.ts"
-import type { FetchedHistory } from "../../actors/history/merge.ts"
+import { estimateClockOffsetMs, type FetchedHistory } from "../../actors/history/merge.ts"
 import type { History } from "../../actors/history/messages.ts"
 import type { RoutesReport } from "../../actors/session/messages.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -137,8 +137,21 @@ export interface HistoryFetchOptions {
   readonly signal?: AbortSignal
 }
 
-/** Reads a daemon's history. */
+/** Clocks that differ by less are not worth a second request. */
+const maxOffsetMs = 1_000
+
+/** Reads a daemon's history. `sinceMs` is on this machine's clock. */
 export async function fetchHistory(
+  endpoint: DebugEndpoint,
+  options: HistoryFetchOptions,
+): Promise<FetchedHistory & { readonly history: History }> {
+  const fetched = await requestHistory(endpoint, options)
+  const aheadMs = estimateClockOffsetMs(fetched.history.nowMs, fetched)
+  if (options.sinceMs === undefined || Math.abs(aheadMs) < maxOffsetMs) return fetched
+  return requestHistory(endpoint, { ...options, sinceMs: options.sinceMs + aheadMs })
+}
+
+async function requestHistory(
   endpoint: DebugEndpoint,
   { subjects, sinceMs, after, waitSeconds = 0, signal }: HistoryFetchOptions,
 ): Promise<FetchedHistory & { readonly history: History }> {

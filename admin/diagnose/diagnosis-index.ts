@@ -1,3 +1,4 @@
+import { findHostBits } from "../../config/host-bits.ts"
 import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { Pool } from "../../config/snapshot.ts"
@@ -25,7 +26,7 @@ import { collectLiveState } from "../planning/live-state.ts"
 import { listServiceAddresses, deduplicate } from "../../diagnosis/text.ts"
 import { findGossipPartitions, withObservedLeader } from "./speaker-views.ts"
 import { listAggregates } from "./aggregates.ts"
-import { findDisruptions } from "./disruptions.ts"
+import { findAddressAgesMs, findDisruptions } from "./disruptions.ts"
 import { getServiceKey } from "../connect/select-services.ts"
 
 /** Provides the input of `diagnose` for each Service, from one snapshot of the cluster. */
@@ -50,6 +51,7 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
   const sessions = listSessions(statuses, reported.sessions)
   const sessionsByNode = Map.groupBy(sessions, ({ node }) => node)
   const disruptions = findDisruptions(gathered.histories ?? [])
+  const addressAgesMs = findAddressAgesMs(gathered.histories ?? [])
   const kinds = Map.groupBy([...objects.values(), ...(gathered.workloads ?? [])], ({ kind }) => kind)
   const listKind = (kind: string) => kinds.get(kind) ?? []
   const manifests = new Map(listKind("Service").map((object) => [getServiceKey(object), object]))
@@ -73,6 +75,7 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
     runningSpeakers: running?.size,
     nodes: parsedObjects.nodes,
     pools: [...(active.clusterWide?.pools.values() ?? [])],
+    hostBits: findHostBits(parsedObjects.configuration.pools.flatMap(({ spec }) => spec.addresses ?? [])),
     peers: parsedObjects.configuration.peers.map(({ name }) => name),
     gatewayPeers: (active.clusterWide?.peers ?? []).flatMap(({ name, from }) =>
       from?.peerAddress?.kind === "default-gateway" ? [name] : [],
@@ -137,9 +140,8 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
       )
       const spec = getObjectAt(manifests.get(key), "spec")
       const ownSlices = slices.get(key) ?? []
-      // Ignore history from before the Service was created. It belongs to a deleted Service with the same name or address.
-      const ageMs =
-        nowMs - (Date.parse(asString(getObjectAt(manifests.get(key), "metadata")["creationTimestamp"])) || 0)
+      // Earlier events belong to a deleted Service with the same name or address. An overwrite itself causes an assignment.
+      const ageMs = addressAgesMs.get(key) ?? Number.POSITIVE_INFINITY
       const historyKeys = [
         key,
         ...listServiceAddresses({ service }).slice(0, 1),
@@ -161,7 +163,7 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
         sessions: known.length > 0 ? known : undefined,
         disruptions: historyKeys
           .flatMap((historyKey) => disruptions.get(historyKey) ?? [])
-          .filter(({ agoMs }) => agoMs < ageMs),
+          .filter(({ kind, agoMs }) => kind === "overwritten" || agoMs < ageMs),
         network: {
           kind: "skipped",
           reason: "this check reads the cluster's objects and status, and sends no test packets",

@@ -19,6 +19,18 @@ export function findDisruptions(
   return index
 }
 
+/** Returns how long ago each Service got its address, as far back as the histories go. */
+export function findAddressAgesMs(
+  histories: readonly Pick<History, "nowMs" | "entries">[],
+): ReadonlyMap<string, number> {
+  const ages = histories.flatMap(({ nowMs, entries }) =>
+    entries.flatMap((entry) =>
+      entry.type === "address-assigned" ? [[entry.service, nowMs - entry.atMs] as const] : [],
+    ),
+  )
+  return new Map(ages.toSorted(([, a], [, b]) => b - a))
+}
+
 function classify(entry: HistoryEntry, node: string): readonly (readonly [string, Omit<Disruption, "agoMs">])[] {
   const reason = entry.reason ?? ""
   if ("overwrittenBy" in entry)

@@ -18,6 +18,8 @@ export interface ClusterState extends SpeakerAnswers {
   readonly loadBalancerClass: string
   /** Whether a controller responded. Absent if none was asked, in which case its Pods decide. */
   readonly hasController?: boolean
+  /** True if every controller has said that it does not lead. */
+  readonly isLeaderless?: boolean
   /** Answers that are too old to tell who announces. They only add findings. */
   readonly polled?: SpeakerAnswers
   /** Findings that need a request of their own, such as the webhook's. */

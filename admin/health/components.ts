@@ -1,23 +1,19 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
+import type { ParsedSilentNodeReport } from "../../config/cluster-api.ts"
 import type { ParsedNode } from "../../config/objects.ts"
 import { describeIneligible, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import type { HealthFinding } from "../../diagnosis/health-finding.ts"
 import type { DiagnosisInput } from "../../diagnosis/input.ts"
 import { formatList, inflect, pluralize } from "../../diagnosis/text.ts"
-import {
-  type JsonObject,
-  asArray,
-  asNumber,
-  asString,
-  getObjectAt,
-  isObject,
-} from "../../kubernetes/client/connection/json.ts"
+import { type JsonObject, asNumber, asString, getObjectAt } from "../../kubernetes/client/connection/json.ts"
 import { parseSilentNodeReport } from "../../kubernetes/client/watch/parse/reports.ts"
-import { readPodFlag } from "../connect/pods.ts"
+import type { DaemonClocks } from "./clocks.ts"
 import { explainMissingPods, findCondition, type PodHealth, selectWorkloads } from "./pods.ts"
 
 /** What the API objects say about the installation. */
-export interface Installation extends Pick<DiagnosisInput, "installNamespace" | "controller" | "nowMs"> {
+export interface Installation extends Pick<DiagnosisInput, "installNamespace" | "controller"> {
+  readonly clocks: DaemonClocks
+  readonly isLeaderless: boolean
   readonly listKind: (kind: string) => readonly JsonObject[]
   readonly nodes: ReadonlyMap<string, ParsedNode>
   readonly pods: readonly PodHealth[]
@@ -29,7 +25,7 @@ const because = (reason: string | undefined): string => (reason === undefined ? 
 
 /** Reports each node with a speaker at most once, by its most basic fault. */
 export function checkNodes(installation: Installation): readonly HealthFinding[] {
-  const { listKind, nodes, pods, running, nowMs, installNamespace } = installation
+  const { listKind, nodes, pods, running, clocks, installNamespace } = installation
   const speakers = pods.filter(({ component }) => component === "speaker")
   const [daemonSet] = selectWorkloads(listKind("DaemonSet"), "speaker")
   const whyMissing = daemonSet && explainMissingPods(daemonSet, listKind("Event"))
@@ -38,7 +34,7 @@ export function checkNodes(installation: Installation): readonly HealthFinding[]
     const reason = speakers.length === 0 ? whyMissing : speakers.find((pod) => pod.reason !== undefined)?.reason
     return [{ kind: "no-speaker", result: "failed", message: `no speaker is ready${because(reason)}`, fix }]
   }
-  const silent = findSilentNodes(listKind("SilentNodeReport"), nowMs)
+  const silent = findSilentNodes(listKind("SilentNodeReport"), pods, clocks)
   // `ParsedNode.notReady` leaves out a Node whose kubelet is silent.
   const notReady = new Map(
     listKind("Node").flatMap((node) => {
@@ -88,16 +84,13 @@ export const groupByText = (
       .map(({ kind }): HealthFinding => ({ kind, result: "failed", message: `${formatList(nodes)}: ${text}`, nodes }))
   })
 
-/** A Lease is stale after this time, which leaves room for the error of the user's clock. */
-const staleLeaseMs = 120_000
-
 /** Checks that a controller runs and leads, and that the other replicas are ready. */
 export function checkController({
   listKind,
   pods,
   controller,
   installNamespace,
-  nowMs,
+  isLeaderless,
 }: Installation): readonly HealthFinding[] {
   const own = pods.filter(({ component }) => component === "controller")
   const bad = own.filter(({ isReady, isCrashing }) => !isReady || isCrashing)
@@ -109,15 +102,7 @@ export function checkController({
   ]
   if (controller === "does-not-run")
     return fail("no-controller", `no controller is ${own.length === 0 ? "running" : "ready"}${because(reason)}`)
-  const lease = listKind("Lease").find((object) => getObjectAt(object, "metadata")["name"] === "troupe-controller")
-  const containers = asArray(getObjectAt(deployment, "spec", "template", "spec")["containers"]).filter(isObject)
-  const isElected =
-    deployment !== undefined && containers.every((container) => readPodFlag(container, "leader-elect") !== "false")
-  if (isElected && nowMs - Date.parse(asString(getObjectAt(lease, "spec")["renewTime"])) > staleLeaseMs)
-    return fail(
-      "no-controller",
-      "no controller leads: the Lease troupe-controller has not been renewed for two minutes",
-    )
+  if (isLeaderless) return fail("no-controller", "no controller leads: each one waits for the Lease troupe-controller")
   if (bad.length > 0) {
     const names = formatList(bad.map(({ name }) => name))
     return fail(
@@ -134,10 +119,19 @@ export function checkController({
 const freshMs = 60_000
 
 /** Returns the nodes that working speakers report as unreachable. A powered-off Node stays Ready for another 40 s. */
-export function findSilentNodes(reports: readonly JsonObject[], atMs: number): ReadonlySet<string> {
-  const freshReports = reports
-    .flatMap((report) => parseSilentNodeReport(report) ?? [])
-    .filter(({ renewed }) => Math.abs(atMs - Date.parse(renewed)) < freshMs)
+export function findSilentNodes(
+  reports: readonly JsonObject[],
+  pods: readonly PodHealth[],
+  clocks: DaemonClocks,
+): ReadonlySet<string> {
+  const writers = new Map(pods.flatMap((pod) => (pod.component === "speaker" && pod.isReady ? [[pod.node, pod]] : [])))
+  function isFresh({ nodeName, renewed }: ParsedSilentNodeReport): boolean {
+    const [nowMs, writer] = [clocks.get(nodeName), writers.get(nodeName)]
+    if (nowMs !== undefined) return nowMs - Date.parse(renewed) < freshMs
+    // Without the writer's clock, a report counts as long as the process that wrote it is ready.
+    return writer !== undefined && Date.parse(renewed) >= (writer.startedMs ?? 0)
+  }
+  const freshReports = reports.flatMap((report) => parseSilentNodeReport(report) ?? []).filter(isFresh)
   const silent = new Set(
     freshReports.flatMap(({ silentForMs, answered }) => (answered.length > 0 ? [...silentForMs.keys()] : [])),
   )

@@ -1,6 +1,7 @@
 import type { HealthFinding } from "../../diagnosis/health-finding.ts"
 import { asString, getObjectAt } from "../../kubernetes/client/connection/json.ts"
 import { checkSources, listSources } from "../address-sources.ts"
+import { collectClocks } from "./clocks.ts"
 import type { ClusterState } from "./cluster-state.ts"
 import type { ParsedCluster } from "../manifests/parse-objects.ts"
 import { checkConfiguration, checkController, checkNodes, type Installation } from "./components.ts"
@@ -16,13 +17,14 @@ export function assessInstallation(
   configurationErrors: readonly string[],
 ): Pick<Installation, "running" | "controller"> & { readonly findings: readonly HealthFinding[] } {
   const { nodes, configuration } = cluster
-  const { installNamespace, nowMs, statuses, hasAllPods = false } = state
-  const pods = readPodHealth(listKind("Pod"), listKind("Event"), nowMs)
+  const { installNamespace, statuses, hasAllPods = false, isLeaderless = false } = state
+  const clocks = collectClocks(state)
+  const pods = readPodHealth(listKind("Pod"), listKind("Event"), clocks)
   const speakers = pods.filter(({ component }) => component === "speaker")
   const seen = new Set([...speakers.filter(({ isReady }) => isReady), ...statuses].map(({ node }) => node))
   const running = hasAllPods || speakers.length + seen.size > 0 ? seen : undefined
   const controller = assessController(state, pods)
-  const installation = { installNamespace, nowMs, listKind, nodes, pods, running, controller }
+  const installation = { installNamespace, clocks, isLeaderless, listKind, nodes, pods, running, controller }
   const byNodes = checkNodes(installation)
   const noSpeaker = running?.size === 0
   const down = new Set(noSpeaker ? nodes.keys() : byNodes.flatMap((finding) => finding.nodes ?? []))

@@ -11,12 +11,15 @@ import {
   isObject,
 } from "../../kubernetes/client/connection/json.ts"
 import { type DaemonPod, selectDaemonPods } from "../connect/pods.ts"
+import type { DaemonClocks } from "./clocks.ts"
 
 /** What Kubernetes says about a controller or speaker Pod. */
 export interface PodHealth extends Pick<DaemonPod, "name" | "node" | "component"> {
   readonly isReady: boolean
   /** True if a container is in a crash loop, even if it runs at the moment. */
   readonly isCrashing: boolean
+  /** When the daemon's container started, in Unix milliseconds on its node's clock. */
+  readonly startedMs?: number
   /** Why the Pod crashes or is not ready, if Kubernetes says. */
   readonly reason?: string
 }
@@ -30,8 +33,8 @@ export const findCondition = (object: JsonObject, wanted: string): JsonObject | 
 /** Reads the controller and speaker Pods among `objects`. Pods that are being deleted or have ended are left out. */
 export function readPodHealth(
   objects: readonly JsonObject[],
-  events: readonly JsonObject[],
-  nowMs: number,
+  events: readonly JsonObject[] = [],
+  clocks: DaemonClocks = new Map(),
 ): readonly PodHealth[] {
   return objects.flatMap((pod) => {
     const [daemon] = pod["kind"] === "Pod" ? selectDaemonPods([pod]) : []
@@ -42,21 +45,26 @@ export function readPodHealth(
     const isReady = ready === undefined ? asString(status["podIP"]) !== "" : ready["status"] === "True"
     if (!isReady && getObjectAt(pod, "metadata")["deletionTimestamp"] !== undefined) return []
     const containers = [status["initContainerStatuses"], status["containerStatuses"]].flatMap(asArray).filter(isObject)
-    const crash = containers.map((container) => describeCrashLoop(container, nowMs)).find(Boolean)
-    const reason = crash ?? (isReady ? undefined : (describeWait(pod, containers) ?? findWarning(events, pod)))
     const { name, node, component } = daemon
-    return omitUndefined({ name, node, component, isReady, isCrashing: crash !== undefined, reason })
+    const nowMs = clocks.get(name) ?? clocks.get(node)
+    // Without the node's clock, only readiness tells whether the crashes are over.
+    const isRecent = (endMs: number) => (nowMs === undefined ? !isReady : nowMs - endMs < 60_000)
+    const crash = containers.map((container) => describeCrashLoop(container, isRecent)).find(Boolean)
+    const reason = crash ?? (isReady ? undefined : (describeWait(pod, containers) ?? findWarning(events, pod)))
+    const main = containers.find((container) => container["name"] === component)
+    const startedMs = Date.parse(asString(getObjectAt(main, "state", "running")["startedAt"])) || undefined
+    return omitUndefined({ name, node, component, isReady, isCrashing: crash !== undefined, startedMs, reason })
   })
 }
 
 /** The kubelet shows CrashLoopBackOff only between two runs. During a run, the previous one tells. */
-function describeCrashLoop(container: JsonObject, nowMs: number): string | undefined {
+function describeCrashLoop(container: JsonObject, isRecent: (endMs: number) => boolean): string | undefined {
   const { startedAt, finishedAt, exitCode, reason } = getObjectAt(container, "lastState", "terminated")
   const [startMs, endMs] = [Date.parse(asString(startedAt)), Date.parse(asString(finishedAt))]
   const restarts = asNumber(container["restartCount"])
   const wasShort = endMs - startMs < (exitCode === 0 ? 20_000 : 300_000)
   const isWaiting = getObjectAt(container, "state", "waiting")["reason"] === "CrashLoopBackOff"
-  if (!isWaiting && !(restarts >= 3 && wasShort && nowMs - endMs < 60_000)) return undefined
+  if (!isWaiting && !(restarts >= 3 && wasShort && isRecent(endMs))) return undefined
   const end = reason === "OOMKilled" ? "last for lack of memory" : `last with exit code ${asNumber(exitCode)}`
   return `container ${asString(container["name"])} has ended ${pluralize(restarts, "time")}, ${end}`
 }

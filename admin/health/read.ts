@@ -6,12 +6,11 @@ import { defineCollection, metallbCollection } from "../../kubernetes/client/con
 import type { JsonObject } from "../../kubernetes/client/connection/json.ts"
 import { listCollection } from "../manifests/cluster.ts"
 
-/** Reads the objects that explain missing Pods and a missing leader. What the user may not list is left out. */
+/** Reads the objects that explain missing Pods. What the user may not list is left out. */
 export async function readWorkloads(cluster: ApiClient, namespace: string): Promise<readonly JsonObject[]> {
   const lists = [
     defineCollection("apps/v1", "daemonsets", "DaemonSet", namespace),
     defineCollection("apps/v1", "deployments", "Deployment", namespace),
-    defineCollection("coordination.k8s.io/v1", "leases", "Lease", namespace),
     { ...defineCollection("v1", "events", "Event", namespace), fieldSelector: "type=Warning" },
   ].map((collection) => listCollection(cluster, collection))
   return (await Promise.all(lists)).flatMap((listed) => ("objects" in listed ? listed.objects : []))

@@ -34,7 +34,7 @@ export function listSessions(
   written: readonly ReportedSession[],
 ): readonly SessionHealth[] {
   const asked = new Set(statuses.flatMap(({ node, sessionsUnknown }) => (sessionsUnknown ? [] : [node])))
-  const live = statuses.flatMap(listSessionViews).map(({ node, session, bfd }): SessionHealth => {
+  const live = statuses.flatMap(listSessionViews).map(({ node, session, bfd, nowMs }): SessionHealth => {
     const {
       name: peer,
       address,
@@ -50,7 +50,7 @@ export function listSessions(
     const { authentication } = session.transport
     const isBfdDown = [session.bfd ?? "up", ...bfd.map((report) => report.state)].some((bfdState) => bfdState !== "up")
     const details = { sinceMs, lostMs, passwordChangedMs, authentication, lastError, failure, blockedFamilies }
-    return omitUndefined({ node, peer, address, port, state, isBfdDown, ...details })
+    return omitUndefined({ node, nowMs, peer, address, port, state, isBfdDown, ...details })
   })
   const others = written.flatMap(({ state, bfd, lastError, ...rest }): readonly SessionHealth[] => {
     if (asked.has(rest.node)) return []
@@ -154,7 +154,7 @@ export function checkSpeakers(
       kind: "unchecked",
       result: isForbidden ? "forbidden" : "unknown",
       message: isForbidden
-        ? "gossip and the speakers' own view, because you may not create pods/portforward"
+        ? "gossip, the controllers' leader and the speakers' own view, because you may not create pods/portforward"
         : `the ${inflect(nodes, "speaker", "speakers")} on ${formatList(nodes)} did not respond (${mute[0][1]})`,
       nodes,
     })

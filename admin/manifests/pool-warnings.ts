@@ -1,3 +1,4 @@
+import { describeHostBits, findHostBits } from "../../config/host-bits.ts"
 import type { ConfigResources } from "../../config/objects.ts"
 import { parsePools } from "../../config/pools.ts"
 import { isBuggyAddress } from "../../decisions/allocation/capacity.ts"
@@ -10,15 +11,17 @@ const maxListed = 5
 
 const contains = (prefixes: readonly Prefix[], ip: Ip) => prefixes.some((prefix) => prefixContains(prefix, ip))
 
-/** Warns if a pool contains the address of a node or router, or if its `troupe.dev/exclude` lists addresses outside it. */
+/** Warns of a CIDR with host bits, a node's or router's address in a pool, and `troupe.dev/exclude` outside the pool. */
 export function* findPoolWarnings(resources: ConfigResources) {
   const uses = [...findConfiguredAddresses(resources)]
-  for (const { name, blocks, excluded = [], avoidBuggyIPs } of parsePools(
+  for (const { name, entries, blocks, excluded = [], avoidBuggyIPs } of parsePools(
     resources.pools,
     resources.namespaces,
     [],
   ).values()) {
     const object = { kind: "IPAddressPool", name } as const
+    for (const cidr of findHostBits(entries.map(({ text }) => text)))
+      yield { object, field: "addresses", text: describeHostBits(cidr) }
     const inUse = uses
       .filter(([ip]) => contains(blocks, ip) && !contains(excluded, ip))
       .filter(([ip]) => !(avoidBuggyIPs && isBuggyAddress(ipToNumber(ip), getIpFamily(ip))))

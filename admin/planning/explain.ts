@@ -1,3 +1,4 @@
+import { quoteName } from "../../common/plain-text.ts"
 import { checkPoolAccess, rankPools } from "../../decisions/allocation/compatibility.ts"
 import {
   type AllocationReason,
@@ -98,7 +99,7 @@ export function createExplainer(
   options: ExplainOptions,
 ): (key: ServiceKey) => ServiceExplanation | undefined {
   const parsed = parseClusterObjects(objects, options.installNamespace)
-  const pods = readPodHealth([...objects.values()], [], 0).filter(({ component }) => component === "speaker")
+  const pods = readPodHealth([...objects.values()]).filter(({ component }) => component === "speaker")
   const ready = new Set(pods.flatMap(({ node, isReady }) => (isReady ? node : [])))
   const parsedObjects = options.hasAllPods === true ? { ...parsed, speakers: ready } : parsed
   const allocation = new AllocationSimulator({ ...options, namespace: options.installNamespace, objects })
@@ -171,10 +172,10 @@ function describeRequest(service: ParsedService): readonly string[] {
     `${ipFamilyPolicy || "SingleStack"} ${ipFamilies.join(", ")}, cluster IPs ${clusterIPs.join(", ") || "none"}`,
     ...(requested.ok && requested.value.length > 0 ? [`addresses ${requested.value.join(", ")}`] : []),
     ...(requested.ok ? [] : [describeRefusal(requested.error)]),
-    ...(pool === "" ? [] : [`pool ${pool}`]),
+    ...(pool === "" ? [] : [`pool ${quoteName(pool)}`]),
     ...(sharing === ""
       ? []
-      : [`sharing key ${sharing} (Services with the same key and different ports may share an address)`]),
+      : [`sharing key ${quoteName(sharing)} (Services with the same key and different ports may share an address)`]),
     `ports ${ports.join(", ") || "none"}, externalTrafficPolicy ${externalTrafficPolicy || "Cluster"}`,
   ]
 }
@@ -233,7 +234,7 @@ function explainPools(service: ParsedService, pools: ReadonlyMap<string, Pool>, 
       if (requested.ok && requested.value.length > 0)
         return "this pool is skipped because the Service requests specific addresses"
       if (requestedName !== "" && !getRequestedPools(service).includes(pool.name))
-        return `this pool is skipped because the Service requests pool ${requestedName}`
+        return `this pool is skipped because the Service requests pool ${quoteName(requestedName)}`
       const refusal = reasons.findLast((reason) => reason.kind === "not-assigned")
       if (requestedName !== "") return refusal === undefined ? noNewAddress : describeAllocationReason(refusal)
       if (!pool.autoAssign)

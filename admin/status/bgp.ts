@@ -8,11 +8,14 @@ import type {
 } from "../../actors/session/messages.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
 import { formatElapsed } from "../../common/elapsed.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatTable, toKeyValueTableRows } from "../table.ts"
 
 /** One BGP session of one speaker, with its BFD sessions and routes. */
 export interface SessionView {
   readonly node: string
+  /** The node's time, in Unix milliseconds. Older speakers do not give it. */
+  readonly nowMs?: number
   readonly session: BgpSessionReport
   /** The BFD sessions to this peer. */
   readonly bfd: readonly BfdSessionReport[]
@@ -21,18 +24,20 @@ export interface SessionView {
 }
 
 /** Returns the BGP sessions of a speaker, sorted by peer name. */
-export const listSessionViews = ({ node, sessions, bfd }: SpeakerStatus): readonly SessionView[] =>
+export const listSessionViews = ({ node, nowMs, sessions, bfd }: SpeakerStatus): readonly SessionView[] =>
   [...sessions]
     .sort((a, b) => (a.name < b.name ? -1 : 1))
-    .map((session) => ({ node, session, bfd: bfd.filter((report) => monitorsPeer(report, session)) }))
+    .map((session) =>
+      omitUndefined({ node, nowMs, session, bfd: bfd.filter((report) => monitorsPeer(report, session)) }),
+    )
 
 const monitorsPeer = (bfd: BfdSessionReport, { address, transport }: BgpSessionReport): boolean =>
   bfd.peer === address || (bfd.interface !== undefined && bfd.interface === transport.interface)
 
 /** Formats a table of sessions, followed by their last errors. */
-export function describeSessions(sessions: readonly SessionView[], nowMs: number): string {
+export function describeSessions(sessions: readonly SessionView[], localMs: number): string {
   const head = ["NODE", "PEER", "ADDRESS", "STATE", "SINCE", "LOST", "PREFIXES", "BFD"]
-  const rows = sessions.map(({ node, session, bfd }) => [
+  const rows = sessions.map(({ node, session, bfd, nowMs = localMs }) => [
     node,
     session.name,
     session.address === "" ? "-" : session.port === 179 ? session.address : formatHostPort(session),
@@ -52,7 +57,8 @@ const formatHostPort = ({ address, port }: { readonly address: string; readonly 
   address.includes(":") ? `[${address}]:${port}` : `${address}:${port}`
 
 /** Formats the details of one session. */
-export function describeSession({ node, session, bfd, routes }: SessionView, nowMs: number): string {
+export function describeSession(view: SessionView, localMs: number): string {
+  const { node, session, bfd, routes, nowMs = localMs } = view
   const { name, state, sinceMs } = session
   const lines = [`${name} on ${node}: ${state} for ${formatElapsed(nowMs - sinceMs)}, since ${formatTime(sinceMs)}`, ""]
   const items = [

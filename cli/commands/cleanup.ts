@@ -1,3 +1,4 @@
+import { setTimeout } from "node:timers/promises"
 import { apiGroup } from "../../common/api-group.ts"
 import type { ApiRequest, ApiClient } from "../../kubernetes/client/connection/api-client.ts"
 import {
@@ -37,8 +38,6 @@ interface Leftover {
 
 const isOwn = (name: unknown): boolean => asString(name).startsWith(`${apiGroup}/`)
 const leaseName = "troupe-controller"
-/** If the controller's Lease is older than this, no controller is running. The leader renews it every few seconds. */
-const staleMs = 60_000
 
 /**
  * Runs `troupe cleanup` and returns the exit code.
@@ -114,11 +113,10 @@ async function listLeftovers(cluster: Pick<ApiClient, "request">, namespace: str
     fieldSelector: `metadata.name=${leaseName}`,
   }
   const listAll = (collection: Collection) => requireCollection(cluster, collection)
-  const held = await listAll(leases)
-  const holder = held.find(isHeld)
+  const holder = await findLiveHolder(() => listAll(leases))
   if (holder !== undefined)
     throw new UserError(
-      `Troupe's controller ${asString(getObjectAt(holder, "spec")["holderIdentity"])} is still running. Before you clean up, uninstall Troupe or go back to MetalLB (see docs/guides/from-metallb.md).`,
+      `Troupe's controller ${holder} is still running. Before you clean up, uninstall Troupe or go back to MetalLB (see docs/guides/from-metallb.md).`,
     )
   const speakers = detectInstallation(await listAll(daemonSetCollection))
   if (speakers?.isTroupe === true)
@@ -128,7 +126,7 @@ async function listLeftovers(cluster: Pick<ApiClient, "request">, namespace: str
   return [
     ...(await listAll(serviceCollection)).flatMap(findLeftoverConditions),
     ...(await listAll(nodeCollection)).flatMap(findLeftoverTaints),
-    ...held.map((lease) => toDeletion(leases, lease)),
+    ...(await listAll(leases)).map((lease) => toDeletion(leases, lease)),
     ...(await listAll(controllerConfigMaps(namespace))).map((configMap) =>
       toDeletion(controllerConfigMaps(namespace), configMap),
     ),
@@ -138,9 +136,19 @@ async function listLeftovers(cluster: Pick<ApiClient, "request">, namespace: str
   ]
 }
 
-function isHeld(lease: JsonObject): boolean {
-  const { holderIdentity, renewTime } = getObjectAt(lease, "spec")
-  return asString(holderIdentity) !== "" && Date.now() - Date.parse(asString(renewTime)) < staleMs
+/** Returns the Lease's holder if it renews the Lease within its duration. `renewTime` alone tells nothing, as clocks differ. */
+async function findLiveHolder(list: () => Promise<readonly JsonObject[]>): Promise<string | undefined> {
+  const read = async () => getObjectAt((await list())[0], "spec")
+  const first = await read()
+  if (asString(first["holderIdentity"]) === "") return undefined
+  const seconds = Number(first["leaseDurationSeconds"] ?? 15)
+  printError(`Waiting up to ${seconds} s to see whether a controller renews the Lease ${leaseName}.`)
+  for (let waited = 0; waited < seconds; waited++) {
+    await setTimeout(1_000)
+    const { holderIdentity, renewTime } = await read()
+    if (renewTime !== first["renewTime"]) return asString(holderIdentity) || undefined
+  }
+  return undefined
 }
 
 const toDeletion = ({ path, resource, kind }: Collection, object: JsonObject): Leftover => {

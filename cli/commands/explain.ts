@@ -1,6 +1,7 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import { diagnose } from "../../diagnosis/diagnose.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
+import { quoteName } from "../../common/plain-text.ts"
 import { UserError } from "../../common/user-error.ts"
 import { fetchSpeakerStatus } from "../../admin/connect/debug-client.ts"
 import type { ClusterState } from "../../admin/health/cluster-state.ts"
@@ -160,7 +161,7 @@ export function describeExplanation(explanation: FullExplanation): string {
   const assignment = addresses.length === 0 ? "has no address" : `has ${addresses.join(", ")}`
   const lines = [
     ...(problem === undefined ? [] : [problem, `For the fix, run: troupe diagnose service ${service}`, ""]),
-    `Service ${service} ${assignment}${pool === undefined ? "" : ` from pool ${pool.replaceAll("\n", "\\n")}`}`,
+    `Service ${service} ${assignment}${pool === undefined ? "" : ` from pool ${quoteName(pool)}`}`,
     "",
     "Request",
   ]

@@ -26,7 +26,8 @@ const listServices: Listing = (model, couldRead) =>
   model.services.map((service) => {
     const { key, addresses, pool, ports, problem } = service
     const [namespace, name = ""] = key.split("/")
-    const status = getServiceStatus(service)
+    const seen = getServiceStatus(service)
+    const status = seen === "Unannounced" && !couldRead("stand-ins") ? "Unknown" : seen
     const known = couldRead("ServiceL2Status", "ServiceBGPStatus") ? service : undefined
     return {
       item: {

@@ -1,4 +1,8 @@
-import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
+import { findDaemons } from "../../admin/connect/daemons.ts"
+import { readPodHealth } from "../../admin/health/pods.ts"
+import type { SpeakerAnswers } from "../../admin/health/speakers.ts"
+import { readSpeakerStatuses } from "../../admin/status/read.ts"
+import { type ClusterOptions, selectCluster, withCluster } from "../../admin/connect/cluster.ts"
 import { fetchServices, type ServiceScope, createScopeFilter } from "../../admin/connect/select-services.ts"
 import { parseCommandTarget, type ResourceType, unknownTypeError } from "../../admin/connect/target.ts"
 import { listCollection, requireCollection } from "../../admin/manifests/cluster.ts"
@@ -22,6 +26,7 @@ import {
 import { configurationCollections } from "../../kubernetes/client/watch/parse/configuration.ts"
 import type { JsonObject } from "../../kubernetes/client/connection/json.ts"
 import { parseIp } from "../../protocols/ip.ts"
+import { getServiceStatus } from "../../ui/terminal/service-text.ts"
 import { buildViewModel } from "../../ui/model/build-view-model.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printStructured } from "../output.ts"
@@ -69,10 +74,14 @@ export function runGetCommand(words: readonly string[], options: GetOptions): Pr
       answering: new Map(),
       subnets: new Map(),
     }
-    const model = buildViewModel(createObjectSet(objects, installNamespace), {
-      ...context,
-      readErrors,
-    })
+    const objectSet = createObjectSet(objects, installNamespace)
+    let model = buildViewModel(objectSet, { ...context, readErrors })
+    if (type === "service" && model.services.some((service) => getServiceStatus(service) === "Unannounced")) {
+      const polled = await askStandIns(cluster, objects, options)
+      if (polled.silent.size > 0)
+        readErrors.set("stand-ins", "a speaker is down, and not all others could be asked whether they stand in")
+      model = buildViewModel(objectSet, { ...context, readErrors, health: { polled } })
+    }
     const rows = resourceListings[type](
       model,
       (...kinds) => !kinds.some((kind) => readErrors.has(kind)),
@@ -110,6 +119,22 @@ export function runGetCommand(words: readonly string[], options: GetOptions): Pr
     }
     return exitCode.ok
   })
+}
+
+/** No object shows a stand-in. So while a speaker is not ready, this asks those that are. */
+async function askStandIns(
+  cluster: ApiClient,
+  objects: readonly JsonObject[],
+  options: GetOptions,
+): Promise<SpeakerAnswers> {
+  const speakers = readPodHealth(objects).filter(({ component }) => component === "speaker")
+  const ready = speakers.flatMap(({ node, isReady }) => (isReady ? node : []))
+  if (ready.length === speakers.length) return { statuses: [], silent: new Map() }
+  const { daemons } = await findDaemons(cluster, await selectCluster(options), {
+    troupeNamespace: options.troupeNamespace,
+  })
+  const { answers, silent } = await readSpeakerStatuses(daemons.filter(({ name }) => ready.includes(name)))
+  return { statuses: answers.map(({ status }) => status), silent }
 }
 
 async function printResolved(cluster: ApiClient, { troupeNamespace, output }: GetOptions): Promise<number> {

@@ -1,6 +1,7 @@
 import type { SourcedHistoryEntry } from "../../actors/history/merge.ts"
 import type { HistoricalState } from "../../actors/history/historical-state.ts"
 import { describeEntry, formatEntrySource } from "../../actors/history/describe.ts"
+import { markStandIns } from "../../actors/history/stand-ins.ts"
 import type { History } from "../../actors/history/messages.ts"
 import { formatList } from "../../diagnosis/text.ts"
 import { formatTable } from "../../admin/table.ts"
@@ -11,7 +12,7 @@ export function formatHistoryEntries(entries: readonly SourcedHistoryEntry[]): s
   // Each description starts with the daemon's name. Pad the names, so that they form a column.
   const nameWidth = entries.reduce((widest, entry) => Math.max(widest, formatEntrySource(entry).length), 0)
   return formatTable(
-    entries.map((entry) => [
+    markStandIns(entries).map((entry) => [
       formatLocalTime(entry.atMs),
       describeEntry(entry, formatEntrySource(entry).padEnd(nameWidth + 1)),
     ]),

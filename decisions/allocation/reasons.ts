@@ -1,3 +1,4 @@
+import { quoteName } from "../../common/plain-text.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import { quoteGoString, quoteGoList } from "../../config/go-text.ts"
 import { formatKubectlSelector } from "../../config/selector.ts"
@@ -169,7 +170,7 @@ export function describeRefusal(refusal: AllocationRefusal): string {
     case "request-family":
       return `requested loadBalancer IP(s) ${quoteGoList(refusal.addresses)} does not match the ipFamily of the service`
     case "request-pool":
-      return `requested loadBalancer IP(s) ${quoteGoList(refusal.addresses)} is not compatible with requested address pool ${refusal.pool}`
+      return `requested loadBalancer IP(s) ${quoteGoList(refusal.addresses)} is not compatible with requested address pool ${quoteName(refusal.pool)}`
     case "requested-twice":
       return "service can not have both metallb.io/loadBalancerIPs and svc.Spec.LoadBalancerIP"
     case "pool-ambiguous":
@@ -234,7 +235,7 @@ export function describeAllocationReason(reason: AllocationReason): string {
     case "not-kept":
       return `cannot keep ${reason.addresses.join(", ")}: ${describeRefusal(reason.refusal)}`
     case "other-pool-requested":
-      return `the Service requests pool ${reason.pool}, but has an address from pool ${reason.current}`
+      return `the Service requests pool ${quoteName(reason.pool)}, but has an address from pool ${reason.current}`
     case "other-addresses-requested":
       return `the Service requests ${reason.addresses.join(", ")}, but has ${reason.current.join(", ")}`
     case "pool-skipped":

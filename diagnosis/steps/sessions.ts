@@ -18,12 +18,12 @@ const virtualGateway: Advice = {
 
 /** Builds the finding for a Service whose BGP sessions are all down. The cause is derived from `firstSession` alone. */
 export function explainSessionsDown(input: DiagnosisInput, firstSession: NodeSession): DiagnosisFinding {
-  const { sessions = [], nowMs, installNamespace, announced } = input
+  const { sessions = [], installNamespace, announced } = input
   const probed = getObservation(input, firstSession.node, "sessions")?.sessions.find(
     ({ peer }) => peer === firstSession.peer,
   )
   const session = { ...firstSession, ...probed }
-  const { node, peer, lostMs, lastError } = session
+  const { node, peer, lostMs, lastError, nowMs = input.nowMs } = session
   const edit = `kubectl -n ${installNamespace} edit bgppeer ${peer}`
   const { remedy, ...finding } = selectCause(session, edit)
   const since = lostMs === undefined ? "" : ` (lost ${formatElapsed(nowMs - lostMs)} ago)`

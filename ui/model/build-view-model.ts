@@ -2,9 +2,10 @@ import { addressConditionType } from "../../decisions/allocation/condition.ts"
 import { poolAnnotation } from "../../decisions/allocation/request.ts"
 import { describeIneligible, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import { selectDaemonPods } from "../../admin/connect/pods.ts"
+import { collectClocks } from "../../admin/health/clocks.ts"
 import type { ClusterState } from "../../admin/health/cluster-state.ts"
 import { findSilentNodes } from "../../admin/health/components.ts"
-import { findCondition } from "../../admin/health/pods.ts"
+import { findCondition, readPodHealth } from "../../admin/health/pods.ts"
 import { listCollectionsToRead } from "../../admin/manifests/cluster.ts"
 import type { HealthFinding } from "../../diagnosis/health-finding.ts"
 import { type ParsedCluster, parseClusterObjects } from "../../admin/manifests/parse-objects.ts"
@@ -24,6 +25,8 @@ import { assessHealth, isLarge, listFindings } from "./health.ts"
 import type { PolledHealth } from "./poll.ts"
 import { getIngressAddresses } from "../../admin/connect/select-services.ts"
 import { memoize } from "../../common/collections.ts"
+import { quoteName } from "../../common/plain-text.ts"
+import { selectorsAllow } from "../../config/selector.ts"
 import { getSourceText } from "../../config/peer-sources.ts"
 
 export interface ViewModelOptions {
@@ -61,7 +64,11 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
   ]
   const configuration = configurationKinds.flatMap(listKind)
   const parsedObjects = parseClusterObjects(createObjectSet(configuration, installNamespace), installNamespace)
-  const silent = findSilentNodes(listKind("SilentNodeReport"), atMs)
+  const silent = findSilentNodes(
+    listKind("SilentNodeReport"),
+    readPodHealth(listKind("Pod")),
+    collectClocks(options.health ?? {}),
+  )
   const isMissing = (kind: string) => readErrors.has(kind) && listKind(kind).length === 0
   const speakers = getReadinessByNode(listKind("Pod"))
   const getSpeakerState = (node: string): NodeModel["speaker"] => {
@@ -72,14 +79,23 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
   const nodes = isMissing("Node")
     ? [...speakers.keys()].sort().map((name) => ({ name, addresses: [], speaker: getSpeakerState(name) }))
     : buildNodeModels(parsedObjects, getSpeakerState, options.subnets)
-  const sessions = listKind("BGPSessionState")
-    .map((object) => buildSessionModel(object, mayRun))
-    .sort(compareBy(getSessionKey))
+  const reported = listKind("BGPSessionState").map((object) => buildSessionModel(object, mayRun))
+  const stopped = isMissing("BGPSessionState")
+    ? []
+    : [...speakers.keys()].filter((node) => node !== "" && !mayRun(node))
+  const sessions = [...reported, ...listMissingSessions(parsedObjects, stopped, reported)].sort(
+    compareBy(getSessionKey),
+  )
   const { announced } = readReportedStatus([...listKind("ServiceL2Status"), ...listKind("ServiceBGPStatus")])
   const down = new Set(sessions.flatMap((session) => (session.up ? [] : [getSessionKey(session)])))
   const hasStatuses = !isMissing("ServiceL2Status") && !isMissing("ServiceBGPStatus")
   const cacheKey = JSON.stringify([[...speakers], [...silent], [...down], [...readErrors.keys()]])
-  const context: ServiceContext = { answering: options.answering, mayRun, down, hasStatuses, cacheKey }
+  const standIns = new Map(
+    options.health?.polled?.statuses.flatMap(
+      ({ node, liveness }) => liveness?.report?.standingIn?.map((ip) => [ip, node] as const) ?? [],
+    ),
+  )
+  const context: ServiceContext = { answering: options.answering, standIns, mayRun, down, hasStatuses, cacheKey }
   const buildServiceModels = (services: readonly JsonObject[]) =>
     services
       .map(readServiceFields)
@@ -242,6 +258,7 @@ interface ServiceFields {
 const readServiceFields = memoize((object: JsonObject): ServiceFields => {
   const { namespace, name, annotations, creationTimestamp } = getObjectAt(object, "metadata")
   const { type, loadBalancerClass, ports } = getObjectAt(object, "spec")
+  const pool = asString(getObjectAt(annotations)[poolAnnotation])
   return omitUndefined({
     isLoadBalancer: type === "LoadBalancer",
     loadBalancerClass: asString(loadBalancerClass),
@@ -251,13 +268,15 @@ const readServiceFields = memoize((object: JsonObject): ServiceFields => {
       .filter(isObject)
       .map(({ port, protocol }) => `${Number(port)}/${asString(protocol) || "TCP"}`),
     createdMs: Date.parse(asString(creationTimestamp)) || undefined,
-    pool: asString(getObjectAt(annotations)[poolAnnotation]) || undefined,
+    pool: pool === "" ? undefined : quoteName(pool),
     pendingReason: asString(findCondition(object, addressConditionType)?.["message"]) || "no address assigned yet",
   })
 })
 
 interface ServiceContext {
   readonly answering: ReadonlyMap<string, Layer2Announcer>
+  /** The node that stood in for each address when the speakers were last asked. */
+  readonly standIns: ReadonlyMap<string, string>
   /** Returns false if the node's speaker is known to be down. */
   readonly mayRun: (node: string) => boolean
   /** False if the ServiceL2Status or ServiceBGPStatus objects cannot be read. */
@@ -284,7 +303,8 @@ function getServiceModel(
   reported: ReportedAnnouncements,
   context: ServiceContext,
 ): ServiceModel {
-  if (fields.addresses.some((ip) => context.answering.has(ip))) return buildServiceModel(fields, reported, context)
+  if (fields.addresses.some((ip) => context.answering.has(ip) || context.standIns.has(ip)))
+    return buildServiceModel(fields, reported, context)
   const before = serviceCache.get(fields)
   if (before !== undefined && before.reported === reported && before.contextKey === context.cacheKey)
     return before.model
@@ -302,12 +322,13 @@ function buildServiceModel(
   const { answering, down } = context
   // Find recent failovers of the Service's addresses, which the ServiceL2Status objects may not show yet.
   const moved = addresses.flatMap((ip) => answering.get(ip) ?? [])
-  const layer2 = moved.length === 0 ? written : [...new Set(moved.map(({ node }) => node))]
+  const standIns = addresses.flatMap((ip) => context.standIns.get(ip) ?? [])
+  const layer2 = [...new Set([moved.map(({ node }) => node), written, standIns].find(({ length }) => length > 0))]
   const takeoverReason = moved[0]?.reason
   const connected = bgp
     .map(({ node, peers }) => ({ node, peers: peers.filter((router) => !down.has(getSessionKey({ node, router }))) }))
     .filter(({ peers }) => peers.length > 0)
-  const speakers = [...layer2, ...moved.flatMap(({ standIn }) => standIn ?? [])]
+  const speakers = [...layer2, ...standIns, ...moved.flatMap(({ standIn }) => standIn ?? [])]
   const problem =
     addresses.length === 0 ? pendingReason : findAnnouncementProblem(speakers, bgp.length, connected.length, context)
   return omitUndefined({
@@ -346,6 +367,27 @@ const buildRouterModels = ({ configuration: { peers } }: ParsedCluster): readonl
     }))
     .sort(compareBy(({ name }) => name))
 
+const noSpeakerState = "speaker not ready"
+
+/** Lists the sessions that the `stopped` nodes should have. A speaker's BGPSessionStates disappear with its Pod. */
+function listMissingSessions(
+  { configuration, nodes }: ParsedCluster,
+  stopped: readonly string[],
+  reported: readonly SessionModel[],
+): readonly SessionModel[] {
+  const known = new Set(reported.map(getSessionKey))
+  return stopped
+    .flatMap((node) => {
+      const labels = nodes.get(node)?.labels
+      return configuration.peers
+        .filter(({ spec: { nodeSelectors = [] } }) =>
+          labels ? selectorsAllow(nodeSelectors, labels) : nodeSelectors.length === 0,
+        )
+        .map(({ name: router }) => ({ node, router, up: false, state: noSpeakerState, bfd: "" }))
+    })
+    .filter((session) => !known.has(getSessionKey(session)))
+}
+
 function buildSessionModel(object: JsonObject, mayRun: ServiceContext["mayRun"]): SessionModel {
   const { node, peerName: router, bgpStatus, bfdStatus, establishedSince, lastError } = parseSessionState(object)
   const isRunning = mayRun(node)
@@ -355,7 +397,7 @@ function buildSessionModel(object: JsonObject, mayRun: ServiceContext["mayRun"])
     node,
     router,
     up,
-    state: isRunning ? bgpStatus : "speaker not ready",
+    state: isRunning ? bgpStatus : noSpeakerState,
     bfd: bfdStatus,
     sinceMs: up && !Number.isNaN(sinceMs) ? sinceMs : undefined,
     lastError: lastError || undefined,

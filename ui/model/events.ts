@@ -1,5 +1,6 @@
 import type { SourcedHistoryEntry } from "../../actors/history/merge.ts"
-import { describeEntry, formatEntrySource } from "../../actors/history/describe.ts"
+import { describeEntry, describeStandIn, formatEntrySource } from "../../actors/history/describe.ts"
+import { markStandIns } from "../../actors/history/stand-ins.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatList, pluralize } from "../../diagnosis/text.ts"
 import type { TimelineEvent } from "./view-model.ts"
@@ -32,9 +33,10 @@ type Group = [SourcedHistoryEntry, ...SourcedHistoryEntry[]]
 export function toTimelineEvents(entries: readonly SourcedHistoryEntry[]): readonly TimelineEvent[] {
   const groups: Group[] = []
   const open = new Map<string, Group>()
-  for (const entry of entries) {
+  for (const entry of markStandIns(entries)) {
     const key = [
       entry.type,
+      entry.isStandIn,
       "from" in entry && entry.from,
       "peer" in entry && entry.peer,
       "protocol" in entry && entry.protocol,
@@ -76,6 +78,7 @@ function describeGroup(group: Group): string {
   const addresses = ips.length === 1 ? ips.join() : `${ips.length} addresses`
   const keys = [...new Set(group.flatMap((entry) => ("service" in entry ? entry.service : [])))]
   const services = keys.length === 1 ? keys.join() : pluralize(keys.length, "Service")
+  if (first.isStandIn) return describeStandIn(first.type, sources, services)
   const protocol = "protocol" in first && first.protocol === "bgp" ? "BGP" : "layer 2"
   const peer = "peer" in first ? first.peer : ""
   const texts: Partial<Record<SourcedHistoryEntry["type"], string>> = {

@@ -2,14 +2,17 @@ import { setTimeout } from "node:timers/promises"
 import type { FoundDaemons } from "../../admin/connect/daemons.ts"
 import type { ClusterState } from "../../admin/health/cluster-state.ts"
 import { checkWebhook, readWorkloads } from "../../admin/health/read.ts"
-import { fetchHistories } from "../../admin/history.ts"
+import { fetchHistories, isLeaderless } from "../../admin/history.ts"
 import { readSpeakerStatuses } from "../../admin/status/read.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
 
 /** The part of the installation's health that no watch delivers. */
-export type PolledHealth = Pick<ClusterState, "polled" | "workloads" | "findings" | "hasController">
+export type PolledHealth = Pick<
+  ClusterState,
+  "polled" | "workloads" | "findings" | "hasController" | "isLeaderless" | "histories"
+>
 
 const minIntervalMs = 10_000
 /** Each speaker costs one connection through the API server. */
@@ -44,7 +47,18 @@ export async function pollHealth(
     ])
     const polled = { statuses: answers.map(({ status }) => status), silent, isForbidden }
     const hasController = responses.length + answers.length > 0 ? responses.length > 0 : undefined
-    if (!signal.aborted) onResult(omitUndefined({ polled, workloads, findings, hasController }))
+    const histories = responses.map(({ history }) => history)
+    if (!signal.aborted)
+      onResult(
+        omitUndefined({
+          polled,
+          workloads,
+          findings,
+          hasController,
+          histories,
+          isLeaderless: isLeaderless(controller, responses),
+        }),
+      )
     const waitMs = Math.max(minIntervalMs, speakers.length * perSpeakerMs)
     await setTimeout(waitMs, undefined, { signal }).catch(() => undefined)
   }

@@ -77,8 +77,12 @@ test("cleanup lists leftovers, removes them with --yes, and keeps foreign object
   server.objects.put(requesting("dns", { "metallb.io/loadBalancerIPs": "192.0.2.53,::53" }))
   server.objects.put(requesting("two", { "metallb.io/ip-allocated-from-pool": "four,six" }))
 
-  server.objects.put(lease("controller-1", new Date().toISOString().replace("Z", "000Z")))
-  const early = await cleanup("--yes")
+  // The controller's clock is an hour behind.
+  const renew = () =>
+    server.objects.put(lease("controller-1", new Date(Date.now() - 3_600_000).toISOString().replace("Z", "000Z")))
+  renew()
+  const renewals = setInterval(renew, 200)
+  const early = await cleanup("--yes").finally(() => clearInterval(renewals))
   t.is(early.code, 1)
   t.regex(early.error, /controller-1 is still running/)
   t.regex(
@@ -89,7 +93,9 @@ test("cleanup lists leftovers, removes them with --yes, and keeps foreign object
   t.regex(early.error, /nothing renews the leases of IPAddressPool leased.\n.*\n {2}192.0.2.130\n/)
   server.objects.delete("metallb.io/v1beta1", "IPAddressPool", "leased", ours)
   for (const name of ["dns", "two"]) server.objects.delete("v1", "Service", name, "default")
-  server.objects.put(lease("", "2026-01-01T00:00:00.000000Z"))
+  // It was killed, and its clock was ahead.
+  const abandoned = lease("controller-1", "2100-01-01T00:00:00.000000Z")
+  server.objects.put({ ...abandoned, spec: { ...abandoned.spec, leaseDurationSeconds: 1 } })
 
   const containers = [{ name: "speaker", image: "troupe.invalid/troupe:0.1.0" }]
   const speakers = {

@@ -9,6 +9,7 @@ import { checkWebhook } from "../../../admin/health/read.ts"
 import { findServiceFaults, groupServiceFaults } from "../../../admin/health/services.ts"
 import { describeFindings } from "../../../admin/health/text.ts"
 import { explainService } from "../../../admin/planning/explain.ts"
+import { describeExplanation } from "../../../cli/commands/explain.ts"
 import { describeHistoryStart } from "../../../cli/history/text.ts"
 import { err } from "../../../common/result.ts"
 import { excludeLabel } from "../../../decisions/announcement/node-eligibility.ts"
@@ -79,9 +80,13 @@ const healthy = [
   ]),
 ]
 
+const clocks = { histories: nodes.map((name) => ({ name, nowMs, entries: [] })) }
+const around = { cluster: "", atMs: nowMs, answering: new Map(), subnets: new Map(), health: clocks }
+const buildModel = (objects: readonly JsonObject[]) => buildViewModel(set(...objects), { ...options, ...around })
+
 function assess(objects: readonly JsonObject[], more: Partial<ClusterState> = {}) {
   const state = { ...options, objects: set(...objects), hasAllPods: true, statuses: [], silent: new Map(), nowMs }
-  const index = buildDiagnosisIndex({ ...state, ...more })
+  const index = buildDiagnosisIndex({ ...state, ...clocks, ...more })
   const findings = [...index.findings, ...groupServiceFaults(findServiceFaults(index, index.services))]
   const input = index.getInput("default/web")
   if (input === undefined) throw new Error("no such Service")
@@ -116,8 +121,7 @@ test("every finding on a Service's path is in its diagnosis, and the page lists 
     const { findings, diagnosis } = assess(objects)
     const said = [...diagnosis.warnings, ...diagnosis.checks.map(({ message }) => message)]
     for (const { message, services } of findings) t.true(services !== undefined || said.includes(message), message)
-    const around = { cluster: "", atMs: nowMs, answering: new Map(), subnets: new Map() }
-    const { health } = buildViewModel(set(...objects), { ...options, ...around })
+    const { health } = buildModel(objects)
     t.is(health.headline, judgeFindings(findings).headline)
     t.deepEqual(
       health.problems.map(({ text }) => text.toLowerCase()),
@@ -190,8 +194,7 @@ test("the page gives the same warning for more idle Services than it can diagnos
     node(`more-${i}`),
     service(`idle-${i}`, { ip: `198.51.100.${i + 2}`, pool: "routed" }),
   ])
-  const around = { cluster: "", atMs: nowMs, answering: new Map(), subnets: new Map() }
-  const { problems } = buildViewModel(set(...healthy, ...many.flat()), { ...options, ...around }).health
+  const { problems } = buildModel([...healthy, ...many.flat()]).health
   t.deepEqual(
     problems.flatMap(({ view, severity }) => (view === "services" ? severity : [])),
     ["warn"],
@@ -239,16 +242,57 @@ test("a speaker that has just started and not yet held its election is no fault 
   }
 })
 
-test("controllers that run without a leader are found by their Lease", (t) => {
-  const template = { metadata: { labels: { component: "controller" } } }
-  const withLease = (seconds: number) => ({
-    workloads: [
-      own("apps/v1", "Deployment", "controller", { spec: { template } }),
-      own("coordination.k8s.io/v1", "Lease", "troupe-controller", { spec: { renewTime: ago(seconds) } }),
-    ],
-  })
-  t.deepEqual(assess(healthy, withLease(5)).findings, [])
-  t.regex(assess(healthy, withLease(200)).messages.join(), /^no controller leads/)
+test("the controllers say whether one leads, and the user's clock changes no finding", (t) => {
+  t.regex(assess(healthy, { isLeaderless: true }).messages.join(), /^no controller leads/)
+  const spec = { node: "n1", renewTime: ago(2), silent: [{ node: "n3", forMilliseconds: 2_000 }], answered: ["n2"] }
+  const faulty = [
+    ...healthy,
+    pod("speaker", "n2", true, crashed),
+    own("troupe.dev/v1beta1", "SilentNodeReport", "n1", { spec }),
+  ]
+  for (const aheadMs of [-600_000, 0, 600_000])
+    t.deepEqual(
+      assess(faulty, { nowMs: nowMs + aheadMs }).findings.map(({ kind }) => kind),
+      ["speaker-crashes", "speaker-down"],
+    )
+})
+
+test("a CIDR with host bits gets a warning with its real range", (t) => {
+  const withPool = (cidr: string) => [...healthy, pool("routed", [cidr])]
+  const range = /198\.51\.100\.10\/28 means 198\.51\.100\.0-198\.51\.100\.15/
+  t.regex(assess(withPool("198.51.100.10/28")).diagnosis.warnings.join(), range)
+  t.deepEqual(assess(withPool("198.51.100.1/28")).diagnosis.warnings, [])
+  const listNotes = (cidr: string) =>
+    buildModel(withPool(cidr))
+      .pools.flatMap(({ notes }) => notes)
+      .join()
+  t.regex(listNotes("198.51.100.10/28"), range)
+  t.regex(listNotes("2001:db8::10/120"), /means 2001:db8::-2001:db8::ff/)
+  t.is(listNotes("2001:DB8:0::/120"), "")
+})
+
+test("the sessions of a speaker that is down count, even without their objects", (t) => {
+  const objects = [
+    ...healthy.filter(({ kind }) => kind !== "BGPSessionState"),
+    session("n1"),
+    session("n3"),
+    pod("speaker", "n2", false),
+  ]
+  t.like(buildModel(objects).health.counts.at(-1), { text: "2/3 BGP sessions up", severity: "bad" })
+})
+
+test("no annotation adds a line to an explanation", (t) => {
+  for (const name of ["address-pool", "allow-shared-ip", "loadBalancerIPs", "ip-allocated-from-pool"])
+    for (const request of [{}, { "metallb.io/loadBalancerIPs": "198.51.100.7" }])
+      for (const status of [{}, { ip: "198.51.100.1" }]) {
+        const annotations = { ...request, [`metallb.io/${name}`]: "x\nforged" }
+        const explained = explainService(
+          set(...healthy, service("web", { ...status, annotations })),
+          "default/web",
+          options,
+        )
+        t.notRegex(explained ? describeExplanation(explained) : "forged", /^\s*forged/m)
+      }
 })
 
 test("addresses that Troupe ignores get a warning if they seem meant for it", (t) => {

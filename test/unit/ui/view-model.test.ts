@@ -1,5 +1,6 @@
 import test from "ava"
 import { createObjectSet } from "../../../admin/manifests/objects.ts"
+import { toTimelineEvents } from "../../../ui/model/events.ts"
 import { TakeoverTracker } from "../../../ui/model/takeovers.ts"
 import type { Layer2Announcer } from "../../../ui/model/takeovers.ts"
 import { buildViewModel } from "../../../ui/model/build-view-model.ts"
@@ -146,6 +147,21 @@ test("a powered-off node is shown as down while Kubernetes still reports it as R
   const gone = [report("node-1", ["node-3"], ["node-2"]), report("node-2", ["node-1"], ["node-3"])]
   t.deepEqual(speakers(...gone), ["silent", "ready", "ready"])
   t.deepEqual(speakers(report("node-1", ["node-2", "node-3"], [])), ["ready", "ready", "ready"], "its own link is cut")
-  const old = report("node-2", ["node-1"], ["node-3"], "1970-01-01T00:05:00.000000Z")
-  t.deepEqual(speakers(old), ["ready", "ready", "ready"], "the reports are minutes old")
+  const ahead = report("node-2", ["node-1"], ["node-3"], "1970-01-01T00:05:00.000000Z")
+  t.deepEqual(speakers(ahead), ["silent", "ready", "ready"], "the writer's clock is ahead")
+  t.deepEqual(speakers(ahead, speaker("node-2", false)), ["ready", "not-ready", "ready"], "the writer is gone")
+})
+
+test("a stand-in that wins the election is not said to announce, until it has taken over", (t) => {
+  const common = { atMs: 0, component: "speaker", by: "node-2", ips: ["192.0.2.200"] } as const
+  const stood = { ...common, type: "stood-in", node: "node-1" } as const
+  const won = { ...common, type: "announcement-started", service: "default/web", protocol: "layer2" } as const
+  const lost = { ...won, type: "announcement-ended" } as const
+  const tell = (...entries: Parameters<typeof toTimelineEvents>[0]) =>
+    toTimelineEvents(entries)
+      .map(({ text }) => text)
+      .join()
+  t.notRegex(tell(stood, won, { ...won, service: "default/dns" }, lost), /announc/)
+  t.notRegex(tell(won, stood, lost), /announc/)
+  t.regex(tell(stood, { ...common, type: "taken-over", from: "node-1" }, won), /node-2 announces/)
 })
