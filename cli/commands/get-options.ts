@@ -16,8 +16,9 @@ export function addGetCommand(program: TroupeCommand, exit: (code: number) => vo
   troupe get peers -o wide
   troupe get peers --resolved -o yaml
 
-As in kubectl, Services are those of the current namespace unless you use -n or -A. Reads only the cluster's objects. A value
-that your permissions do not allow is <unknown>, and a warning names the missing permission.
+As in kubectl, Services are those of the current namespace unless you use -n or -A. Reads the cluster's objects. While a
+speaker is down, it may also ask the others whether they stand in. A value that your permissions do not allow is <unknown>,
+and a warning names the missing permission.
 
 Exit code: 0 the list was printed; 1 it could not be read, or the name was not found.`)
     .action(async (type: string, name: string | undefined, options) =>

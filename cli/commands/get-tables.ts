@@ -27,7 +27,7 @@ const listServices: Listing = (model, couldRead) =>
     const { key, addresses, pool, ports, problem } = service
     const [namespace, name = ""] = key.split("/")
     const seen = getServiceStatus(service)
-    const status = seen === "Unannounced" && !couldRead("stand-ins") ? "Unknown" : seen
+    const status = seen === "Unannounced" && service.layer2.length > 0 && !couldRead("stand-ins") ? "Unknown" : seen
     const known = couldRead("ServiceL2Status", "ServiceBGPStatus") ? service : undefined
     return {
       item: {

@@ -1,5 +1,6 @@
 import type { Collection } from "../../kubernetes/client/connection/collections.ts"
 import { UserError } from "../../common/user-error.ts"
+import { quoteName } from "../../common/plain-text.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 import { inferInstallNamespace, createObjectSet, type ObjectSet } from "../../admin/manifests/objects.ts"
@@ -140,7 +141,7 @@ function describeChange({ service, addresses, pool, announcements, notes }: Serv
   const list = (ips: readonly string[]) => (ips.length === 0 ? "none" : ips.join(", "))
   const hasMoved = before.join() !== after.join()
   const isPending = after.length === 0
-  const from = pool === undefined ? "" : ` (pool ${pool})`
+  const from = pool === undefined ? "" : ` (pool ${quoteName(pool)})`
   const { layer2, bgp } = announcements
   return [
     `Service ${service}`,

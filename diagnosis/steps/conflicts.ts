@@ -95,7 +95,7 @@ function explainOtherNode(input: DiagnosisInput, address: string, other: string,
       fix: [
         {
           text: `Turn off proxy_arp on ${other}, for the interface and in net.ipv4.conf.all`,
-          run: `sysctl -w ${formatSysctlName(proxy.name, "proxy_arp")}=0`,
+          run: `sysctl -w net.ipv4.conf.all.proxy_arp=0 ${formatSysctlName(proxy.name, "proxy_arp")}=0`,
         },
       ],
     }

@@ -47,7 +47,7 @@ async function checkFaults(t: ExecutionContext, listFaults: typeof reportedFault
     return verdictOf(found) === verdict && line.test(found?.line ?? "") ? [] : `${verdictOf(found)}: ${found?.line}`
   })
   t.deepEqual((await Promise.all(wrong)).flat(), [])
-  return { lab, last }
+  return { lab, last, all }
 }
 
 // These need a lab of their own, because gossip carries only 16 MACs of a node, and each segment adds one.
@@ -56,7 +56,9 @@ test("each fault on the path gets the right verdict in the first run", async (t)
 })
 
 test("each reported fault gets the right verdict in the first run", async (t) => {
-  const { lab, last } = await checkFaults(t, reportedFaults, 20)
+  const { lab, last, all } = await checkFaults(t, reportedFaults, 20)
+  const intercepted = all.find(({ service }) => service === "default/ebpf-data-plane")
+  t.is(intercepted?.steps.find(({ step }) => step === "ingress")?.result, "passed")
 
   // `troupe diagnose` needs three recorded overwrites. The controller may not record an overwrite during its own write.
   for (let round = 0; round < 5; round++) {

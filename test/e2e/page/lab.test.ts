@@ -64,6 +64,7 @@ test("the page shows an address move with its history, explains a Service, and f
       const movedMs = performance.now()
       await at(to).waitFor()
       late.push(performance.now() - movedMs)
+      await page.getByText("2 of 3 BGP sessions up").waitFor()
       if ((late.at(-1) ?? 0) < 1_000) break
       lab.startSpeaker(from)
       await actions.waitForConvergence(lab)

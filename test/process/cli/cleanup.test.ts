@@ -120,6 +120,7 @@ test("cleanup lists leftovers, removes them with --yes, and keeps foreign object
   const listed = await cleanup()
   t.is(listed.code, 2, listed.error)
   t.is(listed.out, `${all.join("\n")}\n\nNothing was changed. Use --yes to remove everything listed above.\n`)
+  server.objects.put(lease("", "2026-01-01T00:00:00.000000Z"))
   const removed = await cleanup("--yes")
   t.deepEqual(removed, { code: 0, out: all.map((one) => `removed: ${one}\n`).join(""), error: "" })
   t.deepEqual(await cleanup(), { code: 0, out: "Troupe has left nothing behind in this cluster.\n", error: "" })

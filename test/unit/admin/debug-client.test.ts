@@ -3,7 +3,7 @@ import { once } from "node:events"
 import http from "node:http"
 import net from "node:net"
 import test, { type ExecutionContext } from "ava"
-import { fetchActorTree, RateLimitError } from "../../../admin/connect/debug-client.ts"
+import { fetchHistory, fetchActorTree, RateLimitError } from "../../../admin/connect/debug-client.ts"
 import { UserError } from "../../../common/user-error.ts"
 
 /** Starts a server, and returns a port-forwarded endpoint for it. Such a connection has no socket timeout. */
@@ -31,4 +31,17 @@ test("a connection that closes in the middle of a response gives an error", asyn
 test("a response that stalls times out", async (t) => {
   const endpoint = await serve(t, (response) => response.write("{"))
   await t.throwsAsync(fetchActorTree(endpoint), { instanceOf: UserError, message: /the request timed out$/ })
+})
+
+test("the history of a daemon whose clock is behind is asked for in that daemon's time", async (t) => {
+  const getNowMs = () => Date.now() - 86_400_000
+  const entries = [{ type: "stopped", atMs: getNowMs() }]
+  const server = http.createServer(({ url = "" }, response) => {
+    const sinceMs = Number(new URL(url, "http://localhost").searchParams.get("since"))
+    response.end(JSON.stringify({ nowMs: getNowMs(), entries: entries.filter(({ atMs }) => atMs >= sinceMs) }))
+  })
+  await once(server.listen(0, "127.0.0.1"), "listening")
+  t.teardown(() => void server.close())
+  const at = { host: "127.0.0.1", port: (server.address() as net.AddressInfo).port }
+  t.is((await fetchHistory(at, { subjects: [], sinceMs: Date.now() - 3_600_000 })).history.entries.length, 1)
 })

@@ -446,7 +446,7 @@ test("the suggested commands work for a VLAN interface with a dot in its name", 
     layer2,
     segment({ found, interfaces: interfaces(eth0({ name: "eth0.100", proxyArp: true })) }),
   )
-  t.is(proxy.fix.at(-1)?.run, "sysctl -w net.ipv4.conf.eth0/100.proxy_arp=0")
+  t.is(proxy.fix.at(-1)?.run, "sysctl -w net.ipv4.conf.all.proxy_arp=0 net.ipv4.conf.eth0/100.proxy_arp=0")
 })
 
 test("the advice never replaces a default route", (t) => {

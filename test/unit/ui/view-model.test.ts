@@ -1,4 +1,5 @@
 import test from "ava"
+import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
 import { createObjectSet } from "../../../admin/manifests/objects.ts"
 import { toTimelineEvents } from "../../../ui/model/events.ts"
 import { TakeoverTracker } from "../../../ui/model/takeovers.ts"
@@ -164,4 +165,18 @@ test("a stand-in that wins the election is not said to announce, until it has ta
   t.notRegex(tell(stood, won, { ...won, service: "default/dns" }, lost), /announc/)
   t.notRegex(tell(won, stood, lost), /announc/)
   t.regex(tell(stood, { ...common, type: "taken-over", from: "node-1" }, won), /node-2 announces/)
+})
+
+test("a Service is announced while a speaker says that it stands in", (t) => {
+  const standIn = { node: "node-2", liveness: { report: { standingIn: ["192.0.2.200"] } } } as unknown as SpeakerStatus
+  const health = { polled: { statuses: [standIn], silent: new Map() } }
+  for (const written of [[status("ServiceL2Status", { node: "node-1" })], []]) {
+    const objects = createObjectSet(
+      [speaker("node-1", false), speaker("node-2", true), addressed, ...written],
+      installNamespace,
+    )
+    const options = { ...rules, answering: new Map(), isListing: true }
+    t.truthy(buildViewModel(objects, options).services[0]?.problem)
+    t.like(buildViewModel(objects, { ...options, health }).services[0], { key: "default/web", problem: undefined })
+  }
 })
