@@ -39,6 +39,16 @@ const adviceByReason: Readonly<Record<string, readonly Advice[]>> = {
   ],
 }
 
+/** The reasons for which a change of the spec may help. */
+const editReasons = new Set([
+  "Invalid",
+  "NoInterface",
+  "OfferRefused",
+  "MaximumReached",
+  "PrefixRefused",
+  "RouterSilent",
+])
+
 /** Returns a finding for each condition of a source that is not True. `services` are those that wait for an address from it. */
 export function checkSources(
   sources: readonly SourceObject[],
@@ -56,7 +66,9 @@ export function checkSources(
         services: waiting.map(({ key }) => key),
         fix: [
           ...(adviceByReason[reason] ?? []),
-          { run: `kubectl -n ${namespace} describe addresssource ${object.name}` },
+          {
+            run: `kubectl -n ${namespace} ${editReasons.has(reason) ? "edit" : "describe"} addresssource ${object.name}`,
+          },
         ],
       }
     }),

@@ -43,18 +43,20 @@ async function waitForReady(name: string, pattern: RegExp): Promise<void> {
 async function checkLeases(): Promise<void> {
   await bootServer(layout.router)
   // Nothing advertises the pool, so its addresses answer no ping, as with kube-proxy.
-  await lab.kube.apply(buildSource("lan", { dhcp: { spare: 0 } }))
+  await lab.kube.apply(buildSource("lan", { dhcp: { spare: 1 } }))
   const address = await addService("wiki")
   for (let i = 0; i < 4; i++) {
     await addService(`preview${i}`)
+    await waitForStatus(lab, "lan", "a spare lease", ({ leases = [] }) => leases.length >= 3)
     await lab.kube.remove(buildService(`preview${i}`))
   }
-  assert.equal(readLeases().length, 2)
-  console.log("deleted Services cause no further leases")
 
   await bootServer(layout.router)
   await waitForLease(`${address} wiki-default`)
   console.log("a rebooted router knows the name again")
+  // By now, any further lease would have arrived.
+  assert.equal((await waitForStatus(lab, "lan", "the leases", () => true)).leases?.length, 3)
+  console.log("deleted Services cause no further leases")
 
   await bootServer(layout.router)
   const args = ["udhcpc", "-f", "-i", "eth0", "-s", "/bin/true", "-x", "hostname:phone"]
@@ -67,12 +69,12 @@ async function checkLeases(): Promise<void> {
   const host = getTestLabNode(layout, node)
   await bootServer(host)
   await waitForReady("lan", new RegExp(`^False Only the DHCP server ${host.address} .*add it to spec.dhcp.servers`))
-  await lab.kube.apply(buildSource("lan", { dhcp: { spare: 2, servers: [host.address] } }))
+  await lab.kube.apply(buildSource("lan", { dhcp: { spare: 3, servers: [host.address] } }))
   await waitForStatus(
     lab,
     "lan",
-    "three leases",
-    ({ leases }) => leases?.filter(({ server }) => server === host.address).length === 3,
+    "four leases",
+    ({ leases }) => leases?.filter(({ server }) => server === host.address).length === 4,
   )
   assert.deepEqual((await readAddresses(lab))["wiki"], [address])
   console.log("the server has moved to the elected node, and the other node gets leases from it")
