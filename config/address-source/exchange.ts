@@ -23,6 +23,8 @@ const text = stringSchema({ maxLength: 253 })
 const texts = arraySchema(text)
 
 const wantedLease = objectSchema({}, { mac: text, address: text, hostname: text }, ["mac"])
+// The node that last heard the prefix, and its IPv4 subnets. Only the controller reads it.
+const heardBy = objectSchema({}, { node: text, subnets: texts }, ["node", "subnets"])
 const requestSchema = objectSchema(
   {},
   {
@@ -39,7 +41,7 @@ const requestSchema = objectSchema(
     ),
     routerPrefix: objectSchema(
       {},
-      { length: integerSchema(), prefix: text, router: text, routerGone: booleanSchema() },
+      { length: integerSchema(), prefix: text, router: text, routerGone: booleanSchema(), heardBy },
       ["length"],
     ),
   },

@@ -21,7 +21,8 @@ export function planHandover(
   const isFirstTurn = node !== undefined && !failedNodes.includes(node)
   const lacksLeases = leases.length > 0 && leases.every(({ problem }) => problem)
   // A network without IPv6 must not keep the leases on the move.
-  const lacksRouter = prefixProblem === "silent" && (request.dhcp === undefined || isFirstTurn)
+  const lacksRouter =
+    prefixProblem === "silent" && (request.dhcp === undefined || report?.router !== undefined || isFirstTurn)
   const isFailing = report === undefined || isExpired || interfaceError !== undefined || lacksLeases || lacksRouter
   if (!isFailing) return { failedNodes }
 

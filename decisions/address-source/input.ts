@@ -34,6 +34,8 @@ export interface SourceTimers {
   readonly renewedMs?: number | undefined
   /** Since when the servers of the leases are silent. */
   readonly serverLostMs?: number | undefined
+  /** Since when only other servers answer. */
+  readonly otherServerMs?: number | undefined
   /** Since when another router advertises in place of the known one. */
   readonly routerLostMs?: number | undefined
   readonly turn?: Turn | undefined

@@ -45,7 +45,7 @@ export function planLeases(
   for (const service of services.toReversed()) for (const ip of parseCurrentAddresses(service)) users.set(ip, service)
   const { kept, slots, surplusSinceMs } = chooseSlots(input, known, reasons)
   const held = new Map(kept.map((lease) => [lease.slot, lease]))
-  const { servers, newSubnets, silenceMs, serverLostMs } = chooseServers(input, known)
+  const { servers, newSubnets, silenceMs, timers } = chooseServers(input, known)
   const renewedMs = findLastRenewal(input)
   const explain = (problem: ReportedProblem) => ({ ...explainProblem(problem, input, blocks), servers, silenceMs })
   const taken = [...blocks, ...input.hosts.map((ip) => toEnclosingPrefix(ip, 32))].filter(
@@ -113,7 +113,7 @@ export function planLeases(
     taken: taken.map(({ text }) => text),
     sendFromSlotMac: dhcp.sendFromSlotMac,
   })
-  return { leases, request, newSubnets, timers: { surplusSinceMs, renewedMs, serverLostMs } }
+  return { leases, request, newSubnets, timers: { ...timers, surplusSinceMs, renewedMs } }
 }
 
 const toNumber = (address: string) => Number(ipToNumber(parseIp(address) ?? ("::" as Ip)))

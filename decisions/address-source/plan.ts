@@ -14,7 +14,7 @@ import type { Verdict } from "../verdict.ts"
 import { planHandover } from "./handover.ts"
 import type { PoolBlock, SourceInput, SourceTimers } from "./input.ts"
 import { compareLeases, planLeases } from "./leases.ts"
-import { choosePrefix, findRouterLoss } from "./prefix.ts"
+import { choosePrefix, findRouterLoss, omitForeignRouters } from "./prefix.ts"
 import type { SourceReason } from "./reasons.ts"
 import { isGone, minSilenceMs } from "./trust.ts"
 
@@ -33,7 +33,8 @@ export const readLearned = (pool: Pick<StoredPool, "annotations"> | undefined): 
   decodeJson(sourceStatusSchema, pool?.annotations?.[learnedAnnotation])
 
 /** Decides what a source's pool contains, and what its speaker asks for. No failure of the network takes an address away. */
-export function planSource(input: SourceInput): Verdict<SourcePlan, SourceReason> {
+export function planSource(given: SourceInput): Verdict<SourcePlan, SourceReason> {
+  const input = { ...given, report: omitForeignRouters(given) }
   const { source, pools, report } = input
   const { name, spec } = source
   const stored = pools.find((pool) => pool.name === name)
@@ -47,13 +48,23 @@ export function planSource(input: SourceInput): Verdict<SourcePlan, SourceReason
   const leases = dhcp?.leases ?? []
   const routerLostMs = findRouterLoss(input)
   const routerGone = isGone(routerLostMs, minSilenceMs, input.nowMs)
+  const isHeard =
+    prefix !== undefined && report?.prefix === prefix.prefix && !report.prefixProblem && !report.interfaceError
+  const heardBy = isHeard
+    ? { node: report.node, subnets: report.subnets ?? [] }
+    : input.lastRequest?.routerPrefix?.heardBy
   const request = omitUndefined<SourceRequest>({
     name,
     nodeSelectors: spec.nodeSelectors ?? [],
     interface: spec.interface,
     within: [...source.within.map(({ text }) => text), ...(dhcp?.newSubnets ?? [])],
     dhcp: dhcp?.request,
-    routerPrefix: source.hosts && { length: source.hosts.prefixLength, ...prefix, routerGone },
+    routerPrefix: source.hosts && {
+      length: source.hosts.prefixLength,
+      ...prefix,
+      routerGone,
+      ...(heardBy && { heardBy }),
+    },
   })
   const isExpired = reasons.some(({ kind }) => kind === "expired")
   const { failedNodes, turn } = planHandover(input, request, isExpired)

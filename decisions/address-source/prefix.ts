@@ -1,3 +1,4 @@
+import type { SourceReport } from "../../config/address-source/exchange.ts"
 import { completeWithin, joinHosts, type SourceStatus } from "../../config/address-source/source.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import { ipToNumber, parseIp } from "../../protocols/ip.ts"
@@ -5,6 +6,25 @@ import { isPrefixAllowed } from "../../protocols/ndp/prefix-tracker.ts"
 import { parsePrefix, toEnclosingPrefix } from "../../protocols/prefix.ts"
 import type { PoolBlock, SourceInput } from "./input.ts"
 import type { SourceReason } from "./reasons.ts"
+import { hasOneSegment } from "./trust.ts"
+
+/** Returns the report without what a speaker in another segment hears. The job can pass there while the router reboots. */
+export function omitForeignRouters(input: SourceInput): SourceReport | undefined {
+  const { source, report, nodes, lastRequest } = input
+  const { prefix = "", router = "", length = 0, heardBy } = lastRequest?.routerPrefix ?? {}
+  const known = parsePrefix(prefix)
+  if (!report || !known || !heardBy || (report.prefix === prefix && !report.prefixProblem)) return report
+  const isMoveWanted =
+    !isPrefixAllowed({ length, within: completeWithin(source.within, []) }, known) ||
+    !nodes.some(({ name }) => name === heardBy.node)
+  // Without IPv4, segments cannot be told apart.
+  const isNear =
+    heardBy.subnets.length === 0 ||
+    report.node === heardBy.node ||
+    heardBy.subnets.some((subnet) => report.subnets?.includes(subnet))
+  if (isMoveWanted || isNear || hasOneSegment(input)) return report
+  return { ...report, prefix, router, prefixProblem: "silent", advertised: [] }
+}
 
 /** Returns the prefix of the pool. Adds to `reasons`. */
 export function choosePrefix(

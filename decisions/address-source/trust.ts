@@ -1,12 +1,14 @@
 import { parsePrefixes, type SourceLease } from "../../config/address-source/source.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
-import type { SourceInput } from "./input.ts"
+import type { SourceInput, SourceTimers } from "./input.ts"
 
 /** How long a server or a router must be silent before another replaces it. A reboot takes less. */
 export const minSilenceMs = 600_000
 /** A lease may last for ever. */
 const maxSilenceMs = 86_400_000
+/** After an outage of the whole network, the known server may answer later than another. */
+const graceMs = 60_000
 /** A speaker has asked for this long when it reports silence. */
 const detectionMs = 12_000
 
@@ -20,7 +22,7 @@ interface ServerTrust {
   readonly newSubnets: readonly string[]
   /** The silence after which another server is heard. Absent if the user has listed the servers. */
   readonly silenceMs?: number
-  readonly serverLostMs?: number | undefined
+  readonly timers?: SourceTimers
 }
 
 /** No other DHCP server is heard while a known one answers, or while its leases last. */
@@ -37,16 +39,23 @@ export function chooseServers(input: SourceInput, known: readonly SourceLease[])
   const lasting = newSubnets.length > 0 ? [] : (status.leases ?? [])
   const leaseTimesMs = lasting.map(({ leaseSeconds = Number.POSITIVE_INFINITY }) => leaseSeconds * 1_000)
   const silenceMs = Math.min(maxSilenceMs, Math.max(minSilenceMs, ...leaseTimesMs))
-  return { servers: isGone(serverLostMs, silenceMs, nowMs) ? [] : servers, newSubnets, silenceMs, serverLostMs }
+  const hasOther = serverLostMs !== undefined && report?.leases.some(({ problem }) => problem?.server)
+  const otherServerMs = hasOther ? (timers.otherServerMs ?? nowMs) : undefined
+  const isOpen = isGone(serverLostMs, silenceMs, nowMs) && nowMs - (otherServerMs ?? nowMs) >= graceMs
+  return { servers: isOpen ? [] : servers, newSubnets, silenceMs, timers: { serverLostMs, otherServerMs } }
 }
 
 /** Returns true if the speaker's subnets have every node and no lease, and the user has set no range. */
-function isRenumbered({ source, report, nodes }: SourceInput, known: readonly SourceLease[]): boolean {
-  if (known.length === 0 || nodes.length === 0 || source.within.some(({ family }) => family === "ipv4")) return false
-  const subnets = parsePrefixes(report?.subnets ?? [])
-  const isOnLink = (address: string) => {
-    const ip = parseIp(address)
-    return ip !== undefined && subnets.some((subnet) => prefixContains(subnet, ip))
-  }
-  return !known.some(({ address }) => isOnLink(address)) && nodes.every(({ internalIPs }) => internalIPs.some(isOnLink))
+function isRenumbered(input: SourceInput, known: readonly SourceLease[]): boolean {
+  if (known.length === 0 || input.source.within.some(({ family }) => family === "ipv4")) return false
+  return !known.some(({ address }) => isOnLink(input, address)) && hasOneSegment(input)
+}
+
+/** Returns true if the speaker's subnets have every node. */
+export const hasOneSegment = (input: SourceInput): boolean =>
+  input.nodes.length > 0 && input.nodes.every(({ internalIPs }) => internalIPs.some((ip) => isOnLink(input, ip)))
+
+function isOnLink({ report }: SourceInput, address: string): boolean {
+  const ip = parseIp(address)
+  return ip !== undefined && parsePrefixes(report?.subnets ?? []).some((subnet) => prefixContains(subnet, ip))
 }

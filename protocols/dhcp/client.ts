@@ -49,6 +49,8 @@ type Phase =
 interface Slot extends WantedLease {
   readonly phase: Phase
   readonly dueMs: number
+  /** When the last ACK arrived. */
+  readonly boundMs?: number
   readonly xid: number
   /** The number of DISCOVERs and INIT-REBOOT REQUESTs since the last ACK. */
   readonly attempts: number
@@ -94,6 +96,8 @@ const retryBackoff = { minMs: 4_000, maxMs: 64_000 }
 const probeWaitMs = 500
 /** RFC 2131 §3.1.5. */
 const declineWaitMs = 10_000
+/** How often an address that another host asks for is renewed at most. */
+const defendIntervalMs = 10_000
 const minRenewMs = 2_000
 /** A server that reboots may forget its leases, and tells nobody. Many leases are renewed less often, to spare its log. */
 const refreshMs = { perSlot: 10_000, min: 60_000, max: 300_000 }
@@ -134,7 +138,8 @@ export function stepClient(
       const [next] = update((slot) => {
         if (slot.mac === message.mac) return slot.xid === message.xid ? receive(client, slot, message, at) : slot
         const isContested = slot.address === (message.yourAddress ?? message.requestedAddress)
-        return isContested && slot.phase.kind === "bound" ? hasten(slot, at) : slot
+        if (!isContested || slot.phase.kind !== "bound" || slot.boundMs === undefined) return slot
+        return { ...slot, dueMs: Math.min(slot.dueMs, Math.max(at.nowMs, slot.boundMs + defendIntervalMs)) }
       })
       return [doubt(client, next, message, at)]
     }
@@ -331,6 +336,7 @@ function bind(
     grant,
     phase: { kind: "bound" },
     dueMs,
+    boundMs: at.nowMs,
     attempts: 0,
     answered: 0,
     dispute,

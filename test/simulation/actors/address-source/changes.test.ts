@@ -57,6 +57,30 @@ test("a Service leaves at once an address that the router has given away", async
   t.deepEqual(cluster.addresses(), { ...before, a: "192.0.2.159" })
 })
 
+test("a host that keeps asking for a Service's address causes a renewal every ten seconds", async (t) => {
+  const { sim, server, before, findMac } = await startHome(t)
+  const send = addHost(sim)
+  server.received.length = 0
+  for (let second = 0; second < 25; second++) {
+    send(fromPhone({ type: "request", requestedAddress: before["a"] as Ip }))
+    await sim.runFor(1_000)
+  }
+  t.is(server.received.filter(({ mac }) => mac === findMac(before["a"])).length, 3)
+})
+
+test("after an outage that outlasts the leases, a rogue server that returns first changes nothing", async (t) => {
+  const { sim, server, cluster, addServer, expectNoChange } = await start(t)
+  server.isSilent = true
+  await sim.runFor(13 * minuteMs)
+  addServer("192.0.2.66", listRange(200, 20))
+  addHost(sim)(fromPhone({ type: "discover" }))
+  await sim.runFor(20_000)
+  server.isSilent = false
+  await sim.runFor(2 * minuteMs)
+  t.regex(cluster.condition("Renewed"), /^True/)
+  expectNoChange()
+})
+
 test("leases are renewed when the link returns", async (t) => {
   const { sim, server, cluster, count } = await startHome(t)
   cluster.killController()
@@ -254,3 +278,18 @@ test("a first prefix that is refused is named with its reason", async (t) => {
     )
   }
 })
+
+for (const router of ["fe80::1", "fe80::2"])
+  test(`a speaker in another segment, with the router ${router}, moves the prefix only on request`, async (t) => {
+    const { cluster, advertise } = await startRouters(t, { interface: "eth0" })
+    await advertise(1, { "fe80::1": old })
+    for (const node of cluster.nodes) cluster.killSpeaker(node)
+    cluster.startSpeaker(cluster.nodes.find((node) => node !== cluster.status.node) ?? "", "198.51.100.11" as Ip)
+    cluster.startController()
+    await advertise(12, { [router]: fresh })
+    t.is(cluster.status.prefix, old.prefix)
+    t.regex(cluster.condition("Ready"), /^False RouterSilent/)
+    cluster.edit({ routerPrefix, interface: "eth0", within: [fresh.prefix] })
+    await advertise(0.25, { [router]: fresh })
+    t.is(cluster.status.prefix, fresh.prefix)
+  })
