@@ -43,7 +43,7 @@ if (isNightly)
     "kubectl",
   )("a fix that is a command repairs the Service", async (t) => {
     t.timeout(300_000)
-    const lab = await startTestLab(createLabLayout(`fixes${process.pid}`, 2), { report: () => undefined })
+    const lab = await startTestLab(createLabLayout(`fixes${process.pid}`, 3), { report: () => undefined })
     t.teardown(() => lab.stop())
     await checkFixes(t, lab)
   })

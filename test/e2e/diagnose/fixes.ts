@@ -13,11 +13,11 @@ import { sh } from "./injected-faults.ts"
 const main = fileURLToPath(new URL("../../../cli/main.ts", import.meta.url))
 const address = "192.0.2.200"
 
-/** Breaks one Service again and again. `lab` has two nodes and no configuration. */
+/** Breaks one Service again and again. `lab` has three nodes and no configuration. */
 export async function checkFixes(t: ExecutionContext, lab: TestLab): Promise<void> {
   const { name, directory, nodes, subnets } = lab.layout
   const [leader, other] = nodes
-  if (leader === undefined || other === undefined) throw new Error("the lab needs two nodes")
+  if (leader === undefined || other === undefined) throw new Error("the lab needs three nodes")
   async function run(command: string): Promise<void> {
     const prelude = `export KUBECONFIG=${directory}/kubeconfig; troupe() { '${process.execPath}' '${main}' "$@" --lab ${name}; }`
     const { code, error } = await runProgram("sh", ["-c", `${prelude}; ${command}`], { timeoutMs: 60_000 })
