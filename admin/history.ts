@@ -36,10 +36,20 @@ export async function fetchHistories(daemons: readonly Daemon[], query: HistoryF
   return { responses, silent }
 }
 
-/** Returns true if every controller among `daemons` has said that it does not lead. */
-export function isLeaderless(daemons: readonly Daemon[], responses: readonly HistoryResponse[]): boolean {
-  const standbys = responses.filter(({ history }) => history.leader === false)
-  return standbys.length > 0 && standbys.length === daemons.filter(({ component }) => component === "controller").length
+/** Whether a controller leads. It is `unconfirmed` if only standbys have responded, but not every controller has. */
+export type LeaderState = "leads" | "none" | "unconfirmed"
+
+/** Combines what the controllers among `daemons` say about themselves. Returns undefined if none says anything. */
+export function assessLeader(
+  daemons: readonly Daemon[],
+  responses: readonly HistoryResponse[],
+): LeaderState | undefined {
+  const answers = responses.flatMap(({ history }) => history.leader ?? [])
+  if (answers.length === 0) return undefined
+  if (answers.includes(true)) return "leads"
+  return answers.length === daemons.filter(({ component }) => component === "controller").length
+    ? "none"
+    : "unconfirmed"
 }
 
 /** Reads one daemon's history. Returns an error message if that fails. */

@@ -26,6 +26,8 @@ type AddressEntry =
       readonly service: ServiceKey
       /** The field manager that overwrote the Service's status, or empty if unknown. Absent if it was not overwritten. */
       readonly overwrittenBy?: string
+      /** Set if the Service is gone, so that a later one of its name is another Service. */
+      readonly deleted?: true
       readonly ips: readonly string[]
     }
   | { readonly type: "address-refused"; readonly service: ServiceKey }

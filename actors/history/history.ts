@@ -90,7 +90,7 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
       case "service-deleted": {
         const { atMs, service, ips } = message
         const reason = "the Service was deleted or changed its load-balancer class"
-        const entry = { atMs, type: "address-released", service, ips, reason } as const
+        const entry = { atMs, type: "address-released", service, ips, reason, deleted: true } as const
         return write(state, [entry], context)
       }
       case "configuration-checked": {

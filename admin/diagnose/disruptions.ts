@@ -19,16 +19,21 @@ export function findDisruptions(
   return index
 }
 
-/** Returns how long ago each Service got its address, as far back as the histories go. */
+/** Returns how long ago each Service got its first address, as far back as the histories go. */
 export function findAddressAgesMs(
   histories: readonly Pick<History, "nowMs" | "entries">[],
 ): ReadonlyMap<string, number> {
-  const ages = histories.flatMap(({ nowMs, entries }) =>
-    entries.flatMap((entry) =>
-      entry.type === "address-assigned" ? [[entry.service, nowMs - entry.atMs] as const] : [],
-    ),
+  const events = histories.flatMap(({ nowMs, entries }) =>
+    entries.map((entry) => ({ entry, agoMs: nowMs - entry.atMs })),
   )
-  return new Map(ages.toSorted(([, a], [, b]) => b - a))
+  const agesMs = new Map<string, number>()
+  for (const { entry, agoMs } of events.toSorted((a, b) => b.agoMs - a.agoMs)) {
+    if (entry.type !== "address-assigned" && entry.type !== "address-released") continue
+    if (entry.deleted) agesMs.delete(entry.service)
+    else if (!agesMs.has(entry.service))
+      agesMs.set(entry.service, entry.type === "address-assigned" ? agoMs : Number.POSITIVE_INFINITY)
+  }
+  return agesMs
 }
 
 function classify(entry: HistoryEntry, node: string): readonly (readonly [string, Omit<Disruption, "agoMs">])[] {

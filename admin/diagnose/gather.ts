@@ -9,7 +9,7 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { ClusterSelection } from "../connect/cluster.ts"
 import { type Daemon, findDaemons, type FoundDaemons } from "../connect/daemons.ts"
 import { readWorkloads } from "../health/read.ts"
-import { fetchHistories, isLeaderless } from "../history.ts"
+import { assessLeader, fetchHistories } from "../history.ts"
 import { listCollection, listClusterObjects } from "../manifests/cluster.ts"
 import { findLoadBalancerClass } from "../manifests/load-balancer-class.ts"
 import { getObjectId, createObjectSet } from "../manifests/objects.ts"
@@ -79,7 +79,7 @@ export async function gatherClusterState(
     loadBalancerClass: lbClass ?? findLoadBalancerClass(listed.objects, installNamespace),
     // If no speaker responds either, the fault lies in the way to the Pods.
     hasController: hasController || answers.length > 0 || found.lab !== undefined ? hasController : undefined,
-    isLeaderless: isLeaderless(found.daemons, responses),
+    leader: assessLeader(found.daemons, responses),
     statuses: answers.map(({ status }) => status),
     silent,
     isForbidden,

@@ -3,6 +3,7 @@ import type { HealthFinding } from "../../diagnosis/health-finding.ts"
 import type { DiagnosisInput } from "../../diagnosis/input.ts"
 import type { JsonObject } from "../../kubernetes/client/connection/json.ts"
 import type { Ip } from "../../protocols/ip.ts"
+import type { LeaderState } from "../history.ts"
 import type { ObjectSet } from "../manifests/objects.ts"
 import type { SpeakerAnswers } from "./speakers.ts"
 
@@ -18,8 +19,7 @@ export interface ClusterState extends SpeakerAnswers {
   readonly loadBalancerClass: string
   /** Whether a controller responded. Absent if none was asked, in which case its Pods decide. */
   readonly hasController?: boolean
-  /** True if every controller has said that it does not lead. */
-  readonly isLeaderless?: boolean
+  readonly leader?: LeaderState
   /** Answers that are too old to tell who announces. They only add findings. */
   readonly polled?: SpeakerAnswers
   /** Findings that need a request of their own, such as the webhook's. */

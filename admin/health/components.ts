@@ -7,13 +7,14 @@ import type { DiagnosisInput } from "../../diagnosis/input.ts"
 import { formatList, inflect, pluralize } from "../../diagnosis/text.ts"
 import { type JsonObject, asNumber, asString, getObjectAt } from "../../kubernetes/client/connection/json.ts"
 import { parseSilentNodeReport } from "../../kubernetes/client/watch/parse/reports.ts"
+import type { LeaderState } from "../history.ts"
 import type { DaemonClocks } from "./clocks.ts"
 import { explainMissingPods, findCondition, type PodHealth, selectWorkloads } from "./pods.ts"
 
 /** What the API objects say about the installation. */
 export interface Installation extends Pick<DiagnosisInput, "installNamespace" | "controller"> {
   readonly clocks: DaemonClocks
-  readonly isLeaderless: boolean
+  readonly leader: LeaderState | undefined
   readonly listKind: (kind: string) => readonly JsonObject[]
   readonly nodes: ReadonlyMap<string, ParsedNode>
   readonly pods: readonly PodHealth[]
@@ -90,7 +91,7 @@ export function checkController({
   pods,
   controller,
   installNamespace,
-  isLeaderless,
+  leader,
 }: Installation): readonly HealthFinding[] {
   const own = pods.filter(({ component }) => component === "controller")
   const bad = own.filter(({ isReady, isCrashing }) => !isReady || isCrashing)
@@ -102,7 +103,8 @@ export function checkController({
   ]
   if (controller === "does-not-run")
     return fail("no-controller", `no controller is ${own.length === 0 ? "running" : "ready"}${because(reason)}`)
-  if (isLeaderless) return fail("no-controller", "no controller leads: each one waits for the Lease troupe-controller")
+  if (leader === "none")
+    return fail("no-controller", "no controller leads: each one waits for the Lease troupe-controller")
   if (bad.length > 0) {
     const names = formatList(bad.map(({ name }) => name))
     return fail(
@@ -110,6 +112,8 @@ export function checkController({
       `the controller ${inflect(bad, `${names} is`, `Pods ${names} are`)} not healthy${because(reason)}`,
     )
   }
+  if (leader === "unconfirmed")
+    return [{ kind: "unchecked", result: "unknown", message: "only standby controllers responded", fix }]
   return controller === "not-known"
     ? [{ kind: "unchecked", result: "unknown", message: "no controller responded" }]
     : []
@@ -125,11 +129,12 @@ export function findSilentNodes(
   clocks: DaemonClocks,
 ): ReadonlySet<string> {
   const writers = new Map(pods.flatMap((pod) => (pod.component === "speaker" && pod.isReady ? [[pod.node, pod]] : [])))
+  const hasClocks = writers.keys().some((node) => clocks.has(node))
   function isFresh({ nodeName, renewed }: ParsedSilentNodeReport): boolean {
     const [nowMs, writer] = [clocks.get(nodeName), writers.get(nodeName)]
     if (nowMs !== undefined) return nowMs - Date.parse(renewed) < freshMs
-    // Without the writer's clock, a report counts as long as the process that wrote it is ready.
-    return writer !== undefined && Date.parse(renewed) >= (writer.startedMs ?? 0)
+    // If no speaker could be asked, a report counts as long as the process that wrote it is ready.
+    return !hasClocks && writer !== undefined && Date.parse(renewed) >= (writer.startedMs ?? 0)
   }
   const freshReports = reports.flatMap((report) => parseSilentNodeReport(report) ?? []).filter(isFresh)
   const silent = new Set(

@@ -17,14 +17,14 @@ export function assessInstallation(
   configurationErrors: readonly string[],
 ): Pick<Installation, "running" | "controller"> & { readonly findings: readonly HealthFinding[] } {
   const { nodes, configuration } = cluster
-  const { installNamespace, statuses, hasAllPods = false, isLeaderless = false } = state
+  const { installNamespace, statuses, hasAllPods = false, leader } = state
   const clocks = collectClocks(state)
   const pods = readPodHealth(listKind("Pod"), listKind("Event"), clocks)
   const speakers = pods.filter(({ component }) => component === "speaker")
   const seen = new Set([...speakers.filter(({ isReady }) => isReady), ...statuses].map(({ node }) => node))
   const running = hasAllPods || speakers.length + seen.size > 0 ? seen : undefined
   const controller = assessController(state, pods)
-  const installation = { installNamespace, clocks, isLeaderless, listKind, nodes, pods, running, controller }
+  const installation = { installNamespace, clocks, leader, listKind, nodes, pods, running, controller }
   const byNodes = checkNodes(installation)
   const noSpeaker = running?.size === 0
   const down = new Set(noSpeaker ? nodes.keys() : byNodes.flatMap((finding) => finding.nodes ?? []))

@@ -146,7 +146,7 @@ async function findLiveHolder(list: () => Promise<readonly JsonObject[]>): Promi
   for (let waited = 0; waited < seconds; waited++) {
     await setTimeout(1_000)
     const { holderIdentity, renewTime } = await read()
-    if (renewTime !== first["renewTime"]) return asString(holderIdentity) || undefined
+    if (renewTime !== first["renewTime"] && asString(holderIdentity) !== "") return asString(holderIdentity)
   }
   return undefined
 }

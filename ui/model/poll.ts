@@ -2,7 +2,7 @@ import { setTimeout } from "node:timers/promises"
 import type { FoundDaemons } from "../../admin/connect/daemons.ts"
 import type { ClusterState } from "../../admin/health/cluster-state.ts"
 import { checkWebhook, readWorkloads } from "../../admin/health/read.ts"
-import { fetchHistories, isLeaderless } from "../../admin/history.ts"
+import { assessLeader, fetchHistories } from "../../admin/history.ts"
 import { readSpeakerStatuses } from "../../admin/status/read.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
@@ -11,7 +11,7 @@ import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts
 /** The part of the installation's health that no watch delivers. */
 export type PolledHealth = Pick<
   ClusterState,
-  "polled" | "workloads" | "findings" | "hasController" | "isLeaderless" | "histories"
+  "polled" | "workloads" | "findings" | "hasController" | "leader" | "histories"
 >
 
 const minIntervalMs = 10_000
@@ -56,7 +56,7 @@ export async function pollHealth(
           findings,
           hasController,
           histories,
-          isLeaderless: isLeaderless(controller, responses),
+          leader: assessLeader(controller, responses),
         }),
       )
     const waitMs = Math.max(minIntervalMs, speakers.length * perSpeakerMs)

@@ -243,7 +243,8 @@ test("a speaker that has just started and not yet held its election is no fault 
 })
 
 test("the controllers say whether one leads, and the user's clock changes no finding", (t) => {
-  t.regex(assess(healthy, { isLeaderless: true }).messages.join(), /^no controller leads/)
+  t.regex(assess(healthy, { leader: "none" }).messages.join(), /^no controller leads/)
+  t.is(judgeFindings(assess(healthy, { leader: "unconfirmed" }).findings).exitCode, 1)
   const spec = { node: "n1", renewTime: ago(2), silent: [{ node: "n3", forMilliseconds: 2_000 }], answered: ["n2"] }
   const faulty = [
     ...healthy,
@@ -337,6 +338,19 @@ test("a past event on several nodes is one warning, below the present faults", (
     "no controller is ready",
     "n1, n2 and n3 lost a BGP session 9s ago (peer tor)",
   ])
+})
+
+test("a Service keeps its past when it loses its address, but not when it is deleted", (t) => {
+  const about = { service: "default/web", ips: ["198.51.100.1"] } as const
+  const countPast = (more: { readonly deleted?: true }) => {
+    const entries = [
+      { ...about, type: "address-released", atMs: -9_000, ...more },
+      { ...about, type: "announcement-ended", protocol: "layer2", atMs: -8_000 },
+      { ...about, type: "address-assigned", atMs: -7_000 },
+    ] as const
+    return assess(healthy, { histories: [{ name: "n1", nowMs: 0, entries }] }).input.disruptions.length
+  }
+  t.deepEqual([countPast({}), countPast({ deleted: true })], [1, 0])
 })
 
 test("the history says where its records begin, and whose begin later", (t) => {
