@@ -4,6 +4,7 @@ import { getEnvironmentData, setEnvironmentData } from "node:worker_threads"
 /** A pipe holds 64 KiB, which a burst fills faster than a healthy reader empties it. */
 const maxBacklogBytes = 1024 * 1024
 const retryMs = 20
+const exitRetries = 10
 
 const counterKey = "dropped log lines"
 /** One counter for the whole process. A worker inherits it from the main thread. */
@@ -36,6 +37,15 @@ export class LogOutput {
       this.#backlogBytes += bytes.length
     }
     this.#flush()
+  }
+
+  /** Gives the reader up to 0.2 s for the backlog, which ends with the reason of an exit. It blocks the thread. */
+  drain(): void {
+    const never = new Int32Array(new SharedArrayBuffer(4))
+    for (let retry = 0; retry < exitRetries && this.#backlog.length > 0; retry++) {
+      Atomics.wait(never, 0, 0, retryMs)
+      this.#flush()
+    }
   }
 
   #flush(): void {

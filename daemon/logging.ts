@@ -18,6 +18,7 @@ const maxListLength = 200
 /** Creates a logger that writes JSON lines with MetalLB's keys (`level`, `ts`, `caller`, `msg`). It never waits for a reader. */
 export function createJsonLogger(level: LogLevel, fd = openStdout()): Log {
   const output = new LogOutput(fd)
+  if (isMainThread) process.once("exit", () => output.drain())
   const createWriter =
     (at: "debug" | "info" | "warn" | "error"): Log["info"] =>
     (message, fields) => {

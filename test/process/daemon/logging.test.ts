@@ -22,3 +22,9 @@ for (const thread of ["main", "worker"])
       numbers.toSorted((a, b) => a - b),
     )
   })
+
+test("a process exits although nobody reads its log", async (t) => {
+  const child = spawn(process.execPath, [program, "main", "5000"])
+  child.stdin.end()
+  t.deepEqual(await once(child, "exit"), [0, null])
+})
