@@ -136,7 +136,7 @@ spec:
           resources:
             requests:
               cpu: 50m
-              memory: 80Mi
+              memory: 96Mi
           # NET_RAW is for packet sockets: ARP and NDP.
           securityContext:
             allowPrivilegeEscalation: false

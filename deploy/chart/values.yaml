@@ -106,7 +106,7 @@ controller:
     fsGroup: 65534
     seccompProfile:
       type: RuntimeDefault
-  # Requests and limits. A resource with neither gets a default request: 10m of CPU, 32Mi of memory.
+  # Requests and limits. A resource with neither gets a default request: 10m of CPU, 64Mi of memory.
   resources: {}
   nodeSelector: {}
   tolerations: []
@@ -280,7 +280,7 @@ speaker:
     fsGroup: 65534
     seccompProfile:
       type: RuntimeDefault
-  # Requests and limits. A resource with neither gets a default request: 50m of CPU, 80Mi of memory. A CPU limit slows down failover.
+  # Requests and limits. A resource with neither gets a default request: 50m of CPU, 96Mi of memory. A CPU limit slows down failover.
   resources: {}
   # Runs only on nodes with these labels. Needs gossip.
   nodeSelector: {}

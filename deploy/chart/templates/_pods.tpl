@@ -19,7 +19,7 @@ or speaker. */}}
 {{- define "troupe.podResources" -}}
 {{- $resources := deepCopy ((index .root.Values .of).resources | default dict) -}}
 {{- $requests := $resources.requests | default dict -}}
-{{- range $name, $amount := eq .of "speaker" | ternary (dict "cpu" "50m" "memory" "80Mi") (dict "cpu" "10m" "memory" "32Mi") -}}
+{{- range $name, $amount := eq .of "speaker" | ternary (dict "cpu" "50m" "memory" "96Mi") (dict "cpu" "10m" "memory" "64Mi") -}}
 {{- if not (or (hasKey $requests $name) (hasKey ($resources.limits | default dict) $name)) -}}
 {{- $_ := set $resources "requests" (set $requests $name $amount) -}}
 {{- end -}}

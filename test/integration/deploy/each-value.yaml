@@ -221,7 +221,7 @@
     - "Deployment metallb-controller: pod.securityContext.runAsUser 1000, was 65534"
 - values: {controller: {resources: {requests: {memory: 128Mi}}}}
   changes:
-    - "Deployment metallb-controller: pod.containers[controller].resources.requests.memory 128Mi, was 32Mi"
+    - "Deployment metallb-controller: pod.containers[controller].resources.requests.memory 128Mi, was 64Mi"
 - values: {controller: {nodeSelector: {zone: a}}}
   changes:
     - "Deployment metallb-controller: pod.nodeSelector.zone a new"
@@ -675,7 +675,7 @@
     - "DaemonSet metallb-speaker: pod.securityContext.runAsUser 1000, was 65534"
 - values: {speaker: {resources: {requests: {memory: 128Mi}}}}
   changes:
-    - "DaemonSet metallb-speaker: pod.containers[speaker].resources.requests.memory 128Mi, was 80Mi"
+    - "DaemonSet metallb-speaker: pod.containers[speaker].resources.requests.memory 128Mi, was 96Mi"
 - values: {speaker: {nodeSelector: {zone: a}}}
   changes:
     - "DaemonSet metallb-speaker: pod.nodeSelector.zone a new"
