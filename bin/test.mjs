@@ -53,6 +53,7 @@ const nightlyStages = {
   "dhcp-servers": () => runScript("test/e2e/address-source/servers-nightly.ts"),
   "dhcp-home": () => runScript("test/e2e/address-source/home-nightly.ts"),
   "dhcp-cluster": () => runScript("test/e2e/address-source/cluster-nightly.ts"),
+  aging: () => runScript("test/e2e/aging/nightly.ts"),
   diagnose: () => runScript("test/e2e/diagnose/nightly.ts"),
   chaos: () => runScript("bin/troupe.mjs", "lab", "--name=nightly", "--script=chaos"),
   install: () => runScript("test/e2e/cluster/install-nightly.ts"),

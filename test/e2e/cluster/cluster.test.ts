@@ -9,6 +9,7 @@ import { UserError } from "../../../common/user-error.ts"
 import { succeeds } from "../../../dev-cluster/administrator.ts"
 import { type DevCluster, startCluster } from "../../../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../../../dev-cluster/demo.ts"
+import { listDenied } from "../../../dev-cluster/firewall.ts"
 import { frrK8sBuild, frrSidecar, kubernetesBuild } from "../../support/prerequisites.ts"
 import { probe } from "../../support/lab/arp-watch.ts"
 import { isNightly, requires } from "../../support/requires.ts"
@@ -286,4 +287,10 @@ test("a drained node gets a new speaker", 3, async (t) => {
   await cluster.kubectl(["taint", "nodes", node, "troupe.dev/drain=:NoSchedule"])
   await speakers("delete")
   t.regex(await pollUntil("waiting for a new Pod", 60_000, async () => (await speakers("get")) || undefined), /speaker/)
+})
+
+test("in all of this, Troupe sent nothing that the nodes' firewalls deny", 1, async (t) => {
+  t.deepEqual(await listDenied(cluster.layout), [])
+  await cluster.inNode("node-1", "curl", ["--max-time", "0.5", `http://${cluster.layout.nodes[1]?.address}:10250`])
+  t.regex(String(await listDenied(cluster.layout)), /^node-2: \d+ packets to tcp port 10250$/)
 })
