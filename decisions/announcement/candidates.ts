@@ -139,20 +139,22 @@ export function findExclusion(
 export function findLiveExclusion(node: string, context: ElectionContext): ExclusionReason | undefined {
   const reason = findNodeExclusion(node, context)
   const { speakers } = context.view
-  if (reason !== undefined || typeof speakers === "string" || !hasLostLink(node, context)) return reason
-  // A node without a link is excluded only if another node has one.
+  if (reason !== undefined || typeof speakers === "string") return reason
+  const lost = countLostAddresses(node, context)
+  if (lost === 0) return undefined
+  // A node without a link is excluded only if another node can answer for more of the addresses.
   const hasAlternative = speakers
     .values()
-    .some((other) => findNodeExclusion(other, context) === undefined && !hasLostLink(other, context))
+    .some((other) => findNodeExclusion(other, context) === undefined && countLostAddresses(other, context) < lost)
   // If no node has a link, this one may still reach clients through another interface.
   return hasAlternative ? "link-down" : undefined
 }
 
-function hasLostLink(node: string, { ips, advertisements, view }: ElectionContext): boolean {
+function countLostAddresses(node: string, { ips, advertisements, view }: ElectionContext): number {
   const down = view.downLinks?.get(node)
-  if (down === undefined) return false
+  if (down === undefined) return 0
   const interfaces = mergeInterfaces(advertisements.filter(({ nodes }) => nodes.has(node)))
-  return ips.some((ip) => isLinkDown(ip, interfaces, down))
+  return ips.filter((ip) => isLinkDown(ip, interfaces, down)).length
 }
 
 function findNodeExclusion(node: string, context: ElectionContext): ExclusionReason | undefined {

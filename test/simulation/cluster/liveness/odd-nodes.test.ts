@@ -142,3 +142,16 @@ for (const address of [web, web6]) {
     t.deepEqual(await listLeaders(it), [first])
   })
 }
+
+test("a dual-stack Service leaves a node whose link is down, even if no node has a link-local address", async (t) => {
+  const [first = "", second] = rank(web)
+  const addressesOf = (host: number) => [`192.0.2.10${host}`, `2001:db8::1:${host}`]
+  const secondInterface = (host: number) => ({ name: "eth1", segment: "clients", addresses: addressesOf(host) })
+  const it = cluster(1, { ipv6: true, secondInterface })
+  put(it.api, "web-0", web, { ingress: [{ ip: web }, { ip: web6 }] })
+  await it.settled()
+  t.deepEqual(await listLeaders(it), [first])
+  it.sim.network.setLink(first, "eth1", false)
+  await it.sim.runFor(4000)
+  t.deepEqual(await listLeaders(it), [second])
+})
