@@ -35,6 +35,18 @@ export interface PacketSocketApi {
   open(at: PacketSocketFilter, on: PacketSocketHandlers): NetworkResult<PacketSocket>
   /** Opens a socket that captures received and sent frames, for `troupe capture`. Undefined if capturing is unsupported. */
   readonly capture?: (at: PacketCaptureFilter, on: PacketSocketHandlers) => NetworkResult<PacketSocket>
+  /**
+   * Reports the TCP segments with SYN or RST that this host receives for `address` or sends from it, on any interface.
+   * Call the returned function once. It first reports what is still queued. Undefined if capturing is unsupported.
+   */
+  readonly tapHandshakes?: (address: string, on: (packet: TappedPacket) => void) => NetworkResult<CancelFunction>
+}
+
+export interface TappedPacket {
+  /** The start of the IP packet. Valid only during the call. */
+  readonly bytes: Uint8Array
+  readonly interfaceIndex: number
+  readonly isOutgoing: boolean
 }
 
 /** Selects the packets to capture: this speaker's gossip, and the ARP, NDP, BGP and BFD packets that concern `address`. */

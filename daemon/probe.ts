@@ -26,6 +26,8 @@ const probeNames = Object.keys({
   returnPath: 0,
   endpoints: 0,
   sessions: 0,
+  watch: 0,
+  handshakes: 0,
 } satisfies Record<ProbeName, 0>) as readonly ProbeName[]
 const isProbeName = (name: string): name is ProbeName => probeNames.some((known) => known === name)
 
@@ -64,6 +66,7 @@ export class ProbeEndpoint {
     const targets: ProbeTargets = omitUndefined({
       leader: query.get("leader") ?? undefined,
       interfaces: query.get("interfaces")?.split(","),
+      watch: query.get("watch") ?? undefined,
       nextHop: query.get("nextHop") ?? undefined,
     })
     const probed = await this.#runProbes(service, requested.filter(isProbeName), targets)

@@ -55,9 +55,13 @@ export const buildFailedCheck = (target: CheckSubject, finding: DiagnosisFinding
   finding,
 })
 
-/** The only gaps that leave the exit code at 0. Each gives the sentence that the summary line appends. */
+/** Names no node, so that the list of gaps stays short in a large cluster. */
+export const toSomeNodes = "to some of the nodes"
+
+/** The only gaps that leave the exit code at 0. Each gives a sentence for the list below the verdict. */
 const limits = {
-  outside: () => "The path from external clients, and all that follows the TCP handshake, cannot be tested.",
+  outside: () => "Other clients' paths, and all that follows the handshake, cannot be tested.",
+  client: () => "No client has connected. Run this command on one, with --from here.",
   udp: (port: string) => `${port} may be open or filtered.`,
   sctp: (port: string) => `${port} cannot be tested.`,
   /** `checkIngress` allows this one only if the port accepts connections on another path. */
@@ -72,6 +76,18 @@ export const buildUntestableCheck = (
   [limit, detail = ""]: readonly [keyof typeof limits, string?],
   message: string,
 ): ServiceCheck => ({ ...buildUnknownCheck(target, message), untestable: limits[limit](detail) })
+
+/** Builds the result `unknown` for a check that only a client can make. */
+export function buildClientOnlyCheck(
+  { service }: DiagnosisInput,
+  target: CheckSubject,
+  message: string,
+  candidates: readonly Advice[] = [],
+): ServiceCheck {
+  const isTcp = target.protocol !== "UDP" && service.ports.some(({ protocol }) => protocol === "TCP")
+  const commands = isTcp ? [{ text: "On a client", run: `troupe diagnose ${service.key} --from here` }] : []
+  return { ...buildUnknownCheck(target, message, { candidates, commands }), needsClient: true }
+}
 
 /** Returns the advice to try a TCP port of the Service from a client. */
 export const suggestClientTest = (address: string, port: number): Advice => ({

@@ -2,6 +2,7 @@ import { formatElapsed } from "../common/elapsed.ts"
 import type { DiagnosisInput } from "./input.ts"
 import type { ObservedClient } from "./observations.ts"
 import { getObservation } from "./checks.ts"
+import { findSighting, listConnections } from "./connections.ts"
 
 /** A client of a Service. `troupe diagnose` checks that the nodes can route replies back to this client. */
 export interface DiagnosedClient {
@@ -21,10 +22,14 @@ export const listRecentClients = (input: DiagnosisInput): readonly ObservedClien
 
 /**
  * Selects the client for which `troupe diagnose` checks the route back from the nodes.
- * An address given with `--from` takes precedence.
+ * An address given with `--from` takes precedence, and then that of the command's own connection.
  */
 export function selectClient(input: DiagnosisInput): DiagnosedClient | undefined {
   if (input.client !== undefined) return { address: input.client, description: input.client }
+  const own = listConnections(input)
+    .flatMap((connection) => findSighting(input, connection)?.source ?? [])
+    .find((source) => !source.includes(":"))
+  if (own !== undefined) return { address: own, description: own }
   const arriving = getObservation(input, input.announced.layer2?.node ?? "", "returnPath")?.arriving ?? []
   const routers = new Set(arriving.flatMap(({ sources }) => sources.map(({ gateway }) => gateway)))
   // Assume that the client is the last host, other than a router, that sent an ARP request for the Service.

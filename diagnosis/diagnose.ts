@@ -6,6 +6,7 @@ import {
   type DiagnosisFinding,
   type ServiceCheck,
   type DiagnosisStep,
+  type StepCheck,
   type StepName,
   stepNames,
 } from "./diagnosis.ts"
@@ -13,10 +14,13 @@ import { formatSummaryLine } from "./summary-line.ts"
 import { findIgnoredRequests } from "./ignored.ts"
 import { checkFlapping } from "./flapping.ts"
 import type { DiagnosisInput } from "./input.ts"
-import { planProbes, type ProbePlan } from "./plan.ts"
+import { isAnnounced, planProbes, type ProbePlan } from "./plan.ts"
 import { isProbeInapplicable, getObservation, buildUnknownCheck } from "./checks.ts"
 import { checkAddress } from "./steps/address.ts"
 import { checkAnnounced } from "./steps/announced.ts"
+import { describeMachine } from "./connections.ts"
+import { selectCause, weighChecks } from "./evidence.ts"
+import { checkConnections } from "./steps/client.ts"
 import { checkEndpoints } from "./steps/endpoints.ts"
 import { checkResolution, checkSpeakerReports } from "./steps/resolution.ts"
 import { checkIngress, checkSourceRanges } from "./steps/ingress.ts"
@@ -25,11 +29,18 @@ import { checkRoutes } from "./steps/routes.ts"
 import { checkTroupe } from "./steps/troupe.ts"
 import { summarizeChecks, type CheckSummary } from "./summary.ts"
 import { collectWarnings } from "./warnings.ts"
-import { listServiceAddresses, formatList, pluralize, formatPorts, deduplicate, inflect } from "./text.ts"
+import { listServiceAddresses, formatList, pluralize, deduplicate, inflect } from "./text.ts"
 
-type StepCheck = ServiceCheck & { readonly step: StepName }
-
-const emptyFields = { steps: [], checks: [], evidence: [], candidates: [], fix: [], commands: [], warnings: [] }
+const emptyFields = {
+  steps: [],
+  checks: [],
+  evidence: [],
+  candidates: [],
+  fix: [],
+  commands: [],
+  warnings: [],
+  untested: [],
+}
 
 /** Checks one Service and finds the cause of the first failure. No text of the result contains a line break. */
 export function diagnose(input: DiagnosisInput): Diagnosis {
@@ -51,8 +62,9 @@ export function diagnose(input: DiagnosisInput): Diagnosis {
     )
 
   const plan = planProbes(input)
+  const weighed = weighChecks(input, runChecks(input, plan))
   const checks = [
-    ...withEmptySteps(runChecks(input, plan)),
+    ...withEmptySteps(weighed.checks),
     ...ignored.map(({ message, fix }): StepCheck => ({ step: "address", ...buildUnknownCheck({}, message, { fix }) })),
   ].map((check) => ({ ...check, message: toSingleLine(check.message) }))
   const summary = summarizeChecks(checks)
@@ -61,16 +73,21 @@ export function diagnose(input: DiagnosisInput): Diagnosis {
     service: service.key,
     state: summary.state,
     steps: stepNames.map((step) => summarizeStep(step, checks)),
-    checks: checks.map((check): StepCheck => omitUndefined({ ...check, finding: undefined, advice: undefined })),
-    warnings: collectWarnings(input)
+    checks: checks.map(
+      (check): StepCheck => omitUndefined({ ...check, finding: undefined, advice: undefined, needsClient: undefined }),
+    ),
+    warnings: deduplicate([...weighed.warnings, ...collectWarnings(input)])
       .map(toSingleLine)
-      .filter((warning) => !checks.some(({ message }) => message === warning)),
+      .filter((warning) => !checks.some(({ result, message }) => result !== "not-applicable" && message === warning)),
   }
-  const failedAt = checks.findIndex(({ result }) => result === "failed")
-  const finding = checks[failedAt]?.finding
-  if (finding !== undefined) {
-    const isComplete = summarizeChecks(checks.slice(0, failedAt)).unknown.length === 0 && hasAllAnswers(input, plan)
-    const effect = describePartialEffect(input, plan, checks) ?? finding.effect
+  const cause = selectCause(checks)
+  if (cause?.finding !== undefined) {
+    const { finding } = cause
+    const earlier = checks
+      .slice(0, checks.indexOf(cause))
+      .filter(({ needsClient }) => cause.step !== "client" || !needsClient)
+    const isComplete = summarizeChecks(earlier).unknown.length === 0 && hasAllAnswers(input, plan)
+    const effect = describePartialEffect(input, plan, checks, cause) ?? finding.effect
     return { ...common, ...toCauseFields({ ...finding, effect }, isComplete) }
   }
   const { candidates = [], fix = [], commands = [] } = checks.find(({ advice }) => advice)?.advice ?? {}
@@ -79,38 +96,37 @@ export function diagnose(input: DiagnosisInput): Diagnosis {
     candidates: candidates.map(sanitize),
     fix: fix.map(sanitize),
     commands: commands.map(sanitize),
-    line: formatOutcomeLine(input, plan, checks, summary, common.warnings.length),
+    line: formatOutcomeLine(input, checks, summary, common.warnings.length),
+    untested: summary.state === "works" ? summary.untestable : [],
     skippedReason: network.kind === "skipped" ? network.reason : undefined,
   })
 }
 
 /**
  * Runs a Service's diagnostic checks, and lists root causes before their symptoms. For example, a dead endpoint or a wrong return
- * path also makes the checks of incoming traffic fail.
+ * path also makes the checks of incoming traffic fail. A step is skipped only if it lacks its input.
  */
 function runChecks(input: DiagnosisInput, plan: ProbePlan): readonly StepCheck[] {
   const checks: StepCheck[] = []
   const add = (step: StepName, more: readonly ServiceCheck[]) =>
     checks.push(...more.map((check) => ({ step, ...check })))
-  const hasFailed = () => checks.some(({ result }) => result === "failed")
   add("troupe", checkTroupe(input, plan))
-  if (hasFailed()) return checks
   add("address", checkAddress(input))
-  if (hasFailed()) return checks
+  if (listServiceAddresses(input).length === 0) return checks
   add("announced", [...checkAnnounced(input, plan), ...checkFlapping(input)])
-  if (hasFailed()) return checks
+  if (!isAnnounced(plan)) return checks
   add("ingress", checkSourceRanges(input))
   if (input.network.kind === "skipped") {
     add("found", checkSpeakerReports(input))
     const skipped = buildUnknownCheck({}, `the network was not probed (${input.network.reason})`)
-    for (const step of ["found", "ingress", "endpoints", "return-path"] as const) add(step, [skipped])
+    for (const step of ["found", "ingress", "endpoints", "return-path", "client"] as const) add(step, [skipped])
     return checks
   }
   add("found", [...checkResolution(input, plan), ...checkRoutes(input, plan)])
-  const isFound = !hasFailed()
-  if (isFound) add("return-path", checkReturnPath(input, plan))
+  add("return-path", checkReturnPath(input, plan))
   add("endpoints", checkEndpoints(input, plan))
-  if (isFound) add("ingress", checkIngress(input, plan))
+  add("ingress", checkIngress(input, plan))
+  add("client", checkConnections(input, plan))
   add(
     "announced",
     input.missingHistories.map((name) => buildUnknownCheck({}, `the event history of ${name} could not be read`)),
@@ -133,10 +149,11 @@ function describePartialEffect(
   input: DiagnosisInput,
   { nextHops }: ProbePlan,
   checks: readonly StepCheck[],
+  first: StepCheck,
 ): string | undefined {
   const failed = checks.filter(({ result }) => result === "failed")
-  const [first] = failed
-  if (first === undefined || (first.step === "found" && first.peer === undefined) || first.step === "announced")
+  // A client's connection tests only one of the next hops.
+  if ((first.step === "found" && first.peer === undefined) || first.step === "announced" || first.step === "client")
     return undefined
   // The narrow link may be that of the probing node, so the failed checks do not count the affected nodes.
   if (first.finding?.cause === "large-packets-lost") return undefined
@@ -180,7 +197,7 @@ const maxMessages = 4
 
 function summarizeStep(step: StepName, all: readonly StepCheck[]): DiagnosisStep {
   const checks = all.filter((check) => check.step === step)
-  if (checks.length === 0) return { step, result: "unknown", text: "skipped because an earlier check failed" }
+  if (checks.length === 0) return { step, result: "unknown", text: "there is nothing to test yet" }
   const { state, failed, unknown } = summarizeChecks(checks)
   const messages =
     [failed, unknown].find((list) => list.length > 0) ?? deduplicate(checks.map(({ message }) => message))
@@ -193,30 +210,20 @@ function summarizeStep(step: StepName, all: readonly StepCheck[]): DiagnosisStep
 
 function formatOutcomeLine(
   input: DiagnosisInput,
-  { announcers }: ProbePlan,
   checks: readonly StepCheck[],
   summary: CheckSummary,
   warnings: number,
 ): string {
-  const { key, ports } = input.service
-  if (summary.state !== "works")
-    return `${key} was not fully tested for reachability because ${summary.unknown[0] ?? "no check passed"}`
-  const announces = `${formatList(announcers)} ${inflect(announcers, "announces", "announce")} ${formatList(listServiceAddresses(input))}`
-  const open = ports.filter(({ protocol, port }) =>
-    checks.some(
-      (check) =>
-        check.step === "ingress" && check.result === "passed" && check.protocol === protocol && check.port === port,
-    ),
-  )
-  const warningCount = pluralize(warnings, "warning")
-  if (open.length === 0) {
-    const verdict =
-      warnings === 0
-        ? `${key} passed all checks that could be run`
-        : `${key} passed all checks that could be run, with ${warningCount}`
-    return [`${verdict}: ${announces}.`, ...summary.untestable].join(" ")
+  const { key } = input.service
+  if (summary.state !== "works") return `${key} was not fully tested because ${summary.unknown[0] ?? "no check passed"}`
+  const suffix = warnings === 0 ? "" : `, with ${pluralize(warnings, "warning")}`
+  for (const [step, from] of [
+    ["client", describeMachine(input)],
+    ["ingress", "the nodes"],
+  ]) {
+    const passed = checks.filter((check) => check.step === step && check.result === "passed")
+    const addresses = deduplicate(passed.flatMap(({ address }) => address ?? []))
+    if (addresses.length > 0) return `${key} works at ${formatList(addresses)} from ${from}${suffix}`
   }
-  const accepts = `${formatPorts(open)} ${inflect(open, "accepts", "accept")} connections`
-  const verdict = warnings === 0 ? `${key} works` : `${key} works now, with ${warningCount}`
-  return [`${verdict}: ${announces}, and ${accepts}.`, ...summary.untestable].join(" ")
+  return `${key} passed all checks that could be run${suffix}`
 }

@@ -5,7 +5,7 @@ import type { CheckOutcome, CheckResult, CheckSummary } from "./summary.ts"
 export interface Diagnosis {
   readonly service: ServiceKey
   readonly state: CheckSummary["state"] | "unmanaged"
-  /** A one-line summary of the Service's diagnosis. */
+  /** The verdict, in one sentence. */
   readonly line: string
   /** A code for the cause of the Service's failure. Set if the Service is `broken`, as are `reason` and `certainty`. */
   readonly cause?: DiagnosisCause
@@ -25,6 +25,8 @@ export interface Diagnosis {
   readonly commands: readonly Advice[]
   /** Current problems that do not break this Service, followed by past ones. */
   readonly warnings: readonly string[]
+  /** What the verdict `works` does not cover, as complete sentences. */
+  readonly untested: readonly string[]
   readonly skippedReason?: string
 }
 
@@ -42,10 +44,19 @@ export interface DiagnosisStep {
 }
 
 /**
- * The steps of a diagnosis, from Troupe's own health to the route back to the client.
+ * The steps of a diagnosis, from Troupe's own health to a real client's connection.
  * The step `found` checks that clients can find the announcing node by ARP, NDP or a router's route.
  */
-export const stepNames = ["troupe", "address", "announced", "found", "ingress", "endpoints", "return-path"] as const
+export const stepNames = [
+  "troupe",
+  "address",
+  "announced",
+  "found",
+  "ingress",
+  "endpoints",
+  "return-path",
+  "client",
+] as const
 /** The name of one step of a diagnosis, such as `address` or `endpoints`. */
 export type StepName = (typeof stepNames)[number]
 
@@ -57,6 +68,8 @@ export interface CheckSubject {
   readonly node?: string
   /** The BGPPeer through which the check was sent. */
   readonly peer?: string
+  /** The address or prefix of the only clients to which the result applies. */
+  readonly client?: string
 }
 
 /** The result of one diagnostic check, with the address, port and node that it applies to. */
@@ -65,7 +78,11 @@ export interface ServiceCheck extends CheckOutcome, CheckSubject {
   readonly finding?: DiagnosisFinding
   /** What the user can do about an `unknown` result. */
   readonly advice?: Partial<Pick<Diagnosis, "candidates" | "fix" | "commands">>
+  /** True if the result is `unknown` only because a node is no client. A client's connection settles it. */
+  readonly needsClient?: boolean
 }
+
+export type StepCheck = ServiceCheck & { readonly step: StepName }
 
 /** The explanation of a failed check. */
 export interface DiagnosisFinding
@@ -78,6 +95,12 @@ export interface DiagnosisFinding
   readonly reason: string
   /** A description of the observation that caused the check to fail. */
   readonly measured: string
+  /** True if the fault spares some connections, and `effect` says so. A connection that succeeds does not refute it. */
+  readonly isPartial?: boolean
+  /** True if the finding rests on recent events, and not on the present state. */
+  readonly isPast?: boolean
+  /** For a client's failure, the steps whose failures could cause it. The default is all. */
+  readonly explainedBy?: readonly StepName[]
 }
 
 /** The cause of a failed diagnostic check, with the evidence and the suggested fix. */
@@ -188,4 +211,7 @@ export const diagnosisCauses = [
   "several-interfaces-answer",
   "pool-outside-node-subnets",
   "client-not-in-source-ranges",
+  "client-requests-lost",
+  "client-replies-lost",
+  "client-cannot-connect",
 ] as const

@@ -58,6 +58,7 @@ export function findStatusConflict(input: DiagnosisInput): DiagnosisFinding | un
   if (manager === undefined) return undefined
   return {
     cause: "other-load-balancer",
+    isPartial: true,
     effect: `${service.key} can lose its address at any time`,
     reason: `${describeFieldManager(manager)} also writes status.loadBalancer`,
     measured: series === undefined ? `${formatList(listServiceAddresses(input))} is in no pool` : describe(series),
@@ -73,7 +74,7 @@ export function findStatusConflict(input: DiagnosisInput): DiagnosisFinding | un
   }
 }
 
-/** Fails if the Service's announcement is repeatedly withdrawn or moved, even if it is announced right now. */
+/** Fails if the Service's announcement is repeatedly withdrawn or moved. A test that passes now makes this a warning. */
 export const checkFlapping = (input: DiagnosisInput): readonly ServiceCheck[] =>
   groupIntoSeries(input)
     .filter(({ kind, isOngoing }) => isOngoing && (kind === "withdrawn" || kind === "moved"))
@@ -82,6 +83,7 @@ export const checkFlapping = (input: DiagnosisInput): readonly ServiceCheck[] =>
         { node: series.by },
         {
           cause: "announcement-flaps",
+          isPast: true,
           certainty: "probable",
           effect: `${input.service.key} is unstable at ${formatList(listServiceAddresses(input))}`,
           reason: "the Service's announcement is repeatedly withdrawn or moved",
@@ -104,7 +106,7 @@ export const checkFlapping = (input: DiagnosisInput): readonly ServiceCheck[] =>
 
 /** Returns up to three warnings about a Service's recent disruptions, such as lost BGP sessions or withdrawals. */
 export function listDisruptionWarnings(input: DiagnosisInput): readonly string[] {
-  // Skip a single failover, because it is normal. Skip ongoing flapping, because it is already reported as an error.
+  // Skip a single failover, because it is normal. Skip ongoing flapping, because `checkFlapping` reports it.
   const notable = groupIntoSeries(input).filter(
     ({ kind, count, isOngoing }) => kind === "session-lost" || (!isOngoing && (kind !== "moved" || count > 1)),
   )

@@ -6,7 +6,7 @@ import type { Pool } from "../config/snapshot.ts"
 import type { BlockedFamily } from "../protocols/bgp/failure.ts"
 import type { Ip } from "../protocols/ip.ts"
 import type { HealthFinding } from "./health-finding.ts"
-import type { Observations, ServicePort, ObservedBgpSession } from "./observations.ts"
+import type { ConnectionAttempt, Observations, ServicePort, ObservedBgpSession } from "./observations.ts"
 
 /** The state and probe results from which one Service is diagnosed. */
 export interface DiagnosisInput {
@@ -68,6 +68,35 @@ export interface DiagnosisInput {
   readonly nowMs: number
   /** A client's address, as given by `--from`. */
   readonly client?: Ip
+  /** True with `--from here`: the command also connects to addresses outside its machine's subnets. */
+  readonly isFromHere?: boolean
+  readonly machine?: ClientMachine
+}
+
+/** The machine from which the command can connect to Services. */
+export interface ClientMachine {
+  /** `pod` is a Pod of this cluster, and `lab` the client of a local test cluster. */
+  readonly kind: "host" | "pod" | "lab"
+  /** Its addresses with their prefix lengths, such as `192.0.2.100/24`. */
+  readonly addresses: readonly string[]
+}
+
+/** An address of the Service, and one of its TCP ports. */
+export interface ClientTarget {
+  readonly address: string
+  readonly port: number
+}
+
+/** The result of the command's own connection. */
+export interface ClientConnection extends ClientTarget, Pick<ConnectionAttempt, "outcome"> {
+  /** The system's error code, such as `EHOSTUNREACH`. */
+  readonly error?: string
+  /** Absent if the machine could not send, for example without a route. */
+  readonly source?: { readonly address: string; readonly port: number }
+  /** The machine's ARP entry for the address. Empty if it is unresolved, and absent if none can be read. */
+  readonly mac?: string
+  /** True if that entry existed before, so that the connection needed no ARP request. */
+  readonly wasCached?: boolean
 }
 
 /** The addresses that the controller would allocate to a Service, or the reason why it would not process the Service. */
@@ -114,6 +143,10 @@ export interface Disruption {
 
 /** The results of the probes, or the reason why none were run. */
 export type NetworkEvidence =
-  | { readonly kind: "probed"; readonly observations: readonly Observations[] }
+  | {
+      readonly kind: "probed"
+      readonly observations: readonly Observations[]
+      readonly connections?: readonly ClientConnection[]
+    }
   /** Nothing was probed, and `reason` says why. */
   | { readonly kind: "skipped"; readonly reason: string }

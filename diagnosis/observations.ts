@@ -27,6 +27,8 @@ export interface ProbeTargets {
   readonly interfaces?: readonly string[]
   /** A node that announces the Service by BGP. The probing speaker sends its port probes straight to that node's MAC address. */
   readonly nextHop?: string
+  /** The ID of the watch that the probe `handshakes` ends. */
+  readonly watch?: string
 }
 
 /** One entry of a Service's `spec.ports`. */
@@ -86,6 +88,31 @@ export interface ObservationByProbe {
   readonly endpoints: EndpointsObservation
   /** The state of the node's BGP sessions, with the results of test connections to the peers whose session is down. */
   readonly sessions: BgpSessionsProbeResult
+  /** Starts to record the TCP handshakes with the Service's addresses. The result is the ID of this watch. */
+  readonly watch: string
+  /** Ends a watch, and gives what it has recorded. */
+  readonly handshakes: HandshakesObservation
+}
+
+export interface HandshakesObservation {
+  readonly handshakes: readonly ObservedHandshake[]
+  /** The number of SYNs that were not recorded, because there were more than the limit. */
+  readonly omitted: number
+}
+
+/** A SYN for a Service's address and port that arrived on a node. */
+export interface ObservedHandshake {
+  readonly address: string
+  readonly port: number
+  readonly source: string
+  readonly sourcePort: number
+  /** True if the source port is one of those that speakers probe from. */
+  readonly fromProbePort: boolean
+  readonly interface: string
+  /** How often the SYN arrived. A client repeats it while it gets no reply. */
+  readonly syns: number
+  /** The first SYN-ACK (`accepted`) or RST that left the node. */
+  readonly reply?: { readonly interface: string; readonly accepted: boolean }
 }
 
 /** A node's network interfaces and neighbor entries, as reported by the `interfaces` probe. */

@@ -24,6 +24,9 @@ export interface ProbePlan {
 const resolverCount = 2
 const maxEndpointNodes = 3
 
+/** Returns true if some node draws the Service's traffic, so that there is a path to test. */
+export const isAnnounced = ({ leader, announcers }: ProbePlan): boolean => leader !== undefined || announcers.length > 0
+
 /** Selects the nodes that probe a Service, and the probes that each of them runs. */
 export function planProbes(input: DiagnosisInput): ProbePlan {
   const { announced, endpoints, sessions = [], silentSpeakers } = input

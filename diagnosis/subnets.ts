@@ -36,3 +36,9 @@ export function findAttachedSubnet(input: DiagnosisInput, node: string, address:
   const cidrs = findAttachedInterfaces(input, node, address).flatMap(({ addresses }) => addresses)
   return findSubnet(address, cidrs)
 }
+
+/** Returns true if `loadBalancerSourceRanges` admits the source. As in kube-proxy, only ranges of the same IP family count. */
+export function isSourceAllowed({ sourceRanges }: DiagnosisInput, source: string): boolean {
+  const ranges = sourceRanges.filter((range) => isSameFamily(range, source))
+  return ranges.length === 0 || findSubnet(source, ranges) !== undefined
+}

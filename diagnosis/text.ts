@@ -55,6 +55,10 @@ export const toSentence = (text: string): string =>
 export const describeUnreachable = (service: string, addresses: readonly string[]): string =>
   `${service} does not answer at ${formatList(addresses)}`
 
+/** Returns the statement for a fault that spares some connections. */
+export const describeUnreliable = (service: string, addresses: readonly string[]): string =>
+  `${service} is unreliable at ${formatList(addresses)}`
+
 /** Returns the sysctl key of an interface setting. A dot in the interface name becomes a slash. */
 export const formatSysctlName = (interfaceName: string, setting: string): string =>
   `net.ipv4.conf.${interfaceName.replaceAll(".", "/")}.${setting}`

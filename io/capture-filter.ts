@@ -12,12 +12,13 @@ interface LabeledInstruction {
   readonly no?: string
 }
 
-const load = { word: 0x20, halfWord: 0x28, byte: 0x30, halfWordBehindHeader: 0x48 } as const
+const load = { word: 0x20, halfWord: 0x28, byte: 0x30, halfWordBehindHeader: 0x48, byteBehindHeader: 0x50 } as const
 const loadAt = (size: keyof typeof load, operand: number, name?: string): LabeledInstruction =>
   omitUndefined({ code: load[size], operand, name })
 const headerLength: LabeledInstruction = { code: 0xb1, operand: 14 }
 const jumpIfEqual = (operand: number, yes?: string, no?: string): LabeledInstruction =>
   omitUndefined({ code: 0x15, operand, yes, no })
+const jumpIfAnyBit = 0x45
 const end: readonly LabeledInstruction[] = [
   { name: "refuse", code: 0x06, operand: 0 },
   { name: "accept", code: 0x06, operand: 0x40000 },
@@ -32,6 +33,36 @@ export function compileCaptureFilter({ address, gossip }: PacketCaptureFilter): 
   const bytes = parseAddressBytes(address)
   if (bytes === undefined) return undefined
   return resolveLabels(bytes.length === 4 ? buildIpv4Program(bytes, gossip) : buildIpv6Program(bytes, gossip))
+}
+
+/** SKF_AD_OFF + SKF_AD_PROTOCOL: a load from this offset gives the EtherType. */
+const etherTypeOffset = 0xfffff000
+const synOrRst = 0x06
+
+/** Compiles a filter for TCP segments with SYN or RST, from or to the address. The packets must begin with the IP header. */
+export function compileHandshakeFilter(address: string): Buffer | undefined {
+  const bytes = parseAddressBytes(address)
+  if (bytes === undefined) return undefined
+  const { type, protocol, source, loadFlags } =
+    bytes.length === 4
+      ? {
+          type: ipv4,
+          protocol: 9,
+          source: 12,
+          loadFlags: [{ ...headerLength, operand: 0 }, loadAt("byteBehindHeader", 13)],
+        }
+      : { type: ipv6, protocol: 6, source: 8, loadFlags: [loadAt("byte", 53)] }
+  return resolveLabels([
+    loadAt("word", etherTypeOffset),
+    jumpIfEqual(type, undefined, "refuse"),
+    loadAt("byte", protocol),
+    jumpIfEqual(tcp, undefined, "refuse"),
+    ...loadFlags,
+    { code: jumpIfAnyBit, operand: synOrRst, no: "refuse" },
+    ...acceptIfEqual(bytes, source, "source", "destination"),
+    ...acceptIfEqual(bytes, source + bytes.length, "destination", "refuse"),
+    ...end,
+  ])
 }
 
 /** Returns BPF instructions that jump to the label `accept` if the frame has these bytes at the offset. */
@@ -110,7 +141,7 @@ const buildIpv4Program = (bytes: Uint8Array, gossip: PacketCaptureFilter["gossip
   jumpIfEqual(ipv4, undefined, "refuse"),
   // Load the IPv4 fragment offset, and reject all fragments but the first. Later fragments contain no ports.
   loadAt("halfWord", 20),
-  { code: 0x45, operand: 0x1fff, yes: "refuse" },
+  { code: jumpIfAnyBit, operand: 0x1fff, yes: "refuse" },
   headerLength,
   ...matchPorts(ipv4Layout, gossip),
   ...acceptIfEqual(bytes, 26, "source", "destination"),

@@ -5,6 +5,7 @@ import type {
   PacketSocketApi,
   PacketSocketHandlers,
 } from "../common/host-network.ts"
+import { openHandshakeTap } from "./handshake-tap.ts"
 import { InterfaceCache, listInterfaces } from "./interfaces.ts"
 import { monitorLinks } from "./link-monitor.ts"
 import { syscallSuccess, type SyscallResult } from "./outcome.ts"
@@ -77,5 +78,6 @@ export function createPacketSocketApi(loop: PollLoop): PacketSocketApi {
     },
     open,
     capture: open,
+    tapHandshakes: (address, onPacket) => openHandshakeTap(loop, address, onPacket),
   }
 }

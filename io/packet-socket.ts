@@ -143,8 +143,7 @@ export function openPacketSocket(
   const opened = openSocket(loop.descriptors, addressFamily.packet, type, 0)
   if (!opened.ok) return opened
   const fd = opened.value
-  // Request 1 MiB. The kernel caps it at net.core.rmem_max.
-  setsockopt(fd, socketLevel.socket, socketOption.receiveBuffer, Uint8Array.of(0, 0, 0x10, 0), 4)
+  enlargeReceiveBuffer(fd)
   const failed =
     "frames" in filter
       ? (attachFilter(fd, buildBpfFilterProgram(filter.frames, filter.interfaceIndex)) ??
@@ -155,6 +154,11 @@ export function openPacketSocket(
     return { ok: true, value: new AfPacketSocket(fd, filter.interfaceIndex, loop, handlers, onClosed) }
   loop.descriptors.close(fd)
   return failed
+}
+
+/** Requests 1 MiB. The kernel caps it at net.core.rmem_max. */
+export function enlargeReceiveBuffer(fd: number): void {
+  setsockopt(fd, socketLevel.socket, socketOption.receiveBuffer, Uint8Array.of(0, 0, 0x10, 0), 4)
 }
 
 const sockFprogBytes = 16
@@ -168,7 +172,7 @@ export function encodeSockFprog(program: Buffer): Buffer {
   return memory
 }
 
-function attachFilter(fd: number, program: Buffer | undefined): SyscallFailure | undefined {
+export function attachFilter(fd: number, program: Buffer | undefined): SyscallFailure | undefined {
   if (program === undefined) return toSyscallFailure("cannot attach the BPF filter to a packet socket", errno.invalid)
   const result = setsockopt(fd, socketLevel.socket, socketOption.attachFilter, encodeSockFprog(program), sockFprogBytes)
   return result < 0 ? toSyscallFailure("cannot attach the BPF filter to a packet socket", result) : undefined
@@ -200,7 +204,7 @@ const etherTypeByFrames = {
 } as const
 
 /** Binds a packet socket to an interface and an EtherType. In struct sockaddr_ll, the EtherType is in network byte order. */
-function bindTo(fd: number, interfaceIndex: number, protocol: number): SyscallFailure | undefined {
+export function bindTo(fd: number, interfaceIndex: number, protocol: number): SyscallFailure | undefined {
   const address = Buffer.alloc(20)
   address.writeUInt16LE(addressFamily.packet, 0)
   address.writeUInt16BE(protocol, 2)

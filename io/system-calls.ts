@@ -34,6 +34,9 @@ export const setsockopt = bindFunction<[fd: number, level: number, name: number,
 export const receiveFromSocket = bindFunction<[fd: number, bytes: Uint8Array, length: number, flags: number]>(
   "intptr_t recv(int fd, void *bytes, size_t length, int flags)",
 )
+export const receiveFromAddress = bindFunction<
+  [fd: number, bytes: Uint8Array, length: number, flags: number, from: Uint8Array, fromLength: Uint8Array]
+>("intptr_t recvfrom(int fd, void *bytes, size_t length, int flags, void *from, void *fromLength)")
 export const sendOnSocket = bindFunction<[fd: number, bytes: Uint8Array, length: number, flags: number]>(
   "intptr_t send(int fd, const void *bytes, size_t length, int flags)",
 )

@@ -1,4 +1,4 @@
-import { getLabDirectory } from "../admin/connect/local-labs.ts"
+import { getLabNamespace, getLabDirectory } from "../admin/connect/local-labs.ts"
 
 /**
  * The names, addresses and files of a test lab (`troupe lab`). Its network looks like this:
@@ -58,7 +58,7 @@ export function createLabLayout(name: string, nodes: number): LabLayout {
   /** Creates a lab host. `last` is the last part of its IP addresses: 11 gives `192.0.2.11` and `2001:db8:1::11`. */
   const host = (short: string, last: number): Host => ({
     name: short,
-    namespace: `troupe-${name}-${short}`,
+    namespace: getLabNamespace(name, short),
     address: `192.0.2.${last}`,
     address6: `2001:db8:1::${last}`,
   })

@@ -12,6 +12,7 @@ import type { Result } from "../../common/result.ts"
 /** The first source port of TCP probes, above Linux's ephemeral range. The socket filter passes only the probes' ports. */
 const firstPort = 61_440
 const ports = 64
+export const isProbePort = (port: number): boolean => port >= firstPort && port < firstPort + ports
 /** The number of probes sent. The source port is derived from this count, so that concurrent probes use different ports. */
 let probesSent = 0
 /** How long a port probe waits for a response to its SYN or UDP datagram. The probe tries twice. */

@@ -47,6 +47,8 @@ export interface ProbeSubject {
   readonly leader?: AnnouncingNode
   /** The IP addresses of one node that announces the Service by BGP. Used to test that node directly, bypassing routers. */
   readonly nextHopAddresses: readonly string[]
+  /** The ID of the watch that the probe `handshakes` ends. */
+  readonly watch?: string
   readonly sessions: readonly BgpSessionReport[]
 }
 

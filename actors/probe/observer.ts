@@ -12,6 +12,7 @@ import { probeSessions } from "./probes/sessions.ts"
 import { probeIngress, probeNextHop } from "./probes/ingress.ts"
 import { probeReturnPath } from "./probes/return-path.ts"
 import { ProbeRateLimiter } from "./request-budget.ts"
+import { HandshakeWatches } from "./watches.ts"
 
 /** The configuration of the thread that runs the probes of `troupe diagnose`. It must be structured-cloneable. */
 export interface ObserverConfig {
@@ -22,11 +23,13 @@ export interface ObserverConfig {
 interface ObserverState {
   readonly exclude: NamePattern | undefined
   readonly budget: ProbeRateLimiter
+  readonly watches: HandshakeWatches
 }
 
 const probesByName: {
   readonly [Name in ObserverProbeName]: (
     context: ProbeContext,
+    watches: HandshakeWatches,
   ) => ProbeResult<ObservationByProbe[Name]> | Promise<ProbeResult<ObservationByProbe[Name]>>
 } = {
   interfaces: probeInterfaces,
@@ -37,6 +40,8 @@ const probesByName: {
   sessions: probeSessions,
   returnPath: probeReturnPath,
   endpoints: probeEndpoints,
+  watch: (context, watches) => watches.start(context),
+  handshakes: (context, watches) => watches.end(context),
 }
 
 /** Runs probes in a thread of its own, so that a slow or crashing probe cannot affect announcements or BGP sessions. */
@@ -44,7 +49,11 @@ export const observerActor: Actor<ObserverConfig, ObserverState, ObserverRequest
   kind: "observer",
   start({ excludeInterfaces }, { environment }) {
     const exclude = compileInterfacePattern("excludeInterfaces", excludeInterfaces)
-    return { exclude: exclude.ok ? exclude.value : undefined, budget: new ProbeRateLimiter(environment.timers) }
+    return {
+      exclude: exclude.ok ? exclude.value : undefined,
+      budget: new ProbeRateLimiter(environment.timers),
+      watches: new HandshakeWatches(),
+    }
   },
   receive(state, message, context) {
     // Do not await the probes, so that several probe requests can run concurrently.
@@ -56,7 +65,7 @@ export const observerActor: Actor<ObserverConfig, ObserverState, ObserverRequest
 }
 
 async function runProbes(
-  { exclude, budget }: ObserverState,
+  { exclude, budget, watches }: ObserverState,
   message: ObserverRequest,
   { environment }: ActorContext<ObserverRequest>,
 ): Promise<Observations["answers"]> {
@@ -67,13 +76,17 @@ async function runProbes(
   if (!interfaces.ok) return failAllProbes(message.probeNames, interfaces.error.message)
   const links = listProbeLinks(interfaces.value, exclude)
   const context: ProbeContext = { environment, host, budget, subject: message.subject, links }
-  const running = message.probeNames.map(async (name) => [name, await runProbe(name, context)] as const)
+  const running = message.probeNames.map(async (name) => [name, await runProbe(name, context, watches)] as const)
   return Object.fromEntries(await Promise.all(running))
 }
 
-async function runProbe(name: ObserverProbeName, context: ProbeContext): Promise<ProbeResult<unknown>> {
+async function runProbe(
+  name: ObserverProbeName,
+  context: ProbeContext,
+  watches: HandshakeWatches,
+): Promise<ProbeResult<unknown>> {
   try {
-    return await probesByName[name](context)
+    return await probesByName[name](context, watches)
   } catch (error) {
     return toProbeFailure("failed", describeThrown(error))
   }

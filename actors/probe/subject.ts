@@ -18,10 +18,14 @@ export function buildProbeSubject(
   requestOptions: ProbeTargets,
 ): ProbeSubject {
   const { members, nodes } = cluster
-  const endpoints = service.endpoints.flatMap(({ addresses, tcpPorts = [], nodeName: node, ready = true }) =>
-    addresses.flatMap((address) =>
-      tcpPorts.map((port): EndpointTarget => omitUndefined({ address, port, ready, node })),
-    ),
+  // A sole endpoint on no node may be a placeholder with a stranger's address, as for Cilium's Gateways.
+  // If it is real, every probe of the Service's address tests it.
+  const isPlaceholder = service.endpoints.length === 1 && service.endpoints[0]?.nodeName === undefined
+  const endpoints = (isPlaceholder ? [] : service.endpoints).flatMap(
+    ({ addresses, tcpPorts = [], nodeName: node, ready = true }) =>
+      addresses.flatMap((address) =>
+        tcpPorts.map((port): EndpointTarget => omitUndefined({ address, port, ready, node })),
+      ),
   )
   // Put this node's endpoints first, so that they are kept when the list is truncated to `maxEndpoints`.
   const rankLocal = (endpoint: EndpointTarget) => Number(endpoint.node === nodeName)
@@ -33,6 +37,7 @@ export function buildProbeSubject(
     omittedEndpoints: Math.max(0, endpoints.length - maxEndpoints),
     leader: findAnnouncingNode(service, requestOptions, members, nodes, nodeName),
     nextHopAddresses: nodes.get(requestOptions.nextHop ?? "")?.internalIPs ?? [],
+    watch: requestOptions.watch,
     sessions,
   })
 }

@@ -30,6 +30,9 @@ export const isLabRootTrusted = (): boolean =>
 /** Returns the directory that holds the kubeconfig, sockets and logs of a local test cluster (`troupe lab`). */
 export const getLabDirectory = (name: string): string => `${getLabRoot()}/troupe-${name}`
 
+/** Returns the network namespace of a lab's host, such as `client` or `node-1`. */
+export const getLabNamespace = (lab: string, host: string): string => `troupe-${lab}-${host}`
+
 /** Returns the name of the lab that owns this kubeconfig, if any. */
 export const findLabByKubeconfig = (file: string): string | undefined => {
   const name = path.basename(path.dirname(file)).replace(/^troupe-/, "")

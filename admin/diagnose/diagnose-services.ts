@@ -1,4 +1,5 @@
 import { setMaxListeners } from "node:events"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import { combineAttempts, isDiagnosisConclusive } from "../../diagnosis/attempts.ts"
@@ -6,11 +7,13 @@ import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
 import { diagnose } from "../../diagnosis/diagnose.ts"
 import type { HealthFinding } from "../../diagnosis/health-finding.ts"
 import type { DiagnosisInput } from "../../diagnosis/input.ts"
+import { planProbes } from "../../diagnosis/plan.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { type ClusterOptions, selectCluster, withCluster } from "../connect/cluster.ts"
 import { parseServiceName } from "../connect/service-name.ts"
 import { checkWebhook } from "../health/read.ts"
 import { findServiceFaults, groupServiceFaults } from "../health/services.ts"
+import { openTestClient } from "./client.ts"
 import { gatherClusterState } from "./gather.ts"
 import { buildDiagnosisIndex } from "./diagnosis-index.ts"
 import { SpeakerProber } from "./prober.ts"
@@ -23,7 +26,7 @@ export interface DiagnoseRequest extends ClusterOptions {
   readonly only?: ReadonlySet<ServiceKey>
   readonly troupeNamespace: string
   readonly lbClass?: string
-  /** The IP address of a client. The diagnosis checks the return path to this client. */
+  /** `here` connects from this machine even to other subnets. A client's IP address checks the routes back to it instead. */
   readonly from?: string
   /** Whether to probe the network. If it is false, the diagnosis only reads the cluster's state. */
   readonly probe?: boolean
@@ -47,9 +50,12 @@ export async function diagnoseServices(name: string | undefined, request: Diagno
   const installNamespace = request.troupeNamespace
   const parsedName = name === undefined ? undefined : parseServiceName(name, namespace)
   const client = from === undefined ? undefined : parseIp(from)
-  if (from !== undefined && client === undefined) throw new UserError(`--from ${from} is not an IP address`)
+  const isFromHere = from === "here"
+  if (from !== undefined && client === undefined && !isFromHere)
+    throw new UserError(`--from ${from} is not an IP address or "here"`)
   setMaxListeners(0, signal)
   const selection = await selectCluster(request)
+  const opening = request.probe === false || client !== undefined ? undefined : openTestClient(selection)
   return withCluster(request, async (cluster) => {
     const service = parsedName?.toNamespacedName(cluster.namespace ?? "default")
     const isSelected = (key: ServiceKey) => namespace === undefined || key.startsWith(`${namespace}/`)
@@ -73,7 +79,9 @@ export async function diagnoseServices(name: string | undefined, request: Diagno
         service === undefined ? (only ?? index.services.filter(isSelected)) : [service],
       ))
       const skipped = request.probe === false ? "--no-probe" : gathered.unreachable
-      const prober = new SpeakerProber(gathered.speakers, signal)
+      const testClient = await opening
+      const origin = omitUndefined({ isFromHere, machine: testClient?.machine })
+      const prober = new SpeakerProber(gathered.speakers, testClient, signal)
       for (const key of keys) attempts.set(key, attempts.get(key) ?? [])
       const tests = [...keys].map(async (key) => {
         const input = index.getInput(key)
@@ -83,7 +91,7 @@ export async function diagnoseServices(name: string | undefined, request: Diagno
         const earlier = attempts.get(key) ?? []
         const found =
           skipped === undefined
-            ? await probeAndDiagnose(input, prober, earlier.at(-1))
+            ? await probeAndDiagnose({ ...input, ...origin }, prober, earlier.at(-1))
             : diagnose({ ...input, network: { kind: "skipped", reason: skipped } })
         const all = [...earlier, found]
         attempts.set(key, all)
@@ -95,7 +103,7 @@ export async function diagnoseServices(name: string | undefined, request: Diagno
       findings = [...index.findings, ...groupServiceFaults(findServiceFaults(index, unmanaged))]
     } while (pending.size > 0 && !signal.aborted)
     return { diagnoses: [...attempts.values()].map((all) => all.reduce(combineAttempts)), findings }
-  })
+  }).finally(async () => (await opening)?.close())
 }
 
 async function probeAndDiagnose(
@@ -104,8 +112,7 @@ async function probeAndDiagnose(
   previous: Diagnosis | undefined,
 ): Promise<Diagnosis> {
   const fromState = diagnose(input)
-  const isAnnounced = fromState.checks.some(({ step }) => step === "found")
-  if (!isAnnounced && !fromState.cause?.startsWith("bgp-")) return fromState
+  if (fromState.state === "unmanaged" || planProbes(input).probeNames.size === 0) return fromState
   return diagnose({
     ...input,
     network: await prober.probe(input, previous?.cause?.startsWith("arp-") === true),

@@ -1,15 +1,19 @@
 import { setTimeout } from "node:timers/promises"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
+import { planConnections } from "../../diagnosis/connections.ts"
 import type { DiagnosisInput, NetworkEvidence } from "../../diagnosis/input.ts"
 import type { Observations, ProbeTargets, ProbeName } from "../../diagnosis/observations.ts"
-import { planProbes } from "../../diagnosis/plan.ts"
+import { isAnnounced, planProbes } from "../../diagnosis/plan.ts"
 import { listServiceAddresses } from "../../diagnosis/text.ts"
 import type { Daemon } from "../connect/daemons.ts"
 import { RateLimitError, requestProbe } from "../connect/debug-client.ts"
+import type { TestClient } from "./client.ts"
 
 /** The pause per ARP or NDP probe that keeps `troupe diagnose` below a speaker's limit of 10 requests per second. */
 const packetIntervalMs = 150
+/** The pause for a node that also watches a connection, and so gets three requests. */
+const watchIntervalMs = 340
 /** The maximum number of Services that one speaker probes at a time. More would only wait for the speaker's rate limit. */
 const maxServicesPerNode = 4
 const maxBusyRetries = 5
@@ -19,12 +23,14 @@ const timedOut = "--timeout was reached"
 /** Asks the speakers to run the network probes for Services, and paces the requests to stay within the speakers' rate limits. */
 export class SpeakerProber {
   readonly #speakers: readonly Daemon[]
+  readonly #client: TestClient | undefined
   readonly #signal: AbortSignal
   readonly #freeAtMs = new Map<string, number>()
   readonly #running = new Map<Promise<unknown>, readonly string[]>()
   #queue: Promise<unknown> = Promise.resolve()
 
-  constructor(speakers: readonly Daemon[], signal: AbortSignal) {
+  constructor(speakers: readonly Daemon[], client: TestClient | undefined, signal: AbortSignal) {
+    this.#client = client
     this.#speakers = speakers
     this.#signal = signal
   }
@@ -39,7 +45,11 @@ export class SpeakerProber {
     await this.#queue
     try {
       if (this.#signal.aborted) return { kind: "skipped", reason: timedOut }
-      return { kind: "probed", observations: await this.#run(input, shouldCountRequests) }
+      const [probed, { watched, connections }] = await Promise.all([
+        this.#run(input, shouldCountRequests),
+        this.#connect(input),
+      ])
+      return { kind: "probed", observations: [...probed, ...watched], connections }
     } finally {
       this.#running.delete(finished.promise)
       finished.resolve()
@@ -47,7 +57,8 @@ export class SpeakerProber {
   }
 
   async #admit(input: DiagnosisInput, finished: Promise<void>): Promise<void> {
-    const { probeNames, leader, resolvers } = planProbes(input)
+    const { probeNames, leader, resolvers, announcers } = planProbes(input)
+    const watchers = planConnections(input).length > 0 ? announcers : []
     const nodes = [...probeNames.keys()]
     const isBusy = (node: string) =>
       [...this.#running.values()].filter((used) => used.includes(node)).length >= maxServicesPerNode
@@ -56,13 +67,26 @@ export class SpeakerProber {
     for (const node of nodes) {
       const packets =
         listServiceAddresses(input).length * (node === leader ? resolvers.length : Number(resolvers.includes(node)))
-      this.#freeAtMs.set(node, performance.now() + Math.max(1, packets) * packetIntervalMs)
+      const minMs = watchers.includes(node) ? watchIntervalMs : packetIntervalMs
+      this.#freeAtMs.set(node, performance.now() + Math.max(minMs, packets * packetIntervalMs))
     }
     this.#running.set(finished, nodes)
   }
 
   #sleep(ms: number): Promise<void> {
     return setTimeout(ms, undefined, { signal: this.#signal }).catch(() => undefined)
+  }
+
+  /** Connects to the Service as a client, while the announcing nodes watch. */
+  async #connect(input: DiagnosisInput) {
+    const [client, plan, targets] = [this.#client, planProbes(input), planConnections(input)]
+    if (client === undefined || targets.length === 0 || !isAnnounced(plan)) return { watched: [], connections: [] }
+    const started = await Promise.all(plan.announcers.map((node) => this.#request(input, node, ["watch"], {})))
+    const connections = this.#signal.aborted ? [] : await Promise.all(targets.map((target) => client.connect(target)))
+    const ended = started.flatMap(({ node, answers: { watch } }) =>
+      watch && "observation" in watch ? [this.#request(input, node, ["handshakes"], { watch: watch.observation })] : [],
+    )
+    return { watched: await Promise.all(ended), connections: connections.filter((made) => made !== undefined) }
   }
 
   async #run(input: DiagnosisInput, shouldCountRequests: boolean): Promise<readonly Observations[]> {

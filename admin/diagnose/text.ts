@@ -8,8 +8,8 @@ const signs = { passed: "ok", failed: "FAIL", unknown: "?", "not-applicable": "-
 
 /** Formats one diagnosis. Commands are never wrapped, so that they can be copied. */
 export function describeDiagnosis(diagnosis: Diagnosis, width: number, isVerbose: boolean): string {
-  const { state, line, steps, evidence, candidates, fix, commands, warnings } = diagnosis
-  const shown = state !== "works" || isVerbose ? steps : []
+  const { state, line, steps, evidence, candidates, fix, commands, warnings, untested } = diagnosis
+  const shown = state !== "works" || isVerbose ? steps : steps.filter(({ step }) => step === "client")
   const column = Math.max(...shown.map(({ step }) => step.length)) + 2
   const formatSection = (title: string, items: readonly Advice[]) =>
     items.length === 0 ? [] : [`${title}:`, ...items.flatMap((item) => describeAdvice(item, width))]
@@ -22,6 +22,7 @@ export function describeDiagnosis(diagnosis: Diagnosis, width: number, isVerbose
     formatSection("Fix", fix),
     formatSection("Inspect", commands),
     formatSection("Warnings", toAdvice(warnings)),
+    formatSection("Not tested", toAdvice(untested)),
   ]
     .flatMap((lines) => (lines.length === 0 ? [] : lines.join("\n")))
     .join("\n\n")
@@ -89,7 +90,7 @@ export function describeDiagnoses(
     : [...broken, ...unknown.filter(({ skippedReason }) => skippedReason === undefined)]
         .slice(0, 1)
         .map(({ service }) => `For details, run: troupe diagnose service ${service}`)
-  return [...details, summary.join(" "), ...hint].join("\n")
+  return [...details, ...summary, ...hint].join("\n")
 }
 
 const maxUntestable = 4

@@ -13,8 +13,8 @@ export function addDiagnoseCommand(program: TroupeCommand, exit: (code: number) 
     .description("Test Services, and show the cause and fix of each failure")
     .addOption(classOption())
     .option(
-      "--from <ip>",
-      "Check that the nodes have a route back to this client IP address (default: the client that last sent an ARP request for the Service's address)",
+      "--from <here|ip>",
+      "here: connect from this machine, also to addresses outside its subnets. An IP address: do not connect, and check the nodes' routes back to that client",
     )
     .option("--no-probe", "Check only the cluster's state, and send no test packets")
     .option("--wait", "Repeat the checks until all pass")
@@ -26,6 +26,7 @@ Without a name, tests the LoadBalancer Services of all namespaces, or those that
 selection, the findings of "troupe status" count too.
 
 Checks Troupe itself, and then follows a client's packet: address, announcement, ARP, NDP or route, ingress, endpoints, return path.
+If the address is in a subnet of this machine, it also connects to each TCP port while the announcing nodes watch.
 
 Permissions: list services, endpointslices, nodes, namespaces, pods and the resources of metallb.io; create
 pods/portforward and serviceaccounts/token. The output names missing permissions.

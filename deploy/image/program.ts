@@ -26,6 +26,7 @@ export const entrypoint: readonly string[] = ["/start"]
 /** The entry points. Each is bundled separately, because loading shared chunks slowed a speaker's startup by a tenth. */
 const entries = [
   "actors/layer2/re2.ts",
+  "admin/diagnose/connect-process.ts",
   "cli/main.ts",
   "daemon/programs/controller.ts",
   "daemon/programs/speaker.ts",

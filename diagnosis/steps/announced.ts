@@ -61,7 +61,12 @@ function checkUnused(input: DiagnosisInput, protocol: AnnouncementProtocol): rea
       : (explainMissingInterface(input) ?? explainNoLayer2(input, verdicts))
   const [used, unused] = protocol === "bgp" ? ["layer 2", "BGP"] : ["BGP", "layer 2"]
   if (finding === undefined) return [buildUnknownCheck({}, `no speaker announces the address by ${unused} yet`)]
-  return [buildFailedCheck({}, { ...finding, effect: `${service.key} is announced by ${used}, but not by ${unused}` })]
+  return [
+    buildFailedCheck(
+      {},
+      { ...finding, isPartial: true, effect: `${service.key} is announced by ${used}, but not by ${unused}` },
+    ),
+  ]
 }
 
 function checkSessions(input: DiagnosisInput, { nextHops }: ProbePlan): readonly ServiceCheck[] {

@@ -25,13 +25,14 @@ export function findAddressConflict(
     replies.map((reply) => (reply.node === undefined ? reply.mac : `${reply.node} (${reply.mac})`)),
   )
   return {
+    isPartial: true,
     effect: `${input.service.key} is unreliable at ${address}`,
     measured: `${getNeighborProtocol(address)} replies come from ${formatList(senders)}`,
     ...(node === undefined ? explainOtherHost(input, address, mac) : explainOtherNode(input, address, node, leader)),
   }
 }
 
-function explainOtherHost(input: DiagnosisInput, address: string, mac: string): CauseExplanation {
+export function explainOtherHost(input: DiagnosisInput, address: string, mac: string): CauseExplanation {
   const neighbors = input.speakers.flatMap((node) => getObservation(input, node, "interfaces")?.neighbors ?? [])
   const addresses = deduplicate(
     neighbors.flatMap((entry) => (entry.mac === mac && entry.address !== address ? entry.address : [])),

@@ -35,7 +35,7 @@ export function checkEndpoints(input: DiagnosisInput, { announcers }: ProbePlan)
         ...checks,
       ]
     // A node without ready endpoints is not a failure, because terminating endpoints may still serve traffic.
-    return checks.length > 0 ? checks : { node, result: "not-applicable", message: `${node} has no ready TCP endpoint` }
+    return checks.length > 0 ? checks : { node, result: "not-applicable", message: `${node} has no ready Pod to probe` }
   })
 }
 
@@ -53,6 +53,7 @@ function explainEndpointFailure(
   const pod = input.pods.get(bad[0]?.address ?? "") ?? "POD"
   const isPartial = bad.length < all.length
   const common = {
+    isPartial,
     effect: isPartial
       ? `${input.service.key} is unreliable at ${formatList(listServiceAddresses(input))}`
       : describeUnreachable(input.service.key, listServiceAddresses(input)),

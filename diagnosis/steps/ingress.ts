@@ -12,22 +12,21 @@ import {
   getObservation,
   buildUnknownCheck,
   buildUntestableCheck,
-  suggestClientTest,
+  buildClientOnlyCheck,
+  toSomeNodes,
 } from "../checks.ts"
-import { findAttachedInterfaces, listNodeInterfaces, isSameFamily, findSubnet } from "../subnets.ts"
+import { findAttachedInterfaces, listNodeInterfaces, isSourceAllowed } from "../subnets.ts"
 import {
   listServiceAddresses,
   formatList,
   formatPorts,
   describeUnreachable,
+  describeUnreliable,
   deduplicate,
   usesProtocol,
 } from "../text.ts"
 import { isDroppedByRpFilter } from "./return-path.ts"
 import { collectRouterProbes } from "./routes.ts"
-
-/** Names no node, so that the summary line stays short in a large cluster. */
-const toNodes = "to some of the nodes"
 
 type Probe = PortProbeResult & { readonly from: string }
 
@@ -40,34 +39,25 @@ interface Path {
   readonly probes: readonly Probe[]
 }
 
-/** Returns true if `loadBalancerSourceRanges` admits the source. As in kube-proxy, only ranges of the same IP family count. */
-function isAllowed({ sourceRanges }: DiagnosisInput, source: string): boolean {
-  const ranges = sourceRanges.filter((range) => isSameFamily(range, source))
-  return ranges.length === 0 || findSubnet(source, ranges) !== undefined
-}
-
 /** Checks that the Service's `loadBalancerSourceRanges` allow the client IP given with `troupe diagnose --from`. */
 export function checkSourceRanges(input: DiagnosisInput): readonly ServiceCheck[] {
-  const { client, sourceRanges, service } = input
-  if (client === undefined || isAllowed(input, client)) return []
-  return [
-    buildFailedCheck(
-      {},
-      {
-        cause: "client-not-in-source-ranges",
-        effect: `${service.key} rejects traffic from ${client}`,
-        reason: "the client is outside spec.loadBalancerSourceRanges",
-        measured: `the Service accepts only clients from ${formatList(sourceRanges)}`,
-        fix: [
-          {
-            text: "Add the client's network to spec.loadBalancerSourceRanges of the Service",
-            run: `kubectl -n ${service.namespace} edit service ${service.name}`,
-          },
-        ],
-      },
-    ),
-  ]
+  const { client } = input
+  if (client === undefined || isSourceAllowed(input, client)) return []
+  return [buildFailedCheck({ client }, explainExcludedClient(input, client))]
 }
+
+export const explainExcludedClient = ({ service, sourceRanges }: DiagnosisInput, client: string): DiagnosisFinding => ({
+  cause: "client-not-in-source-ranges",
+  effect: `${service.key} rejects traffic from ${client}`,
+  reason: "the client is outside spec.loadBalancerSourceRanges",
+  measured: `the Service accepts only clients from ${formatList(sourceRanges)}`,
+  fix: [
+    {
+      text: "Add the client's network to spec.loadBalancerSourceRanges of the Service",
+      run: `kubectl -n ${service.namespace} edit service ${service.name}`,
+    },
+  ],
+})
 
 /** Checks each port of each address on each announcing node and through each router. */
 export function checkIngress(input: DiagnosisInput, plan: ProbePlan): readonly ServiceCheck[] {
@@ -80,9 +70,17 @@ export function checkIngress(input: DiagnosisInput, plan: ProbePlan): readonly S
     const unprobed = kind === "layer2" ? resolvers.filter((from) => !getObservation(input, from, "answerers")) : []
     if (probers.length === 0 && unprobed.length > 0)
       return unprobed.map((from) => buildUnprobedCheck(input, from, "answerers", subject))
+    const hasAsked = (from: string) =>
+      getObservation(input, from, "answerers")?.some((sent) => sent.address === address)
+    if (probers.length === 0 && kind === "layer2" && resolvers.some(hasAsked))
+      return [buildUntestableCheck(subject, ["path", toSomeNodes], `no other node could resolve ${address}`)]
     if (probers.length === 0)
       return [
-        buildUntestableCheck(subject, ["path", toNodes], `${node} cannot be probed because ${explainNoProber(input)}`),
+        buildUntestableCheck(
+          subject,
+          ["path", toSomeNodes],
+          `${node} cannot be probed because ${explainNoProber(input)}`,
+        ),
       ]
     return probers.flatMap((from) => {
       const probes = getObservation(input, from, probeName)?.filter((probe) => probe.address === address)
@@ -122,7 +120,7 @@ function requireTcpTest(input: DiagnosisInput, check: ServiceCheck, all: readonl
     (candidate) =>
       candidate.protocol === "TCP" && candidate.port === (check.port ?? candidate.port) && !isTested(candidate.port),
   )
-  return untested === undefined ? check : { ...rest, advice: { commands: [suggestClientTest(address, untested.port)] } }
+  return untested === undefined ? check : buildClientOnlyCheck(input, rest, check.message)
 }
 
 const describePath = ({ kind, name }: Path): string => `${kind === "router" ? "through" : "on"} ${name}`
@@ -137,7 +135,7 @@ function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: Servic
   const reportUntestable = (reason: string) =>
     buildUntestableCheck(
       subject,
-      protocol === "UDP" ? ["udp", name] : ["path", path.kind === "router" ? place : toNodes],
+      protocol === "UDP" ? ["udp", name] : ["path", path.kind === "router" ? place : toSomeNodes],
       `${name} cannot be probed because ${reason}`,
     )
   const sent = all.filter(({ source }) => source !== undefined)
@@ -145,7 +143,7 @@ function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: Servic
     return reportUntestable(
       `the other nodes have no ${subject.address.includes(":") ? "IPv6" : "IPv4"} address on that network`,
     )
-  const allowed = sent.filter(({ source = "", outcome }) => outcome === "accepted" || isAllowed(input, source))
+  const allowed = sent.filter(({ source = "", outcome }) => outcome === "accepted" || isSourceAllowed(input, source))
   if (allowed.length === 0)
     return reportUntestable("loadBalancerSourceRanges excludes the nodes that send the test packets")
   const probes = allowed.filter(({ outcome }) => path.kind !== "router" || outcome !== "looped-back")
@@ -155,9 +153,8 @@ function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: Servic
     // The probe enters and leaves the router on one interface, which many firewalls forbid while they serve clients.
     if (finding.cause !== "router-does-not-forward" || bad.outcome === "refused")
       return buildFailedCheck(subject, finding)
-    const commands = protocol === "TCP" ? [suggestClientTest(subject.address, port)] : []
     const message = `${finding.reason} for the nodes, which may not apply to clients`
-    return buildUnknownCheck(subject, message, { candidates: finding.candidates ?? [], commands })
+    return buildClientOnlyCheck(input, subject, message, finding.candidates)
   }
   if (protocol === "UDP")
     return buildUntestableCheck(
@@ -168,17 +165,14 @@ function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: Servic
   const narrow = probes.find(({ lostBytes }) => lostBytes !== undefined)
   if (narrow !== undefined) return buildFailedCheck(subject, explainLostSize(input, path, narrow))
   if (probes.length > 0) return buildPassedCheck(subject, `${name} accepts connections ${place}`)
-  return buildUntestableCheck(
-    subject,
-    ["path", place],
-    `${name} cannot be tested through router ${path.name}, because the router sent every test packet back to the probing node. That is normal if the probing node also advertises the address`,
-  )
+  return buildUntestableCheck(subject, ["path", place], `${name} is routed back to the probing node by ${path.name}`)
 }
 
 function explainLostSize({ service }: DiagnosisInput, { name }: Path, probe: Probe): DiagnosisFinding {
   const { address, from, lostBytes } = probe
   return {
     cause: "large-packets-lost",
+    isPartial: true,
     certainty: "probable",
     effect: `${service.key} is unreliable at ${address}`,
     reason: `packets of ${lostBytes} bytes from ${from} to ${name} are lost, probably because of an MTU mismatch`,
@@ -285,7 +279,7 @@ function findSegmentProblem(
   input: DiagnosisInput,
   { name: node, probes }: Path,
   probe: Probe,
-): CauseExplanation | undefined {
+): (CauseExplanation & { readonly effect?: string }) | undefined {
   const { address, mac, source = "" } = probe
   const findInterfaceName = (linkMac: string) =>
     listNodeInterfaces(input, node).find((link) => link.mac === linkMac)?.name ?? linkMac
@@ -301,6 +295,8 @@ function findSegmentProblem(
       : `connections fail on ${findInterfaceName(mac)}`
     return {
       cause: "several-interfaces-answer",
+      isPartial: true,
+      effect: describeUnreliable(input.service.key, [address]),
       reason: `${node} answers on ${formatList([...working, findInterfaceName(mac)])}, and ${problem}`,
       evidence: [
         `Clients that resolve the address to MAC ${mac} send their traffic to interface ${findInterfaceName(mac)}, where the test connection failed.`,

@@ -11,7 +11,7 @@ import {
   buildPassedCheck,
   getObservation,
   buildUnknownCheck,
-  suggestClientTest,
+  buildClientOnlyCheck,
 } from "../checks.ts"
 import { findAttachedInterfaces, findSubnet, findAttachedSubnet } from "../subnets.ts"
 import { listServiceAddresses, formatList, deduplicate, usesProtocol } from "../text.ts"
@@ -61,9 +61,7 @@ function checkLayer2(
   const subnetChecks = hasSubnet ? [] : checkForeignSubnet(input, address)
   if (resolutions.length === 0) {
     const why = hasMissingProbes ? "the other nodes' probes did not complete" : explainNoProber(input)
-    const [port] = input.service.ports.filter((candidate) => candidate.protocol === "TCP")
-    const commands = port === undefined ? [] : [suggestClientTest(address, port.port)]
-    return [buildUnknownCheck(subject, `${protocol} to ${node} was not tested: ${why}`, { commands }), ...subnetChecks]
+    return [buildClientOnlyCheck(input, subject, `${protocol} to ${node} was not tested: ${why}`), ...subnetChecks]
   }
   // Group the ARP and NDP probes by network segment. If the address's subnet is unknown, assume that interfaces of the same name
   // share a segment.
@@ -84,10 +82,9 @@ function checkLayer2(
       )
     const isNeeded = hasSubnet || input.announced.layer2?.interfaces !== "all" || !resolutions.some(isAnswered)
     if (isNeeded) return buildFailedCheck(subject, explainUnanswered(input, node, address, lost))
-    return buildUnknownCheck(
-      subject,
-      `${node} does not answer the ${protocol} requests that other nodes send on interface ${name}, so clients on that network may get no answer either. In the L2Advertisement, set spec.interfaces to the interfaces that face the clients`,
-    )
+    return buildUnknownCheck(subject, `${node} does not answer ${protocol} requests on ${name}`, {
+      fix: [{ text: "In the L2Advertisement, set spec.interfaces to the interfaces that face the clients" }],
+    })
   })
   return [...checks, ...subnetChecks]
 }
@@ -98,8 +95,9 @@ function checkForeignSubnet(input: DiagnosisInput, address: string): readonly Se
   // An address outside the nodes' subnets is fine if BGP advertises it, or if a host recently sent an ARP or NDP
   // request for it.
   if (bgp.length > 0 || listRecentClients(input).some((client) => client.address === address)) return []
-  const message = `pool ${input.pool?.name ?? ""} is outside all subnets of the nodes and may be unreachable. No client or router has sent an ${getNeighborProtocol(address)} request for the address recently`
-  return [buildUnknownCheck({ address }, message)]
+  const message = `pool ${input.pool?.name ?? ""} is outside all subnets of the nodes`
+  const text = `The address may be unreachable: no client or router has sent an ${getNeighborProtocol(address)} request for it recently`
+  return [buildClientOnlyCheck(input, { address }, message, [{ text }])]
 }
 
 /**
@@ -117,13 +115,14 @@ function checkBgpOnly(input: DiagnosisInput, resolution: ResolutionAttempt): rea
     return [
       buildUnknownCheck(
         { address },
-        `${reply.node ?? reply.mac} answers ${protocol} for ${address}, which is announced by BGP only. The cause may be proxy ${protocol} or an address conflict`,
+        `${reply.node ?? reply.mac} answers ${protocol} for ${address}, which is announced by BGP only`,
+        { candidates: [{ text: `The cause may be proxy ${protocol} or an address conflict` }] },
       ),
     ]
   const pool = input.pool?.name ?? ""
   return [
     buildFailedCheck(
-      { address },
+      { address, client: subnet },
       {
         cause: "bgp-pool-in-node-subnet",
         effect: `${input.service.key} does not answer at ${address} from clients in ${subnet}`,

@@ -5,6 +5,7 @@ import type { DiagnosisInput } from "../input.ts"
 import type { IngressInterface, ReturnPathObservation, SourceRoute } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
 import {
+  buildClientOnlyCheck,
   buildFailedCheck,
   buildUnprobedCheck,
   buildPassedCheck,
@@ -40,22 +41,22 @@ export function checkReturnPath(input: DiagnosisInput, { announcers, leader }: P
     if (links.length === 0)
       return client === undefined
         ? []
-        : buildUnknownCheck({ node }, `the interface on which ${node} receives the traffic is unknown`)
+        : buildClientOnlyCheck(input, { node }, `the interface on which ${node} receives the traffic is unknown`)
     const closed = links.find(dropsEverything)
-    if (closed !== undefined && client === undefined && links.every(dropsEverything))
+    if (closed !== undefined && input.client === undefined && links.every(dropsEverything))
       return buildFailedCheck(
         { node },
         { ...explainNoAddress(node, closed), effect: describeUnreachable(input.service.key, ipv4) },
       )
     return [
-      ...(client === undefined ? [] : [checkClient(input, node, links, client)]),
+      ...(client === undefined ? [] : [{ ...checkClient(input, node, links, client), client: client.address }]),
       ...(input.client === undefined ? checkRoutedClients(input, node, links, observation) : []),
     ]
   })
   const message =
     client === undefined
       ? "cannot check the route back to the client without its address. Pass it with --from"
-      : "the network path outside the cluster cannot be probed"
+      : "the routes to other clients are not checked"
   return [...checks, ...checkRouterBypass(input, announcers), buildUntestableCheck({}, ["outside"], message)]
 }
 
@@ -147,6 +148,9 @@ export const isDroppedByRpFilter = (
     (link) => link.interface === interfaceName && link.rpFilter === 1 && findRoute(link, source)?.accepted === false,
   )
 
+export const describeAsymmetry = (node: string, arrival: string, departure: string): string =>
+  `requests arrive on ${arrival} of ${node}, and replies leave by ${departure}`
+
 function checkClient(
   input: DiagnosisInput,
   node: string,
@@ -163,6 +167,12 @@ function checkClient(
     return route?.returnInterface === undefined ? [] : [{ link, route }]
   })
   const working = routes.find(({ route }) => route.accepted)
+  const departure = working?.route.returnInterface ?? ""
+  if (working !== undefined && input.client !== undefined && !links.some((link) => link.interface === departure)) {
+    const text = `The replies may be lost on ${departure}, as when a VPN's route covers the client. On ${node}`
+    const candidates = [{ text, run: `ip rule; ip route get ${address}` }]
+    return buildClientOnlyCheck(input, { node }, describeAsymmetry(node, working.link.interface, departure), candidates)
+  }
   if (working !== undefined)
     return buildPassedCheck({ node }, `${node} reaches ${description} through ${working.route.returnInterface}`)
   const effect = `${input.service.key} does not answer at ${formatList(listServiceAddresses(input))} from client ${address}`
@@ -210,11 +220,12 @@ function checkRoutedClients(
     return [
       buildUnknownCheck(
         { node },
-        `the reverse path filter on interface ${link.interface} of ${node} drops client traffic from ${route.prefix}. To test a specific client, pass its address with --from`,
+        `the reverse path filter on interface ${link.interface} of ${node} drops client traffic from ${route.prefix}`,
+        { fix: [{ text: "To test a specific client, pass its address with --from" }] },
       ),
     ]
   const effect = `${input.service.key} probably does not answer at ${formatList(listServiceAddresses(input))} for some clients`
-  return [buildFailedCheck({ node }, { ...finding, effect, certainty: "probable" })]
+  return [buildFailedCheck({ node, client: route.prefix }, { ...finding, effect, certainty: "probable" })]
 }
 
 function explainReversePathFilter(

@@ -10,7 +10,10 @@ export function checkTroupe(input: DiagnosisInput, { announcers, leader }: Probe
   const { service, findings, runningSpeakers, controller } = input
   const addresses = listServiceAddresses(input)
   const fail = ({ message, fix = [] }: HealthFinding, cause: DiagnosisCause, effect: string) => [
-    buildFailedCheck({}, { cause, effect, reason: message, measured: message, fix }),
+    buildFailedCheck(
+      {},
+      { cause, effect, reason: message, measured: message, fix, isPast: cause === "speaker-crashes" },
+    ),
   ]
   const missing = findings.find(({ kind }) => kind === (addresses.length === 0 ? "no-controller" : "no-speaker"))
   if (missing?.result === "failed")
@@ -18,14 +21,15 @@ export function checkTroupe(input: DiagnosisInput, { announcers, leader }: Probe
       ? fail(missing, "controller-does-not-run", `${service.key} has no address`)
       : fail(missing, "no-speaker", describeUnreachable(service.key, addresses))
   const near = findings.filter(({ nodes }) => nodes?.some((node) => announcers.includes(node)))
-  const crashing = near.find(({ kind }) => kind === "speaker-crashes")
-  if (crashing !== undefined)
-    return fail(crashing, "speaker-crashes", `${service.key} is unstable at ${formatList(addresses)}`)
   const denied = near.find(({ kind, nodes }) => kind === "no-net-raw" && nodes?.includes(leader ?? ""))
   if (denied !== undefined) return fail(denied, "leader-does-not-reply", describeUnreachable(service.key, addresses))
+  const crashes = near
+    .filter(({ kind }) => kind === "speaker-crashes")
+    .flatMap((crash) => fail(crash, "speaker-crashes", `${service.key} is unstable at ${formatList(addresses)}`))
   // Such a node may still pass the probes, but it no longer follows changes.
   const stale = near.filter(({ kind }) => ["node-down", "kube-proxy-down", "api-unreachable"].includes(kind))
-  if (stale.length > 0) return stale.map(({ message }) => buildUnknownCheck({}, message))
+  const faults = [...crashes, ...stale.map(({ message }) => buildUnknownCheck({}, message))]
+  if (faults.length > 0) return faults
   if (runningSpeakers === undefined) return [buildUnknownCheck({}, "the speaker Pods cannot be listed")]
   const controllers = { runs: "a controller", "does-not-run": "no controller", "not-known": "perhaps a controller" }
   return [buildPassedCheck({}, `running: ${pluralize(runningSpeakers, "speaker")} and ${controllers[controller]}`)]

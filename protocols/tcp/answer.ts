@@ -51,9 +51,22 @@ export function decodeProbeResponse(bytes: Uint8Array): Result<ProbeResponse, Pr
     return err({ kind: "ether-type", actual: etherType })
   const packet = decodePacket(payload)
   if (!packet.ok) return packet
-  const { protocol, payload: content, source, destination } = packet.value
+  const { protocol } = packet.value
   if (protocol === protocolNumbers.icmp) return decodeIcmp(packet.value, reasonsIpv4)
   if (protocol === protocolNumbers.icmpv6) return decodeIcmp(packet.value, reasonsIpv6)
+  const decoded = decodeSegment(packet.value)
+  return decoded.ok ? ok({ kind: "segment", mac, ...decoded.value }) : decoded
+}
+
+type SegmentResult = Result<{ readonly segment: TcpSegment; readonly mss?: number }, ProbeResponseError>
+
+/** Decodes an IP packet with a TCP segment. Never throws. */
+export function decodeTcpPacket(bytes: Uint8Array): SegmentResult {
+  const packet = decodePacket(bytes)
+  return packet.ok ? decodeSegment(packet.value) : packet
+}
+
+function decodeSegment({ protocol, payload: content, source, destination }: Packet): SegmentResult {
   if (protocol !== protocolNumbers.tcp) return err({ kind: "protocol", actual: protocol })
   if (content.length < tcpHeaderLength) {
     return err({ kind: "truncated", need: tcpHeaderLength, actual: content.length })
@@ -72,7 +85,7 @@ export function decodeProbeResponse(bytes: Uint8Array): Result<ProbeResponse, Pr
     rst: (flags & tcpFlagBits.rst) !== 0,
   }
   const mss = readMss(content.subarray(tcpHeaderLength, (view.getUint8(12) >> 4) * 4))
-  return ok({ kind: "segment", segment, mac, ...(mss !== undefined && { mss }) })
+  return ok({ segment, ...(mss !== undefined && { mss }) })
 }
 
 const optionKinds = { end: 0, padding: 1, mss: 2 }

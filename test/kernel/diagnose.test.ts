@@ -51,6 +51,7 @@ test.serial(
       await shell(
         node,
         `${vlan}; ip link add red up type vrf table 200; ip link set eth0.200 master red; ip address add 10.200.0.1${i}/24 dev eth0.200
+      ip route add default via 10.200.0.1 table 200
       ip route add local 198.51.100.1 dev red table 200; sysctl -qw net.ipv4.tcp_l3mdev_accept=1`,
       )
     const neighbors = nodes.map(

@@ -22,7 +22,7 @@ export interface DashboardContent {
   readonly model: (known: string) => Promise<string | undefined>
   /** Explains why a Service has its addresses and announcing nodes. Returns undefined if the Service does not exist. */
   readonly explanation: (service: string) => ServiceExplanation | undefined
-  /** Runs network tests for a Service. If `client` is not empty, also tests the return path to that IP address. */
+  /** Runs network tests for a Service. `client` is empty, or a value of `troupe diagnose --from`. */
   readonly diagnosis: (service: string, client: string) => Promise<Diagnosis | undefined>
   /** Returns the timeline of past events for the named address, Service, node or router. An empty name selects all events. */
   readonly past: (subject: string) => Timeline

@@ -2,6 +2,7 @@ import { fileURLToPath } from "node:url"
 import type { ExecutionContext } from "ava"
 import { getImageName } from "../../../deploy/image/image.ts"
 import type { DevCluster } from "../../../dev-cluster/cluster.ts"
+import { listDenied } from "../../../dev-cluster/firewall.ts"
 import { runProgram } from "../../../lab/run.ts"
 import { service } from "../diagnose/broken-services.ts"
 
@@ -62,9 +63,13 @@ export async function diagnoseHealthyServices(t: ExecutionContext, cluster: DevC
   await assertExitCode(t, cluster, 0, "status", "--wait", "--timeout=30s")
   t.regex(
     await assertExitCode(t, cluster, 2, "diagnose"),
-    /^default\/closed .*UDP port 54 is closed\n[^]*excludes the nodes[^]*\d+ work, 1 broken, 1 not fully tested\./,
+    /^default\/closed .*UDP port 54 is closed\n[^]*\d+ work, 1 broken\./,
   )
-  await cluster.kubectl(["delete", "service", "closed", "guarded"])
+  await cluster.kubectl(["delete", "service", "closed"])
+  const denied = await listDenied(cluster.layout)
+  await assertExitCode(t, cluster, 0, "diagnose")
+  t.deepEqual(await listDenied(cluster.layout), denied, "the probes pass the nodes' firewalls")
+  await cluster.kubectl(["delete", "service", "guarded"])
   await cluster.kubectl(["rollout", "restart", "deployment/hello"])
   await assertExitCode(t, cluster, 0, "diagnose")
   await cluster.kubectl(["rollout", "status", "deployment/hello", "--timeout=60s"], { timeoutMs: 70_000 })

@@ -10,9 +10,10 @@ const missing = await findMissingRequirements()
 const test = requires(kubernetesBuild, () => missing)
 const separator = "--- end of block ---"
 
-/** Removes what differs between two runs: the elected node, ages and column widths. */
+/** Removes what differs between two runs: the elected node, the client, ages and column widths. */
 const normalize = (text: string): string =>
   text
+    .replaceAll("the lab's client", "this machine")
     .replaceAll(/node-\d/g, "node")
     .replaceAll(/\b(\d+[ms])+\b/g, "age")
     .replaceAll(/ +/g, " ")

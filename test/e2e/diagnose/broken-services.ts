@@ -79,6 +79,8 @@ export const slice = (name: string, endpoints: readonly At[], port = 80): LabObj
 const unusedAddress = "192.0.2.99"
 
 const own = { spec: { selector: null } }
+/** The lab's nodes serve port 80 themselves, whatever the endpoints do. */
+const unserved = { spec: { selector: null, ports: [{ name: "http", port: 81 }] } }
 
 export function brokenServices({ nodes, client, router }: LabLayout): Readonly<Record<string, BrokenService>> {
   const [first, second] = nodes
@@ -264,12 +266,12 @@ export function brokenServices({ nodes, client, router }: LabLayout): Readonly<R
     refuses: {
       cause: "endpoints-refuse",
       line: "does not answer at ADDRESS: the endpoints refuse connections on port 81",
-      objects: [service("refuses", own), slice("refuses", everywhere, 81)],
+      objects: [service("refuses", unserved), slice("refuses", everywhere, 81)],
     },
     "no-answer": {
       cause: "endpoints-silent",
-      line: `does not answer at ADDRESS: ${unusedAddress} does not answer on port 80`,
-      objects: [service("no-answer", own), slice("no-answer", [{ address: unusedAddress }])],
+      line: `does not answer at ADDRESS: ${unusedAddress} (node-1) does not answer on port 80`,
+      objects: [service("no-answer", unserved), slice("no-answer", [{ address: unusedAddress, node: "node-1" }])],
     },
     "one-silent": {
       cause: "some-endpoints-silent",

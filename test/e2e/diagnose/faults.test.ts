@@ -12,7 +12,7 @@ import { isNightly } from "../../support/requires.ts"
 import { checkFixes } from "./fixes.ts"
 import { brokenServices } from "./broken-services.ts"
 import { injectedFaults, rule } from "./injected-faults.ts"
-import { diagnoseLab } from "./diagnose-lab.ts"
+import { diagnoseLab, findContradiction } from "./diagnose-lab.ts"
 
 const test = labTest("bird", "birdc", "nft")
 /** `FAULTS=proxy_arp npm test -- …` runs only the faults whose name contains the value. */
@@ -111,6 +111,7 @@ async function oneByOne(
     const known = wrong.length
     let found: Diagnosis | undefined
     const isNamed = async () => {
+      await lab.network.client.forgetMac(web)
       found = (await diagnoseLab(lab, service, from))[0]
       return found?.cause === cause && line.test(found.line.replace(`default/${service} `, ""))
     }
@@ -118,16 +119,18 @@ async function oneByOne(
     await pollUntil(`waiting for ${fault}`, 15_000, isNamed).catch(() =>
       wrong.push(`${fault}: ${found?.cause}, ${found?.line}`),
     )
+    wrong.push(...(await findContradiction(lab, found)))
     await repair?.()
     const isQuiet = async () => {
+      await lab.network.client.forgetMac(web)
       found = (await diagnoseLab(lab, service, from))[0]
       return found?.state === "works"
     }
-    // Several faults in a row count as flapping, which is reported for up to 60 s.
     if (repair !== undefined)
       await pollUntil(`waiting for ${fault}`, 70_000, isQuiet).catch(() =>
         wrong.push(`after ${fault}: ${found?.cause}, ${found?.line}`),
       )
+    wrong.push(...(await findContradiction(lab, found)))
     t.log(`${fault}: ${Math.round(performance.now() - began)} ms`, ...wrong.slice(known))
   }
   t.deepEqual(wrong, [])

@@ -6,7 +6,7 @@ import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
 import * as actions from "../../../lab/actions.ts"
 import type { LabObject } from "../../../lab/kube.ts"
 import { type TestLab, startTestLab } from "../../../lab/lab.ts"
-import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
+import { getDebugSocketPath, getLabNamespace } from "../../../admin/connect/local-labs.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { buildLayer2Pool, buildService, systemNamespace } from "../../../lab/objects.ts"
 import { runIpBatch, runProgram } from "../../../lab/run.ts"
@@ -22,29 +22,21 @@ import { fileURLToPath } from "node:url"
 const test = labTest("bird", "birdc")
 
 test("diagnose raises no alarm on a healthy single node", async (t) => {
-  t.timeout(60_000)
+  t.timeout(120_000)
   const lab = await startTestLab(createLabLayout(`alone${process.pid}`, 1), { report: (line) => t.log(line) })
   try {
     await actions.applyConfiguration(lab)
     await actions.waitForArpReply(lab, await actions.addService(lab, "web"))
     await actions.waitForRoute(lab, `${await actions.addService(lab, "shop", "routed")}/32`, ["node-1"])
-    // No other node can test the ports. That is no alarm, and no proof either.
-    const found = await diagnoseLab(lab)
-    t.deepEqual(
-      found.map(({ state, warnings }) => [state, warnings]),
-      [
-        ["unknown", []],
-        ["unknown", []],
-      ],
-    )
-    for (const { commands } of found) t.regex(commands[0]?.run ?? "", /^curl /)
+    await isQuiet(t, lab, 2)
+    await fromOtherMachines(t, lab)
   } finally {
     await lab.stop()
   }
 })
 
 test("diagnose raises no alarm for varied Services on three nodes, before and after a failover, and finds the one broken Service of 43", async (t) => {
-  t.timeout(180_000)
+  t.timeout(300_000)
   const lab = await startTestLab(
     createLabLayout(`healthy${process.pid}`, 3),
     { report: (line) => t.log(line) },
@@ -86,6 +78,34 @@ test("diagnose raises no alarm for varied Services on three nodes, before and af
     await lab.stop()
   }
 })
+
+/** Runs the command as for a real cluster, on several hosts. No second node can test the ports. */
+async function fromOtherMachines(t: ExecutionContext, lab: TestLab): Promise<void> {
+  const gateway = await podGateway(lab.kube.url, "a-token")
+  gateway.forwards.set("speaker-node-1", getDebugSocketPath(lab.layout, "node-1"))
+  const file = `${temporaryDirectory()}/kubeconfig`
+  fs.writeFileSync(file, kubeconfig(gateway.url, { user: { token: "a-token" } }))
+  const runs = [
+    ["client", "web", {}, "works", /^this machine connects to TCP port 80 on node-1$/],
+    ["client", "web", { probe: false }, "unknown", /--no-probe/],
+    ["client", "shop", {}, "unknown", /is in no subnet of this machine$/],
+    ["client", "shop", { from: "here" }, "works", /^this machine connects/],
+    ["node-1", "web", { from: "here" }, "unknown", /from the node node-1 proves nothing$/],
+    ["missing", "web", {}, "unknown", /cannot be entered$/],
+  ] as const
+  try {
+    for (const [host, name, options, state, text] of runs) {
+      process.env["TROUPE_CLIENT_NETNS"] = getLabNamespace(lab.layout.name, host)
+      const request = { ...options, kubeconfig: file, troupeNamespace: systemNamespace }
+      const [found] = (await diagnoseServices(name, request)).diagnoses
+      t.is(found?.state, state, found?.line)
+      t.regex(found?.steps.at(-1)?.text ?? "", text)
+    }
+  } finally {
+    process.env["TROUPE_CLIENT_NETNS"] = "none"
+    await gateway.close()
+  }
+}
 
 /** The segment's addresses, except for its hosts and the existing pool. */
 const wide = ["192.0.2.20-192.0.2.99", "192.0.2.101-192.0.2.199", "192.0.2.220-192.0.2.250"]

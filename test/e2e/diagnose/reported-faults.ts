@@ -43,6 +43,8 @@ export function reportedFaults({
     await sh(s.leader, `sysctl -qw net.ipv4.conf.${s.link}b.rp_filter=1`)
     await s.announceByLayer2()
   }
+  /** The lab's nodes serve the address themselves. With kube-proxy, the request would be lost on its way to the Pod. */
+  const loseForwarded = (s: Fixture) => s.filter(s.leader, `ip daddr ${s.address} drop`)
   async function guarded(s: Fixture) {
     await s.filter(s.leader, `ip daddr ${s.address} ip saddr != ${client.address} drop`)
     await s.announceByLayer2({}, { loadBalancerSourceRanges: [`${client.address}/32`] })
@@ -89,7 +91,7 @@ export function reportedFaults({
     },
     "port-security": {
       report: "metallb/metallb#536",
-      verdict: "probable node-drops-traffic",
+      verdict: "probable client-replies-lost",
       build: filtered(() => bridge, "ip saddr ADDRESS drop"),
     },
     "port-prohibited": {
@@ -130,6 +132,7 @@ export function reportedFaults({
       verdict: "probable endpoints-unreachable-from-node",
       async build(s) {
         await s.filter(bridge, `tcp dport ${await s.addEndpoint(others(s)[0] ?? client)} drop`)
+        await loseForwarded(s)
         await s.announceByLayer2({}, ownEndpoints)
       },
     },
@@ -138,6 +141,7 @@ export function reportedFaults({
       verdict: "probable endpoints-silent",
       async build(s) {
         await s.filter(s.leader, `tcp dport ${await s.addEndpoint(s.leader)} drop`)
+        await loseForwarded(s)
         await s.announceByLayer2({}, ownEndpoints)
       },
     },
@@ -271,8 +275,7 @@ export function reportedFaults({
       },
     },
     "unnumbered-with-loose-filter": {
-      // No client has asked for the address, so an earlier check is unknown.
-      verdict: "probable reverse-path-filter",
+      verdict: "certain reverse-path-filter",
       line: /which has no IPv4 address/,
       async build(s) {
         await s.addSegment()
@@ -298,8 +301,8 @@ export function reportedFaults({
       },
     },
     "router-isolates-segment": {
-      verdict: "unknown",
-      line: /times out through router/,
+      verdict: "works",
+      line: /from the lab's client/,
       async build(s) {
         await s.announceByBgp()
         await rule(router, "inet", "forward", `iifname eth0 ip daddr ${s.address} drop`, `scenario${s.id}`).inject()
@@ -342,6 +345,8 @@ export function reportedFaults({
     },
     "ebpf-data-plane": {
       verdict: "works",
+      // A lost probe would leave a warning.
+      line: /from the lab's client$/,
       async build(s) {
         for (const node of nodes) await sh(node, interceptWithTc("eth0", s.address))
         await s.announceByLayer2()

@@ -7,7 +7,9 @@ import { createLabLayout } from "../../../lab/layout.ts"
 import { getServiceIps } from "../../../lab/observe.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
-import { diagnoseLab } from "./diagnose-lab.ts"
+import { clientFaults } from "./client-faults.ts"
+import { diagnoseLab, findContradiction } from "./diagnose-lab.ts"
+import { sh } from "./injected-faults.ts"
 import { pathFaults } from "./path-faults.ts"
 import { reportedFaults } from "./reported-faults.ts"
 import { Fixture } from "./fixture.ts"
@@ -39,20 +41,25 @@ async function checkFaults(t: ExecutionContext, listFaults: typeof reportedFault
     lab.layout.nodes.map(({ name }) => name),
   )
 
+  // A gratuitous ARP or an earlier fixture must not spare the client its own request.
+  await sh(lab.layout.client, "ip neighbor flush all")
   const all = await diagnoseLab(lab)
   const wrong = faults.map(async ([name, { verdict, line = /./, from }]) => {
     const found = (from === undefined ? all : await diagnoseLab(lab, name, from)).find(
       ({ service }) => service === `default/${name}`,
     )
-    return verdictOf(found) === verdict && line.test(found?.line ?? "") ? [] : `${verdictOf(found)}: ${found?.line}`
+    if (verdictOf(found) === verdict && line.test(found?.line ?? "")) return []
+    t.log(name, found?.steps)
+    return [`${verdictOf(found)}: ${found?.line}`]
   })
-  t.deepEqual((await Promise.all(wrong)).flat(), [])
+  const contradictions = all.map((found) => findContradiction(lab, found))
+  t.deepEqual((await Promise.all([...wrong, ...contradictions])).flat(), [])
   return { lab, last, all }
 }
 
 // These need a lab of their own, because gossip carries only 16 MACs of a node, and each segment adds one.
 test("each fault on the path gets the right verdict in the first run", async (t) => {
-  await checkFaults(t, pathFaults, 9)
+  await checkFaults(t, (layout) => ({ ...pathFaults(layout), ...clientFaults(layout) }), 9)
 })
 
 test("each reported fault gets the right verdict in the first run", async (t) => {

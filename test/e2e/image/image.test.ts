@@ -80,6 +80,7 @@ for (const [architecture, triplet, loader, node] of [
         ),
         ...["index.js", "package.json", `linux_${node}/koffi.node`].map((file) => `${native}/${file}`),
         "app/address-probe.mjs",
+        "app/connect-process.mjs",
         "app/re2.mjs",
         "app/address-source.mjs",
         "app/page.json",

@@ -51,6 +51,7 @@ test("the page shows an address move with its history, explains a Service, and f
     await at(leader).click()
     await page.getByText("Standby", { exact: true }).waitFor()
     t.regex(await page.locator(".works .verdict, .works .warning").innerText(), /^Yes\b/)
+    t.regex(await page.locator(".works").innerText(), /works at .* from the lab's client/)
     t.deepEqual(await accessibilityViolations(page), [])
     await screenshot(page, "dashboard-map")
     await page.keyboard.press("Escape")

@@ -5,7 +5,7 @@ import { planProbes } from "../../../diagnosis/plan.ts"
 import { buildDiagnosisIndex } from "../../../admin/diagnose/diagnosis-index.ts"
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
 import { diagnose } from "../../../diagnosis/diagnose.ts"
-import type { DiagnosisInput, NetworkEvidence } from "../../../diagnosis/input.ts"
+import type { ClientConnection, DiagnosisInput, NetworkEvidence } from "../../../diagnosis/input.ts"
 import type {
   ObservationByProbe,
   ResolutionObservation,
@@ -357,7 +357,7 @@ test("a router with a session but without the route is detected", (t) => {
 
 test("silence through the router alone is unknown, and a reset is a failure", (t) => {
   const found = verdictOf(routed, byRouter(silent))
-  t.like(found, { state: "unknown", commands: [{ run: `curl -v -m 5 http://${address}:80/` }] })
+  t.like(found, { state: "unknown", commands: [{ run: "troupe diagnose default/web --from here" }] })
   t.regex(found.line, /not fully tested .* times out through tor/)
   t.is(verdictOf(routed, byRouter(refused)).cause, "router-does-not-forward")
 })
@@ -406,8 +406,8 @@ test("a TCP port that no probe reached is never reported as working", (t) => {
     verdictOf(
       routed,
       routedWith(() => ({ nextHop: [unsent] })),
-    ).line,
-    /web works.* The path to some of the nodes cannot be tested\.$/,
+    ).untested.join(),
+    /The path to some of the nodes cannot be tested/,
   )
 })
 
@@ -418,7 +418,7 @@ test("replies that bypass the router are named, and leave a client in that subne
     routers: [{ ...http, ...accepted, source: "10.0.0.2", peer: "tor", router: "10.0.0.1", mac: "" }],
     returnPath: { ...returnPath(true), arriving: arriving ? [{ ...arriving, sources }] : [] },
   }))
-  t.regex(verdictOf(routed, network).line, /web works.* Replies to clients in 10\.0\.0\.0\/24 bypass the router/)
+  t.regex(verdictOf(routed, network).untested.join(), /Replies to clients in 10\.0\.0\.0\/24 bypass the router/)
   t.regex(verdictOf(routed, network, "10.0.0.7").line, /not fully tested .* a stateful firewall/)
 })
 
@@ -462,7 +462,7 @@ test("an address outside the nodes' subnets works only if a client has resolved 
   const outside = { own: interfaces(eth0({ addresses: ["10.0.0.2/24"] })), found: { isInSubnet: false } }
   t.regex(
     verdictOf(layer2, segment(outside)).line,
-    /not fully tested for reachability because pool segment is outside all subnets of the nodes/,
+    /not fully tested because pool segment is outside all subnets of the nodes/,
   )
   t.is(verdictOf(layer2, segment({ ...outside, clients: ["10.0.0.1"] })).state, "works")
 })
@@ -477,7 +477,7 @@ test("without --from, the return path is checked for the last client", (t) => {
     verdictOf(layer2, network, client).steps.find(({ step }) => step === "return-path")
   t.like(wayTo(segment({ clients: ["203.0.113.2", "203.0.113.1"] })), {
     result: "passed",
-    text: `${leader} reaches 203.0.113.2 (this client sent an ARP request 12s ago) through eth0; the network path outside the cluster cannot be probed`,
+    text: `${leader} reaches 203.0.113.2 (this client sent an ARP request 12s ago) through eth0; the routes to other clients are not checked`,
   })
   const none = /^cannot check the route back to the client without its address\. Pass it with --from$/
   t.regex(wayTo(segment())?.text ?? "", none)
@@ -494,10 +494,7 @@ test("without --from, the return path is checked for the last client", (t) => {
 test("healthy", (t) => {
   const layer = verdictOf(layer2, segment())
   t.is(layer.state, "works")
-  t.is(
-    layer.line,
-    `default/web works: ${leader} announces ${address}, and TCP port 80 accepts connections. The path from external clients, and all that follows the TCP handshake, cannot be tested.`,
-  )
+  t.is(layer.line, `default/web works at ${address} from the nodes`)
   t.is(verdictOf(routed, byRouter({ outcome: "accepted", afterMs: 1 })).state, "works")
   // A node with an interface on another segment receives nothing there.
   const elsewhere = answerers(one, leader, {
@@ -527,7 +524,7 @@ test("a Service that could not be probed is unknown", (t) => {
   t.is(found.state, "unknown")
   t.regex(
     found.line,
-    /^default\/web was not fully tested for reachability because the answerers probe on n\d did not complete \(the probe timed out\)/,
+    /^default\/web was not fully tested because the answerers probe on n\d did not complete \(the probe timed out\)/,
   )
 })
 
@@ -652,7 +649,8 @@ test("a failure is cleared by a probe that passes, and not by silence", (t) => {
     }),
   )
   const quiet = verdictOf(udp, segment({ ingress: { ...silent, protocol: "UDP" } }))
-  t.regex(quiet.line, /passed all checks that could be run: .* UDP port 80 may be open or filtered\./)
+  t.is(quiet.line, "default/web passed all checks that could be run")
+  t.regex(quiet.untested.join(), /UDP port 80 may be open or filtered\./)
   t.is(combineAttempts(closed, quiet).cause, "udp-port-closed")
 })
 
@@ -727,6 +725,106 @@ for (const [name, objects, anyNetwork] of [
     fc.assert(property, { numRuns: 400 })
     t.true(["works", "certain", "probable"].every((state) => states.has(state)))
   })
+
+const clientSource = { address: "192.0.2.100", port: 40_000 }
+const clientSyn = {
+  ...http,
+  source: clientSource.address,
+  sourcePort: clientSource.port,
+  syns: 1,
+  fromProbePort: false,
+}
+const answered = { ...clientSyn, reply: { interface: "eth0", accepted: true } }
+
+/** Adds the command's own connection, and the handshakes that the leader saw meanwhile. */
+function withClient(
+  input: DiagnosisInput,
+  network: NetworkEvidence,
+  { outcome }: ConnectionAttempt,
+  handshakes: ObservationByProbe["handshakes"]["handshakes"],
+  entry: Pick<ClientConnection, "mac" | "wasCached"> = {},
+): DiagnosisInput {
+  const watched = nodes.map((node) =>
+    by(node, { handshakes: { handshakes: node === leader ? handshakes : [], omitted: 0 } }),
+  )
+  const observations = [...(network.kind === "probed" ? network.observations : []), ...watched]
+  const connections = [{ address, port: 80, outcome, source: clientSource, ...entry }]
+  const machine = { kind: "host", addresses: [`${clientSource.address}/24`] } as const
+  return { ...input, machine, network: { kind: "probed", observations, connections } }
+}
+
+const withdrawals = [5_000, 15_000, 25_000].map(
+  (agoMs) => ({ kind: "withdrawn", by: leader, reason: "", agoMs }) as const,
+)
+
+for (const [name, objects, anyNetwork] of [
+  ["layer 2", layer2, anySegment],
+  ["BGP", routed, anyRouted],
+] as const)
+  test(`${name}: weaker evidence never contradicts stronger evidence`, (t) => {
+    const known = knownOf(objects)
+    const isDead = (input: DiagnosisInput) =>
+      /web does not answer at [\d.]+(:| from (this|client 192))/.test(diagnose(input).line)
+    const anyWatch = fc.constantFrom([], [clientSyn], [answered])
+    const property = fc.property(anyNetwork, mostly([], withdrawals), anyWatch, (network, disruptions, seen) => {
+      const input = { ...known, network, disruptions }
+      const probes = diagnose(input).checks.filter(({ step }) => step === "ingress" || step === "found")
+      if (probes.every(({ result }) => result === "passed") && isDead(input)) return false
+      if (isDead(withClient(input, network, accepted, [answered]))) return false
+      return diagnose(withClient(input, network, silent, seen)).state === "broken"
+    })
+    t.notThrows(() => fc.assert(property, { numRuns: 200 }))
+  })
+
+test("a client's connection leaves another next hop or endpoint that fails as a partial fault", (t) => {
+  const judge = (objects: readonly JsonObject[], network: NetworkEvidence) =>
+    diagnose(withClient(knownOf(objects), network, accepted, [answered])).line
+  const dropped = { nextHop: [{ ...http, ...silent, mac: "" }] }
+  t.regex(judge(layer2, segment({ pods: [refused] })), /is unreliable .* refuses connections/)
+  t.regex(
+    judge(
+      routed,
+      routedWith((prober) => (prober === leader ? dropped : {})),
+    ),
+    /1 of 3 nodes fails/,
+  )
+  // The probe fails even on the node that served the client.
+  t.regex(
+    judge(
+      routed,
+      routedWith(() => dropped),
+    ),
+    /works at \S+ from this machine/,
+  )
+})
+
+test("other clients' handshakes are not taken for a connection through a NAT", (t) => {
+  const others = ["203.0.113.1", "203.0.113.2"].map((source) => ({ ...answered, source, sourcePort: 2_000 }))
+  t.is(diagnose(withClient(knownOf(layer2), segment(), silent, others)).cause, "client-requests-lost")
+  const connected = (count: number) => withClient(knownOf(layer2), segment(), accepted, others.slice(0, count))
+  const remote = { isFromHere: true, machine: { kind: "host", addresses: [] } } as const
+  t.is(diagnose({ ...connected(1), ...remote }).state, "works")
+  t.is(diagnose({ ...connected(2), ...remote }).state, "unknown")
+  t.is(diagnose(connected(1)).state, "unknown")
+})
+
+test("a connection from the ARP cache does not prove that ARP works", (t) => {
+  const judge = (wasCached: boolean) =>
+    diagnose(
+      withClient(knownOf(layer2), segment({ found: deaf }), accepted, [answered], { mac: macOf(leader), wasCached }),
+    ).line
+  t.regex(judge(true), /is unreliable .* ARP replies/)
+  t.regex(judge(false), /works .* with 1 warning$/)
+})
+
+test("the past neither hides a present fault nor condemns a repaired Service", (t) => {
+  const crash = { kind: "speaker-crashes", result: "failed", nodes: [leader], message: "a crash loop" } as const
+  for (const past of [{ disruptions: withdrawals }, { findings: [crash] }]) {
+    const input = { ...knownOf(layer2), ...past }
+    t.is(diagnose({ ...input, network: segment({ ingress: silent }) }).cause, "node-drops-traffic")
+    t.regex(diagnose({ ...input, network: segment() }).line, /works .* with 1 warning$/)
+  }
+})
 
 const withReady = (objects: readonly JsonObject[], name: string, message: string): readonly JsonObject[] =>
   objects.map((object) =>

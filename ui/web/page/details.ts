@@ -152,15 +152,15 @@ function DiagnosisPanel({ service }: { readonly service: string }) {
       <h3>Does it work? ${found && html`<span class=${`verdict ${verdicts[found.state].severity}`}>${verdicts[found.state].text}</span>`}</h3>
       ${isBusy && html`<p class="muted busy">Probing the network …</p>`}
       ${failure && html`<p class="warning">${failure}</p>`}
-      ${found && found.state !== "works" && html`<p>${found.line}</p>${renderAdvice("What to do", found.fix)}`}
+      ${found && html`<p>${found.line}</p>${renderAdvice("What to do", found.fix)}`}
       <details>
         <summary>What was tested${found && found.warnings.length > 0 && html` <span class="warn">(${formatCount(found.warnings.length, "warning")})</span>`}</summary>
         ${found && html`<${DiagnosisResult} diagnosis=${found} />`}
         <form class="search" onSubmit=${submit}>
           <input
             type="search"
-            placeholder="A client's IP address"
-            aria-label="IP address of a client, to test the return path to it"
+            placeholder="A client's IP, or: here"
+            aria-label="IP address of a client, to test the return path to it, or the word here, to connect from this machine"
             value=${from}
             onInput=${({ currentTarget }: { readonly currentTarget: HTMLInputElement }) => setFrom(currentTarget.value)}
           />
@@ -180,12 +180,11 @@ const renderAdvice = (title: string, items: readonly Advice[]) => html`
 `
 
 function DiagnosisResult({
-  diagnosis: { state, line, steps, evidence, candidates, warnings },
+  diagnosis: { steps, evidence, candidates, warnings, untested },
 }: {
   readonly diagnosis: Diagnosis
 }) {
   return html`
-    ${state === "works" && html`<p>${line}</p>`}
     <ol class="steps">
       ${steps.map(
         ({ step, result, text }: DiagnosisStep) => html`
@@ -199,5 +198,6 @@ function DiagnosisResult({
     ${evidence.length > 0 && html`<ul>${evidence.map((text) => html`<li>${text}</li>`)}</ul>`}
     ${renderAdvice("Possible causes", candidates)}
     ${warnings.map((text) => html`<p class="muted">Warning: ${text}</p>`)}
+    ${untested.map((text) => html`<p class="muted">${text}</p>`)}
   `
 }

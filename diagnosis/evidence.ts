@@ -1,0 +1,100 @@
+/**
+ * Evidence has an order: a client's connection, a node's probe of the address, a probe of a Pod, and last an inference from
+ * routes, settings or the past. Weaker evidence explains a failure. It never declares a Service dead against stronger evidence.
+ */
+import { buildUntestableCheck, toSomeNodes } from "./checks.ts"
+import { listConnections, listTcpPorts } from "./connections.ts"
+import type { StepCheck, StepName } from "./diagnosis.ts"
+import type { DiagnosisInput } from "./input.ts"
+import { deduplicate, describeUnreliable, listServiceAddresses } from "./text.ts"
+
+const strength: Readonly<Record<StepName, number>> = {
+  client: 3,
+  ingress: 2,
+  found: 2,
+  endpoints: 1,
+  "return-path": 0,
+  announced: 0,
+  address: 0,
+  troupe: 0,
+}
+
+const listAddresses = (input: DiagnosisInput, { address }: StepCheck) =>
+  address === undefined ? listServiceAddresses(input) : [address]
+
+/** Returns true if a stronger check among `all` got a connection at each address and port that `check` is about. */
+function isOutranked(input: DiagnosisInput, check: StepCheck, all: readonly StepCheck[]): boolean {
+  const proofs = all.filter(
+    ({ step, result, protocol, client }) =>
+      strength[step] > strength[check.step] &&
+      result === "passed" &&
+      protocol === (check.protocol ?? "TCP") &&
+      (check.client === undefined || check.client === client),
+  )
+  // The port of an endpoint is not the Service's.
+  const ports = check.port === undefined || check.step === "endpoints" ? listTcpPorts(input) : [check.port]
+  const isOpen = (address: string) =>
+    ports.every((port) => proofs.some((proof) => proof.address === address && proof.port === port))
+  return proofs.length > 0 && listAddresses(input, check).every(isOpen)
+}
+
+/** Returns true if those connections took the very path that `check` is about. */
+function isRefuted(input: DiagnosisInput, check: StepCheck, all: readonly StepCheck[]): boolean {
+  if (check.finding?.isPast) return isOutranked(input, check, all)
+  // A fault in the cluster's objects is a fact, although a cache or another protocol may hide it.
+  if (["troupe", "address", "announced"].includes(check.step)) return false
+  const { layer2, bgp } = input.announced
+  const entrances = deduplicate(bgp.flatMap(({ peers }) => peers)).length + Number(layer2 !== undefined)
+  if (entrances > 1 && (check.step === "found" || check.peer !== undefined)) return false
+  // A neighbor cache lets connections succeed long after ARP or NDP has broken.
+  const hasResolved = listConnections(input).some(
+    ({ address, mac, wasCached }) => address === check.address && mac && !wasCached,
+  )
+  if (check.step === "found" && check.finding && layer2 !== undefined && !hasResolved) return false
+  return isOutranked(input, check, check.node === undefined ? all : all.filter(({ node }) => node === check.node))
+}
+
+/** Applies the order. A failure that is refuted becomes a warning, and one on another path a partial fault. */
+export function weighChecks(
+  input: DiagnosisInput,
+  all: readonly StepCheck[],
+): { readonly checks: readonly StepCheck[]; readonly warnings: readonly string[] } {
+  const passed = all.filter(({ result }) => result === "passed")
+  const outranked = new Set(
+    all.filter(
+      (check) => (check.finding ? !check.finding.isPartial : check.needsClient) && isOutranked(input, check, passed),
+    ),
+  )
+  const refuted = new Set([...outranked].filter((check) => isRefuted(input, check, passed)))
+  // A probe that fails on a node that works says nothing by failing in the same way on the other nodes.
+  const getSymptom = ({ finding, address, port }: StepCheck) => `${finding?.cause} ${address} ${port}`
+  const falseSymptoms = new Set([...refuted].map(getSymptom))
+  const warnings = new Map<string, string>()
+  const checks = all.map((check): StepCheck => {
+    if (!outranked.has(check)) return check
+    const { finding, advice: _, ...rest } = check
+    const { message, step } = check
+    const settled: StepCheck = { ...rest, result: "not-applicable" }
+    if (finding !== undefined && !falseSymptoms.has(getSymptom(check)))
+      return {
+        ...check,
+        finding: { ...finding, effect: describeUnreliable(input.service.key, listAddresses(input, check)) },
+      }
+    if (finding !== undefined)
+      warnings.set(getSymptom(check), finding.isPast ? message : `the address accepts connections, although ${message}`)
+    const path = check.peer === undefined ? toSomeNodes : `through ${check.peer}`
+    return refuted.has(check) ? settled : { step, ...buildUntestableCheck(settled, ["path", path], message) }
+  })
+  return { checks, warnings: [...warnings.values()] }
+}
+
+/** Selects the first failure that fits what the client saw. The past is the cause only if nothing fails now. */
+export function selectCause(checks: readonly StepCheck[]): StepCheck | undefined {
+  const failed = checks.filter(({ result }) => result === "failed")
+  const present = failed.filter(({ finding }) => !finding?.isPast)
+  const client = present.find(({ step }) => step === "client")
+  if (client === undefined) return present[0] ?? failed[0]
+  const fits = ({ step, address = client.address, protocol = "TCP" }: StepCheck) =>
+    address === client.address && protocol === "TCP" && (client.finding?.explainedBy?.includes(step) ?? true)
+  return present.find(fits) ?? client
+}
