@@ -21,14 +21,13 @@ export function createBgpReadiness(clock: Pick<Clock, "monotonicMs">, takenOver?
     /** Returns the reason to wait. `awaitedPeers` is undefined while the node's peers are not known. */
     getWaitReason(
       awaitedPeers: readonly string[] | undefined,
-      sessions: readonly Pick<BgpSessionReport, "address" | "state">[] = [],
+      sessions: readonly Pick<BgpSessionReport, "address" | "name">[] = [],
     ): string | undefined {
       if (inherited === undefined) return "waiting for frr-k8s to close its BGP sessions"
-      inherited = inherited.filter(
-        (peer) => !sessions.some(({ address, state }) => address === peer && state === "established"),
-      )
-      if (inherited.length > 0 && awaitedPeers?.length !== 0)
-        return `waiting for the BGP sessions that frr-k8s had: ${inherited.join(", ")}`
+      const served = sessions.filter(({ name }) => awaitedPeers?.includes(name) === false)
+      const missing = inherited.filter((peer) => !served.some(({ address }) => address === peer))
+      if (!isReady && missing.length > 0 && awaitedPeers?.length !== 0)
+        return `waiting for the BGP sessions that frr-k8s had: ${missing.join(", ")}`
       fromMs ??= clock.monotonicMs()
       isReady ||= awaitedPeers?.length === 0 || clock.monotonicMs() - fromMs >= maxWaitMs
       if (isReady) return undefined

@@ -19,6 +19,14 @@ export function* checkFrrK8sHandover(
       "frr-k8s",
       "If it came with MetalLB's chart, your deployment tool would delete it on all nodes at once, and the routers would lose all routes. Sync without pruning, and with the value frrk8s.enabled=true. Prune when all speakers are replaced.",
     )
+  const { maxUnavailable } = getObjectAt(release?.values, "speaker", "updateStrategy", "rollingUpdate")
+  if (release !== undefined && (maxUnavailable || 1) !== 1)
+    yield createMigrationFinding(
+      "first",
+      "value speaker.updateStrategy",
+      "Several nodes would restart their BGP sessions at once. Add this option to helm upgrade:",
+      formatHelmSetOption(release, "speaker.updateStrategy.rollingUpdate.maxUnavailable", "1"),
+    )
   const sole = [...announcers].flatMap(([prefix, nodes]) => (nodes.size === 1 ? [prefix] : []))
   if (sole.length === 0) return
   const remedy = release
@@ -26,8 +34,8 @@ export function* checkFrrK8sHandover(
     : "Let a second node announce it, or keep frr-k8s as the backend (docs/reference/frr.md)."
   yield createMigrationFinding(
     "first",
-    `Route ${sole.join(", ")}`,
-    `Only one node announces it, so it would be missing while that node's speaker takes over from frr-k8s. ${remedy}`,
+    `Route ${sole.slice(0, 3).join(", ")}${sole.length > 3 ? ` and ${sole.length - 3} more` : ""}`,
+    `Only one node announces such a route, so it would be missing while that node's speaker takes over from frr-k8s. ${remedy}`,
     release && formatHelmSetOption(release, "frrk8s.external", "true"),
   )
 }

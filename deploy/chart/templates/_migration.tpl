@@ -65,3 +65,10 @@ their successors delete them. Where no cluster is asked, the values and the know
 true
 {{- end -}}
 {{- end }}
+
+{{/* Not empty if the speakers look for sessions of frr-k8s. They keep doing so, or its removal would restart them all. */}}
+{{- define "troupe.takesOverSessions" -}}
+{{- include "troupe.replacesFrrK8s" . -}}
+{{- $speakers := lookup "apps/v1" "DaemonSet" .Release.Namespace (printf "%s-speaker" (include "troupe.fullName" .)) -}}
+{{- if contains "\"FRRK8S_NAMESPACE\",\"valueFrom\"" (toJson $speakers.spec) }}true{{ end -}}
+{{- end }}

@@ -137,7 +137,7 @@ spec:
             {{- if .Values.frrk8s.namespace }}
             - name: FRRK8S_NAMESPACE
               value: {{ .Values.frrk8s.namespace | quote }}
-            {{- else if and (not .Values.frrk8s.external) (include "troupe.replacesFrrK8s" .) }}
+            {{- else if and (not .Values.frrk8s.external) (include "troupe.takesOverSessions" .) }}
             - name: FRRK8S_NAMESPACE
               valueFrom:
                 fieldRef:

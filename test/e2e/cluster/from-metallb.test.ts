@@ -222,6 +222,7 @@ test("the chart refuses an upgrade that would leave the router without a route",
   await t.throwsAsync(upgrade(), { message: /only node-1 announces .* --set frrk8s.external=true/ })
   await selectNodes(null)
   await t.throwsAsync(upgrade("--set=frrk8s.enabled=false"), { message: /would stop frr-k8s while it announces/ })
+  await t.throwsAsync(upgrade("--set=speaker.updateStrategy.rollingUpdate.maxUnavailable=2"), { message: /at once/ })
   await waitForAnnouncers(2)
 })
 

@@ -134,7 +134,7 @@ const scenarios: Record<string, () => Promise<void>> = {
     await step("helm upgrade", () => upgrade("--wait").then(say))
     assert.equal(await listFrrPods(), frrPods)
     await step("frr-k8s is removed", () => upgrade("--set=frrk8s.enabled=false", "--wait"))
-    assert.equal(await listFrrPods(), "")
+    await pollUntil("waiting for frr-k8s to go", 60_000, async () => (await listFrrPods()) === "", 500)
     await step("frr-k8s is restored", () => helm("rollback", "4", "--wait"))
     await step("back to MetalLB", () => paceSpeakers("metallb-speaker").then(() => helm("rollback", "1", "--wait")))
 

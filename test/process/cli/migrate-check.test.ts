@@ -123,6 +123,12 @@ test("frr-k8s is replaced in one step only if each route has a second node", (t)
   })
 })
 
+test("frr-k8s is replaced on one node at a time", (t) => {
+  const values = { speaker: { updateStrategy: { rollingUpdate: { maxUnavailable: "100%" } } } }
+  const found = changes(...installedMetalLB({ values, bgp: "frr-k8s" }), announcing("n1"), announcing("n2"))
+  t.true(found.includes("first value speaker.updateStrategy"))
+})
+
 test("a tool that renders the chart must not prune frr-k8s while it announces", (t) => {
   const installed = installedMetalLB({ rendered: true, bgp: "frr-k8s" })
   t.true(check(...installed).ready)

@@ -32,8 +32,8 @@ test("a speaker that cannot restore a session of frr-k8s halts the rollout", asy
   t.is(readiness.getWaitReason([]), "waiting for frr-k8s to close its BGP sessions")
   await takenOver
   t.is(
-    readiness.getWaitReason(["router", "dead"], [{ address: "192.0.2.1", state: "active" }]),
+    readiness.getWaitReason(["router", "dead"], [{ address: "192.0.2.1", name: "router" }]),
     "waiting for the BGP sessions that frr-k8s had: 192.0.2.1",
   )
-  t.is(readiness.getWaitReason(["dead"], [{ address: "192.0.2.1", state: "established" }]), undefined)
+  t.is(readiness.getWaitReason(["dead"], [{ address: "192.0.2.1", name: "router" }]), undefined)
 })
