@@ -142,7 +142,7 @@ const regressions: readonly Regression[] = [
         forMs: 6432,
       },
     ],
-    twoMs: 800,
+    twoMs: 1000,
     unansweredMs: 500,
   },
   {
