@@ -74,7 +74,7 @@ export function logLivenessEvent(event: LivenessEvent, logFields: Readonly<Recor
       })
     case "stand-in-unheard":
       return log.warn(
-        "a host keeps asking for an address although this node replies with its owner's MAC, so the owner's addresses move if gossip gives its speaker up",
+        "a host keeps asking for an address although this node replies with its owner's MAC, so the owner's addresses move unless its speaker is back first",
         { event: "standInUnheard", node: event.node, ip: event.ip, senderMAC: event.mac, ...logFields },
       )
     case "returned":

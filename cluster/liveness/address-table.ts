@@ -2,6 +2,7 @@ import { setOrDelete } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { HeartbeatAddressState } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
+import type { Holders } from "./holders.ts"
 import type { ElectionOverrides, RankedAddress, SegmentContext } from "./state.ts"
 
 /** Whether and why this node answers for an address. A standby has no entry. */
@@ -50,8 +51,10 @@ export class AddressTable {
   /** Until then, this node asks the others before it announces. */
   quietUntilMs: number | undefined
   readonly #context: SegmentContext
+  readonly #holders: Holders
 
-  constructor(context: SegmentContext) {
+  constructor(context: SegmentContext, holders: Holders) {
+    this.#holders = holders
     this.#context = context
   }
 
@@ -63,8 +66,12 @@ export class AddressTable {
       if (entry.state === "taken") taken.add(ip)
       else if (entry.state === "handing-over") handingOver.add(ip)
       else if (entry.state === "standing-in") standIns.set(ip, entry.mac)
-      else if (entry.state === "ceased" || (entry.state === "yielded" && this.ranks.get(ip)?.role === "own"))
-        yielded.add(ip)
+      else if (entry.state === "ceased") yielded.add(ip)
+      else if (entry.state === "yielded" && this.ranks.get(ip)?.role === "own") {
+        // The elected node answers until the holder does.
+        if (this.#holders.isUnproven(entry.holder)) unannounced.add(ip)
+        else yielded.add(ip)
+      }
     }
     return omitUndefined({
       taken,

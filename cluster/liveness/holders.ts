@@ -6,6 +6,14 @@ const retryMs = 250
 /** The unanswered requests after which a holder is dropped. They outlast the gaps of a burst. Once it has replied, it gets the detection time in addition. */
 const maxMisses = 5
 
+interface Holder {
+  readonly ip: Ip
+  readonly mac: string
+  triesLeft: number
+  dueMs: number
+  hasReplied: boolean
+}
+
 /**
  * The higher-ranked speakers that have announced an address although their heartbeats do not arrive. Each counts as up for as
  * long as it answers requests for that address.
@@ -13,7 +21,7 @@ const maxMisses = 5
 export class Holders {
   readonly #host: SegmentEnvironment
   readonly #context: SegmentContext
-  readonly #byName = new Map<string, { readonly ip: Ip; readonly mac: string; triesLeft: number; dueMs: number }>()
+  readonly #byName = new Map<string, Holder>()
 
   constructor(context: SegmentContext) {
     this.#context = context
@@ -30,11 +38,16 @@ export class Holders {
     return this.#byName.has(name)
   }
 
+  /** Returns true for a holder that has only announced so far. It may be unable to receive requests. */
+  isUnproven(name: string): boolean {
+    return this.#byName.get(name)?.hasReplied === false
+  }
+
   /** Handles an announcement. Returns false if the speaker was a holder already. */
   add(name: string, ip: Ip, mac: string): boolean {
     const known = this.#byName.get(name)
     if (known !== undefined) known.triesLeft = Math.max(known.triesLeft, maxMisses)
-    else this.#byName.set(name, { ip, mac, triesLeft: maxMisses, dueMs: this.#host.nowMs() })
+    else this.#byName.set(name, { ip, mac, triesLeft: maxMisses, dueMs: this.#host.nowMs(), hasReplied: false })
     return known === undefined
   }
 
@@ -45,6 +58,8 @@ export class Holders {
   onReply(name: string, ip: Ip): void {
     const holder = this.#byName.get(name)
     if (holder?.ip !== ip) return
+    if (!holder.hasReplied) this.#host.onAnsweringChange()
+    holder.hasReplied = true
     holder.triesLeft = maxMisses + Math.ceil(this.#context.config.detectionMs / retryMs)
     holder.dueMs = this.#host.nowMs() + intervalMs
   }

@@ -65,8 +65,8 @@ export class AddressOwnership {
   constructor(context: SegmentContext, detector: FailureDetector) {
     this.#context = context
     this.#detector = detector
-    this.table = new AddressTable(context)
     this.holders = new Holders(context)
+    this.table = new AddressTable(context, this.holders)
     this.standIn = new StandIn(context, detector, this)
   }
 

@@ -25,7 +25,7 @@ interface Absence {
  * Decides when this node answers with the MAC of the *owner*: a node that has an address's clients, but whose speaker is silent.
  * That lasts while the owner's machine answers, and at most for the restart time.
  *
- * It ends when gossip gives the owner up, unless its Pod is being replaced and no host keeps asking.
+ * If the owner's Pod is being replaced, it ends when a host keeps asking. Otherwise it ends when gossip gives the owner up.
  */
 export class StandIn {
   readonly #context: SegmentContext
@@ -80,10 +80,12 @@ export class StandIn {
   #shouldTakeOver({ ip, role }: RankedAddress, owner: MonitoredPeer): boolean {
     const member = this.#context.members.get(owner.name)
     // The election lags behind gossip, so this node may still be elected when the owner's new speaker has joined.
-    if (role !== "own" || member?.state === "alive") return false
+    const isElected = role === "own" && member?.state !== "alive"
     // Nothing says that a crashed speaker will return, or that its node still forwards.
-    if (member?.isRestarting !== true) return true
-    return this.#absences.get(owner)?.dropped.has(getIpFamily(ip)) === true
+    if (member?.isRestarting !== true) return isElected
+    if (this.#absences.get(owner)?.dropped.has(getIpFamily(ip)) !== true) return false
+    // MetalLB's speaker would have left gossip, so the host does not have to wait for its verdict.
+    return isElected || (owner.phase === "failed" && this.#detector.machines.get(owner)?.isRefused === true)
   }
 
   /** Returns the silent node that has the address's clients, unless a running speaker ranks above this one. */

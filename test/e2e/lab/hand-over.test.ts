@@ -8,6 +8,7 @@ import {
   waitForRoute,
   waitForConvergence,
 } from "../../../lab/actions.ts"
+import { setNeighborTimers } from "../../../lab/network.ts"
 import { buildSpeakerPod } from "../../../lab/objects.ts"
 import { getTestLabNode, startTestLab } from "../../../lab/lab.ts"
 import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
@@ -32,8 +33,11 @@ test("no new request is lost under load when the leader is replaced, is drained,
     const others = lab.layout.nodes.map(({ name }) => name).filter((name) => name !== leader)
     if (lab.hasRouter) await waitForRoute(lab, routed, [leader, ...others])
     const statusOf = (node: string) => requestDrain(getDebugSocketPath(lab.layout, node), "status", false)
-    // The client's kernel is forced to resolve the address continuously. On a busy machine, a late response is not a failure.
-    const requests = load(lab, ip, { perSecond: 100, timeoutMs: 10_000, forgetEveryMs: 50 })
+    // A client that keeps asking for the address would end the stand-in.
+    await setNeighborTimers(lab.layout.client, "linux")
+    // On a busy machine, a late response is not a failure.
+    const rate = { perSecond: 100, timeoutMs: 10_000 }
+    let requests = load(lab, ip, rate)
     const waitForResponseFrom = (node: string) =>
       pollUntil(`waiting for a response from ${node}`, 30_000, async () => requests.isServedBy(node))
     await waitForResponseFrom(leader)
@@ -46,12 +50,14 @@ test("no new request is lost under load when the leader is replaced, is drained,
     await lab.kube.apply(pod)
     await lab.kube.status(pod)
     await waitForConvergence(lab)
-    t.false(
-      others.some((node) => requests.isServedBy(node)),
-      "an upgrade moves nothing",
-    )
     if (lab.hasRouter) await waitForRoute(lab, routed, [leader, ...others])
+    const upgrade = await requests.end()
+    t.deepEqual([upgrade.failures, Object.keys(upgrade.by)], [{}, [leader]], "an upgrade moves nothing")
 
+    // From here on, the client's kernel is forced to resolve the address continuously.
+    await setNeighborTimers(lab.layout.client, "short")
+    requests = load(lab, ip, { ...rate, forgetEveryMs: 50 })
+    await waitForResponseFrom(leader)
     await requestDrain(getDebugSocketPath(lab.layout, leader), "drain", false)
     const drained = await pollUntil("waiting for the drain", 20_000, async () => {
       const status = await statusOf(leader)
@@ -82,7 +88,7 @@ test("no new request is lost under load when the leader is replaced, is drained,
     const { requests: count, failed, failures, cut, maxGapMs, by } = await requests.end()
     t.log(`${count} requests, ${cut} open while it moved, longest gap ${Math.round(maxGapMs)} ms`)
     t.deepEqual([failed, failures], [0, {}])
-    t.true(count >= 100, `${count} requests`)
+    t.true(upgrade.requests + count >= 100, `${upgrade.requests} and ${count} requests`)
     t.deepEqual(Object.keys(by), [leader, next, third], "in this order")
   } finally {
     await lab.stop()

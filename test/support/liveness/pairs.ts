@@ -22,8 +22,12 @@ const faults = {
   crash: (node, isOn) => setProcess(node, !isOn),
   /** Neither run leaves gossip. Whole speakers test the handover of one that does. */
   upgrade(node, isOn, model) {
-    if (isOn) for (const other of model.nodes) if (model.routes("gossip", node, other)) other.restarting.add(node.index)
     setProcess(node, !isOn)
+    for (const other of model.nodes) {
+      if (!isOn || !model.routes("gossip", node, other)) continue
+      other.restarting.add(node.index)
+      other.elect()
+    }
   },
   "kill-all"(node, isOn) {
     node.isForwarding = !isOn
@@ -286,14 +290,26 @@ function secondFailureSteps(
 function mayMove(scenario: Scenario): boolean {
   const { faults: list, detectionMs = defaultDetectionMs, delayMs, loss = 0 } = scenario
   const isHidden = scenario.firewall === "drop" && scenario.hasManagementNetwork === true
-  if (isHidden && list.some(({ kind }) => kind === "pause" || kind.startsWith("heartbeats"))) return true
-  const isFilter = ({ kind }: Fault) => kind.includes("blocked")
-  const cuts = list.filter((fault) => !isFilter(fault) && !["crash", "pause", ...otherExits].includes(fault.kind))
+  const cuts = list.filter(({ kind }) => {
+    if (kind === "pause" || kind.startsWith("heartbeats")) return isHidden
+    return !["gossip-blocked", "crash", ...otherExits].includes(kind)
+  })
   const isSlow = delayMs !== undefined || loss > 0
   if (list.length > 1 && list.some(({ kind }) => kind === "gossip-blocked")) return true
   return (
     cuts.reduce((sumMs, { forMs }) => sumMs + forMs, 0) >= detectionMs || (isSlow && detectionMs === minDetectionMs)
   )
+}
+
+/**
+ * Counts the moves of MetalLB that the baseline lacks, and that a network without stand-ins needs too. MetalLB's speaker leaves
+ * gossip in an upgrade, so its addresses move away and back even if that is too short for a verdict.
+ */
+function countUpgradeMoves({ faults: list, dropsStandIns }: Scenario, baseline: readonly Sample[]): number {
+  if (dropsStandIns === undefined) return 0
+  const isKept = ({ node, atMs, forMs }: Fault) =>
+    [atMs, atMs + forMs].every((ms) => baseline[(ms - firstFaultMs) / stepMs]?.targets === 1 << node)
+  return 2 * list.filter((fault) => fault.kind === "upgrade" && isKept(fault)).length
 }
 
 /** A client that is left with another node than the owner moves when its cache entry expires, so that counts too. */
@@ -353,7 +369,10 @@ export function comparePair(scenario: Scenario): Comparison {
     if (macs.some((mac) => mac !== owner.mac)) violations.push(`${ip}: a cache does not point to the owner`)
   }
   const [moves, baselineMoves] = [countMoves(model), countMoves(baseline.model)]
-  if (moves > baselineMoves && !mayMove(scenario)) violations.push(`${moves} moves, with gossip alone ${baselineMoves}`)
+  const cached = baseline.series.filter(({ client }) => client === "cached")
+  const upgradeMoves = cached.reduce((sum, { samples }) => sum + countUpgradeMoves(scenario, samples), 0)
+  if (moves > baselineMoves + upgradeMoves && !mayMove(scenario))
+    violations.push(`${moves} moves, with gossip alone ${baselineMoves}`)
   return { violations, secondFailures, ...total, moves, baselineMoves }
 }
 

@@ -190,13 +190,15 @@ for (const [family, address] of [
     ["switch", 3, 1000],
     ["client", 3, 1000],
   ] as const)
-    test(`${family}: if the ${dropsStandIns} drops a stand-in's replies in an upgrade, one of ${hosts} nodes takes over when gossip would`, async (t) => {
+    test(`${family}: if the ${dropsStandIns} drops a stand-in's replies in an upgrade, one of ${hosts} nodes takes over at the third request`, async (t) => {
       const it = await start({ hosts, dropsStandIns })
       await it.deletePod()
-      const waitedMs = intervalMs * (await it.insist(intervalMs))
-      t.true(waitedMs > 0 && waitedMs <= 8000, `${waitedMs} ms`)
+      t.is(await it.insist(intervalMs), 3)
       t.deepEqual([it.moves.length, await it.ask(100)], [1, it.moves])
       t.is(it.logged("standInUnheard").length, 1)
+      it.start(it.leader)
+      await it.sim.runFor(3000)
+      t.deepEqual([it.moves.slice(1), await it.ask(100)], [[it.leader], [it.leader]])
     })
 
   test(`${family}: a dropping switch moves nothing until a client needs a reply`, async (t) => {

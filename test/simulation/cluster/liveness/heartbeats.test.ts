@@ -47,6 +47,7 @@ for (const [seed, title] of [
   [750, "a node that receives nothing does not announce an address that falls to it"],
   [1576, "a node whose link returns announces again if the node that replaced it has died"],
   [1967, "a node that has yielded takes over again if the holder returns only for a moment"],
+  [1991, "the elected node keeps answering while a higher rank announces but receives nothing"],
 ] as const)
   test(title, (t) => t.deepEqual(comparePair(scenarioOf(seed)).violations, []))
 

@@ -2,9 +2,6 @@
 import { comparePair, describeScenario, scenarioOf } from "../../../support/liveness/pairs.ts"
 
 const [count = 2000, first = 1] = process.argv.slice(2).map(Number)
-/** A new speaker that receives nothing announces, and the node that has the address yields until that burst is over. */
-const knownSeeds = [1991]
-let hasNewFailure = false
 const total = {
   failed: 0,
   secondFailures: 0,
@@ -25,7 +22,6 @@ for (let seed = first; seed < first + count; seed++) {
   total.outageMs += outageMs
   total.baselineMs += baselineMs
   if (violations.length + secondFailures.length === 0) continue
-  hasNewFailure ||= violations.length > 0 && !knownSeeds.includes(seed)
   total[violations.length > 0 ? "failed" : "secondFailures"]++
   total.excessMs = Math.max(total.excessMs, ...secondFailures.map(({ excessMs }) => excessMs))
   total.failOverMs = Math.max(total.failOverMs, ...secondFailures.map(({ failOverMs }) => failOverMs))
@@ -37,13 +33,11 @@ for (let seed = first; seed < first + count; seed++) {
   console.log(lines.join("\n  "))
 }
 const seconds = (ms: number) => (ms / 1000).toFixed(1)
-console.log(
-  `${count - total.failed - total.secondFailures} of ${count} pairs hold. ${total.failed} fail (known: seed ${knownSeeds.join()}).`,
-)
+console.log(`${count - total.failed - total.secondFailures} of ${count} pairs hold. ${total.failed} fail.`)
 console.log(
   `${total.secondFailures} are worse only because of a second failure, by at most ${seconds(total.excessMs)} s. ` +
     `The longest failover among them takes ${seconds(total.failOverMs)} s.`,
 )
 console.log(`Total outage: ${seconds(total.outageMs)} s, with gossip alone ${seconds(total.baselineMs)} s.`)
 console.log(`Moves: ${total.moves}, with gossip alone ${total.baselineMoves}. ${total.moved} pairs have more moves.`)
-process.exitCode = hasNewFailure ? 1 : 0
+process.exitCode = total.failed === 0 ? 0 : 1
