@@ -19,17 +19,11 @@ import { promisify } from "node:util"
 import { pollUntil } from "../lab/wait.ts"
 import { get } from "../test/support/cli/get.ts"
 import { describeMachine, printTable, formatMedianAndRange } from "./bgp/statistics.ts"
-import { buildPeering, startRouter } from "./footprint/routing.ts"
-import {
-  apiAddress,
-  type BenchCluster,
-  ip,
-  nodeAddress,
-  readToken,
-  serviceAddress,
-  startBenchCluster,
-} from "./scale/cluster.ts"
-import { bundledTroupe, type Daemon, type Program, startDaemon } from "./scale/daemon.ts"
+import { buildPeering, startRouter } from "../test/support/bundled/router.ts"
+import { apiAddress, ip, nodeAddress, serviceAddress } from "../test/support/bundled/network.ts"
+import { type BenchCluster, readToken, startBenchCluster } from "./scale/cluster.ts"
+import { bundledTroupe, type Program } from "../test/support/bundled/program.ts"
+import { type Daemon, startDaemon } from "./scale/daemon.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 
 const parts = { services, bgp, start, links, "cpu-limit": cpuLimit, memory }

@@ -22,7 +22,7 @@ export class LogOutput {
   readonly #fd: number
   readonly #backlog: Buffer[] = []
   #backlogBytes = 0
-  #retry: NodeJS.Timeout | undefined
+  #isWaiting = false
 
   /** A pipe or a socket must be in non-blocking mode. */
   constructor(fd: number) {
@@ -59,8 +59,10 @@ export class LogOutput {
   }
 
   #flushLater(): void {
-    this.#retry ??= setTimeout(() => {
-      this.#retry = undefined
+    if (this.#isWaiting) return
+    this.#isWaiting = true
+    setTimeout(() => {
+      this.#isWaiting = false
       this.#flush()
     }, retryMs).unref()
   }

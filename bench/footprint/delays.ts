@@ -1,8 +1,8 @@
 // Finds the longest delays of ARP replies and BFD packets. The times are the kernel's, so a slow observer adds nothing.
 import path from "node:path"
 import { createInterface } from "node:readline"
-import { apiAddress } from "../scale/cluster.ts"
-import { startProgram } from "./routing.ts"
+import { apiAddress } from "../../test/support/bundled/network.ts"
+import { startProgram } from "../../test/support/bundled/router.ts"
 
 /** The interval of ARP requests and BFD packets. A pause of a thread is underestimated by at most this much. */
 export const probeMs = 10

@@ -1,5 +1,4 @@
 // A kube-apiserver without kubelets, and the objects that the benchmark fills it with.
-import { execFileSync } from "node:child_process"
 import fs from "node:fs"
 import { dirname, join } from "node:path"
 import { findApiServerBinaries, startKubeApiServer } from "../../dev-cluster/programs/api-server.ts"
@@ -9,18 +8,8 @@ import { crds } from "../../kubernetes/resources/definitions.ts"
 import { getCollectionPath, type LabObject } from "../../lab/kube.ts"
 import { buildLayer2Pool, buildNamespace, buildService, systemNamespace } from "../../lab/objects.ts"
 import { pollUntil } from "../../lab/wait.ts"
+import { nodeAddress, serviceAddress } from "../../test/support/bundled/network.ts"
 import { putObjects } from "./etcd.ts"
-
-/** The first Service address, which is in the API server's certificate. The bridge has it. */
-export const apiAddress = "10.96.0.1"
-export const nodeAddress = (index: number): string => `10.96.${1 + (index >> 7)}.${1 + (index & 127)}`
-/** From the range for benchmarks (RFC 2544). */
-export const serviceAddress = (index: number): string => `198.18.${index >> 7}.${1 + (index & 127)}`
-
-/** Runs commands of iproute2, in a named network namespace if there is one. */
-export function ip(commands: readonly string[], netns?: string): void {
-  execFileSync("ip", [...(netns === undefined ? [] : ["-n", netns]), "-batch", "-"], { input: commands.join("\n") })
-}
 
 export const readToken = (kubeconfig: string): string =>
   /token"?: *"?(\w+)/.exec(fs.readFileSync(kubeconfig, "utf8"))?.[1] ?? ""

@@ -3,7 +3,7 @@ import fs from "node:fs"
 import http from "node:http"
 import net from "node:net"
 import { json, text } from "node:stream/consumers"
-import { ip, nodeAddress } from "../../../bench/scale/cluster.ts"
+import { ip, nodeAddress } from "../../support/bundled/network.ts"
 import { systemNamespace } from "../../../lab/objects.ts"
 
 /** The monotonic clock passes 2³² ms, or 49.7 days, this long after the start. */

@@ -10,11 +10,10 @@ import { setTimeout } from "node:timers/promises"
 import { parseArgs } from "node:util"
 import { formatTable } from "../../../admin/table.ts"
 import { startEmbeddedApi } from "../../../api-server/server.ts"
-import { buildPeering, startRouter } from "../../../bench/footprint/routing.ts"
-import { apiAddress, ip, nodeAddress } from "../../../bench/scale/cluster.ts"
-import { bundledTroupe } from "../../../bench/scale/daemon.ts"
+import { buildPeering, startRouter } from "../../support/bundled/router.ts"
+import { apiAddress, ip, nodeAddress } from "../../support/bundled/network.ts"
+import { bundledTroupe } from "../../support/bundled/program.ts"
 import { crds } from "../../../kubernetes/resources/definitions.ts"
-import type { JsonObject } from "../../../kubernetes/schema/json.ts"
 import type { LabObject } from "../../../lab/kube.ts"
 import { buildNamespace, systemNamespace } from "../../../lab/objects.ts"
 import { pollUntil } from "../../../lab/wait.ts"
@@ -37,7 +36,7 @@ const noiseKib = 160
 
 ip(["link set lo up", "link add lan up type bridge", `address add ${apiAddress}/16 dev lan`])
 const api = await startEmbeddedApi({ listen: [{ host: apiAddress }], definitions: crds, maxEvents: 100 })
-const put = (object: LabObject) => api.objects.put(object as JsonObject)
+const put = (object: LabObject) => api.objects.put(object)
 const buildCustom = (kind: string, name: string, spec: object): LabObject => ({
   apiVersion: "metallb.io/v1beta1",
   kind,

@@ -1,6 +1,6 @@
 // Node loads this into each thread of a daemon. It adds $UPTIME_MS to the monotonic clock. A client of $HEAP_SOCKET gets the
 // bytes that each thread holds after a full collection, as JSON.
-const { once } = require("node:events")
+const events = require("node:events")
 const v8 = require("node:v8")
 const { isMainThread, postMessageToThread, workerData } = require("node:worker_threads")
 
@@ -21,7 +21,10 @@ if (isMainThread) {
   const answer = async (socket) => {
     const heaps = { main: measure() }
     for (const { threadId } of workers) {
-      const [[heap]] = await Promise.all([once(process, "workerMessage"), postMessageToThread(threadId, "measure")])
+      const [[heap]] = await Promise.all([
+        events.once(process, "workerMessage"),
+        postMessageToThread(threadId, "measure"),
+      ])
       Object.assign(heaps, heap)
     }
     socket.end(JSON.stringify(heaps))

@@ -42,7 +42,9 @@ test("a thread that is silent only for lack of CPU is not restarted", async (t) 
         started: () => "started",
       })
     },
-    receive: () => void started.resolve(),
+    receive: (): undefined => {
+      started.resolve()
+    },
   }
   system.spawn({ id: "parent", actor: parent, config: undefined })
   await started.promise

@@ -139,7 +139,11 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     const actor = layer2Actor as unknown as Actor<unknown, unknown, Layer2Message>
     const loadMs = options.layer2LoadMs?.[host] ?? 0
     const startLate: typeof actor.start = async (config, context) => {
-      await new Promise<void>((resolve) => environment.timers.after(loadMs, () => void resolve()))
+      await new Promise<void>((resolve) =>
+        environment.timers.after(loadMs, (): undefined => {
+          resolve()
+        }),
+      )
       return actor.start(config, context)
     }
     const layer2: ThreadEntry<Layer2Command> = {
