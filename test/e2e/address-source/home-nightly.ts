@@ -17,10 +17,13 @@ const lab = await startTestLab(layout, { report: console.log })
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => void lab.stop().then(() => process.exit(1)))
 
 /** Starts the only server, without leases. It offers the lowest free address, so that a forgotten lease is given away first. */
-async function bootServer({ namespace }: Host): Promise<void> {
+async function bootServer({ namespace }: Host, ...options: string[]): Promise<void> {
   await lab.processes.kill("dhcp")
   fs.writeFileSync(leaseFile, "")
-  lab.processes.start({ ...defineDhcpProgram(layout, ["--dhcp-authoritative", "--dhcp-sequential-ip"]), namespace })
+  lab.processes.start({
+    ...defineDhcpProgram(layout, ["--dhcp-authoritative", "--dhcp-sequential-ip", ...options]),
+    namespace,
+  })
 }
 
 const readLeases = () => fs.readFileSync(leaseFile, "utf8").split("\n").filter(Boolean)
@@ -67,7 +70,8 @@ async function checkLeases(): Promise<void> {
 
   const { node = "" } = await waitForStatus(lab, "lan", "a node", () => true)
   const host = getTestLabNode(layout, node)
-  await bootServer(host)
+  // A node of the lab accepts the whole range, so it would answer its own pings.
+  await bootServer(host, "--no-ping")
   await waitForReady("lan", new RegExp(`^False Only the DHCP server ${host.address} .*add it to spec.dhcp.servers`))
   await lab.kube.apply(buildSource("lan", { dhcp: { spare: 3, servers: [host.address] } }))
   await waitForStatus(
