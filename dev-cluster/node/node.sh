@@ -49,7 +49,8 @@ pass_controllers() {
     # Unlike the shell's echo, tee prints the kernel's reason.
     echo "+$controller" | tee "$1/cgroup.subtree_control" >/dev/null || {
       echo "$NAME cannot enable the cgroup controller $controller in $1." >&2
-      exit 1
+      # kubelet can do without the others.
+      case $controller in cpu | cpuset | memory | pids) exit 1 ;; esac
     }
   done
 }
