@@ -1,10 +1,5 @@
 import type { ClusterState } from "./cluster-state.ts"
-
-/**
- * Each daemon's own time when it responded, in Unix milliseconds, by the name of the speaker's node or the controller's Pod.
- * A timestamp is compared only with the clock of the machine that wrote it.
- */
-export type DaemonClocks = ReadonlyMap<string, number>
+import type { DaemonClocks } from "./pods.ts"
 
 export const collectClocks = ({ histories = [], statuses = [], polled }: Partial<ClusterState>): DaemonClocks =>
   new Map([

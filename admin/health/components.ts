@@ -8,8 +8,7 @@ import { formatList, inflect, pluralize } from "../../diagnosis/text.ts"
 import { type JsonObject, asNumber, asString, getObjectAt } from "../../kubernetes/client/connection/json.ts"
 import { parseSilentNodeReport } from "../../kubernetes/client/watch/parse/reports.ts"
 import type { LeaderState } from "../history.ts"
-import type { DaemonClocks } from "./clocks.ts"
-import { explainMissingPods, findCondition, type PodHealth, selectWorkloads } from "./pods.ts"
+import { type DaemonClocks, explainMissingPods, findCondition, type PodHealth, selectWorkloads } from "./pods.ts"
 
 /** What the API objects say about the installation. */
 export interface Installation extends Pick<DiagnosisInput, "installNamespace" | "controller"> {

@@ -11,7 +11,12 @@ import {
   isObject,
 } from "../../kubernetes/client/connection/json.ts"
 import { type DaemonPod, selectDaemonPods } from "../connect/pods.ts"
-import type { DaemonClocks } from "./clocks.ts"
+
+/**
+ * Each daemon's own time when it responded, in Unix milliseconds, by the name of the speaker's node or the controller's Pod.
+ * A timestamp is compared only with the clock of the machine that wrote it.
+ */
+export type DaemonClocks = ReadonlyMap<string, number>
 
 /** What Kubernetes says about a controller or speaker Pod. */
 export interface PodHealth extends Pick<DaemonPod, "name" | "node" | "component"> {
