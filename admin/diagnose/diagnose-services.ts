@@ -103,7 +103,7 @@ export async function diagnoseServices(name: string | undefined, request: Diagno
       findings = [...index.findings, ...groupServiceFaults(findServiceFaults(index, unmanaged))]
     } while (pending.size > 0 && !signal.aborted)
     return { diagnoses: [...attempts.values()].map((all) => all.reduce(combineAttempts)), findings }
-  }).finally(async () => (await opening)?.close())
+  }).finally(() => void opening?.then((opened) => opened?.close()))
 }
 
 async function probeAndDiagnose(

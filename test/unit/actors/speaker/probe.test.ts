@@ -16,7 +16,10 @@ test("the probe thread runs on demand and gets only one Service", async (t) => {
   await harness.members("alpha", "bravo", "charlie")
   await harness.change((cluster) => {
     cluster.putService(service())
-    cluster.putEndpoints({ ...endpoints("alpha"), endpoints: [{ addresses: ["10.244.0.1"], tcpPorts: [8080] }] })
+    cluster.putEndpoints({
+      ...endpoints("alpha"),
+      endpoints: [{ addresses: ["10.244.0.1"], tcpPorts: [8080], nodeName: "alpha" }],
+    })
   })
   t.deepEqual(harness.observer, [])
 

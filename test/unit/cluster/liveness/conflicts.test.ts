@@ -82,9 +82,11 @@ test("a lower-ranked member that keeps announcing is contradicted 16 times", (t)
 })
 
 for (const state of ["left", "dead"] as const)
-  test(`a higher-ranked member (${state}) that announces is not contradicted`, (t) => {
+  test(`a higher-ranked member (${state}) that announces is not contradicted, and gets the address once it replies`, (t) => {
     const { host, claim, isAnswering } = start({ members: [{ ...member, state }] }, [member.name])
     claim(300)
+    t.deepEqual([host.announced, isAnswering()], [[], true])
+    claim(0, false)
     t.deepEqual([host.announced, isAnswering()], [[], false])
   })
 
