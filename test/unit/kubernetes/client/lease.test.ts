@@ -110,7 +110,7 @@ test("despite failures, no write is allowed that was decided after a takeover, a
       t.deepEqual(usurpers, [], `seed ${seed}`)
       t.is(working(all).length, 1, `no leader at the end, seed ${seed}`)
     }),
-    { numRuns: 200 },
+    { numRuns: 300 },
   )
   // Otherwise the test would have exercised nothing.
   t.true(starts > 500, `${starts} starts`)
