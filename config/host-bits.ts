@@ -8,7 +8,7 @@ export interface HostBitsCidr {
   readonly block: Prefix
 }
 
-/** Finds the CIDRs with host bits among a pool's `spec.addresses`. */
+/** Finds the CIDRs with host bits among a pool's `spec.addresses` or exclusions. */
 export const findHostBits = (addresses: readonly string[]): readonly HostBitsCidr[] =>
   addresses.flatMap((text) => {
     const [block, written] = [parsePrefix(text), parseIp(text.split("/")[0] ?? "")]

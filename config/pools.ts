@@ -71,7 +71,7 @@ function readPool(
   })
 }
 
-const excludeAnnotation = `${apiGroup}/exclude`
+export const excludeAnnotation = `${apiGroup}/exclude`
 const probeAnnotation = `${apiGroup}/probe-before-assign`
 export const hostBitsAnnotation = `${apiGroup}/keep-host-bits`
 export const replacedAnnotation = `${apiGroup}/replaced-addresses`
@@ -79,10 +79,12 @@ export const replacedAnnotation = `${apiGroup}/replaced-addresses`
 export const sourceLabel = `${apiGroup}/address-source`
 const maxExcludedBlocks = 1_000
 
+/** Splits the value of `troupe.dev/exclude` into its entries. */
+export const splitExcluded = (list: string): readonly string[] =>
+  list.split(/[,\n]/).flatMap((entry) => entry.trim() || [])
+
 function readExcluded(list: string, addError: AddError): readonly Prefix[] | undefined {
-  const excluded = list.split(/[,\n]/).flatMap((entry) => {
-    const text = entry.trim()
-    if (text === "") return []
+  const excluded = splitExcluded(list).flatMap((text) => {
     const blocks = parseAddressRange(parseIp(text) === undefined ? text : `${text}-${text}`)
     if (blocks.ok) return blocks.value
     addError(

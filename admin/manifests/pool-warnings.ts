@@ -1,11 +1,10 @@
 import { describeHostBits, findHostBits } from "../../config/host-bits.ts"
 import type { ConfigResources } from "../../config/objects.ts"
-import { parsePools } from "../../config/pools.ts"
+import { excludeAnnotation, parsePools, splitExcluded } from "../../config/pools.ts"
 import { isBuggyAddress } from "../../decisions/allocation/capacity.ts"
 import { findConfiguredAddresses } from "../../decisions/allocation/addresses-in-use.ts"
 import { getIpFamily, type Ip, ipToNumber } from "../../protocols/ip.ts"
 import { type Prefix, prefixContains } from "../../protocols/prefix.ts"
-import { apiGroup } from "../../common/api-group.ts"
 
 const maxListed = 5
 
@@ -14,6 +13,7 @@ const contains = (prefixes: readonly Prefix[], ip: Ip) => prefixes.some((prefix)
 /** Warns of a CIDR with host bits, a node's or router's address in a pool, and `troupe.dev/exclude` outside the pool. */
 export function* findPoolWarnings(resources: ConfigResources) {
   const uses = [...findConfiguredAddresses(resources)]
+  const exclusions = new Map(resources.pools.map(({ name, annotations }) => [name, annotations?.[excludeAnnotation]]))
   for (const { name, entries, blocks, excluded = [], avoidBuggyIPs } of parsePools(
     resources.pools,
     resources.namespaces,
@@ -22,6 +22,8 @@ export function* findPoolWarnings(resources: ConfigResources) {
     const object = { kind: "IPAddressPool", name } as const
     for (const cidr of findHostBits(entries.map(({ text }) => text)))
       yield { object, field: "addresses", text: describeHostBits(cidr) }
+    for (const cidr of findHostBits(splitExcluded(exclusions.get(name) ?? "")))
+      yield { object, field: "metadata.annotations", text: `in ${excludeAnnotation}, ${describeHostBits(cidr)}` }
     const inUse = uses
       .filter(([ip]) => contains(blocks, ip) && !contains(excluded, ip))
       .filter(([ip]) => !(avoidBuggyIPs && isBuggyAddress(ipToNumber(ip), getIpFamily(ip))))
@@ -31,7 +33,7 @@ export function* findPoolWarnings(resources: ConfigResources) {
       lines.push(
         "Troupe never assigns a router's address, and a node's only on request or if no other address is free.",
       )
-      lines.push(`To keep an address from being assigned, list it in the annotation ${apiGroup}/exclude.`)
+      lines.push(`To keep an address from being assigned, list it in the annotation ${excludeAnnotation}.`)
       yield { object, field: "addresses", text: lines.join("\n") }
     }
     const outside = excluded.find(
@@ -41,7 +43,7 @@ export function* findPoolWarnings(resources: ConfigResources) {
       yield {
         object,
         field: "metadata.annotations",
-        text: `${apiGroup}/exclude lists ${outside.text}, which is not in this pool`,
+        text: `${excludeAnnotation} lists ${outside.text}, which is not in this pool`,
       }
   }
 }

@@ -45,3 +45,11 @@ test("config check names the rule that troupe.dev/keep-host-bits breaks", (t) =>
   t.regex(keep("ipv4=32"), /^error: .*ipv4 must be 1 to 31$/)
   t.regex(keep("ipv4=1"), /^error: .*all ipv4 ranges must lie in one \/31, but 192.0.2.\S+ is not within 192.0.2.\S+$/)
 })
+
+test("config check gives the real range of an excluded CIDR with host bits", (t) => {
+  t.regex(
+    check({ "troupe.dev/exclude": "192.0.2.14, 192.0.2.10/30" }),
+    /^warning: in troupe.dev\/exclude, 192.0.2.10\/30 means 192.0.2.8-192.0.2.11\./,
+  )
+  t.is(check({ "troupe.dev/exclude": "192.0.2.8/30" }), "")
+})
