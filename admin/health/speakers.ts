@@ -167,20 +167,42 @@ function checkHeartbeats(statuses: readonly SpeakerStatus[]): readonly HealthFin
   const pairs = statuses.flatMap(({ node, liveness }) =>
     (liveness?.report?.unheardLeaders ?? []).filter((leader) => running.has(leader)).map((leader) => [node, leader]),
   )
-  if (pairs.length === 0) return []
-  const paths = formatList(pairs.map((pair) => pair.join(" to ")))
-  return [
-    {
+  const members = statuses.flatMap(({ gossip }) => (typeof gossip === "object" ? gossip.members : []))
+  const subnets = new Map(members.map(({ name, nodeMeta }) => [name, nodeMeta?.subnets]))
+  const { apart, blocked } = Object.groupBy(pairs, (pair) => {
+    const [a, b] = pair.map((node) => subnets.get(node))
+    const isKnown = a?.complete && b?.complete && a.list.length > 0 && b.list.length > 0
+    return isKnown && !a.list.some(({ prefix }) => b.list.some((other) => other.prefix === prefix))
+      ? "apart"
+      : "blocked"
+  })
+  const formatPaths = (group: typeof pairs) => formatList(group.map((pair) => pair.join(" to ")))
+  const selectNodes = {
+    text: "If the nodes are on different segments, select only those on the pool's in the L2Advertisement's nodeSelectors",
+  }
+  const letPass = { text: "If they share a segment, let frames with the EtherType 0x88b5 pass between them" }
+  const findings: HealthFinding[] = []
+  if (apart !== undefined)
+    findings.push({
       kind: "heartbeats-blocked",
       result: "warning",
-      message: `heartbeats do not pass (${paths}), so an upgrade can move layer 2 addresses, and failover can take 5 to 8 s`,
-      nodes: deduplicate(pairs.flat()),
+      message: `a standby is probably on another segment than its leader (no common subnet and no heartbeats: ${formatPaths(apart)}), so clients may reach only one of them`,
+      nodes: deduplicate(apart.flat()),
+      fix: [selectNodes, letPass],
+    })
+  if (blocked !== undefined)
+    findings.push({
+      kind: "heartbeats-blocked",
+      result: "warning",
+      message: `heartbeats do not pass (${formatPaths(blocked)}), so an upgrade can move layer 2 addresses, and failover can take 5 to 8 s`,
+      nodes: deduplicate(blocked.flat()),
       fix: [
-        { text: "Let frames with the EtherType 0x88b5 pass between the nodes" },
+        selectNodes,
+        letPass,
         { text: "If the network cannot, set the chart's value speaker.layer2.liveness=false" },
       ],
-    },
-  ]
+    })
+  return findings
 }
 
 /** Reports all that the speakers' statuses show, for commands that do not read the cluster's objects. */

@@ -155,3 +155,26 @@ test("a dual-stack Service leaves a node whose link is down, even if no node has
   await it.sim.runFor(4000)
   t.deepEqual(await listLeaders(it), [second])
 })
+
+test("status advises nodeSelectors for a standby on another segment", async (t) => {
+  const [first, second] = rank(web)
+  const secondInterface = (host: number) =>
+    hosts[host - 1] === second
+      ? { name: "eth1", segment: "annex", addresses: ["198.51.100.1"] }
+      : { name: "eth1", segment: "clients", addresses: [`192.0.2.10${host}`] }
+  // The first interface stands for a routed network, which carries only gossip.
+  const environmentOf = (_: string, { packets, ...rest }: Environment): Environment => {
+    const interfaces: typeof packets.interfaces = () => {
+      const links = packets.interfaces()
+      return links.ok ? ok(links.value.slice(1)) : links
+    }
+    return { ...rest, packets: { ...packets, interfaces } }
+  }
+  const it = cluster(1, { secondInterface, environmentOf })
+  await it.settled()
+  await it.sim.runFor(10_000)
+  const [finding, ...others] = checkStatuses(await listStatuses(it))
+  t.regex(finding?.message ?? "", new RegExp(`^a standby is probably on another segment .*${second} to ${first}`))
+  t.regex(finding?.fix?.[0]?.text ?? "", /nodeSelectors/)
+  t.deepEqual(others, [])
+})
