@@ -1,3 +1,4 @@
+import type { ParsedNode } from "../../config/objects.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { toSingleLine } from "../../common/plain-text.ts"
 import { pluralize } from "../../diagnosis/text.ts"
@@ -109,6 +110,22 @@ export const selectWorkloads = (
 ): readonly JsonObject[] =>
   objects.filter((object) => selectDaemonPods([getObjectAt(object, "spec", "template")])[0]?.component === component)
 
+/** Lists the nodes that should run a speaker. Empty if taints or affinity exclude some, because the DaemonSet does not say which. */
+export function listDesiredSpeakerNodes(
+  workloads: readonly JsonObject[],
+  nodes: readonly ParsedNode[],
+): readonly string[] {
+  return selectWorkloads(workloads, "speaker").flatMap((daemonSet) => {
+    const selector = readNodeSelector(daemonSet)
+    const selected = nodes.filter(({ labels }) => selector.every(([key, value]) => labels[key] === value))
+    const isExact = selected.length === getObjectAt(daemonSet, "status")["desiredNumberScheduled"]
+    return isExact ? selected.map(({ name }) => name) : []
+  })
+}
+
+const readNodeSelector = (workload: JsonObject) =>
+  Object.entries(asStringMap(getObjectAt(workload, "spec", "template", "spec")["nodeSelector"]))
+
 /** Explains why a DaemonSet or Deployment has created too few Pods. Returns undefined if nothing shows why. */
 export function explainMissingPods(workload: JsonObject, events: readonly JsonObject[]): string | undefined {
   const name = `${asString(workload["kind"])} ${asString(getObjectAt(workload, "metadata")["name"])}`
@@ -123,7 +140,7 @@ export function explainMissingPods(workload: JsonObject, events: readonly JsonOb
     // Pod names differ on each attempt.
     return `${name} cannot create Pods: ${refusal.replace(/^Error creating: pods "[^"]*" is /, "")}`
   if (!isUnwanted) return undefined
-  const selector = Object.entries(asStringMap(getObjectAt(workload, "spec", "template", "spec")["nodeSelector"]))
+  const selector = readNodeSelector(workload)
   const labels = selector.map(([key, value]) => `${key}=${value}`).join(",") || "none"
   return `no node matches the nodeSelector (${labels}), affinity and tolerations of ${name}`
 }

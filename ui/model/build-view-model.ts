@@ -5,7 +5,7 @@ import { selectDaemonPods } from "../../admin/connect/pods.ts"
 import { collectClocks } from "../../admin/health/clocks.ts"
 import type { ClusterState } from "../../admin/health/cluster-state.ts"
 import { findSilentNodes } from "../../admin/health/components.ts"
-import { findCondition, readPodHealth } from "../../admin/health/pods.ts"
+import { findCondition, listDesiredSpeakerNodes, readPodHealth } from "../../admin/health/pods.ts"
 import { listCollectionsToRead } from "../../admin/manifests/cluster.ts"
 import type { HealthFinding } from "../../diagnosis/health-finding.ts"
 import { type ParsedCluster, parseClusterObjects } from "../../admin/manifests/parse-objects.ts"
@@ -80,9 +80,10 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
     ? [...speakers.keys()].sort().map((name) => ({ name, addresses: [], speaker: getSpeakerState(name) }))
     : buildNodeModels(parsedObjects, getSpeakerState, options.subnets)
   const reported = listKind("BGPSessionState").map((object) => buildSessionModel(object, mayRun))
+  const desired = listDesiredSpeakerNodes(options.health?.workloads ?? [], [...parsedObjects.nodes.values()])
   const stopped = isMissing("BGPSessionState")
     ? []
-    : [...speakers.keys()].filter((node) => node !== "" && !mayRun(node))
+    : [...new Set([...speakers.keys(), ...desired])].filter((node) => node !== "" && !mayRun(node))
   const sessions = [...reported, ...listMissingSessions(parsedObjects, stopped, reported)].sort(
     compareBy(getSessionKey),
   )

@@ -282,6 +282,18 @@ test("the sessions of a speaker that is down count, even without their objects",
   t.like(buildModel(objects).health.counts.at(-1), { text: "2/3 BGP sessions up", severity: "bad" })
 })
 
+test("the sessions of a node without a speaker Pod count only if it should have one", (t) => {
+  const objects = set(...healthy, node("n4", { edge: "yes" }), node("n5"))
+  const count = (desiredNumberScheduled: number, nodeSelector = {}) => {
+    const spec = { template: { ...speaker(""), spec: { nodeSelector } } }
+    const workloads = [own("apps/v1", "DaemonSet", "speaker", { spec, status: { desiredNumberScheduled } })]
+    return buildViewModel(objects, { ...options, ...around, health: { ...clocks, workloads } }).health.counts.at(-1)
+  }
+  t.like(count(5), { text: "3/5 BGP sessions up", severity: "bad" })
+  t.like(count(1, { edge: "yes" }), { text: "3/4 BGP sessions up", severity: "bad" })
+  t.like(count(3), { text: "3/3 BGP sessions up", severity: "plain" })
+})
+
 test("no annotation adds a line to an explanation", (t) => {
   for (const name of ["address-pool", "allow-shared-ip", "loadBalancerIPs", "ip-allocated-from-pool"])
     for (const request of [{}, { "metallb.io/loadBalancerIPs": "198.51.100.7" }])
