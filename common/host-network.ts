@@ -37,9 +37,10 @@ export interface PacketSocketApi {
   readonly capture?: (at: PacketCaptureFilter, on: PacketSocketHandlers) => NetworkResult<PacketSocket>
   /**
    * Reports the TCP segments with SYN or RST that this host receives for `address` or sends from it, on any interface.
-   * Call the returned function once. It first reports what is still queued. Undefined if capturing is unsupported.
+   * Call the returned function once. It first reports what is still queued, up to a limit, and returns the number of
+   * packets that were dropped or left unread. Undefined if capturing is unsupported.
    */
-  readonly tapHandshakes?: (address: string, on: (packet: TappedPacket) => void) => NetworkResult<CancelFunction>
+  readonly tapHandshakes?: (address: string, on: (packet: TappedPacket) => void) => NetworkResult<() => number>
 }
 
 export interface TappedPacket {

@@ -96,7 +96,7 @@ export interface ObservationByProbe {
 
 export interface HandshakesObservation {
   readonly handshakes: readonly ObservedHandshake[]
-  /** The number of SYNs that were not recorded, because there were more than the limit. */
+  /** The number of packets that were not recorded, because there were more than the limit or the speaker fell behind. */
   readonly omitted: number
 }
 

@@ -9,7 +9,7 @@ export const socketOption = {
   bindToDevice: 25,
   attachFilter: 26,
 } as const
-export const packetOption = { addMembership: 1, dropMembership: 2, qdiscBypass: 20 } as const
+export const packetOption = { addMembership: 1, dropMembership: 2, statistics: 6, qdiscBypass: 20 } as const
 export const packetMembership = { multicast: 0, promiscuous: 1, "all-multicast": 2 } as const
 export const ipv4Option = { typeOfService: 1, ttl: 2, packetInfo: 8, receiveTtl: 12, minimumTtl: 21 } as const
 export const ipv6Option = {

@@ -31,6 +31,9 @@ export const listen = bindFunction<[fd: number, backlog: number]>("int listen(in
 export const setsockopt = bindFunction<[fd: number, level: number, name: number, value: Uint8Array, length: number]>(
   "int setsockopt(int fd, int level, int name, const void *value, uint32_t length)",
 )
+export const getsockopt = bindFunction<
+  [fd: number, level: number, name: number, value: Uint8Array, length: Uint8Array]
+>("int getsockopt(int fd, int level, int name, void *value, void *length)")
 export const receiveFromSocket = bindFunction<[fd: number, bytes: Uint8Array, length: number, flags: number]>(
   "intptr_t recv(int fd, void *bytes, size_t length, int flags)",
 )

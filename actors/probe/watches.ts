@@ -33,7 +33,7 @@ export class HandshakeWatches {
         end()
         return toProbeSystemError(tap.error)
       }
-      cancels.push(tap.value)
+      cancels.push(() => log.addMissed(tap.value()))
     }
     this.#running.set(id, end)
     return toProbeSuccess(id)
@@ -80,6 +80,10 @@ class HandshakeLog {
       const handshake = { ...ends, interface: name, syns: 1, fromProbePort: isProbePort(sourcePort) }
       this.#flows.set(key, { firstIndex: interfaceIndex, handshake })
     } else this.#omitted++
+  }
+
+  addMissed(count: number): void {
+    this.#omitted += count
   }
 
   read(): HandshakesObservation {
