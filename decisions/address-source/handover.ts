@@ -13,7 +13,7 @@ const maxTurnMs = 300_000
 export function planHandover(
   { report, nodes, lastRequest, timers, nowMs }: SourceInput,
   request: SourceRequest,
-  isExpired: boolean,
+  isOverdue: boolean,
 ): { readonly failedNodes: readonly string[]; readonly turn?: Turn } {
   const names = new Set(nodes.map(({ name }) => name))
   const failedNodes = (lastRequest?.failedNodes ?? []).filter((name) => names.has(name))
@@ -23,7 +23,7 @@ export function planHandover(
   // A network without IPv6 must not keep the leases on the move.
   const lacksRouter =
     prefixProblem === "silent" && (request.dhcp === undefined || report?.router !== undefined || isFirstTurn)
-  const isFailing = report === undefined || isExpired || interfaceError !== undefined || lacksLeases || lacksRouter
+  const isFailing = report === undefined || isOverdue || interfaceError !== undefined || lacksLeases || lacksRouter
   if (!isFailing) return { failedNodes }
 
   const failingSinceMs = timers.turn?.failingSinceMs ?? nowMs

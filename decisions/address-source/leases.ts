@@ -20,10 +20,14 @@ interface LeasePlan {
   readonly request: NonNullable<SourceRequest["dhcp"]>
   readonly newSubnets: readonly string[]
   readonly timers: SourceTimers
+  /** True if the speaker should have reported a renewal by now. */
+  readonly isOverdue: boolean
 }
 
 /** A surplus must last this long. The record of a retained address is written a moment after its Service is gone. */
 const surplusMs = 30_000
+/** A working speaker reports a renewal after one to two thirds of the lease time. */
+const overdueFraction = 0.75
 
 /** The lease's `chaddr`: locally administered, and never a node's own, to which servers would give the node's address. */
 function deriveLeaseMac(identity: string, source: string, slot: number): string {
@@ -113,7 +117,11 @@ export function planLeases(
     taken: taken.map(({ text }) => text),
     sendFromSlotMac: dhcp.sendFromSlotMac,
   })
-  return { leases, request, newSubnets, timers: { ...timers, surplusSinceMs, renewedMs } }
+  const isOverdue = leases.some(
+    ({ leaseSeconds }) =>
+      leaseSeconds !== undefined && input.nowMs - renewedMs > overdueFraction * leaseSeconds * 1_000,
+  )
+  return { leases, request, newSubnets, isOverdue, timers: { ...timers, surplusSinceMs, renewedMs } }
 }
 
 const toNumber = (address: string) => Number(ipToNumber(parseIp(address) ?? ("::" as Ip)))

@@ -66,8 +66,7 @@ export function planSource(given: SourceInput): Verdict<SourcePlan, SourceReason
       ...(heardBy && { heardBy }),
     },
   })
-  const isExpired = reasons.some(({ kind }) => kind === "expired")
-  const { failedNodes, turn } = planHandover(input, request, isExpired)
+  const { failedNodes, turn } = planHandover(input, request, dhcp?.isOverdue === true)
   const pool = buildPool(source, { leases, ...prefix })
   const moves = leases.flatMap(({ slot, address: to }) => {
     const from = learned.leases?.find((lease) => lease.slot === slot)?.address ?? to

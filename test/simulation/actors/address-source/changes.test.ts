@@ -175,6 +175,21 @@ for (const mute of [undefined, 0, 1])
     expectNoChange()
   })
 
+test("a speaker keeps the job while it reports, and loses it before the leases end once it is mute", async (t) => {
+  const { sim, cluster, expectNoChange } = await start(t, undefined, undefined, 600)
+  const { node: first = "" } = cluster.status
+  await sim.runFor(10 * minuteMs)
+  t.is(cluster.status.node, first)
+  // Gossip still lists it.
+  sim.network.kill(first)
+  const endMs = Math.min(...(cluster.status.leases ?? []).map(({ expires = "" }) => Date.parse(expires)))
+  const { clock } = sim.environment("host", { addresses: ["192.0.2.99"] })
+  await sim.runFor(endMs - clock.wallMs())
+  t.regex(cluster.condition("Renewed"), /^True/)
+  t.not(cluster.status.node, first)
+  expectNoChange()
+})
+
 test("while no server answers, the nodes take ever longer turns, and the condition stays False", async (t) => {
   const { sim, server, cluster } = await startHome(t)
   server.isSilent = true
