@@ -2,7 +2,7 @@ import { dispatch, query, stop } from "nact/lib/functions.js"
 import type { CancelFunction } from "../common/host-network.ts"
 import { err } from "../common/result.ts"
 import type { AskResult } from "./actor.ts"
-import type { ActorRuntime } from "./kernel.ts"
+import type { ActorRuntime } from "./actor-runtime.ts"
 import type { ActorRef } from "./reference.ts"
 
 /** An `ActorRef` in the form that nact's functions take. */

@@ -1,5 +1,5 @@
 import type { CancelFunction } from "../common/host-network.ts"
-import type { ActorInstance } from "./cell.ts"
+import type { ActorInstance } from "./actor-instance.ts"
 
 interface Timer {
   readonly message: unknown

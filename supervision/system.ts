@@ -2,12 +2,12 @@ import type { Log } from "../common/log.ts"
 import type { ChildSpec, Exit, AskResult } from "./actor.ts"
 import type { SystemCounters, ActorTreeNode } from "./introspection.ts"
 import type { DeadLetterReason } from "./counters.ts"
-import { type DeadLetter, ActorRuntime } from "./kernel.ts"
+import { type DeadLetter, ActorRuntime } from "./actor-runtime.ts"
 import { NactAdapter } from "./nact-adapter.ts"
 import type { ActorRef } from "./reference.ts"
 import type { Environment } from "./environment.ts"
 
-export type { DeadLetter } from "./kernel.ts"
+export type { DeadLetter } from "./actor-runtime.ts"
 
 export interface SystemOptions {
   /** A descriptive name of the actor system. It is not part of actor paths. */

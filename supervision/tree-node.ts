@@ -1,5 +1,5 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { ActorInstance, ResolvedChildSpec } from "./cell.ts"
+import type { ActorInstance, ResolvedChildSpec } from "./actor-instance.ts"
 import type { ActorTreeNode } from "./introspection.ts"
 import { defaultMailboxLimits } from "./mailbox.ts"
 

@@ -1,5 +1,5 @@
 import type { CancelFunction } from "../common/host-network.ts"
-import type { ActorInstance, ResolvedChildSpec } from "./cell.ts"
+import type { ActorInstance, ResolvedChildSpec } from "./actor-instance.ts"
 import { Fifo } from "./fifo.ts"
 import { defaultPolicy, type SupervisorEffect, onExit, type SupervisedChild, type Supervisor } from "./policy.ts"
 
