@@ -12,7 +12,7 @@ import {
   nodeCollection,
 } from "../kubernetes/client/connection/collections.ts"
 import { configurationCollections } from "../kubernetes/client/watch/parse/configuration.ts"
-import { asArray, getObjectAt, asString } from "../kubernetes/client/connection/json.ts"
+import { asArray, getObjectAt, asString } from "../common/json.ts"
 import { findDefaultKubeconfig } from "../kubernetes/client/connection/default-config.ts"
 
 /** The kinds of names that shell completion can list. */

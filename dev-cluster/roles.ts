@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs"
 import { parseAllDocuments } from "yaml"
-import { type JsonObject, asArray, getObjectAt, asString, asStringArray } from "../kubernetes/client/connection/json.ts"
+import { type JsonObject, asArray, getObjectAt, asString, asStringArray } from "../common/json.ts"
 
 /** A rule of `deploy/rbac.yaml` with its subjects and scope. */
 export interface GrantedRule {

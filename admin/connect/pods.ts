@@ -7,7 +7,7 @@ import {
   asStringMap,
   asString,
   asStringArray,
-} from "../../kubernetes/client/connection/json.ts"
+} from "../../common/json.ts"
 import { readTail, withTruncationNote } from "./log-text.ts"
 
 /** A controller or speaker Pod. */

@@ -2,14 +2,7 @@ import { UsageError, UserError } from "../../common/user-error.ts"
 import { matchesSelector, parseKubectlSelector } from "../../config/selector.ts"
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
 import { serviceCollection } from "../../kubernetes/client/connection/collections.ts"
-import {
-  type JsonObject,
-  asArray,
-  getObjectAt,
-  asString,
-  asStringArray,
-  asStringMap,
-} from "../../kubernetes/client/connection/json.ts"
+import { type JsonObject, asArray, getObjectAt, asString, asStringArray, asStringMap } from "../../common/json.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { requireCollection } from "../manifests/cluster.ts"
 import { parseServiceName } from "./service-name.ts"

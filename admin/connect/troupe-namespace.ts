@@ -1,7 +1,7 @@
 import { UserError } from "../../common/user-error.ts"
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
 import { daemonSetCollection, podCollection } from "../../kubernetes/client/connection/collections.ts"
-import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
+import { type JsonObject, getObjectAt, asString } from "../../common/json.ts"
 import { listCollection } from "../manifests/cluster.ts"
 import { type ClusterOptions, withCluster } from "./cluster.ts"
 import { selectDaemonPods } from "./pods.ts"

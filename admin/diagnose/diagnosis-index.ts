@@ -11,7 +11,7 @@ import {
   getObjectAt,
   asString,
   asStringArray,
-} from "../../kubernetes/client/connection/json.ts"
+} from "../../common/json.ts"
 import { parseEndpointSlice } from "../../kubernetes/client/watch/parse/endpoints.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"

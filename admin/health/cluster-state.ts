@@ -1,7 +1,7 @@
 import type { History } from "../../actors/history/messages.ts"
 import type { HealthFinding } from "../../diagnosis/health-finding.ts"
 import type { DiagnosisInput } from "../../diagnosis/input.ts"
-import type { JsonObject } from "../../kubernetes/client/connection/json.ts"
+import type { JsonObject } from "../../common/json.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { LeaderState } from "../history.ts"
 import type { ObjectSet } from "../manifests/objects.ts"

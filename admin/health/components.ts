@@ -5,7 +5,7 @@ import { describeIneligible, findIneligibleReason } from "../../decisions/announ
 import type { HealthFinding } from "../../diagnosis/health-finding.ts"
 import type { DiagnosisInput } from "../../diagnosis/input.ts"
 import { formatList, inflect, pluralize } from "../../diagnosis/text.ts"
-import { type JsonObject, asNumber, asString, getObjectAt } from "../../kubernetes/client/connection/json.ts"
+import { type JsonObject, asNumber, asString, getObjectAt } from "../../common/json.ts"
 import { parseSilentNodeReport } from "../../kubernetes/client/watch/parse/reports.ts"
 import type { LeaderState } from "../history.ts"
 import { type DaemonClocks, explainMissingPods, findCondition, type PodHealth, selectWorkloads } from "./pods.ts"

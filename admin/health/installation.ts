@@ -1,5 +1,5 @@
 import type { HealthFinding } from "../../diagnosis/health-finding.ts"
-import { asString, getObjectAt } from "../../kubernetes/client/connection/json.ts"
+import { asString, getObjectAt } from "../../common/json.ts"
 import { checkSources, listSources } from "../address-sources.ts"
 import { collectClocks } from "./clocks.ts"
 import type { ClusterState } from "./cluster-state.ts"

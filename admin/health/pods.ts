@@ -2,15 +2,7 @@ import type { ParsedNode } from "../../config/objects.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { toSingleLine } from "../../common/plain-text.ts"
 import { pluralize } from "../../diagnosis/text.ts"
-import {
-  type JsonObject,
-  asArray,
-  asNumber,
-  asString,
-  asStringMap,
-  getObjectAt,
-  isObject,
-} from "../../kubernetes/client/connection/json.ts"
+import { type JsonObject, asArray, asNumber, asString, asStringMap, getObjectAt, isObject } from "../../common/json.ts"
 import { type DaemonPod, selectDaemonPods } from "../connect/pods.ts"
 
 /**

@@ -3,7 +3,7 @@ import type { Advice } from "../../diagnosis/diagnosis.ts"
 import type { HealthFinding } from "../../diagnosis/health-finding.ts"
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
 import { defineCollection, metallbCollection } from "../../kubernetes/client/connection/collections.ts"
-import type { JsonObject } from "../../kubernetes/client/connection/json.ts"
+import type { JsonObject } from "../../common/json.ts"
 import { listCollection } from "../manifests/cluster.ts"
 
 /** Reads the objects that explain missing Pods. What the user may not list is left out. */

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import { isObject, type JsonObject, getObjectAt, asString, parseJson } from "../../kubernetes/client/connection/json.ts"
+import { isObject, type JsonObject, getObjectAt, asString, parseJson } from "../../common/json.ts"
 
 const lastApplied = "kubectl.kubernetes.io/last-applied-configuration"
 

@@ -5,7 +5,7 @@ import type { OpenApiSchema } from "../../kubernetes/schema/openapi.ts"
 import { pruneUnknownFields } from "../../kubernetes/schema/prune.ts"
 import { validateAgainstSchema } from "../../kubernetes/schema/validate.ts"
 import { metallbApiGroup } from "../../kubernetes/resources/kind.ts"
-import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
+import { type JsonObject, getObjectAt, asString } from "../../common/json.ts"
 import { crds } from "../../kubernetes/resources/definitions.ts"
 import { getObjectId, isMetalLBResource } from "./objects.ts"
 

@@ -13,7 +13,7 @@ import {
   serviceCollection,
 } from "../../kubernetes/client/connection/collections.ts"
 import { configurationCollections } from "../../kubernetes/client/watch/parse/configuration.ts"
-import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../common/json.ts"
 import { type ClusterOptions, withCluster } from "../connect/cluster.ts"
 import { controllerConfigMaps } from "../../kubernetes/client/writers/config-map-store.ts"
 

@@ -1,11 +1,4 @@
-import {
-  isObject,
-  type JsonObject,
-  asArray,
-  getObjectAt,
-  asString,
-  asStringArray,
-} from "../../kubernetes/client/connection/json.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asString, asStringArray } from "../../common/json.ts"
 import type { ObjectSet } from "./objects.ts"
 
 /** The IP families of a cluster, primary first. */

@@ -1,10 +1,4 @@
-import {
-  isObject,
-  type JsonObject,
-  asArray,
-  getObjectAt,
-  asStringArray,
-} from "../../kubernetes/client/connection/json.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asStringArray } from "../../common/json.ts"
 import { defaultLastResortTaints, parseTaintKeys } from "../../decisions/announcement/last-resort.ts"
 import { readPodFlag } from "../connect/pods.ts"
 

@@ -1,6 +1,6 @@
 import { apiGroup } from "../../common/api-group.ts"
 import { metallbApiGroup } from "../../kubernetes/resources/kind.ts"
-import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
+import { type JsonObject, getObjectAt, asString } from "../../common/json.ts"
 
 /** Identifies an object regardless of its API version. */
 export interface ObjectId {

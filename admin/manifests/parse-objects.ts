@@ -17,7 +17,7 @@ import { parseEndpointSlice } from "../../kubernetes/client/watch/parse/endpoint
 import { parseResource } from "../../kubernetes/client/watch/parse/resource.ts"
 import { createSecretParser } from "../../kubernetes/client/watch/parse/secret.ts"
 import { parseService } from "../../kubernetes/client/watch/parse/service.ts"
-import { type JsonObject, getObjectAt, asStringMap, asString } from "../../kubernetes/client/connection/json.ts"
+import { type JsonObject, getObjectAt, asStringMap, asString } from "../../common/json.ts"
 import { convertBGPPeer } from "../../kubernetes/resources/convert.ts"
 import { findLastResortTaints, ignoresExcludeLabel } from "./load-balancer-class.ts"
 import { getObjectId, isMetalLBResource, type ObjectId, type ObjectSet } from "./objects.ts"

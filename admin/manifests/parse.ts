@@ -10,7 +10,7 @@ import {
   type Tags,
   visit,
 } from "yaml"
-import { isObject, type JsonObject, parseJson } from "../../kubernetes/client/connection/json.ts"
+import { isObject, type JsonObject, parseJson } from "../../common/json.ts"
 
 /** The content of a file or of standard input. */
 export interface ManifestSource {

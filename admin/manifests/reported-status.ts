@@ -15,7 +15,7 @@ import {
   asString,
   asStringArray,
   isObject,
-} from "../../kubernetes/client/connection/json.ts"
+} from "../../common/json.ts"
 
 /**
  * The BGP sessions and announcements that speakers report in status resources. They reflect the configuration that the speakers

@@ -2,13 +2,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { LabelSelector } from "../../config/objects.ts"
 import { hasSources, sourcedFields } from "../../config/peer-sources.ts"
 import { selectorsAllow } from "../../config/selector.ts"
-import {
-  asString,
-  asStringArray,
-  asStringMap,
-  getObjectAt,
-  type JsonObject,
-} from "../../kubernetes/client/connection/json.ts"
+import { asString, asStringArray, asStringMap, getObjectAt, type JsonObject } from "../../common/json.ts"
 import { getName } from "../../kubernetes/client/connection/metadata.ts"
 
 const hostnameLabel = "kubernetes.io/hostname"

@@ -1,14 +1,7 @@
 import { metallbApiGroup } from "../../kubernetes/resources/kind.ts"
 import path from "node:path"
 import { apiGroup } from "../../common/api-group.ts"
-import {
-  isObject,
-  type JsonObject,
-  asArray,
-  getObjectAt,
-  asString,
-  asStringArray,
-} from "../../kubernetes/client/connection/json.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asString, asStringArray } from "../../common/json.ts"
 import { checkObject, type ObjectError } from "./check-object.ts"
 import { isMetalLBResource, inferInstallNamespace } from "./objects.ts"
 import {

@@ -19,7 +19,7 @@ import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
 import { ReconcileQueue } from "../../decisions/allocation/reconcile-queue.ts"
 import { parseCurrentAddresses } from "../../decisions/allocation/request.ts"
 import { Reservations } from "../../decisions/allocation/reservations.ts"
-import { asStringMap } from "../../kubernetes/client/connection/json.ts"
+import { asStringMap } from "../../common/json.ts"
 import { toObjectKey, type ObjectSet } from "../manifests/objects.ts"
 
 /** The controller's allocation decision from one simulated reconcile of a Service. */

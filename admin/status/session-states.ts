@@ -1,4 +1,4 @@
-import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
+import { type JsonObject, getObjectAt, asString } from "../../common/json.ts"
 import { formatElapsed } from "../../common/elapsed.ts"
 import { formatTable } from "../table.ts"
 

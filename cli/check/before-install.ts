@@ -1,12 +1,4 @@
-import {
-  isObject,
-  type JsonObject,
-  asArray,
-  asNumber,
-  getObjectAt,
-  asStringMap,
-  asString,
-} from "../../kubernetes/client/connection/json.ts"
+import { isObject, type JsonObject, asArray, asNumber, getObjectAt, asStringMap, asString } from "../../common/json.ts"
 import { createMigrationFinding, type MigrationFinding } from "../migrate/finding.ts"
 import { detectInstallation } from "../migrate/installed.ts"
 import { checkEnvironment } from "../migrate/environment.ts"

@@ -1,4 +1,4 @@
-import { type JsonObject, asArray, getObjectAt } from "../../kubernetes/client/connection/json.ts"
+import { type JsonObject, asArray, getObjectAt } from "../../common/json.ts"
 import { describeExplanation } from "../commands/explain.ts"
 import { createObjectSet } from "../../admin/manifests/objects.ts"
 import { createExplainer, type ExplainOptions } from "../../admin/planning/explain.ts"

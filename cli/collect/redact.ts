@@ -1,4 +1,4 @@
-import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../common/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
 // This file redacts secrets in objects and texts. A secret is recognized by its context, such as a field named `password`.

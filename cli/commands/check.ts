@@ -9,7 +9,7 @@ import {
   daemonSetCollection,
   deploymentCollection,
 } from "../../kubernetes/client/connection/collections.ts"
-import { getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
+import { getObjectAt, asString } from "../../common/json.ts"
 import { checkBeforeInstall } from "../check/before-install.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"

@@ -8,7 +8,7 @@ import {
   crdCollection,
   daemonSetCollection,
 } from "../../kubernetes/client/connection/collections.ts"
-import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../common/json.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { listCollection, requireCollection } from "../../admin/manifests/cluster.ts"

@@ -4,7 +4,7 @@ import pkg from "../../package.json" with { type: "json" }
 import { parseDurationMs } from "../../common/duration.ts"
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
 import { stringifyExactJson } from "../../common/exact-json.ts"
-import type { JsonObject } from "../../kubernetes/client/connection/json.ts"
+import type { JsonObject } from "../../common/json.ts"
 import { loadApiClient } from "../../kubernetes/client/connection/load.ts"
 import { getLabDirectory } from "../../admin/connect/local-labs.ts"
 import { pluralize } from "../../diagnosis/text.ts"

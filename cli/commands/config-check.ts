@@ -7,7 +7,7 @@ import {
   type ManifestReport,
   type ManifestFinding,
 } from "../../admin/manifests/check.ts"
-import { asString } from "../../kubernetes/client/connection/json.ts"
+import { asString } from "../../common/json.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { getObjectId, isMetalLBResource, toObjectKey } from "../../admin/manifests/objects.ts"

@@ -1,6 +1,6 @@
 import { drainTaint } from "../../decisions/announcement/node-eligibility.ts"
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
-import { isObject, asArray, getObjectAt } from "../../kubernetes/client/connection/json.ts"
+import { isObject, asArray, getObjectAt } from "../../common/json.ts"
 import { UserError } from "../../common/user-error.ts"
 
 const tries = 5

@@ -1,6 +1,6 @@
 import { listSourceProblems } from "../../admin/address-sources.ts"
 import { sourceDefaults } from "../../config/resources/address-source.ts"
-import { asNumber, getObjectAt, type JsonObject } from "../../kubernetes/client/connection/json.ts"
+import { asNumber, getObjectAt, type JsonObject } from "../../common/json.ts"
 import { parseSourceObject } from "../../kubernetes/client/writers/source-store.ts"
 import type { ResourceType } from "../../admin/connect/target.ts"
 import type { SessionModel, ViewModel } from "../../ui/model/view-model.ts"

@@ -24,7 +24,7 @@ import {
   silentNodeCollection,
 } from "../../kubernetes/client/connection/collections.ts"
 import { configurationCollections } from "../../kubernetes/client/watch/parse/configuration.ts"
-import type { JsonObject } from "../../kubernetes/client/connection/json.ts"
+import type { JsonObject } from "../../common/json.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { getServiceStatus } from "../../ui/terminal/service-text.ts"
 import { buildViewModel } from "../../ui/model/build-view-model.ts"

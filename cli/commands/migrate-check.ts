@@ -8,7 +8,7 @@ import {
   daemonSetCollection,
   deploymentCollection,
 } from "../../kubernetes/client/connection/collections.ts"
-import type { JsonObject } from "../../kubernetes/client/connection/json.ts"
+import type { JsonObject } from "../../common/json.ts"
 import { listArchivedCollections } from "../collect/collections.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"

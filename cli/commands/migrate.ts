@@ -3,7 +3,7 @@ import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { readManifestSources } from "../../admin/manifests/sources.ts"
 import { printError, writeOutputFile } from "../../common/output.ts"
-import type { JsonObject } from "../../kubernetes/client/connection/json.ts"
+import type { JsonObject } from "../../common/json.ts"
 import { migrateConfigMap } from "../migrate/configmap.ts"
 
 export interface MigrateOptions {

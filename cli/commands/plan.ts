@@ -13,7 +13,7 @@ import type { ClusterOptions } from "../../admin/connect/cluster.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printStructured } from "../output.ts"
 import { defaultInstallNamespace, findInstallNamespace } from "../../admin/connect/troupe-namespace.ts"
-import { type JsonObject, getObjectAt } from "../../kubernetes/client/connection/json.ts"
+import { type JsonObject, getObjectAt } from "../../common/json.ts"
 
 /** Options that say where to read objects from: a cluster, or the files given with `--state`. */
 export interface SourceOptions extends ClusterOptions {

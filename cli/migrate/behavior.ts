@@ -3,7 +3,7 @@ import { predictAnnouncements, compileActiveConfig } from "../../admin/planning/
 import type { BGPPeerSpec } from "../../config/objects.ts"
 import { excludeLabel } from "../../decisions/announcement/node-eligibility.ts"
 import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
-import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
+import { type JsonObject, getObjectAt, asString } from "../../common/json.ts"
 import { type MigrationImpact, createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import { type DetectedInstallation, isOlderThan } from "./installed.ts"
 import type { WorkloadSettings } from "./settings.ts"

@@ -1,5 +1,5 @@
 import type { BgpMode } from "../../config/modes.ts"
-import { type JsonObject, getObjectAt, asStringMap, asString } from "../../kubernetes/client/connection/json.ts"
+import { type JsonObject, getObjectAt, asStringMap, asString } from "../../common/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type ObjectWithSource, checkManifests } from "../../admin/manifests/check.ts"
 import { getObjectId, formatObjectId, isMetalLBResource, createObjectSet } from "../../admin/manifests/objects.ts"

@@ -1,7 +1,7 @@
 import { type Document, parseAllDocuments, parseDocument } from "yaml"
 import { compileConfiguration } from "../../config/compile.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../common/json.ts"
 import { checkObject } from "../../admin/manifests/check-object.ts"
 import { parseClusterObjects } from "../../admin/manifests/parse-objects.ts"
 import { getObjectId, formatObjectId, toObjectKey, createObjectSet } from "../../admin/manifests/objects.ts"

@@ -1,5 +1,5 @@
 import { getObjectId, formatObjectId, isMetalLBResource } from "../../admin/manifests/objects.ts"
-import { type JsonObject, getObjectAt } from "../../kubernetes/client/connection/json.ts"
+import { type JsonObject, getObjectAt } from "../../common/json.ts"
 import { crds } from "../../kubernetes/resources/definitions.ts"
 import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import type { HelmRelease } from "./release.ts"

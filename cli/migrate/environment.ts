@@ -1,12 +1,5 @@
 import { parse } from "yaml"
-import {
-  isObject,
-  type JsonObject,
-  asArray,
-  getObjectAt,
-  asStringMap,
-  asString,
-} from "../../kubernetes/client/connection/json.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asStringMap, asString } from "../../common/json.ts"
 import { formatObjectId, getObjectId } from "../../admin/manifests/objects.ts"
 import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 

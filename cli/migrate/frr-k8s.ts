@@ -1,4 +1,4 @@
-import { asObjectArray, asStringArray, getObjectAt, type JsonObject } from "../../kubernetes/client/connection/json.ts"
+import { asObjectArray, asStringArray, getObjectAt, type JsonObject } from "../../common/json.ts"
 import { getName } from "../../kubernetes/client/connection/metadata.ts"
 import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import type { DetectedInstallation } from "./installed.ts"

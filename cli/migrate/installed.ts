@@ -1,11 +1,4 @@
-import {
-  isObject,
-  type JsonObject,
-  asArray,
-  getObjectAt,
-  asStringMap,
-  asString,
-} from "../../kubernetes/client/connection/json.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asStringMap, asString } from "../../common/json.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 
 /** The names of MetalLB's two components, which are also the names of their containers. */

@@ -1,5 +1,5 @@
 import { getObjectId, formatObjectId } from "../../admin/manifests/objects.ts"
-import { type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
+import { type JsonObject, asArray, getObjectAt, asString } from "../../common/json.ts"
 import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import { type DetectedInstallation, isOlderThan } from "./installed.ts"
 import type { HelmRelease } from "./release.ts"

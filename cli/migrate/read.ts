@@ -1,4 +1,4 @@
-import { isObject } from "../../kubernetes/client/connection/json.ts"
+import { isObject } from "../../common/json.ts"
 
 /** An error in a legacy MetalLB ConfigMap (before 0.13) that aborts its conversion to custom resources. */
 export class ConversionError extends Error {}

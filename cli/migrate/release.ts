@@ -1,13 +1,6 @@
 import { gunzipSync } from "node:zlib"
 import { parseManifests } from "../../admin/manifests/parse.ts"
-import {
-  isObject,
-  type JsonObject,
-  getObjectAt,
-  parseJson,
-  asStringMap,
-  asString,
-} from "../../kubernetes/client/connection/json.ts"
+import { isObject, type JsonObject, getObjectAt, parseJson, asStringMap, asString } from "../../common/json.ts"
 import { findDaemonContainer } from "./installed.ts"
 
 /** The parts of a Helm release that belong to MetalLB's chart, which may be a subchart. */

@@ -1,6 +1,6 @@
 import { formatDuration, parseDurationMs } from "../../common/duration.ts"
 import { quoteGoString } from "../../config/go-text.ts"
-import type { JsonObject } from "../../kubernetes/client/connection/json.ts"
+import type { JsonObject } from "../../common/json.ts"
 import type { NameSanitizer } from "./names.ts"
 import { ConversionError, type LegacyConfigSection } from "./read.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"

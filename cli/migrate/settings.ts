@@ -1,13 +1,6 @@
 import { controllerFlags, speakerFlags } from "../../daemon/flags/daemon.ts"
 import type { Flag } from "../../daemon/flags/parse.ts"
-import {
-  isObject,
-  type JsonObject,
-  asArray,
-  getObjectAt,
-  asString,
-  asStringArray,
-} from "../../kubernetes/client/connection/json.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asString, asStringArray } from "../../common/json.ts"
 import type { MetallbComponent } from "./installed.ts"
 
 /**

@@ -1,6 +1,6 @@
 import { Compile } from "typebox/schema"
 import schema from "../../deploy/chart/values.schema.json" with { type: "json" }
-import { isObject, type JsonObject, getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
+import { isObject, type JsonObject, getObjectAt, asString } from "../../common/json.ts"
 import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import { metallbComponents } from "./installed.ts"
 import type { HelmRelease } from "./release.ts"

@@ -1,12 +1,5 @@
 import { estimateSpeakerMemoryMib } from "../../daemon/memory-limit.ts"
-import {
-  isObject,
-  type JsonObject,
-  asArray,
-  getObjectAt,
-  parseJson,
-  asString,
-} from "../../kubernetes/client/connection/json.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, parseJson, asString } from "../../common/json.ts"
 import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import {
   type MetallbComponent,

@@ -4,7 +4,7 @@ import type { Log } from "../../common/log.ts"
 import type { FrrHost } from "../../config/frr-host.ts"
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
 import { frrK8sCollections } from "../../kubernetes/client/connection/collections.ts"
-import { asNumber, asObjectArray, asString, getObjectAt } from "../../kubernetes/client/connection/json.ts"
+import { asNumber, asObjectArray, asString, getObjectAt } from "../../common/json.ts"
 import { type Ip, ipFromBytes, parseIp } from "../../protocols/ip.ts"
 
 /** frr-k8s reloads FRR three seconds after a change. */

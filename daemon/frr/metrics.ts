@@ -1,14 +1,7 @@
 import type { Log } from "../../common/log.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseFrrSessionState } from "../../config/frr-host.ts"
-import {
-  isObject,
-  type JsonObject,
-  asArray,
-  asNumber,
-  parseJson,
-  asString,
-} from "../../kubernetes/client/connection/json.ts"
+import { isObject, type JsonObject, asArray, asNumber, parseJson, asString } from "../../common/json.ts"
 import type { Result } from "../../common/result.ts"
 import { exportBfdMetrics, type BfdSessionCounters } from "../metrics/bfd.ts"
 import { exportBgpSessionMetrics } from "../metrics/bgp.ts"

@@ -1,12 +1,5 @@
 import { type FrrMessageCounts, type FrrSession, parseFrrSessionState } from "../../config/frr-host.ts"
-import {
-  isObject,
-  type JsonObject,
-  asNumber,
-  getObjectAt,
-  parseJson,
-  asString,
-} from "../../kubernetes/client/connection/json.ts"
+import { isObject, type JsonObject, asNumber, getObjectAt, parseJson, asString } from "../../common/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /** A BGP neighbor as FRR reports it. */

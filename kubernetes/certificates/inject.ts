@@ -3,7 +3,7 @@ import { ok, type Result } from "../../common/result.ts"
 import type { ApiClient } from "../client/connection/api-client.ts"
 import { type Collection, crdCollection, defineCollection } from "../client/connection/collections.ts"
 import { type ApiFailure, isNotFound } from "../client/connection/failure.ts"
-import { isObject, type JsonObject, getObjectAt, asObjectArray } from "../client/connection/json.ts"
+import { isObject, type JsonObject, getObjectAt, asObjectArray } from "../../common/json.ts"
 import { fieldManagerQuery } from "./secret.ts"
 
 /** An object whose `caBundle` field must contain the CA certificate of Troupe's webhook server. */

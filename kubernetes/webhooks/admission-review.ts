@@ -1,7 +1,7 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { parseResource } from "../client/watch/parse/resource.ts"
-import { isObject, type JsonObject, getObjectAt, asString } from "../client/connection/json.ts"
+import { isObject, type JsonObject, getObjectAt, asString } from "../../common/json.ts"
 import type { ReviewResult, ReviewRequest } from "./review.ts"
 import type { Operation, WebhookRule } from "./rules.ts"
 

@@ -1,5 +1,5 @@
 import { err, ok, type Result } from "../../common/result.ts"
-import { isObject, type JsonObject, getObjectAt, asString } from "../client/connection/json.ts"
+import { isObject, type JsonObject, getObjectAt, asString } from "../../common/json.ts"
 import { convertBGPPeer } from "../resources/convert.ts"
 
 /** The supported API versions of ConversionReview. */

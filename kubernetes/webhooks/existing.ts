@@ -6,7 +6,7 @@ import { type Collection, nodeCollection } from "../client/connection/collection
 import { parseNode } from "../client/watch/parse/cluster.ts"
 import { configurationCollections } from "../client/watch/parse/configuration.ts"
 import { parseResource } from "../client/watch/parse/resource.ts"
-import { type JsonObject, getObjectAt, asString, getListItems } from "../client/connection/json.ts"
+import { type JsonObject, getObjectAt, asString, getListItems } from "../../common/json.ts"
 import type { NeededKind } from "./review.ts"
 
 // The timeout for listing the configuration. The API server waits only ten seconds for a webhook.

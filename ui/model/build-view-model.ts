@@ -13,7 +13,7 @@ import { createObjectSet, type ObjectSet } from "../../admin/manifests/objects.t
 import { type ReportedAnnouncements, readReportedStatus } from "../../admin/manifests/reported-status.ts"
 import { isSessionUp, parseSessionState } from "../../admin/status/session-states.ts"
 import type { ServiceKey } from "../../config/objects.ts"
-import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../common/json.ts"
 import { configurationCollections } from "../../kubernetes/client/watch/parse/configuration.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"

@@ -4,7 +4,7 @@ import { toObjectKey, type ObjectSet } from "../../admin/manifests/objects.ts"
 import { listHealthCollections } from "../../admin/manifests/reported-status.ts"
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
 import { type Informer, startInformer } from "../../kubernetes/client/watch/informer.ts"
-import type { JsonObject } from "../../kubernetes/client/connection/json.ts"
+import type { JsonObject } from "../../common/json.ts"
 import { systemTime } from "../../kubernetes/client/connection/time.ts"
 import { setOrDelete } from "../../common/collections.ts"
 

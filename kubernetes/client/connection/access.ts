@@ -2,7 +2,7 @@ import { createHash } from "node:crypto"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { ApiClient } from "./api-client.ts"
 import type { ApiFailure } from "./failure.ts"
-import { isObject, type JsonObject, getObjectAt, asString, asStringArray } from "./json.ts"
+import { isObject, type JsonObject, getObjectAt, asString, asStringArray } from "../../../common/json.ts"
 import { systemTime, type Time } from "./time.ts"
 
 /** The result of an authorization check. `text` is safe to send to the client. */

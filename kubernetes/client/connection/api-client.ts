@@ -6,7 +6,7 @@ import { stringifyExactJson, parseExactJson } from "../../../common/exact-json.t
 import { type ApiFailure, toResponseFailure, toTransportFailure, toUnreachableFailure } from "./failure.ts"
 import type { HttpResponse, HttpRequest } from "./exchange.ts"
 import { createConnectionPool } from "./http.ts"
-import { parseJson } from "./json.ts"
+import { parseJson } from "../../../common/json.ts"
 import type { ClusterLogin, PodPort } from "./login.ts"
 import type { Time } from "./time.ts"
 import { httpMethodsByVerb, type Verb } from "./verbs.ts"

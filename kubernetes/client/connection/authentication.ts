@@ -1,5 +1,5 @@
 import type { KubeConfig } from "@kubernetes/client-node"
-import { getObjectAt } from "./json.ts"
+import { getObjectAt } from "../../../common/json.ts"
 
 /** Formats an error from loading a kubeconfig's credentials, without revealing them. */
 export function describeAuthFailure(config: KubeConfig, thrown: unknown): string {

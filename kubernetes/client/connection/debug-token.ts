@@ -1,7 +1,7 @@
 import { apiGroup } from "../../../common/api-group.ts"
 import { err, ok, type Result } from "../../../common/result.ts"
 import type { ApiClient } from "./api-client.ts"
-import { getObjectAt, asString } from "./json.ts"
+import { getObjectAt, asString } from "../../../common/json.ts"
 
 /** The audience of the tokens for debug requests. Only the daemons accept it. */
 export const debugAudience = `${apiGroup}/debug`

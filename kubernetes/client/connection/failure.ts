@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import { isObject, getObjectAt, parseJson, asString } from "./json.ts"
+import { isObject, getObjectAt, parseJson, asString } from "../../../common/json.ts"
 
 /** A failed API request. `message` is human-readable and contains no secret. */
 export type ApiFailure =

@@ -1,4 +1,4 @@
-import { getObjectAt, asString, asObjectArray } from "./json.ts"
+import { getObjectAt, asString, asObjectArray } from "../../../common/json.ts"
 
 /** Returns `metadata.resourceVersion`, or an empty string. */
 export const getResourceVersion = (object: unknown) => asString(getObjectAt(object, "metadata")["resourceVersion"])

@@ -3,7 +3,7 @@ import path from "node:path"
 import { parse } from "yaml"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { Credentials } from "./http.ts"
-import { isObject, type JsonObject, getObjectAt, asString, asObjectArray } from "./json.ts"
+import { isObject, type JsonObject, getObjectAt, asString, asObjectArray } from "../../../common/json.ts"
 import type { ClusterLogin } from "./login.ts"
 
 const plainCluster = [

@@ -2,7 +2,7 @@ import { type KubeConfig, PortForward } from "@kubernetes/client-node"
 import { Duplex, PassThrough } from "node:stream"
 import { err, ok, type Result } from "../../../common/result.ts"
 import { type ApiFailure, toUnreachableFailure } from "./failure.ts"
-import { asString, getObjectAt } from "./json.ts"
+import { asString, getObjectAt } from "../../../common/json.ts"
 import type { PodPort } from "./login.ts"
 import { type Time, waitWithTimeout } from "./time.ts"
 

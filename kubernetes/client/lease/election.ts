@@ -4,7 +4,7 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../../common/result.ts"
 import type { ApiClient } from "../connection/api-client.ts"
 import { type ApiFailure, isNotFound } from "../connection/failure.ts"
-import { type JsonObject, getObjectAt } from "../connection/json.ts"
+import { type JsonObject, getObjectAt } from "../../../common/json.ts"
 import { buildClaimedLeaseSpec, type LeaseRecord, parseLeaseRecord, buildReleasedLeaseSpec } from "./record.ts"
 import { apiStartMs, formatMicroTimestamp, sleep, systemTime, type Time } from "../connection/time.ts"
 

@@ -1,4 +1,4 @@
-import { type JsonObject, asNumber, getObjectAt, asString } from "../connection/json.ts"
+import { type JsonObject, asNumber, getObjectAt, asString } from "../../../common/json.ts"
 import { formatMicroTimestamp } from "../connection/time.ts"
 
 /** The fields of a `coordination.k8s.io/v1` Lease that leader election uses. */

@@ -1,6 +1,6 @@
 import type { Log } from "../../../common/log.ts"
 import { configMapCollection, selectByName } from "../connection/collections.ts"
-import { getObjectAt, asString } from "../connection/json.ts"
+import { getObjectAt, asString } from "../../../common/json.ts"
 import type { StartInformer } from "./informer.ts"
 
 /**

@@ -1,7 +1,7 @@
 import type { Log } from "../../../common/log.ts"
 import type { ApiClient } from "../connection/api-client.ts"
 import type { Collection } from "../connection/collections.ts"
-import type { JsonObject } from "../connection/json.ts"
+import type { JsonObject } from "../../../common/json.ts"
 import { Reflector, type ReflectorOptions } from "./reflector.ts"
 import { apiStartMs, type Time } from "../connection/time.ts"
 

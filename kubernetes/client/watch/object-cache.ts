@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import { type JsonObject, asArray, getObjectAt } from "../connection/json.ts"
+import { type JsonObject, asArray, getObjectAt } from "../../../common/json.ts"
 import { getResourceVersion, getUid } from "../connection/metadata.ts"
 
 /** The cache of one collection, keyed by `namespace/name`, or by name for cluster-scoped objects. */

@@ -1,6 +1,6 @@
 import type { ConfigResources, ParsedNode } from "../../../config/objects.ts"
 import { listAnnotationKeys, withAnnotations } from "../../../config/peer-sources.ts"
-import { asStringMap, getObjectAt, type JsonObject } from "../connection/json.ts"
+import { asStringMap, getObjectAt, type JsonObject } from "../../../common/json.ts"
 import { getName } from "../connection/metadata.ts"
 import type { Informer, InformerListener } from "./informer.ts"
 

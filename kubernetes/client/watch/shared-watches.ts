@@ -14,7 +14,7 @@ import {
   silentNodeCollection,
 } from "../connection/collections.ts"
 import { type Informer, type InformerOptions, startInformer } from "./informer.ts"
-import { type JsonObject, getObjectAt } from "../connection/json.ts"
+import { type JsonObject, getObjectAt } from "../../../common/json.ts"
 import { getCacheKey } from "./object-cache.ts"
 import { parseGateways, parseNamespace, parseNode, parseSpeakerPod } from "./parse/cluster.ts"
 import {

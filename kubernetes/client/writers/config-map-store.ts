@@ -5,7 +5,7 @@ import type { ConfigMapStore, StoredConfigMap } from "../../../config/config-map
 import type { ApiRequest, ApiClient } from "../connection/api-client.ts"
 import { type Collection, configMapCollection, selectByName } from "../connection/collections.ts"
 import { startInformer } from "../watch/informer.ts"
-import { type JsonObject, getObjectAt, asStringMap, getListItems } from "../connection/json.ts"
+import { type JsonObject, getObjectAt, asStringMap, getListItems } from "../../../common/json.ts"
 import { getResourceVersion } from "../connection/metadata.ts"
 import { systemTime } from "../connection/time.ts"
 

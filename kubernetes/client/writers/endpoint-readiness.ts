@@ -1,5 +1,5 @@
 import type { ApiRequest, ApiClient } from "../connection/api-client.ts"
-import { type JsonObject, asArray, getObjectAt, asString, getListItems } from "../connection/json.ts"
+import { type JsonObject, asArray, getObjectAt, asString, getListItems } from "../../../common/json.ts"
 import { getUid } from "../connection/metadata.ts"
 import { toReconcileResult, type ReconcileResult } from "./reconciler.ts"
 

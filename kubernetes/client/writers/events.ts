@@ -7,7 +7,7 @@ import type { NodeEvent, ServiceEvent } from "../../../config/cluster-api.ts"
 import { escapeControlCharacters } from "../../../common/plain-text.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { ApiClient } from "../connection/api-client.ts"
-import type { JsonObject } from "../connection/json.ts"
+import type { JsonObject } from "../../../common/json.ts"
 import { createEventAggregator } from "./event-aggregator.ts"
 import { apiBackoff, sleep, type Time } from "../connection/time.ts"
 

@@ -1,5 +1,5 @@
 import type { FrrConfigurationSpec } from "../../../protocols/frr/object.ts"
-import { type JsonObject, getObjectAt, asString, asObjectArray } from "../connection/json.ts"
+import { type JsonObject, getObjectAt, asString, asObjectArray } from "../../../common/json.ts"
 import { getName } from "../connection/metadata.ts"
 
 /** Returns the names of the other FRRConfigurations whose settings for a router, neighbor or BFD profile differ from `own`. */

@@ -4,7 +4,7 @@ import { err, ok, type Result } from "../../../common/result.ts"
 import type { ApiRequest, ApiClient } from "../connection/api-client.ts"
 import { secretCollection } from "../connection/collections.ts"
 import type { ApiFailure } from "../connection/failure.ts"
-import { getListItems } from "../connection/json.ts"
+import { getListItems } from "../../../common/json.ts"
 import { getUid } from "../connection/metadata.ts"
 import { apiBackoff, sleep, systemTime, type Time } from "../connection/time.ts"
 

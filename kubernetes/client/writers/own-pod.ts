@@ -3,7 +3,7 @@ import { ok, type Result } from "../../../common/result.ts"
 import type { ClusterApi, ClusterHandlers } from "../../../config/cluster-api.ts"
 import type { ApiClient } from "../connection/api-client.ts"
 import { type ApiFailure, isNotFound } from "../connection/failure.ts"
-import { getObjectAt } from "../connection/json.ts"
+import { getObjectAt } from "../../../common/json.ts"
 import { type OwnerReference, getUid } from "../connection/metadata.ts"
 
 type OwnerResult = Result<OwnerReference | undefined, ApiFailure>

@@ -4,7 +4,14 @@ import { matchesSelector } from "../../../config/selector.ts"
 import type { ApiClient } from "../connection/api-client.ts"
 import { setEndpointReadiness } from "./endpoint-readiness.ts"
 import { isNotFound } from "../connection/failure.ts"
-import { type JsonObject, getObjectAt, asStringMap, asString, getListItems, asObjectArray } from "../connection/json.ts"
+import {
+  type JsonObject,
+  getObjectAt,
+  asStringMap,
+  asString,
+  getListItems,
+  asObjectArray,
+} from "../../../common/json.ts"
 import type { ParsedService } from "../../../config/objects.ts"
 import type { FencedService } from "../watch/parse/service.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"

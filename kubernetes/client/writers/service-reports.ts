@@ -1,7 +1,7 @@
 import type { ServiceReport } from "../../../config/cluster-api.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { serviceReportCollection } from "../connection/collections.ts"
-import type { JsonObject } from "../connection/json.ts"
+import type { JsonObject } from "../../../common/json.ts"
 import { createPerNodeWriter } from "./speaker-reports.ts"
 import { formatMicroTimestamp } from "../connection/time.ts"
 import type { WriterContext } from "./writer.ts"

@@ -8,7 +8,7 @@ import {
   asString,
   asStringArray,
   asObjectArray,
-} from "../connection/json.ts"
+} from "../../../common/json.ts"
 import { withOwnerReference, type OwnerReference, getUid, getResourceVersion } from "../connection/metadata.ts"
 
 /** The kind of a status object: `layer2` for ServiceL2Status, and `bgp` for ServiceBGPStatus. */

@@ -6,7 +6,7 @@ import type { ApiRequest } from "../connection/api-client.ts"
 import { type Collection, metallbCollection } from "../connection/collections.ts"
 import { type ApiFailure, isNotFound } from "../connection/failure.ts"
 import type { Informer } from "../watch/informer.ts"
-import { type JsonObject, getObjectAt, asString } from "../connection/json.ts"
+import { type JsonObject, getObjectAt, asString } from "../../../common/json.ts"
 import { isVersionAtLeast, type OwnerReference, getName } from "../connection/metadata.ts"
 import { toReconcileResult, type Reconciler, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import {

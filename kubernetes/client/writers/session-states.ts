@@ -8,7 +8,7 @@ import { ok } from "../../../common/result.ts"
 import { sessionStateCollection } from "../connection/collections.ts"
 import { isNotFound } from "../connection/failure.ts"
 import type { Informer } from "../watch/informer.ts"
-import { type JsonObject, getObjectAt } from "../connection/json.ts"
+import { type JsonObject, getObjectAt } from "../../../common/json.ts"
 import { getUid, getResourceVersion } from "../connection/metadata.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import {

@@ -1,6 +1,6 @@
 import type { SilentNodeReport } from "../../../config/cluster-api.ts"
 import { silentNodeCollection } from "../connection/collections.ts"
-import type { JsonObject } from "../connection/json.ts"
+import type { JsonObject } from "../../../common/json.ts"
 import { createPerNodeWriter } from "./speaker-reports.ts"
 import { formatMicroTimestamp } from "../connection/time.ts"
 import type { WriterContext } from "./writer.ts"

@@ -10,7 +10,7 @@ import {
   namespaceCollection,
   selectByName,
 } from "../connection/collections.ts"
-import { asStringArray, asStringMap, getListItems, getObjectAt, type JsonObject } from "../connection/json.ts"
+import { asStringArray, asStringMap, getListItems, getObjectAt, type JsonObject } from "../../../common/json.ts"
 import { getName, getResourceVersion, getUid } from "../connection/metadata.ts"
 import { systemTime } from "../connection/time.ts"
 import { startInformer } from "../watch/informer.ts"

@@ -3,7 +3,7 @@ import { isNotFound } from "../connection/failure.ts"
 import { toReconcileResult, type ReconcileResult, type Reconciler, startReconciler } from "./reconciler.ts"
 import type { Collection } from "../connection/collections.ts"
 import { sendHedged } from "../connection/hedge.ts"
-import type { JsonObject } from "../connection/json.ts"
+import type { JsonObject } from "../../../common/json.ts"
 import type { WriterContext } from "./writer.ts"
 
 interface PerNodeWriter<Report> {

@@ -2,7 +2,7 @@
 import type { ExecutionContext } from "ava"
 import { reachableCondition } from "../../../decisions/service-conditions.ts"
 import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
-import { isObject, asArray, getObjectAt, asString } from "../../../kubernetes/client/connection/json.ts"
+import { isObject, asArray, getObjectAt, asString } from "../../../common/json.ts"
 import * as actions from "../../../lab/actions.ts"
 import { getTestLabNode, type TestLab, startTestLab } from "../../../lab/lab.ts"
 import { createLabLayout } from "../../../lab/layout.ts"

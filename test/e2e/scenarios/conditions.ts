@@ -1,7 +1,7 @@
 import { splitBrainCondition } from "../../../decisions/service-conditions.ts"
 import type { ServiceFinding } from "../../../config/cluster-api.ts"
 import { createClusterApi } from "../../../kubernetes/client/cluster-api.ts"
-import { isObject, asArray, getObjectAt, asString } from "../../../kubernetes/client/connection/json.ts"
+import { isObject, asArray, getObjectAt, asString } from "../../../common/json.ts"
 import { loadApiClient } from "../../../kubernetes/client/connection/load.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { memoryLog } from "../../support/kubernetes/client/fake-api.ts"

@@ -1,4 +1,4 @@
-import { getObjectAt, asString } from "../../../kubernetes/client/connection/json.ts"
+import { getObjectAt, asString } from "../../../common/json.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { installNamespace, pool, service } from "./objects.ts"
 import type { Scenario } from "./scenario.ts"

@@ -1,4 +1,4 @@
-import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
+import type { JsonObject } from "../../../common/json.ts"
 
 /** The namespaces of Troupe's resources and of the scenarios' Services. */
 export const installNamespace = "metallb-system"

@@ -1,5 +1,5 @@
 import https from "node:https"
-import { type JsonObject, asArray, getObjectAt, asString } from "../../../kubernetes/client/connection/json.ts"
+import { type JsonObject, asArray, getObjectAt, asString } from "../../../common/json.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { timeoutMs } from "./daemons.ts"
 import { apps, installNamespace, pool, service } from "./objects.ts"

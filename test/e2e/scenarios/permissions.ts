@@ -1,5 +1,5 @@
 import type { ExecutionContext } from "ava"
-import { asStringArray } from "../../../kubernetes/client/connection/json.ts"
+import { asStringArray } from "../../../common/json.ts"
 import { isCallAllowed, type ApiCall, type GrantedRule, readGrantedRules } from "../../../dev-cluster/roles.ts"
 import { installNamespace } from "./objects.ts"
 

@@ -1,4 +1,4 @@
-import { getObjectAt } from "../../../kubernetes/client/connection/json.ts"
+import { getObjectAt } from "../../../common/json.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { dualStack, installNamespace, pool, service } from "./objects.ts"
 import type { Scenario } from "./scenario.ts"

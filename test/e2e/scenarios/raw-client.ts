@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs"
 import http from "node:http"
 import https from "node:https"
 import path from "node:path"
-import { type JsonObject, asArray, getObjectAt, asString } from "../../../kubernetes/client/connection/json.ts"
+import { type JsonObject, asArray, getObjectAt, asString } from "../../../common/json.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 
 export interface RawResponse {

@@ -1,4 +1,4 @@
-import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
+import type { JsonObject } from "../../../common/json.ts"
 import type { RawRequest } from "./raw-client.ts"
 
 // The requests that both API servers get. Known differences are omitted: see api-server/README.md.

@@ -1,11 +1,4 @@
-import {
-  isObject,
-  type JsonObject,
-  asArray,
-  getObjectAt,
-  asStringMap,
-  asString,
-} from "../../../kubernetes/client/connection/json.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asStringMap, asString } from "../../../common/json.ts"
 
 /** The user-visible state of a Service. */
 export interface ServiceView {

@@ -1,11 +1,5 @@
 import { parseAllDocuments } from "yaml"
-import {
-  isObject,
-  type JsonObject,
-  asArray,
-  getObjectAt,
-  asString,
-} from "../../../kubernetes/client/connection/json.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../../common/json.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import type { Daemon } from "../../support/controller/daemon.ts"
 import { apps, bfdProfile, bgpPeer, installNamespace, pool } from "./objects.ts"

@@ -1,7 +1,7 @@
 import { readFileSync, rmSync } from "node:fs"
 import path from "node:path"
 import { parse, stringify } from "yaml"
-import { asArray, getObjectAt, asString } from "../../../kubernetes/client/connection/json.ts"
+import { asArray, getObjectAt, asString } from "../../../common/json.ts"
 import { helmProgram } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { chart, chartWith, render, type Request } from "./helm.ts"

@@ -9,7 +9,7 @@ import { parseAddressRange } from "../../../config/pools.ts"
 import schema from "../../../deploy/chart/values.schema.json" with { type: "json" }
 import { speakerFlags, controllerFlags } from "../../../daemon/flags/daemon.ts"
 import { type Flag, parseFlags } from "../../../daemon/flags/parse.ts"
-import { asArray, getObjectAt, asString, asStringArray } from "../../../kubernetes/client/connection/json.ts"
+import { asArray, getObjectAt, asString, asStringArray } from "../../../common/json.ts"
 import { helmProgram } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { differences } from "./differences.ts"

@@ -1,4 +1,4 @@
-import { isObject, asString } from "../../../kubernetes/client/connection/json.ts"
+import { isObject, asString } from "../../../common/json.ts"
 import { type Manifest, nameOf } from "./manifests.ts"
 
 /**

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs"
 import ava from "ava"
 import { isMap, parse, parseDocument } from "yaml"
-import { isObject } from "../../../kubernetes/client/connection/json.ts"
+import { isObject } from "../../../common/json.ts"
 import pkg from "../../../package.json" with { type: "json" }
 import { helmProgram } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 import test from "ava"
 import { generateFiles } from "../../../deploy/generated.ts"
-import { asArray, getObjectAt, asString } from "../../../kubernetes/client/connection/json.ts"
+import { asArray, getObjectAt, asString } from "../../../common/json.ts"
 import pkg from "../../../package.json" with { type: "json" }
 import { requires } from "../../support/requires.ts"
 import { type Manifest, manifestsIn, nameOf } from "./manifests.ts"

@@ -1,5 +1,5 @@
 import { parse } from "yaml"
-import { type JsonObject, getObjectAt, asString } from "../../../kubernetes/client/connection/json.ts"
+import { type JsonObject, getObjectAt, asString } from "../../../common/json.ts"
 
 export type Manifest = JsonObject
 

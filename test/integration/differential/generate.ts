@@ -1,7 +1,7 @@
 import fc from "fast-check"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { BFDProfileSpec, BGPAdvertisementSpec, BGPPeerSpec } from "../../../config/objects.ts"
-import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
+import type { JsonObject } from "../../../common/json.ts"
 import { endpoints, installNamespace, node, pool, resource, service } from "../../support/cli/small-cluster.ts"
 
 /** One BGPPeer with its own link to the router. The link, the peer and its other objects share `name`. */

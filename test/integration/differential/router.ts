@@ -1,13 +1,5 @@
 import { queryFrr } from "../../../daemon/frr/vty.ts"
-import {
-  isObject,
-  type JsonObject,
-  asArray,
-  asNumber,
-  getObjectAt,
-  parseJson,
-  asString,
-} from "../../../kubernetes/client/connection/json.ts"
+import { isObject, type JsonObject, asArray, asNumber, getObjectAt, parseJson, asString } from "../../../common/json.ts"
 import { nodeAsn, type PeerCase } from "./generate.ts"
 
 const families = ["ipv4", "ipv6"]

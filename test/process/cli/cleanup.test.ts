@@ -1,7 +1,7 @@
 // Tests the removal of Troupe's leftovers after a return to MetalLB.
 import test from "ava"
 import { execFile } from "node:child_process"
-import { isObject, asArray, getObjectAt } from "../../../kubernetes/client/connection/json.ts"
+import { isObject, asArray, getObjectAt } from "../../../common/json.ts"
 import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { embeddedCluster, ours } from "../../support/kubernetes/client/embedded-cluster.ts"
 import fs from "node:fs"

@@ -1,6 +1,6 @@
 import type { JSHandle } from "playwright-core"
 import { createObjectSet } from "../../../admin/manifests/objects.ts"
-import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
+import type { JsonObject } from "../../../common/json.ts"
 import { buildViewModel } from "../../../ui/model/build-view-model.ts"
 import { serveDashboard } from "../../../ui/web/server.ts"
 import { startViewModelUpdates } from "../../../ui/web/updates.ts"

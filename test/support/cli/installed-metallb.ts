@@ -1,5 +1,5 @@
 import { gzipSync } from "node:zlib"
-import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
+import type { JsonObject } from "../../../common/json.ts"
 import { installNamespace, machines, pool, resource, service } from "./small-cluster.ts"
 
 /** The objects of an installed MetalLB, with only the fields that are read. */

@@ -1,6 +1,6 @@
 import { createObjectSet, type ObjectSet } from "../../../admin/manifests/objects.ts"
 import type { Manifest } from "../../../admin/manifests/parse.ts"
-import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
+import type { JsonObject } from "../../../common/json.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 
 /** API objects for tests of plan and explain. */

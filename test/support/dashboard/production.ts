@@ -1,6 +1,6 @@
 import type { SourcedHistoryEntry } from "../../../actors/history/merge.ts"
 import { createObjectSet } from "../../../admin/manifests/objects.ts"
-import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
+import type { JsonObject } from "../../../common/json.ts"
 import { buildViewModel } from "../../../ui/model/build-view-model.ts"
 
 /** Not the default, so that commands have to find it. */

@@ -6,7 +6,7 @@ import { createObjectSet, type ObjectSet } from "../../../admin/manifests/object
 import { explainService } from "../../../admin/planning/explain.ts"
 import { planChanges } from "../../../admin/planning/plan.ts"
 import { diagnose } from "../../../diagnosis/diagnose.ts"
-import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
+import type { JsonObject } from "../../../common/json.ts"
 
 const installNamespace = "metallb-system"
 const options = { installNamespace, loadBalancerClass: "" }

@@ -2,7 +2,7 @@ import test from "ava"
 import { applyManifest, isSameObject } from "../../../admin/manifests/apply.ts"
 import { applyServiceDefaults, inferClusterFamilies } from "../../../admin/manifests/complete-service.ts"
 import { createObjectSet } from "../../../admin/manifests/objects.ts"
-import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
+import type { JsonObject } from "../../../common/json.ts"
 
 const last = (spec: JsonObject, annotations: JsonObject = {}) => ({
   "kubectl.kubernetes.io/last-applied-configuration": JSON.stringify({ metadata: { annotations }, spec }),

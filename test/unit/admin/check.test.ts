@@ -1,7 +1,7 @@
 import test from "ava"
 import { checkBeforeInstall } from "../../../cli/check/before-install.ts"
 import { describeFindings } from "../../../cli/commands/check.ts"
-import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
+import type { JsonObject } from "../../../common/json.ts"
 import { installedMetalLB } from "../../support/cli/installed-metallb.ts"
 
 const machine = (name: string, operatingSystem = "linux", architecture = "amd64") => ({

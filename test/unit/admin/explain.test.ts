@@ -1,7 +1,7 @@
 import test from "ava"
 import { rankCandidates } from "../../../decisions/announcement/election.ts"
 import { createExplainer, explainService } from "../../../admin/planning/explain.ts"
-import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
+import type { JsonObject } from "../../../common/json.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import {
   endpoints,

@@ -1,7 +1,7 @@
 import test from "ava"
 import { rankCandidates } from "../../../decisions/announcement/election.ts"
 import { planChanges, type ServiceChange } from "../../../admin/planning/plan.ts"
-import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
+import type { JsonObject } from "../../../common/json.ts"
 import { parseIp } from "../../../protocols/ip.ts"
 import {
   endpoints,

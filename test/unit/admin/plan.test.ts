@@ -2,7 +2,7 @@ import test from "ava"
 import fc from "fast-check"
 import { planChanges } from "../../../admin/planning/plan.ts"
 import type { Manifest } from "../../../admin/manifests/parse.ts"
-import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
+import type { JsonObject } from "../../../common/json.ts"
 import { installNamespace, plannedCluster } from "../../support/cli/planned-cluster.ts"
 
 const manifest = (object: JsonObject): Manifest => ({ file: "test", object, findLine: () => 1 })

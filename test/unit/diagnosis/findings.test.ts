@@ -18,7 +18,7 @@ import { diagnose } from "../../../diagnosis/diagnose.ts"
 import { alertsByKind } from "../../../diagnosis/health-finding.ts"
 import { judgeFindings } from "../../../diagnosis/findings.ts"
 import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
-import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
+import type { JsonObject } from "../../../common/json.ts"
 import { buildViewModel } from "../../../ui/model/build-view-model.ts"
 import {
   endpoints,

@@ -16,7 +16,7 @@ import type {
   ObservedReply,
   BgpPortProbeResults,
 } from "../../../diagnosis/observations.ts"
-import { type JsonObject, getObjectAt } from "../../../kubernetes/client/connection/json.ts"
+import { type JsonObject, getObjectAt } from "../../../common/json.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import {
   endpoints,

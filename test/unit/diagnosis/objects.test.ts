@@ -5,7 +5,7 @@ import { describeDiagnoses, describeDiagnosis } from "../../../admin/diagnose/te
 import { explainService } from "../../../admin/planning/explain.ts"
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
 import { diagnose } from "../../../diagnosis/diagnose.ts"
-import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
+import type { JsonObject } from "../../../common/json.ts"
 import { notificationNames } from "../../../protocols/bgp/iana.ts"
 import {
   endpoints,

@@ -5,7 +5,7 @@ import { toTimelineEvents } from "../../../ui/model/events.ts"
 import { TakeoverTracker } from "../../../ui/model/takeovers.ts"
 import type { Layer2Announcer } from "../../../ui/model/takeovers.ts"
 import { buildViewModel } from "../../../ui/model/build-view-model.ts"
-import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
+import type { JsonObject } from "../../../common/json.ts"
 
 const installNamespace = "metallb-system"
 

@@ -10,7 +10,7 @@ import {
   type Taint,
 } from "../../../../config/objects.ts"
 import { parseIp } from "../../../../protocols/ip.ts"
-import { type JsonObject, getObjectAt, asStringMap, asString, asObjectArray } from "../../connection/json.ts"
+import { type JsonObject, getObjectAt, asStringMap, asString, asObjectArray } from "../../../../common/json.ts"
 import { getName } from "../../connection/metadata.ts"
 
 /** Extracts the fields that Troupe uses from a Node. Missing or malformed fields become empty values. */

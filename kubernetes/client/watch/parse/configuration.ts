@@ -11,7 +11,7 @@ import type { ConfigurationKind } from "../../../../config/validation-error.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { type Collection, metallbCollection } from "../../connection/collections.ts"
 import type { Informer } from "../informer.ts"
-import type { JsonObject } from "../../connection/json.ts"
+import type { JsonObject } from "../../../../common/json.ts"
 import { parseResource } from "./resource.ts"
 
 /** Returns the API collections of MetalLB's configuration resources. The keys match the fields of `ConfigResources`. */

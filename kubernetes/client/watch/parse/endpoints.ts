@@ -1,6 +1,6 @@
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import type { EndpointSliceEntry, ServiceKey } from "../../../../config/objects.ts"
-import { type JsonObject, getObjectAt, asString, asStringArray, asObjectArray } from "../../connection/json.ts"
+import { type JsonObject, getObjectAt, asString, asStringArray, asObjectArray } from "../../../../common/json.ts"
 
 /** The fields that Troupe uses from an EndpointSlice. */
 export interface ParsedEndpointSlice {

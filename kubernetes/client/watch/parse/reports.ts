@@ -3,7 +3,7 @@ import type { FindingReason, ParsedSilentNodeReport, ReceivedServiceReport } fro
 import { validateSchema } from "../../../../config/resources/check.ts"
 import { serviceReportSpec } from "../../../resources/service-report.ts"
 import { silentNodeReportSpec } from "../../../resources/silent-node-report.ts"
-import type { JsonObject } from "../../connection/json.ts"
+import type { JsonObject } from "../../../../common/json.ts"
 
 /** Parses a ServiceReport. Returns undefined if it violates the schema. */
 export function parseServiceReport(object: JsonObject): ReceivedServiceReport | undefined {

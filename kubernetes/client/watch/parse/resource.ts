@@ -5,7 +5,7 @@ import type { ParsedResource } from "../../../../config/objects.ts"
 import type { ConfigurationKind } from "../../../../config/validation-error.ts"
 import { type SchemaViolation, validateSchema } from "../../../../config/resources/check.ts"
 import { specSchemas } from "../../../../config/resources/specs.ts"
-import { type JsonObject, getObjectAt, asStringMap, asString } from "../../connection/json.ts"
+import { type JsonObject, getObjectAt, asStringMap, asString } from "../../../../common/json.ts"
 
 /**
  * Extracts the fields that Troupe uses from a custom resource. Validates `spec` against Troupe's schema, because the installed

@@ -1,7 +1,7 @@
 import { setLruEntry } from "../../../../common/collections.ts"
 import type { ParsedSecret } from "../../../../config/objects.ts"
 import { SecretText } from "../../../../config/secret-text.ts"
-import { type JsonObject, getObjectAt, asString } from "../../connection/json.ts"
+import { type JsonObject, getObjectAt, asString } from "../../../../common/json.ts"
 import { getName } from "../../connection/metadata.ts"
 
 const maxCachedPasswords = 1000

@@ -9,7 +9,7 @@ import {
   asString,
   asStringArray,
   asObjectArray,
-} from "../../connection/json.ts"
+} from "../../../../common/json.ts"
 
 /** The API server accepts 80,000, and the controller indexes them. */
 const maxExternalIPs = 256

@@ -3,7 +3,7 @@ import test, { type ExecutionContext } from "ava"
 import type { KeyPair } from "../../../../kubernetes/certificates/certificates.ts"
 import { issueCertificates } from "../../../../kubernetes/certificates/issue.ts"
 import { rotateCertificates } from "../../../../kubernetes/certificates/rotation.ts"
-import { getObjectAt, asString } from "../../../../kubernetes/client/connection/json.ts"
+import { getObjectAt, asString } from "../../../../common/json.ts"
 import {
   connectTo,
   fakeApi,

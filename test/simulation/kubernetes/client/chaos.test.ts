@@ -1,7 +1,7 @@
 import test from "ava"
 import fc from "fast-check"
 import { serviceCollection } from "../../../../kubernetes/client/connection/collections.ts"
-import { getObjectAt, asString } from "../../../../kubernetes/client/connection/json.ts"
+import { getObjectAt, asString } from "../../../../common/json.ts"
 import { Reflector } from "../../../../kubernetes/client/watch/reflector.ts"
 import { connectTo, fakeApi, accelerated, status, until } from "../../../support/kubernetes/client/fake-api.ts"
 

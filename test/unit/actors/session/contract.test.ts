@@ -1,13 +1,7 @@
 import type { ExecutionContext } from "ava"
 import { frrActor } from "../../../../actors/frr/frr.ts"
 import type { BgpCommand } from "../../../../actors/session/messages.ts"
-import {
-  isObject,
-  type JsonObject,
-  asArray,
-  getObjectAt,
-  asStringArray,
-} from "../../../../kubernetes/client/connection/json.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asStringArray } from "../../../../common/json.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
 import { frrK8sDefinitions } from "../../../support/frr/kinds.ts"
 import { embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"

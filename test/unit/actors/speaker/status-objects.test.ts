@@ -1,5 +1,5 @@
 import test from "ava"
-import { asArray, getObjectAt } from "../../../../kubernetes/client/connection/json.ts"
+import { asArray, getObjectAt } from "../../../../common/json.ts"
 import type { EmbeddedApi } from "../../../../api-server/index.ts"
 import { custom, embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { member, speaker } from "../../../support/speaker/harness.ts"

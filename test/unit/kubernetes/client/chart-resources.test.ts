@@ -1,6 +1,6 @@
 import test, { type ExecutionContext } from "ava"
 import { ChartResourceWatcher } from "../../../../kubernetes/client/writers/chart-resources.ts"
-import { getObjectAt, asString, asStringArray } from "../../../../kubernetes/client/connection/json.ts"
+import { getObjectAt, asString, asStringArray } from "../../../../common/json.ts"
 import { pool } from "../../../support/cli/small-cluster.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { accelerated, memoryLog, until } from "../../../support/kubernetes/client/fake-api.ts"

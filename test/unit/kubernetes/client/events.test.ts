@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from "ava"
 import type { ServiceEvent } from "../../../../config/cluster-api.ts"
 import { createEventRecorder } from "../../../../kubernetes/client/writers/events.ts"
-import { getObjectAt, asString } from "../../../../kubernetes/client/connection/json.ts"
+import { getObjectAt, asString } from "../../../../common/json.ts"
 import type { Time } from "../../../../kubernetes/client/connection/time.ts"
 import {
   connectTo,

@@ -1,6 +1,6 @@
 import type { ApiRequest, ApiClient } from "../../../../kubernetes/client/connection/api-client.ts"
 import { type ApiFailure, toUnreachableFailure } from "../../../../kubernetes/client/connection/failure.ts"
-import { type JsonObject, getObjectAt, asString } from "../../../../kubernetes/client/connection/json.ts"
+import { type JsonObject, getObjectAt, asString } from "../../../../common/json.ts"
 import type { Time } from "../../../../kubernetes/client/connection/time.ts"
 import { err, ok, type Result } from "../../../../common/result.ts"
 

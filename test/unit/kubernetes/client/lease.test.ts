@@ -2,7 +2,7 @@ import test from "ava"
 import fc from "fast-check"
 import { err } from "../../../../common/result.ts"
 import { toUnreachableFailure } from "../../../../kubernetes/client/connection/failure.ts"
-import { getObjectAt } from "../../../../kubernetes/client/connection/json.ts"
+import { getObjectAt } from "../../../../common/json.ts"
 import {
   type Election,
   startLeaderElection,

@@ -1,6 +1,6 @@
 import test from "ava"
 import { ensureMemberlistSecret } from "../../../../kubernetes/client/writers/memberlist-secret.ts"
-import { getObjectAt, asString } from "../../../../kubernetes/client/connection/json.ts"
+import { getObjectAt, asString } from "../../../../common/json.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 
 const wanted = { namespace: ours, name: "memberlist", deployment: "controller" }

@@ -4,7 +4,7 @@ import { parseNamespace, parseNode, parseSpeakerPod } from "../../../../kubernet
 import { parseEndpointSlice } from "../../../../kubernetes/client/watch/parse/endpoints.ts"
 import { parseResource } from "../../../../kubernetes/client/watch/parse/resource.ts"
 import { parseService } from "../../../../kubernetes/client/watch/parse/service.ts"
-import { isObject } from "../../../../kubernetes/client/connection/json.ts"
+import { isObject } from "../../../../common/json.ts"
 
 test("a Service is converted to facts", (t) => {
   const facts = parseService({

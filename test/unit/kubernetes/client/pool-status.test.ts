@@ -3,7 +3,7 @@ import fc from "fast-check"
 import type { Socket } from "node:net"
 import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { stringifyExactJson, parseExactJson } from "../../../../common/exact-json.ts"
-import { getObjectAt } from "../../../../kubernetes/client/connection/json.ts"
+import { getObjectAt } from "../../../../common/json.ts"
 import { customPath, embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import {
   connectTo,

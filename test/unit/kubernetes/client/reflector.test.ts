@@ -1,7 +1,7 @@
 import { gzipSync } from "node:zlib"
 import test, { type ExecutionContext } from "ava"
 import { serviceCollection } from "../../../../kubernetes/client/connection/collections.ts"
-import { getObjectAt, asString } from "../../../../kubernetes/client/connection/json.ts"
+import { getObjectAt, asString } from "../../../../common/json.ts"
 import { Reflector } from "../../../../kubernetes/client/watch/reflector.ts"
 import { err } from "../../../../common/result.ts"
 import type { ApiClient } from "../../../../kubernetes/client/connection/api-client.ts"

@@ -2,7 +2,7 @@
 import test from "ava"
 import type { DesiredServiceConditions } from "../../../../config/cluster-api.ts"
 import type { ServiceCondition, ParsedService } from "../../../../config/objects.ts"
-import { isObject, type JsonObject, asArray, getObjectAt } from "../../../../kubernetes/client/connection/json.ts"
+import { isObject, type JsonObject, asArray, getObjectAt } from "../../../../common/json.ts"
 import { embeddedCluster } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { until } from "../../../support/kubernetes/client/fake-api.ts"
 

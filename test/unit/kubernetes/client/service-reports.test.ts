@@ -2,7 +2,7 @@
 import test from "ava"
 import type { ServiceReport, ReceivedServiceReport } from "../../../../config/cluster-api.ts"
 import { parseServiceReport } from "../../../../kubernetes/client/watch/parse/reports.ts"
-import { getObjectAt } from "../../../../kubernetes/client/connection/json.ts"
+import { getObjectAt } from "../../../../common/json.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { until } from "../../../support/kubernetes/client/fake-api.ts"
 

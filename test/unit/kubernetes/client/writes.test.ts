@@ -3,7 +3,7 @@ import type { ServiceStatusWrite } from "../../../../config/cluster-api.ts"
 import type { ParsedService } from "../../../../config/objects.ts"
 import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { parseService } from "../../../../kubernetes/client/watch/parse/service.ts"
-import { getObjectAt } from "../../../../kubernetes/client/connection/json.ts"
+import { getObjectAt } from "../../../../common/json.ts"
 import { withServiceStatus } from "../../../../kubernetes/client/writers/status-write.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import {

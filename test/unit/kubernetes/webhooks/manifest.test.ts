@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs"
 import test from "ava"
 import { parseAllDocuments } from "yaml"
-import { asArray, getObjectAt } from "../../../../kubernetes/client/connection/json.ts"
+import { asArray, getObjectAt } from "../../../../common/json.ts"
 import { caBundleTargets } from "../../../../kubernetes/certificates/inject.ts"
 import { webhookRules } from "../../../../kubernetes/webhooks/rules.ts"
 import { embeddedCluster } from "../../../support/kubernetes/client/embedded-cluster.ts"
