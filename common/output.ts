@@ -1,6 +1,4 @@
-import fs from "node:fs"
 import { escapeControlCharacters, truncateText } from "./plain-text.ts"
-import { UserError } from "./user-error.ts"
 
 /** The length at which output lines are truncated. A single annotation can hold 250,000 characters. */
 const maxLineLength = 4_000
@@ -30,18 +28,6 @@ export function exitOnOutputError(): void {
   })
   // If stderr cannot be written, there is nowhere to print the error.
   process.stderr.on("error", () => process.exit(1))
-}
-
-/**
- * Writes `text` to `file`.
- * @throws {UserError} if the file cannot be written.
- */
-export function writeOutputFile(file: string, text: string): void {
-  try {
-    fs.writeFileSync(file, text)
-  } catch (thrown) {
-    throw new UserError(`${file} cannot be written: ${describeSystemError(thrown)}`)
-  }
 }
 
 const reasons: Readonly<Record<string, string>> = {

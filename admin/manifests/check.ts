@@ -107,7 +107,7 @@ export function checkManifests(
   for (const manifest of manifests)
     if (isOldConfiguration(manifest)) {
       const text =
-        "Troupe does not read the ConfigMap format of MetalLB before 0.13. Convert it with troupe migrate configmap"
+        "Troupe does not read the ConfigMap format of MetalLB before 0.13. Convert it with MetalLB's tool configmaptocrs"
       add("warning", manifest, "", text)
     } else if (isBgpExtras(manifest, installNamespace) && mode !== "frr")
       add("warning", manifest, "data.extras", "this FRR configuration is ignored unless the BGP mode is frr")

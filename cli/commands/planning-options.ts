@@ -102,23 +102,4 @@ because Helm keeps the values in a Secret.
 
 Exit code: 0 ready; 2 action is needed first, or a setting would be lost; 1 the cluster could not be read.`)
     .action(async (options) => exit(await (await import("./migrate-check.ts")).runMigrateCheckCommand(options)))
-  migrate
-    .command("configmap")
-    .description("Convert the ConfigMap of MetalLB before 0.13 to resources")
-    .addOption(
-      new Option(
-        "-f, --filename <path>",
-        "File with MetalLB's ConfigMap, or - for standard input",
-      ).makeOptionMandatory(),
-    )
-    .option(
-      "--only-data",
-      "Read --filename as the bare MetalLB configuration (the ConfigMap's data.config), not as a whole ConfigMap",
-    )
-    .option("--out <file>", "Output file (default: standard output)")
-    .notes(`
-Reports renamed objects and ignored keys on standard error.
-
-Exit code: 0 the result is valid; 1 the conversion failed, and nothing was written.`)
-    .action(async (options) => exit(await (await import("./migrate.ts")).runMigrateCommand(options)))
 }

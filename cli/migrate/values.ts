@@ -21,7 +21,7 @@ export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFindin
   if (values["configInline"] && isValueSet(values["configInline"]))
     yield reportRejected(
       "configInline",
-      "Convert configInline to custom resources with `troupe migrate configmap`. Then add this option to helm upgrade:",
+      "Convert configInline to custom resources with MetalLB's tool configmaptocrs. Then add this option to helm upgrade:",
       "false",
     )
   const { frr, bgpDebounceTimeout } = getObjectAt(values, "speaker")

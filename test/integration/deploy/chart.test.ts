@@ -195,7 +195,7 @@ const refused: readonly (readonly [object, string])[] = [
   [{ l2Advertisements: [{ name: "a" }, { name: "a" }] }, "l2Advertisements: the name a is used twice."],
   [{ addresses: ["192.0.2.0/24"], controller: { enabled: false } }, "Add --set controller.enabled=true"],
   [{ speaker: { logLevel: "verbose" } }, "speaker.logLevel: speaker.logLevel must be one of the following"],
-  [{ configInline: { "address-pools": [] } }, "`troupe migrate configmap` writes them from your old configuration."],
+  [{ configInline: { "address-pools": [] } }, "MetalLB's tool configmaptocrs writes them from your old configuration."],
   [
     { controller: { image: { repository: "registry.example/metallb/controller" } } },
     "controller.image.repository: registry.example/metallb/controller is a mirror of MetalLB's image. Copy Troupe's image to your registry, and add --set controller.image.repository=REGISTRY/troupe.",

@@ -73,7 +73,6 @@ test("an error is one line with exit code 1", async (t) => {
     [["plan", "-f", "-", "--kubeconfig", "/nowhere"], "troupe: kubeconfig /nowhere does not exist\n"],
     [["explain", "service", "web", "--state", "-"], "troupe: Service default/web not found.\n"],
     [["explain", "service", "a/web", "--state", "-"], "troupe: Service a/web not found.\n"],
-    [["migrate", "configmap", "-f", "-"], "troupe: failed to generate resources: not a configmap\n"],
   ] as const)
     t.deepEqual(await troupe(args, yaml(pool("a", ["10.0.0.0/24"]))), { code: 1, out: "", err: message })
 })
@@ -155,7 +154,7 @@ const withContainers = ({ kind }: JsonObject, spec: JsonObject): JsonObject =>
   kind === "Pod" ? { ...spec, containers: [{ name: "speaker", image: "troupe" }] } : spec
 
 test("the help lists exit codes", async (t) => {
-  for (const command of [["config", "check"], ["plan"], ["explain", "service"], ["migrate", "configmap"]]) {
+  for (const command of [["config", "check"], ["plan"], ["explain", "service"], ["migrate", "check"]]) {
     const { code, out } = await troupe([...command, "--help"])
     t.is(code, 0)
     t.regex(out, /Exit code: 0 /)

@@ -43,31 +43,23 @@ test("slow standard input is read completely", async (t) => {
   t.is(code, 0)
 })
 
-const converted = ["migrate", "configmap", "--only-data", "-f", "-"]
-const old = "address-pools: [{name: a, protocol: layer2, addresses: [192.0.2.0/24]}]"
+const check = ["config", "check", "-f", "-"]
 
 test("a closed pipe is not an error", async (t) => {
-  const child = start(converted)
+  const child = start(check)
   child.stdout?.destroy()
-  child.stdin?.end(old)
+  child.stdin?.end(pool)
   t.deepEqual(await ended(child), { code: 0, out: "", error: "" })
 })
 
 requires(linux)("a full disk is an error", async (t) => {
   const full = fs.openSync("/dev/full", "w")
-  const child = start(converted, full)
+  const child = start(check, full)
   fs.closeSync(full)
-  child.stdin?.end(old)
+  child.stdin?.end(pool)
   const { code, error } = await ended(child)
   t.is(error, "troupe: standard output cannot be written: no space is left on the device\n")
   t.is(code, 1)
-  const file = start([...converted, "--out", "/nowhere/x"])
-  file.stdin?.end(old)
-  t.deepEqual(await ended(file), {
-    code: 1,
-    out: "",
-    error: "troupe: /nowhere/x cannot be written: no such file or directory\n",
-  })
 })
 
 test("without a command, the help goes to standard output with exit code 0", async (t) => {

@@ -221,7 +221,7 @@ data:
     [
       "warning 2 BGPPeer metallb-system/p apiVersion: v1beta1 is deprecated, please use v1beta2",
       "10 AddressPool metallb-system/old kind: the API group metallb.io has no kind AddressPool. Use an IPAddressPool and an advertisement instead",
-      "warning 16 ConfigMap metallb-system/config: Troupe does not read the ConfigMap format of MetalLB before 0.13. Convert it with troupe migrate configmap",
+      "warning 16 ConfigMap metallb-system/config: Troupe does not read the ConfigMap format of MetalLB before 0.13. Convert it with MetalLB's tool configmaptocrs",
     ],
   )
 })

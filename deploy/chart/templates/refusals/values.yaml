@@ -8,7 +8,7 @@ deeper folders first, and of those the last by name. So these sentences come bef
 {{- end }}
 
 {{- if .Values.configInline }}
-{{- fail "configInline: the configuration is read from custom resources. `troupe migrate configmap` writes them from your old configuration. Then add --set configInline=false." }}
+{{- fail "configInline: the configuration is read from custom resources. MetalLB's tool configmaptocrs writes them from your old configuration. Then add --set configInline=false." }}
 {{- end }}
 
 {{- range $of := list "controller" "speaker" }}
