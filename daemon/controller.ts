@@ -1,47 +1,25 @@
 import type { ControllerFlags } from "./flags/daemon.ts"
-import type {
-  AllocatorMessage,
-  AllocatorMetrics,
-  StatusWriterMessage,
-  StatusWriterMetrics,
-} from "../actors/allocator/messages.ts"
 import { type ControllerCommand, controllerActor } from "../actors/controller.ts"
 import { deadNodesActor } from "../actors/dead-nodes/dead-nodes.ts"
-import type { DeadNodesCommand, DeadNodesStatus } from "../actors/dead-nodes/messages.ts"
-import { chaosAccount } from "../kubernetes/client/connection/debug-token.ts"
-import { createAccessCheck } from "../kubernetes/client/connection/access.ts"
 import { ChartResourceWatcher } from "../kubernetes/client/writers/chart-resources.ts"
 import { systemTime } from "../kubernetes/client/connection/time.ts"
 import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
 import { createRealEnvironment } from "../supervision/real-environment.ts"
-import { createActorRef, startActorSystem } from "../supervision/system.ts"
+import { startActorSystem } from "../supervision/system.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { UserError } from "../common/user-error.ts"
 import type { DaemonContext } from "./context.ts"
-import {
-  type LeaderMetrics,
-  exportControllerClient,
-  exportAllocatorMetrics,
-  listControllerQueues,
-  exportLeaderMetrics,
-} from "./metrics/controller.ts"
+import { createControllerEndpoints } from "./controller-endpoints.ts"
 import { startHistory } from "./history.ts"
 import { ensureGossipKey } from "./gossip-key.ts"
-import { exportDeadNodeMetrics, readDeadNodeOptions } from "./dead-nodes.ts"
+import { readDeadNodeOptions } from "./dead-nodes.ts"
 import { restrictStore, restrictToLeader, createLeadership } from "./leadership.ts"
-import { exportCommonMetrics, exportEventMetrics } from "./metrics/metrics.ts"
-import { scrape } from "./metrics/prometheus-text.ts"
 import { runUntilStopped, connectToCluster } from "./run.ts"
-import { requireToken } from "./http/debug-access.ts"
-import { jsonResponse } from "./http/serve.ts"
 import { startWebhooks, readWebhookMode } from "./webhooks.ts"
-import { exportWorkQueueMetrics, toWorkQueueMetrics } from "./metrics/work.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import { probeConfigMap } from "../config/address-probes.ts"
 import { retentionConfigMap } from "../config/address-records.ts"
 import { openConfigMapStore } from "../kubernetes/client/writers/config-map-store.ts"
-import { queryActor } from "./query-actor.ts"
-import type { ActorRef } from "../supervision/reference.ts"
 
 /**
  * How often the controller checks its API server connection. For the leader, a broken connection hides node failures. A standby
@@ -74,6 +52,7 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
     name: flags.text("pod-name") || "controller",
     isLeader: () => leadership.role() === "leader",
   })
+  const daemon = { context, system, cluster, api, history }
   const isAllocator = mode !== "onlywebhook"
   let isSynced = false
   const leadership = createLeadership(cluster, context, () => isSynced)
@@ -132,7 +111,7 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
   }
   const exportSourceMetrics =
     isAllocator && flags.boolean("address-sources")
-      ? (await import("./pool-keeper.ts")).startPoolKeeper(system, { cluster, api }, context, leadership)
+      ? (await import("./pool-keeper.ts")).startPoolKeeper(daemon, flags.text("lb-class"), leadership)
       : undefined
   // A webhook-only controller still creates its ConfigurationState status object, but reports no validation result in it.
   if (!isAllocator) api.keepConfigurationState()
@@ -155,77 +134,19 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
             api.reportValuesError(error)
           },
         })
-  const allocator = createActorRef<AllocatorMessage>("/controller/allocator")
-  const writer = createActorRef<StatusWriterMessage>("/controller/writer")
-  const requestMetrics = <Reply>(replyTo: ActorRef<Reply>) => ({ kind: "metrics", replyTo }) as const
-  const readAllocatorMetrics = async () =>
-    isAllocator ? queryActor(system, allocator, requestMetrics<AllocatorMetrics>) : undefined
-  const readLeaderMetrics = async (): Promise<LeaderMetrics | undefined> => {
-    const allocatorMetrics = await readAllocatorMetrics()
-    const writerMetrics = allocatorMetrics && (await queryActor(system, writer, requestMetrics<StatusWriterMetrics>))
-    return allocatorMetrics && writerMetrics && { allocator: allocatorMetrics, writer: writerMetrics }
-  }
-  const readDeadNodes = async (node?: string) => {
-    if (!isAllocator) return undefined
-    return queryActor<DeadNodesCommand, DeadNodesStatus>(system, createActorRef("/dead-nodes"), (replyTo) =>
-      omitUndefined({ kind: "status", replyTo, node }),
-    )
-  }
-
-  let isReady = false
+  const endpoints = createControllerEndpoints(daemon, {
+    isAllocator,
+    leadership,
+    webhooks,
+    exportSourceMetrics,
+    isSynced: () => isSynced,
+    hasBadValues: () => valuesError !== undefined,
+  })
   try {
-    return await runUntilStopped({
-      context,
-      system,
-      getNotReadyReason: async () => {
-        // The webhook's Service sends requests to every ready controller.
-        if (webhooks?.isListening() === false) return "the webhook port is not open yet"
-        // A controller that was ready as a standby stays ready when it becomes the leader, so that it keeps serving webhooks.
-        isReady ||=
-          !isAllocator ||
-          (leadership.role() === "standby" ? isSynced : ((await readAllocatorMetrics())?.isReady ?? false))
-        if (isReady) return leadership.getNotReadyReason()
-        return isSynced
-          ? "the initial sync of Services is not complete"
-          : "waiting for the initial sync with the API server"
-      },
-      getReadyText: () => (isAllocator && leadership.role() === "standby" ? "standby" : "ok"),
-      metrics: () =>
-        scrape(async (to) => {
-          exportCommonMetrics(to, system, cluster)
-          context.ports.exportMetrics(to)
-          await history.exportMetrics(to)
-          // A leader that is cut off may have a successor, whose numbers are newer.
-          const leaderState = leadership.isLeading() ? await readLeaderMetrics() : undefined
-          exportControllerClient(to, leaderState, valuesError !== undefined)
-          if (leaderState) exportAllocatorMetrics(to, leaderState.allocator)
-          const writes = api.writeCounts()
-          exportWorkQueueMetrics(to, [
-            ...(leaderState ? listControllerQueues(leaderState) : []),
-            toWorkQueueMetrics("PoolStatusController", writes.ipaddresspools),
-            toWorkQueueMetrics("ConfigurationStateController", writes.configurationstates),
-            ...(webhooks?.listWorkQueues() ?? []),
-          ])
-          exportEventMetrics(to, api.eventCounts())
-          if (isAllocator) exportLeaderMetrics(to, leadership)
-          exportDeadNodeMetrics(to, await readDeadNodes())
-          await exportSourceMetrics?.(to)
-          webhooks?.exportMetrics(to)
-        }),
-      access: createAccessCheck({ cluster, nonResourceURL: "/metrics" }),
-      killGuard: requireToken(cluster, namespace, chaosAccount),
-      handlers: [
-        async ({ path, query }) =>
-          path === "/debug/dead-nodes"
-            ? jsonResponse((await readDeadNodes(query.get("node") ?? undefined)) ?? null)
-            : undefined,
-        history.handler,
-      ],
-      async beforeStop() {
-        await leadership.stop()
-        await history.recordShutdown()
-        await webhooks?.drain()
-      },
+    return await runUntilStopped(daemon, endpoints, async () => {
+      await leadership.stop()
+      await history.recordShutdown()
+      await webhooks?.drain()
     })
   } finally {
     gossipKey.stop()

@@ -2,63 +2,44 @@ import type { SpeakerFlags } from "./flags/daemon.ts"
 import { uptime } from "node:os"
 import { minPacketsPerSecond } from "../actors/layer2/node-resources.ts"
 import { compileInterfacePattern, type InterfacePattern } from "../actors/layer2/selection.ts"
-import type { DrainStatus } from "../actors/announcer/drain-messages.ts"
-import type { SpeakerMetrics, SpeakerStatus, StatusQuery } from "../actors/announcer/messages.ts"
-import type { ProbeReply } from "../actors/probe/messages.ts"
-import type { RoutesReport } from "../actors/session/messages.ts"
-import { type SpeakerConfig, type SpeakerMessage, speakerActor } from "../actors/speaker.ts"
-import type { GossipCounters } from "../cluster/messages.ts"
+import { type SpeakerConfig, speakerActor } from "../actors/speaker.ts"
 import { resolveGossipConfig } from "../cluster/gossip-config.ts"
 import { nodeMetaVersion } from "../cluster/node-meta.ts"
 import { parseTaintKeys } from "../decisions/announcement/last-resort.ts"
 import { createDescriptorTable } from "../io/descriptors.ts"
 import { hostNetworkReader } from "../io/host.ts"
 import { disableParallelGc } from "../io/priority.ts"
-import { chaosAccount } from "../kubernetes/client/connection/debug-token.ts"
-import { createAccessCheck } from "../kubernetes/client/connection/access.ts"
 import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
 import { watchPodDeletion } from "../kubernetes/client/writers/own-pod.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { createRealEnvironment } from "../supervision/real-environment.ts"
-import type { ActorRef } from "../supervision/reference.ts"
-import { createActorRef, startActorSystem } from "../supervision/system.ts"
+import { startActorSystem } from "../supervision/system.ts"
 import type { FrrHost } from "../config/frr-host.ts"
-import { systemTime } from "../kubernetes/client/connection/time.ts"
 import { UserError } from "../common/user-error.ts"
 import type { ProbeThreadConfig } from "./threads/probe.ts"
 import type { BfdThreadConfig } from "./threads/bfd.ts"
 import type { BgpThreadConfig } from "./threads/bgp.ts"
 import type { GossipThreadConfig } from "./threads/gossip.ts"
 import type { Layer2ThreadConfig } from "./threads/layer2.ts"
-import { createBgpReadiness } from "./bgp-readiness.ts"
-import { createStepDownCounter, readStepDowns } from "./threads/real-time.ts"
+import { createStepDownCounter } from "./threads/real-time.ts"
 import { getThreadModule } from "./threads/thread.ts"
 import type { LogLevel } from "./logging.ts"
 import type { DaemonContext } from "./context.ts"
 import { selectBgpBackend, connectFrrSidecar, createFrrEntry } from "./bgp-backend.ts"
 import { readLivenessSettings } from "./liveness.ts"
 import { checkMemoryLimit } from "./memory-limit.ts"
-import { exportCommonMetrics, exportEventMetrics } from "./metrics/metrics.ts"
-import { scrape } from "./metrics/prometheus-text.ts"
-import { createDrainHandler, createDrainStatusHandler } from "./drain.ts"
-import { ProbeEndpoint } from "./probe.ts"
 import { openWitness } from "./witness/open.ts"
 import { runUntilStopped, connectToCluster } from "./run.ts"
-import { jsonResponse, textResponse } from "./http/serve.ts"
-import { requireDebugToken, requireToken } from "./http/debug-access.ts"
 import { createCaptureHandler } from "./capture.ts"
 import { startHistory } from "./history.ts"
 import { loadGossipSecret } from "./gossip-secret.ts"
+import { createSpeakerEndpoints, querySpeaker } from "./speaker-endpoints.ts"
 import { readExcludedInterfaces, readMemberlistSettings } from "./speaker-files.ts"
-import { exportSpeakerMetrics, listSpeakerQueues } from "./metrics/speaker.ts"
-import { exportWorkQueueMetrics, toWorkQueueMetrics } from "./metrics/work.ts"
 import { addressProbeActor } from "../actors/address-probe/address-probe.ts"
 import { probeConfigMap } from "../config/address-probes.ts"
 import { openConfigMapStore } from "../kubernetes/client/writers/config-map-store.ts"
 import type { AddressProbeThreadConfig } from "./threads/address-probe.ts"
 import { conflictDetectorActor } from "../actors/address-probe/conflict-detector.ts"
-import { exportRealtimeMetrics, exportGossipMetrics } from "./metrics/components.ts"
-import { queryActor } from "./query-actor.ts"
 import { takeOverFromFrrK8s } from "./frr/hand-over.ts"
 
 /**
@@ -66,8 +47,6 @@ import { takeOverFromFrrK8s } from "./frr/hand-over.ts"
  * speaker's probes, because that node may have hosted the API server.
  */
 const apiHealthCheckMs = 2_000
-/** How long to wait for the results of diagnostic probes. This exceeds each probe's timeout, so a probe can report timing out. */
-const probedWithinMs = 29_000
 
 /** Counts how often each time-critical thread has lost its real-time priority. */
 const stepDowns = { layer2: createStepDownCounter(), bfd: createStepDownCounter() }
@@ -152,111 +131,28 @@ export async function runSpeaker(context: DaemonContext<SpeakerFlags>): Promise<
     nodeWatch: gossip && { gossipPort: gossip.bindPort ?? 7946 },
   })
   const entries = context.simulation?.inlineThreads(config.threads) ?? config.threads
-  system.spawn({ id: "speaker", actor: speakerActor, config: { ...config, threads: entries } })
+  const speaker = system.spawn({ id: "speaker", actor: speakerActor, config: { ...config, threads: entries } })
   const store = openConfigMapStore(cluster, namespace, probeConfigMap, log)
   const detector = context.simulation
     ? ({ kind: "inline", actor: conflictDetectorActor, config: {} } as const)
     : configureDetectorThread(context.logLevel)
   system.spawn({ id: "address-probe", actor: addressProbeActor, config: { nodeName, api, store, detector } })
-  const speaker = createActorRef<SpeakerMessage>("/speaker")
-  const querySpeaker = <Reply>(createRequest: (replyTo: ActorRef<Reply>) => SpeakerMessage, timeoutMs?: number) =>
-    queryActor(system, speaker, createRequest, timeoutMs)
   secret?.follow((keyring) => system.send(speaker, { kind: "keyring", keyring }))
-  let isSynced = false
-  let isConfigured = false
-  let hasJoinedGossip = false
-  const queryStatus = async (query: StatusQuery = { services: "none" }) => {
-    const reply = await querySpeaker<SpeakerStatus>((replyTo) => ({ kind: "status", query, replyTo }))
-    isSynced ||= reply?.synced ?? false
-    isConfigured ||= reply?.configuration.loaded ?? false
-    const gossipStatus = reply?.gossip ?? "unknown"
-    hasJoinedGossip ||= gossipStatus === "off" || (gossipStatus !== "unknown" && gossipStatus.settled)
-    return reply
-  }
+  const daemon = { context, system, cluster, api, history }
   if (flags.boolean("address-sources") && !context.simulation)
-    (await import("./source-agent.ts")).startSourceAgent(system, { cluster, api }, context, queryStatus)
-  const bgpReadiness = createBgpReadiness(systemTime, takenOver)
-  const queryDrainStatus = () => querySpeaker<DrainStatus>((replyTo) => ({ kind: "drain-status", replyTo }))
-  const probeEndpoint = new ProbeEndpoint((service, probeNames, targets) =>
-    querySpeaker<ProbeReply>(
-      (replyTo) => ({ kind: "run-probes", service, probeNames, targets, replyTo }),
-      probedWithinMs,
-    ),
-  )
+    (await import("./source-agent.ts")).startSourceAgent(daemon, nodeName)
+  const hasGossip = gossip !== undefined
+  const endpoints = createSpeakerEndpoints(daemon, { hasGossip, secret, takenOver, stepDowns, captureHandler })
   try {
-    return await runUntilStopped({
-      context,
-      system,
-      getNotReadyReason: async () => {
-        if (bgpReadiness.isReady()) return undefined
-        const current = await queryStatus()
-        if (!isSynced) return "waiting for the initial sync with the API server"
-        // Staying unready halts a rolling update, so the old speakers keep running with the last valid configuration.
-        if (!isConfigured) return "the configuration is invalid, and this speaker has never loaded a valid one"
-        // A rolling update must not stop the next speaker before this one can take over its addresses.
-        if (!hasJoinedGossip) return secret?.getWaitReason() ?? "the speaker has not joined the gossip cluster yet"
-        return bgpReadiness.getWaitReason(current?.awaitedPeers, current?.sessions)
-      },
-      metrics: () =>
-        scrape(async (to) => {
-          exportCommonMetrics(to, system, cluster)
-          context.ports.exportMetrics(to)
-          probeEndpoint.metrics(to)
-          await history.exportMetrics(to)
-          const metrics = await querySpeaker<SpeakerMetrics>((replyTo) => ({ kind: "metrics", replyTo }))
-          if (metrics) exportSpeakerMetrics(to, metrics)
-          if (config.threads.gossip !== undefined) {
-            exportGossipMetrics(
-              to,
-              await querySpeaker<GossipCounters>((replyTo) => ({ kind: "gossip-counters", replyTo })),
-            )
-          }
-          exportRealtimeMetrics(
-            to,
-            Object.entries(stepDowns).map(([thread, counter]) => [[thread], readStepDowns(counter)]),
-          )
-          const writes = api.writeCounts()
-          exportWorkQueueMetrics(to, [
-            ...(metrics ? listSpeakerQueues(metrics) : []),
-            toWorkQueueMetrics("servicel2status", writes.servicel2statuses),
-            toWorkQueueMetrics("servicebgpstatus", writes.servicebgpstatuses),
-            toWorkQueueMetrics("ConfigurationStateController", writes.configurationstates),
-          ])
-          exportEventMetrics(to, api.eventCounts())
-        }),
-      access: createAccessCheck({ cluster, nonResourceURL: "/metrics" }),
-      killGuard: requireToken(cluster, namespace, chaosAccount),
-      guards: [requireDebugToken(cluster, namespace)],
-      handlers: [
-        async ({ path, query }) =>
-          path === "/debug/status" ? jsonResponse(withTime(await queryStatus(parseStatusQuery(query)))) : undefined,
-        async ({ path, query }) => {
-          if (path !== "/debug/bgp/routes") return undefined
-          const name = query.get("peer") ?? ""
-          const routes = await querySpeaker<RoutesReport>((replyTo) => ({ kind: "routes", name, replyTo }))
-          return jsonResponse(routes ?? null)
-        },
-        createDrainStatusHandler(queryDrainStatus),
-        ({ path }) =>
-          context.simulation && path === "/debug/probe"
-            ? textResponse("network probes are not available in a simulated lab", 501)
-            : undefined,
-        probeEndpoint.handler,
-        history.handler,
-        captureHandler,
-      ],
-      socketHandlers: [
-        createDrainHandler({
-          status: queryDrainStatus,
-          drain: (isDrained) => system.send(speaker, { kind: "drain", isDrained }),
-        }),
-      ],
-      async beforeStop({ reason }) {
-        // A reboot sends SIGTERM too, but deletes no Pod.
-        const isRestart = reason === "SIGTERM" ? flags.boolean("assume-restart") || (await isPodDeleted()) : undefined
-        await querySpeaker<{ readonly kind: "shut-down" }>((replyTo) => ({ kind: "shutdown", isRestart, replyTo }))
-        await history.recordShutdown()
-      },
+    return await runUntilStopped(daemon, endpoints, async ({ reason }) => {
+      // A reboot sends SIGTERM too, but deletes no Pod.
+      const isRestart = reason === "SIGTERM" ? flags.boolean("assume-restart") || (await isPodDeleted()) : undefined
+      await querySpeaker<{ readonly kind: "shut-down" }>(system, (replyTo) => ({
+        kind: "shutdown",
+        isRestart,
+        replyTo,
+      }))
+      await history.recordShutdown()
     })
   } finally {
     secret?.stop()
@@ -365,13 +261,3 @@ function configureGossip(flags: SpeakerFlags, nodeName: string, logLevel: LogLev
   if (!resolved.ok) throw new UserError(resolved.error)
   return config
 }
-
-const parseStatusQuery = (query: URLSearchParams): StatusQuery =>
-  omitUndefined({
-    service: query.get("service") ?? undefined,
-    services: (["none", "announced", "all"] as const).find((choice) => choice === query.get("services")),
-    continue: query.get("continue") ?? undefined,
-  })
-
-const withTime = (status: SpeakerStatus | undefined): SpeakerStatus | null =>
-  status === undefined ? null : { ...status, nowMs: Date.now() }

@@ -1,0 +1,129 @@
+import type { DrainStatus } from "../actors/announcer/drain-messages.ts"
+import type { SpeakerMetrics, SpeakerStatus, StatusQuery } from "../actors/announcer/messages.ts"
+import type { ProbeReply } from "../actors/probe/messages.ts"
+import type { RoutesReport } from "../actors/session/messages.ts"
+import type { SpeakerMessage } from "../actors/speaker.ts"
+import type { GossipCounters } from "../cluster/messages.ts"
+import { omitUndefined } from "../common/omit-undefined.ts"
+import type { ActorRef } from "../supervision/reference.ts"
+import { type ActorSystem, createActorRef } from "../supervision/system.ts"
+import { systemTime } from "../kubernetes/client/connection/time.ts"
+import { createBgpReadiness } from "./bgp-readiness.ts"
+import { readStepDowns } from "./threads/real-time.ts"
+import { createDrainHandler, createDrainStatusHandler } from "./drain.ts"
+import { ProbeEndpoint } from "./probe.ts"
+import type { Daemon, Endpoints } from "./run.ts"
+import { type HttpHandler, jsonResponse, textResponse } from "./http/serve.ts"
+import { requireDebugToken } from "./http/debug-access.ts"
+import type { GossipSecret } from "./gossip-secret.ts"
+import { exportSpeakerMetrics, listSpeakerQueues } from "./metrics/speaker.ts"
+import { exportWorkQueueMetrics, toWorkQueueMetrics } from "./metrics/work.ts"
+import { exportRealtimeMetrics, exportGossipMetrics } from "./metrics/components.ts"
+import { queryActor } from "./query-actor.ts"
+
+interface SpeakerParts {
+  readonly hasGossip: boolean
+  readonly secret: GossipSecret | undefined
+  /** The peers whose sessions this speaker takes from frr-k8s. */
+  readonly takenOver: Promise<readonly string[]> | undefined
+  readonly stepDowns: Readonly<Record<string, SharedArrayBuffer>>
+  readonly captureHandler: HttpHandler
+}
+
+/** How long to wait for the results of diagnostic probes. This exceeds each probe's timeout, so a probe can report timing out. */
+const probedWithinMs = 29_000
+
+const speaker = createActorRef<SpeakerMessage>("/speaker")
+
+export const querySpeaker = <Reply>(
+  system: ActorSystem,
+  createRequest: (replyTo: ActorRef<Reply>) => SpeakerMessage,
+  timeoutMs?: number,
+) => queryActor(system, speaker, createRequest, timeoutMs)
+
+export const queryStatus = (system: ActorSystem, query: StatusQuery = { services: "none" }) =>
+  querySpeaker<SpeakerStatus>(system, (replyTo) => ({ kind: "status", query, replyTo }))
+
+/** Returns the speaker's readiness check, metrics and debug routes. */
+export function createSpeakerEndpoints({ context, system, cluster, api }: Daemon, parts: SpeakerParts): Endpoints {
+  const bgpReadiness = createBgpReadiness(systemTime, parts.takenOver)
+  const queryDrainStatus = () => querySpeaker<DrainStatus>(system, (replyTo) => ({ kind: "drain-status", replyTo }))
+  const probeEndpoint = new ProbeEndpoint((service, probeNames, targets) =>
+    querySpeaker<ProbeReply>(
+      system,
+      (replyTo) => ({ kind: "run-probes", service, probeNames, targets, replyTo }),
+      probedWithinMs,
+    ),
+  )
+  return {
+    async getNotReadyReason() {
+      if (bgpReadiness.isReady()) return undefined
+      // Unlike a published value, a reply shows that the announcer has worked through its mailbox.
+      const status = await queryStatus(system)
+      if (!status?.synced) return "waiting for the initial sync with the API server"
+      const { configuration, gossip, awaitedPeers, sessions } = status
+      // Staying unready halts a rolling update, so the old speakers keep running with the last valid configuration.
+      if (!configuration.loaded) return "the configuration is invalid, and this speaker has never loaded a valid one"
+      // A rolling update must not stop the next speaker before this one can take over its addresses.
+      const hasJoined = gossip === "off" || (gossip !== "unknown" && gossip.settled)
+      if (!hasJoined) return parts.secret?.getWaitReason() ?? "the speaker has not joined the gossip cluster yet"
+      return bgpReadiness.getWaitReason(awaitedPeers, sessions)
+    },
+    async exportMetrics(to) {
+      probeEndpoint.metrics(to)
+      const metrics = await querySpeaker<SpeakerMetrics>(system, (replyTo) => ({ kind: "metrics", replyTo }))
+      if (metrics) exportSpeakerMetrics(to, metrics)
+      if (parts.hasGossip) {
+        const counters = await querySpeaker<GossipCounters>(system, (replyTo) => ({ kind: "gossip-counters", replyTo }))
+        exportGossipMetrics(to, counters)
+      }
+      exportRealtimeMetrics(
+        to,
+        Object.entries(parts.stepDowns).map(([thread, counter]) => [[thread], readStepDowns(counter)]),
+      )
+      const writes = api.writeCounts()
+      exportWorkQueueMetrics(to, [
+        ...(metrics ? listSpeakerQueues(metrics) : []),
+        toWorkQueueMetrics("servicel2status", writes.servicel2statuses),
+        toWorkQueueMetrics("servicebgpstatus", writes.servicebgpstatuses),
+        toWorkQueueMetrics("ConfigurationStateController", writes.configurationstates),
+      ])
+    },
+    guards: [requireDebugToken(cluster, context.namespace)],
+    handlers: [
+      async ({ path, query }) =>
+        path === "/debug/status"
+          ? jsonResponse(withTime(await queryStatus(system, parseStatusQuery(query))))
+          : undefined,
+      async ({ path, query }) => {
+        if (path !== "/debug/bgp/routes") return undefined
+        const name = query.get("peer") ?? ""
+        const routes = await querySpeaker<RoutesReport>(system, (replyTo) => ({ kind: "routes", name, replyTo }))
+        return jsonResponse(routes ?? null)
+      },
+      createDrainStatusHandler(queryDrainStatus),
+      ({ path }) =>
+        context.simulation && path === "/debug/probe"
+          ? textResponse("network probes are not available in a simulated lab", 501)
+          : undefined,
+      probeEndpoint.handler,
+      parts.captureHandler,
+    ],
+    socketHandlers: [
+      createDrainHandler({
+        status: queryDrainStatus,
+        drain: (isDrained) => system.send(speaker, { kind: "drain", isDrained }),
+      }),
+    ],
+  }
+}
+
+const parseStatusQuery = (query: URLSearchParams): StatusQuery =>
+  omitUndefined({
+    service: query.get("service") ?? undefined,
+    services: (["none", "announced", "all"] as const).find((choice) => choice === query.get("services")),
+    continue: query.get("continue") ?? undefined,
+  })
+
+const withTime = (status: SpeakerStatus | undefined): SpeakerStatus | null =>
+  status === undefined ? null : { ...status, nowMs: Date.now() }
