@@ -4,6 +4,8 @@ import type { ActorInstance } from "./actor-instance.ts"
 interface Timer {
   readonly message: unknown
   readonly periodMs: number | undefined
+  /** The time beyond which `debounce` does not postpone this timer. */
+  readonly deadlineMs: number | undefined
   dueMs: number
   cancel: CancelFunction
   /** True if this timer has fired, and its message still waits in the actor's mailbox. */
@@ -17,6 +19,8 @@ interface Timer {
 export class NamedTimers {
   readonly #cell: ActorInstance
   readonly #timers = new Map<string, Timer>()
+  /** When each throttle last returned true. */
+  #passedMs: Map<string, number> | undefined
 
   constructor(cell: ActorInstance) {
     this.#cell = cell
@@ -35,6 +39,25 @@ export class NamedTimers {
     this.#start(name, periodMs, periodMs, message)
   }
 
+  throttle(name: string, intervalMs: number, retry: unknown): boolean {
+    this.#passedMs ??= new Map()
+    const waitMs = (this.#passedMs.get(name) ?? -Infinity) + intervalMs - this.#nowMs()
+    if (waitMs > 0) {
+      this.set(name, waitMs, retry)
+      return false
+    }
+    this.cancel(name)
+    this.#passedMs.set(name, this.#nowMs())
+    return true
+  }
+
+  debounce(name: string, delayMs: number, maxMs: number, message: unknown): void {
+    const nowMs = this.#nowMs()
+    const deadlineMs = this.#timers.get(name)?.deadlineMs
+    if (deadlineMs !== undefined && nowMs + delayMs > deadlineMs) return
+    this.#start(name, delayMs, undefined, message, deadlineMs ?? nowMs + maxMs)
+  }
+
   cancel(name: string): void {
     this.#timers.get(name)?.cancel()
     this.#timers.delete(name)
@@ -45,11 +68,11 @@ export class NamedTimers {
     this.#timers.clear()
   }
 
-  #start(name: string, delayMs: number, periodMs: number | undefined, message: unknown): void {
+  #start(name: string, delayMs: number, periodMs: number | undefined, message: unknown, deadlineMs?: number): void {
     this.cancel(name)
     if (this.#cell.isEnding) return
     const dueMs = this.#nowMs() + delayMs
-    const timer: Timer = { message, periodMs, dueMs, cancel: () => {}, isQueued: false }
+    const timer: Timer = { message, periodMs, deadlineMs, dueMs, cancel: () => {}, isQueued: false }
     this.#timers.set(name, timer)
     this.#arm(name, timer)
   }
