@@ -143,6 +143,8 @@ export class ActorInstance extends NactActor implements Runnable {
     this.stopped = true
     this.exit = omitUndefined({ path: this.location || "/", uid: this.uid, reason, error })
     this.context.cancelTimersAndWatches()
+    // A durable value that makes `start` fail must not do so again.
+    this.kernel.topics.retract(this.location, reason === "crash" && before !== "starting")
     this.mailbox.drain((message) => this.kernel.deadLetter(this.ref(), message, "stopped"))
     if (reason === "crash") {
       this.kernel.log.error("actor crashed", { actor: this.location, kind: this.spec.actor.kind, error, stack })

@@ -13,6 +13,7 @@ import { defaultWatchdog, createThreadSpec } from "./thread-host.ts"
 import type { Environment } from "./environment.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { err, ok } from "../common/result.ts"
+import { Topics } from "./topics.ts"
 
 /** A message that could not be delivered. */
 export interface DeadLetter {
@@ -50,6 +51,7 @@ export class ActorRuntime {
   readonly environment: Environment
   readonly log: Log
   readonly queue: RunQueue
+  readonly topics = new Topics()
   readonly tree: NactSystem
   /** The root supervisor, which is the parent of all top-level actors. If it crashes, the actor system stops. */
   readonly guardian: ActorInstance

@@ -85,6 +85,7 @@ export class ChildSupervisor {
     if (child === undefined || (uid !== 0 && uid !== child.cell?.uid)) return
     this.#children.delete(id)
     const { cell } = child
+    this.#owner.kernel.topics.retract(`${this.#owner.location}/${id}`, false)
     if (cell === undefined) return
     this.#leaving.add(cell)
     this.#leavingById.set(id, cell)
