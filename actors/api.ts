@@ -17,7 +17,7 @@ import type { ActorRef } from "../supervision/reference.ts"
 
 /**
  * A message from the Kubernetes watch to its subscriber. It carries full state, not a diff. After every start, the watch sends
- * all objects and then `synced`. The subscriber must then drop any cached Service or Node that `synced` does not list.
+ * all objects and then `synced`. The subscriber must then drop any cached object that `synced` does not list.
  */
 export type ApiMessage =
   | { readonly kind: "service"; readonly key: ServiceKey; readonly service: ParsedService | undefined }
@@ -27,7 +27,13 @@ export type ApiMessage =
   | { readonly kind: "speaker-pods"; readonly pods: readonly ParsedSpeakerPod[] }
   | { readonly kind: "service-reports"; readonly reports: readonly ReceivedServiceReport[] }
   | { readonly kind: "silent-nodes"; readonly reports: readonly ParsedSilentNodeReport[] }
-  | { readonly kind: "synced"; readonly services: ReadonlySet<ServiceKey>; readonly nodes: ReadonlySet<string> }
+  | {
+      readonly kind: "synced"
+      readonly services: ReadonlySet<ServiceKey>
+      /** The Services that have endpoints. */
+      readonly endpoints: ReadonlySet<ServiceKey>
+      readonly nodes: ReadonlySet<string>
+    }
   | { readonly kind: "connection"; readonly connected: boolean; readonly reason: string }
 
 /** The resources to watch, and the actor that receives them. */
@@ -48,6 +54,7 @@ export const apiActor: Actor<ApiConfig, ApiState, never> = {
   kind: "api",
   start({ api, watched, subscriber, supervisor }, context) {
     const services = new Set<ServiceKey>()
+    const backed = new Set<ServiceKey>()
     const nodes = new Set<string>()
     const track = <K>(set: Set<K>, key: K, exists: boolean) => (exists ? set.add(key) : set.delete(key))
     const send = (message: ApiMessage) => context.send(subscriber, message)
@@ -56,7 +63,10 @@ export const apiActor: Actor<ApiConfig, ApiState, never> = {
         track(services, key, service !== undefined)
         send({ kind: "service", key, service })
       },
-      endpoints: (key, endpoints) => send({ kind: "endpoints", key, endpoints }),
+      endpoints(key, endpoints) {
+        track(backed, key, endpoints.endpoints.length > 0)
+        send({ kind: "endpoints", key, endpoints })
+      },
       node(name, node) {
         track(nodes, name, node !== undefined)
         send({ kind: "node", name, node })
@@ -65,7 +75,8 @@ export const apiActor: Actor<ApiConfig, ApiState, never> = {
       speakerPods: (pods) => send({ kind: "speaker-pods", pods }),
       serviceReports: (reports) => send({ kind: "service-reports", reports }),
       silentNodes: (reports) => send({ kind: "silent-nodes", reports }),
-      synced: () => send({ kind: "synced", services: new Set(services), nodes: new Set(nodes) }),
+      synced: () =>
+        send({ kind: "synced", services: new Set(services), endpoints: new Set(backed), nodes: new Set(nodes) }),
       connection: (connected, reason) => send({ kind: "connection", connected, reason }),
       restored() {
         if (supervisor === undefined) return

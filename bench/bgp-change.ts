@@ -2,14 +2,15 @@
 // bench/bgp-change.ts [short | routes changes]`. The default is 10,000 routes and 1,000 changes, and `short` makes 100
 // changes.
 //
-// The message has the whole new set, which is the worst case: a speaker sends only the changed prefixes. The UPDATE has
-// arrived when its last octet reaches a loopback socket in the main thread. There is one change every 20 ms.
+// The message has the changed prefix, as in a speaker. The UPDATE has arrived when its last octet reaches a loopback socket
+// in the main thread. There is one change every 20 ms.
 //
 // It also measures the diff and the encoding alone, without the thread.
 import { setTimeout as sleep } from "node:timers/promises"
-import type { DesiredBgpPeer, RouteGroup } from "../actors/session/messages.ts"
+import type { PeersUpdate, RouteGroup } from "../actors/session/messages.ts"
 import { diffAdjRibOut, buildUpdates, type RibOutContext } from "../protocols/bgp/rib-out.ts"
 import type { Ip } from "../protocols/ip.ts"
+import { createActorRef } from "../supervision/system.ts"
 import { startSpeaker, until } from "../test/support/session/system.ts"
 import { prefixes } from "./bgp/prefixes.ts"
 import { Sink } from "./bgp/sink.ts"
@@ -35,18 +36,19 @@ async function onTheWire(): Promise<{ readonly tookMs: number[]; readonly octets
   const speaker = startSpeaker({ thread: true })
   const tookMs: number[] = []
   const session = { myASN: 64512, peerASN: 64513, address: "127.0.0.1", port, holdSeconds: 90 }
-  const desired = (one: RouteGroup): DesiredBgpPeer => ({ name: "sink", session, routes: [one] })
+  const bgp = createActorRef<PeersUpdate>("/speaker/bgp")
+  const route = { prefix: more, localPref: 0, communities: ["65000:1"], peers: [] }
   try {
-    speaker.want(desired(group(routes)))
+    speaker.want({ name: "sink", session, routes: [group(routes)] })
     await until("all routes", () => speaker.session("sink")?.prefixesSent === count)
     let before = 0
     for (let i = 0; i < changes + warmUp; i++) {
       if (i === warmUp) before = sink.octets
-      const wanted = desired(setAt(i))
+      const entries = new Map([[more, i % 2 === 0 ? [route] : undefined]])
       const startMs = performance.now()
       await new Promise<void>((resolve) => {
         sink.updated = resolve
-        speaker.want(wanted)
+        speaker.system.send(bgp, { kind: "peers-update", update: { isFull: false, entries } })
       })
       if (i >= warmUp) tookMs.push(performance.now() - startMs)
       await sleep(20)

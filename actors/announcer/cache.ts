@@ -7,6 +7,7 @@ import type { ServiceEndpoints, ParsedNode, ParsedService, ServiceKey } from "..
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { ApiMessage } from "../api.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import { isEndpointReady } from "../../decisions/announcement/endpoints.ts"
 import { hasLoadBalancerClass } from "../../decisions/announcement/service.ts"
 import type { Announcement } from "../../decisions/announcement/transition.ts"
 import type { DecisionRequest, AnnouncementOutcome } from "./service.ts"
@@ -23,11 +24,6 @@ export interface AnnouncerCache {
   readonly endpoints: Map<ServiceKey, ServiceEndpoints>
   /** Mutated in place. */
   readonly stabilizing: Map<ServiceKey, StabilizingEndpoints>
-  /**
-   * The Services whose endpoints have been received since the watch last started. The set is used to find cached
-   * endpoints that were deleted while the watch was down.
-   */
-  readonly listedEndpoints: Set<ServiceKey>
   readonly nodes: ReadonlyMap<string, ParsedNode>
   readonly isSynced: boolean
   readonly connection: Omit<ApiMessage & { kind: "connection" }, "kind"> | undefined
@@ -56,7 +52,6 @@ export const createAnnouncerCache = (): AnnouncerCache => ({
   byPrefix: new SecondaryIndex(),
   endpoints: new Map(),
   stabilizing: new Map(),
-  listedEndpoints: new Set(),
   nodes: new Map(),
   isSynced: false,
   connection: undefined,
@@ -67,19 +62,16 @@ export const createAnnouncerCache = (): AnnouncerCache => ({
 export const isManagedService = (service: ParsedService | undefined, loadBalancerClass: string | undefined): boolean =>
   service !== undefined && service.type === "LoadBalancer" && hasLoadBalancerClass(service, loadBalancerClass)
 
-export function storeEndpoints(
-  { endpoints, listedEndpoints }: AnnouncerCache,
-  key: ServiceKey,
-  serviceEndpoints: ServiceEndpoints,
-): void {
-  if (serviceEndpoints.endpoints.length === 0) {
-    endpoints.delete(key)
-    listedEndpoints.delete(key)
-  } else {
-    endpoints.set(key, serviceEndpoints)
-    listedEndpoints.add(key)
-  }
+export function storeEndpoints({ endpoints }: AnnouncerCache, key: ServiceKey, stored: ServiceEndpoints): void {
+  setOrDelete(endpoints, key, stored.endpoints.length === 0 ? undefined : stored)
 }
+
+/** Lists a TCP port of each ready endpoint on the other nodes. */
+export const listRemoteEndpoints = ({ records, endpoints }: AnnouncerCache, ownNode: string) =>
+  [...records.keys()]
+    .flatMap((key) => endpoints.get(key)?.endpoints ?? [])
+    .filter((endpoint) => isEndpointReady(endpoint) && (endpoint.nodeName ?? ownNode) !== ownNode)
+    .flatMap(({ addresses: [address], tcpPorts: [port] = [] }) => (address && port ? [{ address, port }] : []))
 
 /** Returns a copy of the cache with the Node stored, or removed if `node` is undefined. Returns `cache` if nothing changes. */
 export function withNode(cache: AnnouncerCache, name: string, node: ParsedNode | undefined): AnnouncerCache {
@@ -91,9 +83,9 @@ export function withNode(cache: AnnouncerCache, name: string, node: ParsedNode |
 
 /** Removes cached Nodes and endpoints that were missing when the watch listed all objects, and marks the cache as synced. */
 export function pruneDeleted(cache: AnnouncerCache, syncedMessage: ApiMessage & { kind: "synced" }): AnnouncerCache {
-  const { endpoints, stabilizing, listedEndpoints } = cache
+  const { endpoints, stabilizing } = cache
   for (const known of [endpoints, stabilizing])
-    for (const key of known.keys()) if (!listedEndpoints.has(key)) known.delete(key)
+    for (const key of known.keys()) if (!syncedMessage.endpoints.has(key)) known.delete(key)
   const nodes = new Map(cache.nodes.entries().filter(([name]) => syncedMessage.nodes.has(name)))
   return { ...cache, nodes, isSynced: true }
 }

@@ -10,6 +10,7 @@ import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-met
 import type { Announcements } from "./cache.ts"
 import { poolAnnotation } from "../../decisions/allocation/request.ts"
 import { findServicePool } from "../../decisions/announcement/service-pool.ts"
+import { type Ip, parseIp } from "../../protocols/ip.ts"
 
 /** The speaker's active configuration, and the newest custom resources, which may have been rejected. */
 export interface SpeakerConfiguration {
@@ -155,3 +156,9 @@ export function logConfigurationReload(verdict: ReloadResult, { refusedFor }: Sp
       })
   }
 }
+
+/** Returns the BGP peers that this Node's annotations name. The controller must not assign them, and caches no annotations. */
+export const listAnnotatedRouters = (snapshot: ConfigSnapshot | undefined): readonly Ip[] =>
+  (snapshot?.peers ?? []).flatMap(({ from: { peerAddress: source } = {} }) =>
+    source?.kind === "annotation" ? (parseIp(source.value ?? "") ?? []) : [],
+  )

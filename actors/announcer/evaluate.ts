@@ -25,9 +25,9 @@ import type { AnnouncerMessage } from "./wiring.ts"
 
 /** Collects the nodes, speakers and configuration that announcement decisions use. Undefined while one is unknown. */
 function buildView(state: AnnouncerState): ClusterView | undefined {
-  const { config, configuration, cache, members, layer2, drain, spreadPolicy } = state
+  const { config, configuration, cache, members, layer2, drain, health, spreadPolicy } = state
   const { snapshot } = configuration
-  if (snapshot === undefined || !state.health.isKnown) return undefined
+  if (snapshot === undefined || health === undefined || health.phase === "unknown") return undefined
   const { drained, withoutDrainSupport } = findDrainedNodes(drain, members, config.nodeName)
   // True if any node is being drained. Otherwise it does not matter which speakers support `troupe drain`.
   const isRelevant = drained !== undefined || cache.nodes.values().some(hasDrainingTaint)
@@ -44,7 +44,7 @@ function buildView(state: AnnouncerState): ClusterView | undefined {
     nodesWithoutPeer: findNodesWithoutPeer(state),
     interfaces: layer2.report && listNamedInterfaces(snapshot).intersection(new Set(layer2.report.interfaces)),
     masters: findNamedPorts(snapshot, layer2.report?.masters),
-    gateways: state.gateways,
+    gateways: health.gateways,
     loadBalancerClass: config.loadBalancerClass,
     ignoreExcludeLoadBalancer: config.ignoreExcludeLoadBalancer ?? false,
     hasFailoverRanks: isLivenessOn || undefined,

@@ -1,29 +1,40 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { hashInterfaceName, minLastResortVersion, type NodeMeta } from "../../cluster/node-meta.ts"
+import {
+  hashInterfaceName,
+  minLastResortVersion,
+  type NodeMeta,
+  type ReportedLastResort,
+} from "../../cluster/node-meta.ts"
 import type { ConfigSnapshot } from "../../config/snapshot.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { Layer2Report } from "../layer2/messages.ts"
-import type { NodeHealth } from "./health-messages.ts"
+import type { NodeHealth } from "../node-health/messages.ts"
 import type { Layer2TableState } from "./layer2-table.ts"
 import { isLiveMember, type KnownMembers } from "./members.ts"
-import { findHealthProblem } from "./node-health.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
 interface LastResortInput {
   readonly config: AnnouncerConfig
   readonly members: KnownMembers
   readonly layer2: Layer2TableState
-  readonly health: NodeHealth
+  readonly health: NodeHealth | undefined
+  readonly isHeldDown: boolean
 }
 
 type LastResortView = Pick<ClusterView, "lastResort" | "lastResortTaints" | "missingInterfaces" | "ignoresLastResort">
 
+/** Returns why this node reports itself as the last resort. */
+export function findOwnLastResort({ health, isHeldDown }: LastResortInput): ReportedLastResort | undefined {
+  if (health?.phase === "not-ready" || health?.phase === "warming-up") return health.phase
+  return isHeldDown ? "hold-down" : undefined
+}
+
 /** Collects what the speakers report about their own nodes. A dead speaker's report stays, so that it ranks as it did. */
 export function collectLastResort(state: LastResortInput, snapshot: ConfigSnapshot): LastResortView {
-  const { config, members, layer2, health } = state
+  const { config, members, layer2 } = state
   const others = [...members.byName.values()].filter(({ name }) => name !== config.nodeName)
   const own = omitUndefined<Partial<NodeMeta>>({
-    lastResort: findHealthProblem(health),
+    lastResort: findOwnLastResort(state),
     missingInterfaces: layer2.report && listMissingInterfaces(config.nodeName, snapshot, layer2.report),
   })
   const collect = <Value>(read: (meta: Partial<NodeMeta>) => Value | undefined) => {

@@ -77,7 +77,7 @@ const actorPaths = [
   "/speaker/layer2/eth0/watch",
   "/speaker/announcer",
   "/speaker/announcer/default~web-0",
-  "/speaker/api",
+  "/speaker/announcer/api",
   "/speaker/bgp",
 ] as const
 

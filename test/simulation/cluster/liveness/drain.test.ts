@@ -90,7 +90,7 @@ test("a drain by command loses no request and survives actor crashes", async (t)
         `Node "charlie" gave up ${web} on eth0 because the node was drained with \`troupe drain\`. Node "bravo" took over.`,
       ],
     )
-    for (const path of ["/speaker/announcer", "/speaker/layer2", "/speaker/cluster", "/speaker/api"]) {
+    for (const path of ["/speaker/announcer", "/speaker/layer2", "/speaker/cluster", "/speaker/announcer/api"]) {
       t.true(await it.killActor("charlie", path))
       goesTo(t, await requestRepeatedly(it, 4000), "bravo", seed)
       t.true((await it.drainStatus("charlie")).command, path)

@@ -26,7 +26,8 @@ const paths = [
   "/speaker/announcer",
   "/speaker/announcer/default~steady",
   ...names.map((name) => `/speaker/announcer/default~${name}`),
-  "/speaker/api",
+  "/speaker/announcer/api",
+  "/speaker/node-health",
 ]
 
 type Action =

@@ -435,7 +435,8 @@ const paths = [
   "/speaker/announcer",
   "/speaker/announcer/default~web",
   "/speaker/announcer/default~mail",
-  "/speaker/api",
+  "/speaker/announcer/api",
+  "/speaker/node-health",
 ]
 
 for (const path of paths) {
@@ -660,7 +661,7 @@ test("the threads recover their state if they crash after the announcer during a
 
 test("objects deleted during a watch outage are removed at the next sync", async (t) => {
   const speaker = await announcing()
-  await speaker.system.kill("/speaker/api")
+  await speaker.system.kill("/speaker/announcer/api")
   speaker.cluster.endpoints.delete("default/web")
   speaker.cluster.deleteService("default/api")
   await speaker.pass(1000)
