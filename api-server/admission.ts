@@ -82,7 +82,7 @@ export function validateObject(
 ): readonly StatusCause[] {
   const out: StatusCause[] = validateMetadata(kind, object.metadata)
   if (kind.isCustom && kind.schema !== undefined) {
-    const errors = validateAgainstSchema(kind.schema, omit(object, "metadata"), "")
+    const errors = validateAgainstSchema(kind.schema, omit(object, "metadata"))
     out.push(...(errors.length > 0 ? errors : checkCelRules(kind.schema, object, old, "")))
     if (errors.length > 0 && hasCelRules(kind.schema)) {
       const text =

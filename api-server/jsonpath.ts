@@ -1,4 +1,4 @@
-import { addToCache } from "../kubernetes/schema/cache.ts"
+import { addToCache } from "../common/cache.ts"
 import { getField, isJsonObject } from "../kubernetes/schema/json.ts"
 
 type Step =

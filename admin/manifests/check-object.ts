@@ -46,7 +46,7 @@ export function checkObject(object: JsonObject): ObjectCheck {
   const schema = version.schema.openAPIV3Schema as OpenApiSchema
   const unknown: string[] = []
   pruneUnknownFields(schema, body, "", unknown)
-  const invalid = validateAgainstSchema(schema, body, "")
+  const invalid = validateAgainstSchema(schema, body)
   const broken = invalid.length > 0 ? invalid : checkCelRules(schema, body, undefined, "")
   const deprecation = version.deprecationWarning
   return {

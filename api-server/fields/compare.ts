@@ -1,5 +1,6 @@
 import { isJsonEqual, getField, isJsonObject } from "../../kubernetes/schema/json.ts"
-import { type OpenApiSchema, getFieldSchema } from "../../kubernetes/schema/openapi.ts"
+import type { OpenApiSchema } from "../../kubernetes/schema/openapi.ts"
+import { getFieldSchema } from "../../config/resources/violations.ts"
 import { toItemPathElement, getMergeShape, toValuePathElement } from "../schema/shape.ts"
 import { FieldSet } from "./set.ts"
 

@@ -1,5 +1,6 @@
 import { getField, isJsonObject, type JsonObject, setField } from "../../kubernetes/schema/json.ts"
-import { type OpenApiSchema, getFieldSchema } from "../../kubernetes/schema/openapi.ts"
+import type { OpenApiSchema } from "../../kubernetes/schema/openapi.ts"
+import { getFieldSchema } from "../../config/resources/violations.ts"
 import { cloneJson } from "../object.ts"
 import { toItemPathElement, getMergeShape, toValuePathElement } from "../schema/shape.ts"
 import type { FieldSet } from "./set.ts"

@@ -7,7 +7,8 @@ import {
   type JsonObject,
   setField,
 } from "../../kubernetes/schema/json.ts"
-import { type OpenApiSchema, getFieldSchema } from "../../kubernetes/schema/openapi.ts"
+import type { OpenApiSchema } from "../../kubernetes/schema/openapi.ts"
+import { getFieldSchema } from "../../config/resources/violations.ts"
 import { cloneJson } from "../object.ts"
 import { badRequestError } from "../status.ts"
 

@@ -1,6 +1,6 @@
 import { getField, isJsonObject } from "../../kubernetes/schema/json.ts"
-import { type OpenApiSchema, getFieldSchema } from "../../kubernetes/schema/openapi.ts"
-import { matchesSchemaType } from "../../kubernetes/schema/validate.ts"
+import type { OpenApiSchema } from "../../kubernetes/schema/openapi.ts"
+import { getFieldSchema, matchesSchemaType } from "../../config/resources/violations.ts"
 
 /**
  * Returns Go's JSON decoding error for the first field with a wrong type, or undefined. For built-in kinds, kube-apiserver

@@ -1,5 +1,6 @@
 import { getField, isJsonObject, type JsonObject, setField } from "../../kubernetes/schema/json.ts"
-import { getFieldSchema, type OpenApiSchema } from "../../kubernetes/schema/openapi.ts"
+import type { OpenApiSchema } from "../../kubernetes/schema/openapi.ts"
+import { getFieldSchema } from "../../config/resources/violations.ts"
 
 /** Applies defaults in place. A null in a non-nullable field is replaced by the default, if there is one. */
 export function applySchemaDefaults(schema: OpenApiSchema | undefined, value: unknown): void {

@@ -1,6 +1,7 @@
 import { stringifyExactJson } from "../../common/exact-json.ts"
 import { getField, isJsonObject, type JsonObject } from "../../kubernetes/schema/json.ts"
-import { getFieldSchema, type OpenApiSchema } from "../../kubernetes/schema/openapi.ts"
+import type { OpenApiSchema } from "../../kubernetes/schema/openapi.ts"
+import { getFieldSchema } from "../../config/resources/violations.ts"
 
 export type MergeShape = "map" | "set" | "keyed-list" | "atomic"
 

@@ -1,4 +1,5 @@
-import { Compile } from "typebox/schema"
+import { describeViolation } from "../../config/resources/check.ts"
+import { findViolations } from "../../config/resources/violations.ts"
 import schema from "../../deploy/chart/values.schema.json" with { type: "json" }
 import { isObject, type JsonObject, getObjectAt, asString } from "../../common/json.ts"
 import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
@@ -49,13 +50,8 @@ export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFindin
   }
   for (const key of findUnknownKeys(values, schema))
     yield reportIgnored(key, "This Helm value has no effect, because Troupe's chart does not define it.")
-  const [, errors] = Compile(schema as object).Errors(values)
-  for (const { instancePath, message } of errors)
-    yield createMigrationFinding(
-      "first",
-      `value ${instancePath.slice(1).replaceAll("/", ".")}`,
-      `This Helm value ${message}.`,
-    )
+  for (const violation of findViolations(schema, values, ""))
+    yield createMigrationFinding("first", `value ${violation.path}`, `This Helm value ${describeViolation(violation)}.`)
 }
 
 /** Returns true if a Helm value is present and is not an empty string, list or map. */

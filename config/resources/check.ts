@@ -1,5 +1,7 @@
+import { isObject } from "../../common/json.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { TypedSchema } from "./schema.ts"
+import { findViolations, getFieldSchema, listTypes, type Schema, type Violation } from "./violations.ts"
 
 /** A field that violates its schema. */
 export interface SchemaViolation {
@@ -29,78 +31,54 @@ function read<Value>(
   path: string,
   shouldCheckLimits: boolean,
 ): Result<Value, readonly SchemaViolation[]> {
-  const problems: SchemaViolation[] = []
-  const found = visit(schema, value, path, shouldCheckLimits, problems)
-  return problems.length > 0 ? err(problems) : ok(found as Value)
+  const normalized = normalize(schema, value)
+  const problems = findViolations(schema, normalized, path)
+    .filter(({ rule }) => shouldCheckLimits || rule === "type" || rule === "required")
+    .take(maxProblems)
+    .map((violation) => ({ path: violation.path, message: `${violation.path} ${describeViolation(violation)}` }))
+    .toArray()
+  return problems.length > 0 ? err(problems) : ok(normalized as Value)
 }
 
-/** Validates a value and its children against a schema, and returns the value without null fields. */
-function visit(
-  schema: TypedSchema,
-  found: unknown,
-  path: string,
-  shouldCheckLimits: boolean,
-  problems: SchemaViolation[],
-): unknown {
-  if (problems.length >= maxProblems) return undefined
+/** Returns the value without null fields. It goes no deeper than the schema. */
+function normalize(schema: Schema | undefined, value: unknown): unknown {
+  if (schema === undefined) return value
   // Webhooks parse large integers as BigInt. No field of a spec needs that precision.
-  const value = typeof found === "bigint" ? Number(found) : found
-  const { matches, description } = types[schema.type]
-  if (!matches(value)) {
-    problems.push({ path, message: `${path} must be ${description}` })
-    return undefined
-  }
-  if (shouldCheckLimits) for (const message of findViolatedLimits(schema, value, path)) problems.push({ path, message })
-  const { items, additionalProperties, properties = {}, required = [] } = schema
-  if (Array.isArray(value))
-    return items === undefined
-      ? value
-      : value.map((item, index) => visit(items, item, `${path}[${index}]`, shouldCheckLimits, problems))
-  if (typeof value !== "object") return value
-  const fields = new Map(Object.entries(value as object).filter(([, field]) => field !== null && field !== undefined))
-  for (const name of required)
-    if (!fields.has(name)) problems.push({ path: `${path}.${name}`, message: `${path}.${name} is required` })
-  for (const [name, field] of fields) {
-    const fieldSchema = Object.hasOwn(properties, name) ? properties[name] : additionalProperties
-    if (fieldSchema !== undefined)
-      fields.set(name, visit(fieldSchema, field, `${path}.${name}`, shouldCheckLimits, problems))
-  }
-  return Object.fromEntries(fields)
+  if (typeof value === "bigint") return Number(value)
+  if (Array.isArray(value)) return value.map((item) => normalize(schema.items, item))
+  if (!isObject(value)) return value
+  const fields = Object.entries(value).filter(([, field]) => field !== null && field !== undefined)
+  return Object.fromEntries(fields.map(([name, field]) => [name, normalize(getFieldSchema(schema, name), field)]))
 }
 
-const types: Readonly<Record<TypedSchema["type"], { matches: (value: unknown) => boolean; description: string }>> = {
-  string: { matches: (value) => typeof value === "string", description: "a string" },
-  integer: { matches: Number.isInteger, description: "a whole number" },
-  boolean: { matches: (value) => typeof value === "boolean", description: "true or false" },
-  array: { matches: Array.isArray, description: "a list" },
-  object: {
-    matches: (value) => typeof value === "object" && value !== null && !Array.isArray(value),
-    description: "an object",
-  },
+const typeNames: Readonly<Record<string, string>> = {
+  string: "a string",
+  integer: "a whole number",
+  boolean: "true or false",
+  array: "a list",
+  object: "an object",
 }
 
-/**
- * Returns an error message for each schema constraint, such as a maximum length, that a value violates. The value must already
- * have the right type.
- */
-function* findViolatedLimits(schema: TypedSchema, value: unknown, fieldPath: string): Iterable<string> {
-  const { minLength = 0, maxLength = Infinity, minItems = 0, maxItems = Infinity, pattern, format } = schema
-  const {
-    minimum = format === "int32" ? -(2 ** 31) : -Infinity,
-    maximum = format === "int32" ? 2 ** 31 - 1 : Infinity,
-  } = schema
-  if (typeof value === "number") {
-    if (value < minimum) yield `${fieldPath} must be at least ${minimum}`
-    if (value > maximum) yield `${fieldPath} must be at most ${maximum}`
-  } else if (typeof value === "string") {
-    const { length } = Array.from(value)
-    if (length < minLength) yield `${fieldPath} must have at least ${minLength} characters`
-    if (length > maxLength) yield `${fieldPath} must have at most ${maxLength} characters`
-    if (pattern !== undefined && !new RegExp(pattern, "u").test(value)) yield `${fieldPath} must match ${pattern}`
-    if (format === "date-time" && Number.isNaN(Date.parse(value))) yield `${fieldPath} must be a time (RFC 3339)`
-    if (schema.enum?.includes(value) === false) yield `${fieldPath} must be ${schema.enum.join(" or ")}`
-  } else if (Array.isArray(value)) {
-    if (value.length < minItems) yield `${fieldPath} must have at least ${minItems} items`
-    if (value.length > maxItems) yield `${fieldPath} must have at most ${maxItems} items`
+/** Returns the rule as the end of a sentence about the field, such as `must be a string`. */
+export function describeViolation({ rule, schema, value }: Violation): string {
+  const types = listTypes(schema).map((type) => typeNames[type] ?? type)
+  const choices = schema.enum?.map((choice) => (choice === "" ? '""' : String(choice)))
+  const texts: Partial<Record<typeof rule, string>> = {
+    type: `must be ${types.join(" or ")}`,
+    enum: `must be ${choices?.join(" or ")}`,
+    required: "is required",
+    additionalProperties: "is unknown",
+    minimum: `must be at least ${schema.minimum}`,
+    maximum: `must be at most ${schema.maximum}`,
+    int32: typeof value === "number" && value < 0 ? "must be at least -2147483648" : "must be at most 2147483647",
+    minLength: `must have at least ${schema.minLength} characters`,
+    maxLength: `must have at most ${schema.maxLength} characters`,
+    pattern: `must match ${schema.pattern}`,
+    // Troupe's schemas give strings no other format.
+    format: "must be a time (RFC 3339)",
+    minItems: `must have at least ${schema.minItems} items`,
+    maxItems: `must have at most ${schema.maxItems} items`,
+    maxProperties: `must have at most ${schema.maxProperties} fields`,
   }
+  return texts[rule] ?? `violates ${rule}`
 }

@@ -16,8 +16,8 @@ interface Series {
 /** Returns the metrics from `collect` and those of the process, in Prometheus' text format. */
 export async function scrape(collect: (exporter: MetricsExporter) => Promise<void> | void): Promise<string> {
   const registry = new Registry()
-  // The values are known already. prom-client's Gauge and Counter would validate and hash each one again, which took most of a
-  // large scrape, and its Histogram accepts only single observations.
+  // The values are known already. prom-client's Gauge and Counter would validate and hash each one again, which costs time and
+  // memory (docs/dependencies.md). Its Histogram accepts only single observations.
   const register = (type: string, name: string, help: string, values: readonly Series[]) =>
     registry.registerMetric({ name, get: () => ({ name, help, type, values }) } as unknown as Metric)
   const exporter: MetricsExporter = {

@@ -1,10 +1,11 @@
 import { isIP } from "node:net"
 import { Environment, type ParseResult } from "@marcbachmann/cel-js"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { addToCache } from "./cache.ts"
+import { addToCache } from "../../common/cache.ts"
 import type { StatusCause } from "./causes.ts"
 import { getField, isJsonObject } from "./json.ts"
-import { type OpenApiSchema, type ValidationRule, getFieldSchema } from "./openapi.ts"
+import type { OpenApiSchema, ValidationRule } from "./openapi.ts"
+import { getFieldSchema } from "../../config/resources/violations.ts"
 
 const MAX_CAUSES = 100
 

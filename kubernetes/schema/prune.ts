@@ -1,5 +1,6 @@
 import { isJsonObject, type JsonObject, setField } from "./json.ts"
-import { type OpenApiSchema, getFieldSchema } from "./openapi.ts"
+import type { OpenApiSchema } from "./openapi.ts"
+import { getFieldSchema } from "../../config/resources/violations.ts"
 
 /** Returns the value without the fields that its schema does not declare, and adds their paths to `unknown`. */
 export function pruneUnknownFields(

@@ -94,6 +94,24 @@ test("Helm values that Troupe's chart ignores, rejects or does not know are repo
   t.true(check(...installedMetalLB({ values: { speaker: { logLevel: "debug" } } })).ready)
 })
 
+test("a Helm value that the chart's schema rejects is reported with its rule", (t) => {
+  const values = {
+    speaker: { enabled: "yes", logLevel: null, tolerations: {} },
+    controller: { image: { pullPolicy: "Often" } },
+    ipAddressPools: [{ name: "a", address: [] }],
+  }
+  const blockers = check(...installedMetalLB({ values })).findings.filter(({ impact }) => impact === "first")
+  t.deepEqual(
+    blockers.map(({ subject, text }) => `${subject}: ${text}`),
+    [
+      "value speaker.enabled: This Helm value must be true or false or null.",
+      'value controller.image.pullPolicy: This Helm value must be Always or IfNotPresent or Never or "" or null.',
+      "value ipAddressPools[0].spec: This Helm value is required.",
+      "value ipAddressPools[0].address: This Helm value is unknown.",
+    ],
+  )
+})
+
 test("a separately installed frr-k8s stays, with its sessions", (t) => {
   const values = { frrk8s: { enabled: true, external: true, namespace: "frr-k8s-system" } }
   const found = check(...installedMetalLB({ values, bgp: "frr-k8s" }), frrConfiguration("mine"))

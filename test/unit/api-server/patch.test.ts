@@ -74,7 +74,11 @@ const operations: readonly (readonly [name: string, target: unknown, patch: unkn
     ],
     { "/": 1, "~1": 10 },
   ],
-  ["__proto__", {}, [{ op: "add", path: "/__proto__", value: { x: 1 } }], JSON.parse('{"__proto__":{"x":1}}')],
+  // These follow kube-apiserver.
+  ["replace a missing member", {}, [{ op: "replace", path: "/a", value: 1 }], { a: 1 }],
+  ["a missing member equals null", {}, [{ op: "test", path: "/a", value: null }], {}],
+  ["an index with a leading zero", [1], [{ op: "add", path: "/00", value: 0 }], [0, 1]],
+  ["copy a large integer", [2n ** 60n], [{ op: "copy", from: "/0", path: "/-" }], [2n ** 60n, 2n ** 60n]],
 ]
 for (const [name, target, patch, result] of operations) {
   test(`JSON patch: ${name}`, (t) => {
@@ -88,7 +92,9 @@ for (const [name, patch] of [
   ["a test that fails", { op: "test", path: "/a", value: 2 }],
   ["a missing target", { op: "remove", path: "/b" }],
   ["an index past the end", { op: "add", path: "/l/2", value: 0 }],
-  ["an index with a leading zero", { op: "add", path: "/l/00", value: 0 }],
+  ["a replacement past the end", { op: "replace", path: "/l/1", value: 0 }],
+  ["a move past the end", { op: "move", from: "/a", path: "/l/2" }],
+  ["a change of the prototype", { op: "add", path: "/__proto__/x", value: 1 }],
   ["an unknown operation", { op: "increase", path: "/a" }],
   ["a path without a slash", { op: "add", path: "a", value: 0 }],
 ] as const) {
