@@ -15,7 +15,7 @@ import { spawn } from "node:child_process"
 import { loadavg } from "node:os"
 import { setTimeout as sleep } from "node:timers/promises"
 import type { BfdSessionId, BfdSessionReport } from "../actors/bfd/messages.ts"
-import { until } from "../test/support/io/namespaces.ts"
+import { until } from "../test/support/until.ts"
 import { address, type Bird, Network } from "../test/support/bfd/network.ts"
 import { birdRouter, unmet } from "../test/support/prerequisites.ts"
 import { describeMachine, median, percentile, printTable } from "./bgp/statistics.ts"
@@ -59,7 +59,7 @@ const count = ({ net }: Side, kind: string): number =>
 function block(one: Side, ms: number): () => Promise<unknown> {
   const before = count(one, "unblocked")
   one.net.send({ kind: "block", ms })
-  return () => until(() => count(one, "unblocked") > before, ms + 60_000)
+  return () => until(() => count(one, "unblocked") > before, "the thread runs again", ms + 60_000)
 }
 
 /** Waits for two more received packets. Counters are reported once a second. */

@@ -4,7 +4,8 @@ import { execFileSync } from "node:child_process"
 import { readFileSync } from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
 import type { BfdReport, DesiredBfdSession } from "../actors/bfd/messages.ts"
-import { type Program, until, Wire } from "../test/support/io/namespaces.ts"
+import { type Program, Wire } from "../test/support/io/namespaces.ts"
+import { until } from "../test/support/until.ts"
 import { namespaces, unmet } from "../test/support/prerequisites.ts"
 import { parseNumbers } from "./support/arguments.ts"
 
@@ -53,15 +54,12 @@ try {
   b.send({ kind: "sessions", sessions: wanted("b", "a") })
   const ready = ({ state, transmitIntervalMs }: BfdReport["sessions"][number]) =>
     state === "up" && transmitIntervalMs === intervalMs
-  const allUp = await until(
-    () =>
-      [a, b].every((each) => {
-        const sessions = reportOf(each)?.sessions
-        return sessions?.length === count && sessions.every(ready)
-      }),
-    60_000,
+  await until(() =>
+    [a, b].every((each) => {
+      const sessions = reportOf(each)?.sessions
+      return sessions?.length === count && sessions.every(ready)
+    }),
   )
-  if (allUp === undefined) throw new Error("not all sessions come up")
   await sleep(2_000)
   const before = {
     out: sum(a, "controlPacketOutput"),

@@ -23,7 +23,8 @@ import { namespace, nodeName, startFrrK8s } from "../test/support/frr/frr-k8s/st
 import { frrAndRouter, routesAt, type Site } from "../test/support/frr/network.ts"
 import { kubeconfig, memoryLog } from "../test/support/kubernetes/client/fake-api.ts"
 import { frrSidecar, unmet } from "../test/support/prerequisites.ts"
-import { startSpeaker, until } from "../test/support/session/system.ts"
+import { startSpeaker } from "../test/support/session/system.ts"
+import { until } from "../test/support/until.ts"
 import { prefixes } from "./bgp/prefixes.ts"
 import { routerPeer } from "./bgp/router-peer.ts"
 import { describeMachine, printTable, formatMedianAndRange } from "./bgp/statistics.ts"
@@ -89,18 +90,18 @@ async function measure(site: Site, { name, want, stop }: Backend): Promise<reado
   }
   const beganMs = performance.now()
   want(routerPeer(others))
-  await until(`${name}: the first routes`, () => routesAt(site).length === others.length, 300_000)
+  await until(() => routesAt(site).length === others.length, `${name}: the first routes`, 300_000)
   const firstMs = performance.now() - beganMs
   for (let round = 0; round < rounds; round++) {
     await sleep(500)
     let fromMs = performance.now()
     want(routerPeer(all))
-    await until("one more", () => has(one), 120_000)
+    await until(() => has(one), "one more", 120_000)
     addedMs.push(performance.now() - fromMs)
     await sleep(500)
     fromMs = performance.now()
     want(routerPeer(others))
-    await until("and gone", () => !has(one), 120_000)
+    await until(() => !has(one), "and gone", 120_000)
     removedMs.push(performance.now() - fromMs)
   }
   await stop()

@@ -11,7 +11,8 @@ import type { PeersUpdate, RouteGroup } from "../actors/session/messages.ts"
 import { diffAdjRibOut, buildUpdates, type RibOutContext } from "../protocols/bgp/rib-out.ts"
 import type { Ip } from "../protocols/ip.ts"
 import { createActorRef } from "../supervision/system.ts"
-import { startSpeaker, until } from "../test/support/session/system.ts"
+import { startSpeaker } from "../test/support/session/system.ts"
+import { until } from "../test/support/until.ts"
 import { prefixes } from "./bgp/prefixes.ts"
 import { Sink } from "./bgp/sink.ts"
 import { describeMachine, median, percentile, printTable } from "./bgp/statistics.ts"
@@ -40,7 +41,7 @@ async function onTheWire(): Promise<{ readonly tookMs: number[]; readonly octets
   const route = { prefix: more, localPref: 0, communities: ["65000:1"], peers: [] }
   try {
     speaker.want({ name: "sink", session, routes: [group(routes)] })
-    await until("all routes", () => speaker.session("sink")?.prefixesSent === count)
+    await until(() => speaker.session("sink")?.prefixesSent === count, "all routes")
     let before = 0
     for (let i = 0; i < changes + warmUp; i++) {
       if (i === warmUp) before = sink.octets

@@ -9,7 +9,7 @@ import { createInterface } from "node:readline"
 import type { Readable, Writable } from "node:stream"
 import { setTimeout as sleep } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
-import { until } from "../test/support/session/system.ts"
+import { until } from "../test/support/until.ts"
 import type { MessageGaps } from "./bgp/many-peers.ts"
 import type { ManyCommand, ManyReport } from "./bgp/many-speaker.ts"
 import { readProcessUsage } from "./bgp/process.ts"
@@ -41,7 +41,7 @@ class Program {
   async query(): Promise<unknown> {
     const before = this.lines
     this.send({})
-    await until("an answer", () => this.lines > before)
+    await until(() => this.lines > before, "an answer")
     return this.last
   }
 }
@@ -54,15 +54,14 @@ const memory = (): number => readProcessUsage(speaker.child.pid ?? 0).residentMi
 const gaps = async (): Promise<readonly number[]> => ((await peers.query()) as MessageGaps).gapsMs
 
 try {
-  await until("the peers to listen", () => peers.lines > 0)
+  await until(() => peers.lines > 0, "the peers to listen")
   const { addresses, port } = peers.last as { readonly addresses: readonly string[]; readonly port: number }
   const want = (max: number, each: number): void =>
     speaker.send({ kind: "peers", addresses: addresses.slice(0, max), port, routes: each } satisfies ManyCommand)
-  const all = (max: number, each: number): Promise<void> =>
+  const all = (max: number, each: number): Promise<unknown> =>
     until(
-      `${max} peers that have ${each} routes`,
       () => report().routes === each && report().established === max && report().complete === max,
-      60_000,
+      `${max} peers that have ${each} routes`,
     )
 
   want(1, 0)

@@ -24,7 +24,7 @@ import path from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import { birdRouter, unmet } from "../test/support/prerequisites.ts"
 import { addLink, Bird, cleanUp, type Link } from "../test/support/session/routers.ts"
-import { until } from "../test/support/session/system.ts"
+import { until } from "../test/support/until.ts"
 import { BirdControl } from "../test/support/session/bird-control.ts"
 import { readProcessUsage } from "./bgp/process.ts"
 import { asns, birdSender, gobgpSender, type RouteSender, troupeSender } from "./bgp/senders.ts"
@@ -101,8 +101,8 @@ async function round(one: Line, count: number, into: Measured | undefined): Prom
   }
   sender.disconnect()
   await until(
-    "the session to end",
     async () => !/Established/.test(await one.control.query("show protocols all speaker")),
+    "the session to end",
   )
 }
 

@@ -15,7 +15,7 @@ import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
 import { loadApiClient } from "../kubernetes/client/connection/load.ts"
 import { frrK8sDefinitions } from "../test/support/frr/kinds.ts"
 import { kubeconfig, memoryLog } from "../test/support/kubernetes/client/fake-api.ts"
-import { until } from "../test/support/session/system.ts"
+import { until } from "../test/support/until.ts"
 import { prefixes } from "./bgp/prefixes.ts"
 import { routerPeer } from "./bgp/router-peer.ts"
 import { describeMachine, printTable } from "./bgp/statistics.ts"
@@ -43,14 +43,14 @@ async function measure(arriveSeconds: number): Promise<readonly string[]> {
     host.desire(buildFrrConfiguration([routerPeer(all.slice(0, known))]).configuration)
   }
   const lastMs = performance.now()
-  await until("the last Service is in the object", () => object().includes(all.at(-1) ?? ""))
+  await until(() => object().includes(all.at(-1) ?? ""), "the last Service is in the object")
   const afterMs = performance.now() - lastMs
   const writes = () =>
     cluster.value
       .counters()
       .filter(({ resource, verb }) => resource === "frrconfigurations" && (verb === "create" || verb === "update"))
       .reduce((sum, { count }) => sum + count, 0)
-  await until("the last write is answered", () => writes() > 0)
+  await until(() => writes() > 0, "the last write is answered")
   const kib = object().length / 1024
   await api.stop()
   await cluster.value.close()

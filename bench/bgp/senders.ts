@@ -5,7 +5,8 @@ import { createInterface } from "node:readline"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
 import type { Link } from "../../test/support/session/routers.ts"
-import { startSpeaker, until } from "../../test/support/session/system.ts"
+import { startSpeaker } from "../../test/support/session/system.ts"
+import { until } from "../../test/support/until.ts"
 import { BirdControl } from "../../test/support/session/bird-control.ts"
 import { prefixes } from "./prefixes.ts"
 import type { SenderCommand, SenderReport } from "./troupe-sender.ts"
@@ -47,7 +48,7 @@ export function troupeSender(link: Link): RouteSender {
     pid: child.pid ?? 0,
     async prepare(routes) {
       count = routes
-      await until("Troupe is idle", () => report.state === "idle")
+      await until(() => report.state === "idle", "Troupe is idle")
     },
     connect: () => send({ peer, routes: count }),
     withdraw: () => send({ peer, routes: 0 }),
@@ -116,7 +117,7 @@ export function gobgpSender(link: Link, feedFrom: string, directory: string): Ro
     pid: child.pid ?? 0,
     async prepare(routes) {
       feed(routes)
-      await until("GoBGP has the routes", () => knows(routes), 120_000)
+      await until(() => knows(routes), "GoBGP has the routes", 120_000)
     },
     connect: () => void query("neighbor", link.theirs, "enable"),
     withdraw: () => feeder.want(),
@@ -160,10 +161,10 @@ protocol bgp receiver {
     stdio: "ignore",
   })
   let control: BirdControl | undefined
-  await until("BIRD answers", async () => {
+  await until(async () => {
     control = await BirdControl.open(at("bird.ctl")).catch(() => undefined)
     return control !== undefined
-  })
+  }, "BIRD answers")
   const send = (command: string): void => void control?.query(command)
   return {
     name: "BIRD",
@@ -172,7 +173,7 @@ protocol bgp receiver {
       configure(routes)
       await control?.query("configure")
       await control?.query("enable services")
-      await until("BIRD has the routes", async () => (await control?.routes()) === routes, 120_000)
+      await until(async () => (await control?.routes()) === routes, "BIRD has the routes", 120_000)
     },
     connect: () => send("enable receiver"),
     withdraw: () => send("disable services"),

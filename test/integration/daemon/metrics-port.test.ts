@@ -11,7 +11,8 @@ import { textResponse } from "../../../daemon/http/serve.ts"
 import { issueSelfSigned } from "../../../kubernetes/certificates/issue.ts"
 import { createAccessCheck } from "../../../kubernetes/client/connection/access.ts"
 import { systemTime } from "../../../kubernetes/client/connection/time.ts"
-import { connectTo, memoryLog, until } from "../../support/kubernetes/client/fake-api.ts"
+import { connectTo, memoryLog } from "../../support/kubernetes/client/fake-api.ts"
+import { until } from "../../support/until.ts"
 import { requires } from "../../support/requires.ts"
 
 const test = requires("curl")

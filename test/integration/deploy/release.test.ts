@@ -11,7 +11,7 @@ import { addresses, namespace, pool, service, stage } from "../../support/contro
 import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
-import { until } from "../../support/supervision/harness.ts"
+import { until } from "../../support/until.ts"
 
 const project = fileURLToPath(new URL("../../..", import.meta.url)).replace(/\/$/, "")
 const { version } = readPackageJson(project)
@@ -103,7 +103,7 @@ requires(linux)("the bundled controller assigns an address, and its log names th
   const controller = spawn(process.execPath, [path.join(root, "app/main.mjs"), "controller", ...flags])
   t.teardown(() => controller.kill("SIGKILL"))
   const log = readText(controller.stdout)
-  await until(() => addresses(api).get("a") === "10.0.0.0", 60_000)
+  await until(() => addresses(api).get("a") === "10.0.0.0")
   controller.kill()
 
   const lines = (await log).trim().split("\n")

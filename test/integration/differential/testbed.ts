@@ -8,7 +8,7 @@ import { promisify } from "node:util"
 import { defineFrrReloader } from "../../../lab/frr.ts"
 import { buildTroupeCommand } from "../../../lab/processes.ts"
 import { installNamespace } from "../../support/cli/small-cluster.ts"
-import { until } from "../../support/session/system.ts"
+import { until } from "../../support/until.ts"
 import { generateCases, type PeerCase, routerAsnFor, routerPort } from "./generate.ts"
 import { routerConfiguration } from "./router.ts"
 
@@ -145,12 +145,10 @@ export class Testbed {
     return started
   }
 
-  #waitForFile(file: string): Promise<void> {
+  #waitForFile(file: string): Promise<unknown> {
     return until(
-      file,
       () => fs.existsSync(`${this.#directory}/${file}`),
-      60_000,
-      () => this.log,
+      () => `${file}: ${this.log}`,
     )
   }
 

@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process"
 import { writeFileSync } from "node:fs"
 import path from "node:path"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import { until } from "../../support/session/system.ts"
+import { until } from "../../support/until.ts"
 import { linkLocals, type Site, start } from "./network.ts"
 import type { Neighbor, Router, SeenRoute } from "./router.ts"
 
@@ -20,7 +20,7 @@ export function birdRouter(site: Site): Router {
     async start(neighbors) {
       writeFileSync(at("bird.conf"), configuration(site, neighbors))
       child = start(site, "bird", ["-f", "-c", at("bird.conf"), "-s", at("ctl"), "-P", at("pid")])
-      await until("BIRD answers", () => query("show", "status").includes("up and running"))
+      await until(() => query("show", "status").includes("up and running"), "BIRD answers")
     },
     route: (prefix) => routeIn(query("show", "route", "all", prefix), prefix),
     count(family) {
@@ -34,7 +34,7 @@ export function birdRouter(site: Site): Router {
     signal: (signal) => void child?.kill(signal),
     async stop() {
       child?.kill("SIGTERM")
-      await until("BIRD is gone", () => child?.exitCode !== null || child.signalCode !== null)
+      await until(() => child?.exitCode !== null || child.signalCode !== null, "BIRD is gone")
     },
   }
 }

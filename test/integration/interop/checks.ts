@@ -9,10 +9,10 @@ import type { Session } from "./testbed.ts"
 export type Outcome = { readonly works: true } | { readonly lacks: string }
 export const works: Outcome = { works: true }
 
-export const established = (session: Session): Promise<void> =>
+export const established = (session: Session): Promise<unknown> =>
   session.until("established", () => session.report()?.state === "established")
 
-export const agreed = (session: Session, so: (agreed: NegotiatedReport) => boolean): Promise<void> =>
+export const agreed = (session: Session, so: (agreed: NegotiatedReport) => boolean): Promise<unknown> =>
   session.until("agreed", () => {
     const { negotiated: agreed } = session.report() ?? {}
     return agreed !== undefined && so(agreed)

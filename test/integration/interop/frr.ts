@@ -2,7 +2,7 @@ import { type ChildProcess, execFileSync, spawnSync } from "node:child_process"
 import { existsSync, writeFileSync } from "node:fs"
 import path from "node:path"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import { until } from "../../support/session/system.ts"
+import { until } from "../../support/until.ts"
 import { type Site, start } from "./network.ts"
 import type { Neighbor, Router, SeenRoute } from "./router.ts"
 
@@ -54,11 +54,11 @@ export function frrRouter(site: Site): Router {
       }
       // zebra reports interfaces to the other daemons, and installs routes in the kernel.
       daemon("zebra")
-      await until("zebra answers", () => existsSync(at("zserv")))
+      await until(() => existsSync(at("zserv")), "zebra answers")
       daemon("bfdd", "--bfdctl", at("bfdd.sock"))
-      await until("bfdd answers", () => query("show bfd peers").includes("BFD Peers"))
+      await until(() => query("show bfd peers").includes("BFD Peers"), "bfdd answers")
       bgpd = daemon("bgpd")
-      await until("FRR answers", () => query("show bgp summary").includes("router identifier"))
+      await until(() => query("show bgp summary").includes("router identifier"), "FRR answers")
     },
     route: (prefix) => routeIn(json(`show bgp ${familyIn(prefix)} unicast ${prefix}`) as ShownRoute | undefined),
     count: (family) =>
@@ -79,7 +79,7 @@ export function frrRouter(site: Site): Router {
     signal: (signal) => void bgpd?.kill(signal),
     async stop() {
       for (const child of children) child.kill("SIGTERM")
-      await until("FRR is gone", () => children.every((one) => one.exitCode !== null || one.signalCode !== null))
+      await until(() => children.every((one) => one.exitCode !== null || one.signalCode !== null), "FRR is gone")
     },
   }
 }

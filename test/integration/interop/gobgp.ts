@@ -2,7 +2,7 @@ import type { ChildProcess } from "node:child_process"
 import { writeFileSync } from "node:fs"
 import path from "node:path"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import { until } from "../../support/session/system.ts"
+import { until } from "../../support/until.ts"
 import { inside, type Site, start } from "./network.ts"
 import type { Neighbor, Router, SeenRoute, Variant } from "./router.ts"
 
@@ -36,7 +36,7 @@ export function gobgpRouter(site: Site): Router {
       writeFileSync(file, configuration(site, neighbors))
       isWanted = true
       run()
-      await until("GoBGP answers", () => query("global").includes("AS:"))
+      await until(() => query("global").includes("AS:"), "GoBGP answers")
     },
     route: (prefix) => routeIn(rib("-a", prefix.includes(":") ? "ipv6" : "ipv4", prefix)[prefix]?.[0]),
     count: (family) => Object.keys(rib("-a", family)).length,
@@ -46,7 +46,7 @@ export function gobgpRouter(site: Site): Router {
     async stop() {
       isWanted = false
       child?.kill("SIGTERM")
-      await until("GoBGP is gone", () => child?.exitCode !== null || child.signalCode !== null)
+      await until(() => child?.exitCode !== null || child.signalCode !== null, "GoBGP is gone")
     },
   }
 }

@@ -1,7 +1,8 @@
 import { setTimeout } from "node:timers/promises"
 import type { BgpCommand, RouteGroup, BgpSessionReport } from "../../../actors/session/messages.ts"
 import { createActorRef } from "../../../supervision/system.ts"
-import { type Speaker, startSpeaker, until } from "../../support/session/system.ts"
+import { type Speaker, startSpeaker } from "../../support/session/system.ts"
+import { until } from "../../support/until.ts"
 import { type BfdMonitor, watch } from "./bfd.ts"
 import { birdRouter } from "./bird.ts"
 import { frrRouter } from "./frr.ts"
@@ -20,7 +21,7 @@ export interface Session {
   /** Replaces the routes of this session only. */
   readonly want: (...routes: readonly RouteGroup[]) => void
   /** Waits for the condition. Fails with `what` after `boundMs`. */
-  until(what: string, condition: () => boolean, boundMs?: number): Promise<void>
+  until(what: string, condition: () => boolean, boundMs?: number): Promise<unknown>
 }
 
 let lastPollSlot = Promise.resolve()
@@ -82,10 +83,9 @@ export class Testbed {
       },
       until: (what, condition, boundMs = 90_000) =>
         until(
-          `${key}: ${what}`,
           () => nextPollSlot().then(condition),
+          () => `${key}: ${what}: ${JSON.stringify([report(), router.describe(neighbor)])}`,
           boundMs,
-          () => JSON.stringify([report(), router.describe(neighbor)]),
         ),
     }
   }

@@ -1,6 +1,7 @@
 import test from "ava"
 import type { NetworkInterface, PacketSocketFilter } from "../../../common/host-network.ts"
-import { type Program, until, Wire } from "../../support/io/namespaces.ts"
+import { type Program, Wire } from "../../support/io/namespaces.ts"
+import { until } from "../../support/until.ts"
 import { namespaces } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import type { PortCommand } from "./programs/port.ts"

@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from "node:child_process"
 import { once } from "node:events"
 import { createInterface } from "node:readline"
 import { fileURLToPath } from "node:url"
-import { until } from "../../support/io/namespaces.ts"
+import { until } from "../../support/until.ts"
 import { namespaces } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import type { PriorityReport } from "./programs/priority-worker.ts"
@@ -46,7 +46,7 @@ live("real-time priority applies only to the requesting thread", async (t) => {
 
 live("garbage collection in a real-time thread does not starve a busy node", async (t) => {
   const program = onBusyNode(t, "collect")
-  t.truthy(await until(() => find(program, "idle").length >= 25, 40_000))
+  t.truthy(await until(() => find(program, "idle").length >= 25))
   // CPU time within 300 ms in which garbage collection was the only work.
   const spun = find(program, "idle").filter(({ usedMs }) => usedMs > 150)
   t.deepEqual(spun, [])
@@ -54,7 +54,7 @@ live("garbage collection in a real-time thread does not starve a busy node", asy
 
 live("a thread that runs without blocking loses real-time priority, whatever the cause", async (t) => {
   const program = onBusyNode(t, "spin")
-  const changed = await until(() => find(program, "changed")[0], 20_000)
+  const changed = await until(() => find(program, "changed")[0])
   t.false(changed?.change.isRealTime)
   t.true((changed?.change.share ?? 0) > 0.1)
   t.deepEqual(

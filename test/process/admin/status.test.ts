@@ -15,7 +15,7 @@ import { kubeconfig } from "../../support/kubernetes/client/fake-api.ts"
 import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { type FakePeer, startFakePeer } from "../../support/session/fake-peer.ts"
-import { until } from "../../support/session/system.ts"
+import { until } from "../../support/until.ts"
 import { get } from "../../support/cli/get.ts"
 
 const main = fileURLToPath(new URL("../../../cli/main.ts", import.meta.url))
@@ -109,7 +109,7 @@ async function troupeUntil(expected: RegExp, ...args: readonly string[]) {
     last = await troupe(...args)
     return expected.test(last.out + last.error)
   }
-  await until(`troupe ${args.join(" ")} prints ${expected}`, matches, boundMs, () => last.out + last.error)
+  await until(matches, () => `troupe ${args.join(" ")} prints ${expected}: ${last.out + last.error}`, boundMs)
   return last
 }
 
@@ -140,14 +140,14 @@ requires(linux)(
         sessions.some(({ name, lastError }) => name === "refusing" && lastError !== undefined)
       )
     }
-    await until("the route at the peer", () => isSettled(1), boundMs)
+    await until(() => isSettled(1), "the route at the peer", boundMs)
     const awaitsPeer = async () =>
       /^not ready: waiting .* routes: refusing\n$/.test((await get({ socketPath: socket }, "/readyz")).body)
-    await until("the speaker waits for the other peer", awaitsPeer)
+    await until(awaitsPeer, "the speaker waits for the other peer")
     // Take the session down once with a Shutdown Communication, and let it recover.
     fake.connections[0]?.send(createCease(ceaseSubcode.administrativeShutdown, "back in a minute"))
     fake.connections[0]?.socket.end()
-    await until("again", () => isSettled(2), boundMs)
+    await until(() => isSettled(2), "again", boundMs)
 
     const quoted = address.replaceAll(".", "\\.")
     const down = 'peer sent NOTIFICATION Cease/Administrative Shutdown ("back in a minute")'
@@ -205,7 +205,6 @@ requires(linux)(
     let ofCluster = ""
     const args = ["status", "bgp", "--objects", "--kubeconfig", path.join(directory, "kubeconfig")]
     await until(
-      "the speaker has written how its sessions stand",
       async () => {
         ofCluster = (await troupe(...args)).out.replaceAll(/ +/g, " ")
         return (
@@ -214,6 +213,7 @@ requires(linux)(
           ofCluster.includes("refusing on alpha: failed")
         )
       },
+      "the speaker has written how its sessions stand",
       boundMs,
     )
     t.regex(
@@ -259,10 +259,9 @@ requires(linux)(
     }
     let wrong = await same()
     await until(
-      "all series as the peer has seen it",
       async () => (wrong = await same()).length === 0,
+      () => `all series as the peer has seen it: ${wrong.map(([name]) => name).join()}`,
       boundMs,
-      () => wrong.map(([name]) => name).join(),
     )
     t.is(series.get(`metallb_bgp_session_up{peer="${address}:9",vrf="default"}`), 0)
     t.is(series.get(`metallb_bgp_pending_prefixes_total{peer="${address}:9",vrf="default"}`), 1)
@@ -270,9 +269,9 @@ requires(linux)(
     t.deepEqual(named.sort(), Object.keys(expected).sort(), "every series is checked")
 
     server.objects.delete("metallb.io/v1beta2", "BGPPeer", "refusing", namespace)
-    await until("only its series are gone", async () => {
+    await until(async () => {
       series = await scraped()
       return series.get(`metallb_bgp_session_up${labels}`) === 1 && !series.keys().some((one) => one.includes(':9"'))
-    })
+    }, "only its series are gone")
   },
 )

@@ -9,7 +9,7 @@ import { stringifyExactJson } from "../../../common/exact-json.ts"
 import { namespace, pool, service, stage } from "../../support/controller/processes.ts"
 import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
-import { until } from "../../support/supervision/harness.ts"
+import { until } from "../../support/until.ts"
 import { podGateway } from "../../support/cli/pod-gateway.ts"
 import { unpacked } from "../../support/cli/unpack.ts"
 
@@ -89,11 +89,11 @@ test.serial("the archive has objects, logs, explanations and the daemons' status
   api.objects.put(pool("p", "10.0.0.0/31", "fc00::/64"))
   for (const name of ["a", "b", "c"]) api.objects.put(service(name))
   const daemon = controller("controller", "--leader-elect-lease-duration=60s")
-  await until(async () => (await daemon.debugGet("/readyz")) === "ok\n", 60_000)
+  await until(async () => (await daemon.debugGet("/readyz")) === "ok\n")
   const stored = () => stringifyExactJson(api.objects.get("metallb.io/v1beta1", "IPAddressPool", "p", namespace))
-  await until(() => stored().includes('"assignedIPv4":2'), 60_000)
+  await until(() => stored().includes('"assignedIPv4":2'))
   // On a busy machine, an early scrape can lack the allocator's metrics.
-  await until(async () => String(await daemon.debugGet("/metrics")).includes('addresses_total{pool="p"}'), 60_000)
+  await until(async () => String(await daemon.debugGet("/metrics")).includes('addresses_total{pool="p"}'))
   pod("controller-1", "controller", 2)
   pod("speaker-1", "speaker")
   api.objects.put({ ...service("other"), metadata: { name: "other", namespace } })
@@ -312,7 +312,7 @@ requires(linux).serial(
       return set
     })
     const daemon = controller("one")
-    await until(async () => (await daemon.debugGet("/healthz")) === "ok\n", 60_000)
+    await until(async () => (await daemon.debugGet("/healthz")) === "ok\n")
     const gone = kubeconfig(`http://127.0.0.1:${await unusedPort()}`)
     const socket = path.join(directory, "one.sock")
     const ran = await collected(

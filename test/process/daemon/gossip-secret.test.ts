@@ -7,7 +7,7 @@ import { loadGossipSecret } from "../../../daemon/gossip-secret.ts"
 import { startDaemon } from "../../support/controller/daemon.ts"
 import { namespace, type ControllerFixture, stage } from "../../support/controller/processes.ts"
 import { connectTo, memoryLog } from "../../support/kubernetes/client/fake-api.ts"
-import { until } from "../../support/supervision/harness.ts"
+import { until } from "../../support/until.ts"
 
 let at: ControllerFixture
 test.before(async () => {
@@ -60,7 +60,7 @@ test("a speaker waits for the gossip key, follows a new one, and rejects capture
     ],
   })
   t.teardown(() => speaker.child.kill("SIGKILL"))
-  await until(async () => /no gossip key/.test((await speaker.debugGet("/readyz")) ?? ""), 60_000)
+  await until(async () => /no gossip key/.test((await speaker.debugGet("/readyz")) ?? ""))
   t.regex(
     (await speaker.debugGet("/readyz")) ?? "",
     /^not ready: no gossip key: \/nowhere\/secretkey cannot be read: ENOENT; the Secret metallb-system\/memberlist cannot be read: .*not found/,
@@ -74,7 +74,7 @@ test("a speaker waits for the gossip key, follows a new one, and rejects capture
     metadata: { name: "memberlist", namespace },
     data: { secretkey },
   })
-  await until(async () => (await speaker.debugGet("/readyz")) === "ok\n", 30_000)
+  await until(async () => (await speaker.debugGet("/readyz")) === "ok\n")
   t.true(await listens(), "a ready speaker takes part in gossip")
   t.regex((await speaker.debugGet("/debug/status")) ?? "", /"settled":true/)
   t.false(speaker.lines().some(({ msg }) => /will not be encrypted/.test(String(msg))))

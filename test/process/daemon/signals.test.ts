@@ -3,7 +3,7 @@ import path from "node:path"
 import { fileURLToPath } from "node:url"
 import test from "ava"
 import { childEnvironment } from "../../support/child-environment.ts"
-import { until } from "../../support/supervision/harness.ts"
+import { until } from "../../support/until.ts"
 import { namespace, type ControllerFixture, stage } from "../../support/controller/processes.ts"
 
 const program = fileURLToPath(new URL("../../../bin/troupe.mjs", import.meta.url))
@@ -40,7 +40,7 @@ for (const [what, options] of [
       if (String(data).includes("starting shutdown")) process.kill(group, "SIGTERM")
     })
     const ended = new Promise((resolve) => child.on("close", (code, signal) => resolve(code ?? signal)))
-    await until(() => (holder() ?? "") !== "", 60_000)
+    await until(() => (holder() ?? "") !== "")
     process.kill(group, "SIGTERM")
     t.is(await ended, 0)
     t.is(holder() ?? "", "", "the next controller need not wait for the Lease to run out")

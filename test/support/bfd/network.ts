@@ -8,7 +8,8 @@ import {
   type BfdSessionId,
   type BfdSessionReport,
 } from "../../../actors/bfd/messages.ts"
-import { type Program, until, Wire } from "../io/namespaces.ts"
+import { type Program, Wire } from "../io/namespaces.ts"
+import { until } from "../until.ts"
 import type { SpeakerCommand } from "./programs/speaker.ts"
 
 const frr = "/usr/lib/frr"
@@ -85,12 +86,11 @@ export class Network {
   ): Promise<BfdSessionReport> {
     const { lines } = this.speaker
     const first = Math.max(0, lines.findLastIndex(isReport))
-    const found = await until(() => {
+    const find = () => {
       const sessions = lines.slice(first).flatMap((line) => (isReport(line) ? line.sessions : []))
       return sessions.findLast((session) => session.key === toBfdSessionKey(id) && matches(session))
-    }, withinMs)
-    if (found === undefined) throw new Error(`not within ${withinMs} ms: ${JSON.stringify(this.report())}`)
-    return found
+    }
+    return until(find, () => JSON.stringify(this.report()), withinMs)
   }
 
   /**
@@ -114,7 +114,7 @@ export class Network {
         bird.query("configure")
       },
     }
-    if (!(await until(() => bird.query("show", "status").includes("up and running")))) throw new Error("no BIRD")
+    await until(() => bird.query("show", "status").includes("up and running"), "no BIRD")
     return bird
   }
 
@@ -134,7 +134,7 @@ export class Network {
       const command = ["vtysh", "--vty_socket", directory, ...flags]
       return spawnSync("ip", ["netns", "exec", this.wire.client, ...command], { encoding: "utf8" }).stdout
     }
-    if (!(await until(() => existsSync(at("zserv"))))) throw new Error("no zebra")
+    await until(() => existsSync(at("zserv")), "no zebra")
     const control = ["--bfdctl", at("bfdd.sock")]
     const program = this.#router(
       where,
@@ -146,12 +146,12 @@ export class Network {
       "-f",
       at("frr.conf"),
     )
-    if (!(await until(() => vtysh("show bfd peers").includes("BFD Peers")))) throw new Error("no bfdd")
+    await until(() => vtysh("show bfd peers").includes("BFD Peers"), "no bfdd")
     if (bgp !== undefined) {
       writeFileSync(at("bgpd.conf"), `${bgp.join("\n")}\n`)
       // `-n` disables kernel route installation, and `-S` keeps the current user.
       this.#router(where, `${frr}/bgpd`, ...common, "-n", "-S", "-i", at("bgpd.pid"), "-f", at("bgpd.conf"))
-      if (!(await until(() => vtysh("show bgp summary json").includes("{")))) throw new Error("no bgpd")
+      await until(() => vtysh("show bgp summary json").includes("{"), "no bgpd")
     }
     return { program, vtysh }
   }

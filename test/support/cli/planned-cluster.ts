@@ -11,6 +11,7 @@ import type { ActorRef } from "../../../supervision/reference.ts"
 import { createActorRef, startActorSystem } from "../../../supervision/system.ts"
 import { recordingLog } from "../supervision/harness.ts"
 import { connectTo, accelerated } from "../kubernetes/client/fake-api.ts"
+import { until } from "../until.ts"
 
 export const installNamespace = "metallb-system"
 
@@ -86,7 +87,7 @@ export async function plannedCluster(): Promise<PlannedCluster> {
     await until(async () => {
       const { pools } = await query<AllocatorMetrics>((replyTo) => ({ kind: "metrics", replyTo }))
       return pools.some(({ pool }) => pool === name)
-    })
+    }, "the controller comes to rest")
   }
 
   /** Checks that all Services are reconciled at their current version and that the controller is idle. */
@@ -141,7 +142,7 @@ export async function plannedCluster(): Promise<PlannedCluster> {
         same = now !== undefined && now === before ? same + 1 : 0
         before = now
         return same >= 4
-      })
+      }, "the controller comes to rest")
     },
     addresses: () =>
       Object.fromEntries(
@@ -159,11 +160,4 @@ export async function plannedCluster(): Promise<PlannedCluster> {
 function ingressOf(status: unknown): string {
   const ingress = getObjectAt(status, "loadBalancer")["ingress"]
   return (Array.isArray(ingress) ? ingress : []).map((entry) => asString(getObjectAt(entry)["ip"])).join(" ")
-}
-
-async function until(holds: () => Promise<boolean>): Promise<void> {
-  for (const deadline = performance.now() + 60_000; !(await holds()); ) {
-    if (performance.now() > deadline) throw new Error("the controller does not come to rest")
-    await new Promise((resolve) => setTimeout(resolve, 3))
-  }
 }

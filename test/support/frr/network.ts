@@ -2,7 +2,7 @@ import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_pr
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
-import { until } from "../session/system.ts"
+import { until } from "../until.ts"
 
 const run = (...command: readonly [string, ...string[]]): string =>
   execFileSync(command[0], command.slice(1), { encoding: "utf8", stdio: ["ignore", "pipe", "pipe"] })
@@ -31,7 +31,7 @@ export async function frrAndRouter(
   const children: ChildProcess[] = []
   hold(async () => {
     for (const child of children) child.kill("SIGTERM")
-    await until("all programs end", () => children.every(hasEnded))
+    await until(() => children.every(hasEnded), "all programs end")
     for (const namespace of [node, router]) run("ip", "netns", "delete", namespace)
     rmSync(directory, { recursive: true, force: true })
   })
@@ -69,13 +69,13 @@ protocol bgp node { local 192.0.2.254 as 64600; neighbor 192.0.2.1 as 64512; err
   async function replaceFrr(): Promise<void> {
     const running = children.slice(1)
     for (const child of running) child.kill("SIGKILL")
-    await until("FRR ends", () => running.every(hasEnded))
+    await until(() => running.every(hasEnded), "FRR ends")
     for (const daemon of ["zebra", "staticd", "bfdd", "bgpd"]) {
       const files = ["-f", `${frr}/${daemon}.conf`, "-i", `${frr}/${daemon}.pid`, "-z", `${frr}/zserv`]
       const more = daemon === "bgpd" ? ["-p", "0"] : daemon === "bfdd" ? ["--bfdctl", `${frr}/bfdd.sock`] : []
       rmSync(`${frr}/${daemon}.vty`, { force: true })
       start(node, `/usr/lib/frr/${daemon}`, "--vty_socket", frr, ...files, "-A", "127.0.0.1", "-P", "0", ...more)
-      await until(`${daemon} answers`, () => existsSync(`${frr}/${daemon}.vty`), 30_000)
+      await until(() => existsSync(`${frr}/${daemon}.vty`), `${daemon} answers`, 30_000)
     }
   }
   await replaceFrr()

@@ -6,7 +6,7 @@ import { queryFrr } from "../../../daemon/frr/vty.ts"
 import { systemTime } from "../../../kubernetes/client/connection/time.ts"
 import { defineFrrReloader } from "../../../lab/frr.ts"
 import { memoryLog } from "../kubernetes/client/fake-api.ts"
-import { until } from "../session/system.ts"
+import { until } from "../until.ts"
 import type { Site } from "./network.ts"
 
 export interface FrrSidecar {
@@ -28,7 +28,7 @@ export async function startFrrSidecar(site: Site): Promise<FrrSidecar> {
   reloader.stdout.on("data", (data: Buffer) => {
     output += data.toString()
   })
-  await until("the reloader is there", () => existsSync(files.lock), 60_000)
+  await until(() => existsSync(files.lock), "the reloader is there")
   const host = createFrrSidecarClient({
     files,
     hostname: "node-a",
@@ -45,7 +45,7 @@ export async function startFrrSidecar(site: Site): Promise<FrrSidecar> {
     async stop() {
       host.stop()
       reloader.kill("SIGTERM")
-      await until("the reloader takes its files away", () => !existsSync(files.pid), 60_000)
+      await until(() => !existsSync(files.pid), "the reloader takes its files away")
     },
   }
 }

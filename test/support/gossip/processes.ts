@@ -6,6 +6,7 @@ import { createInterface } from "node:readline"
 import { fileURLToPath } from "node:url"
 import type { GossipConfig } from "../../../cluster/gossip-config.ts"
 import type { GossipCounters, Member } from "../../../cluster/messages.ts"
+import { until } from "../until.ts"
 
 /** A ring member in a separate process, running either Troupe or memberlist. */
 export interface Peer {
@@ -154,15 +155,6 @@ export async function startMemberlist(
     join: (other) => child.stdin.write(`join ${at(other)}\n`),
     leave: () => child.stdin.write("leave\n"),
     ...ending(child),
-  }
-}
-
-/** Waits for the condition. The timeout is generous, for slow machines. */
-export async function until(condition: () => boolean, otherwise: () => string, withinMs = 30_000): Promise<void> {
-  const endMs = performance.now() + withinMs
-  while (!condition()) {
-    if (performance.now() > endMs) throw new Error(`not within ${withinMs} ms: ${otherwise()}`)
-    await new Promise((resolve) => setTimeout(resolve, 20))
   }
 }
 

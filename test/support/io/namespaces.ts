@@ -1,8 +1,8 @@
 import { execFile, execFileSync, spawn, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import { createInterface } from "node:readline"
-import { setTimeout as sleep } from "node:timers/promises"
 import { promisify } from "node:util"
+import { until } from "../until.ts"
 
 const run = promisify(execFile)
 
@@ -113,9 +113,8 @@ function startInside(namespace: string, command: readonly string[]): Program {
     pid: child.pid ?? 0,
     send: (command) => child.stdin.write(`${JSON.stringify(command)}\n`),
     async line<T>(fits: (line: T) => boolean, withinMs = 15_000) {
-      const found = await until(() => lines.find((line) => fits(line as T)), withinMs)
-      if (found === undefined) throw new Error(`not seen within ${withinMs} ms; lines: ${JSON.stringify(lines)}`)
-      return found as T
+      const seen = () => `lines: ${JSON.stringify(lines)}`
+      return (await until(() => lines.find((line) => fits(line as T)), seen, withinMs)) as T
     },
     async stop() {
       child.kill()
@@ -130,15 +129,4 @@ function parsed(line: string): unknown {
   } catch {
     return line
   }
-}
-
-/** Returns the first value that is neither undefined nor false, or undefined after the timeout. */
-export async function until<T>(check: () => T | Promise<T>, withinMs = 15_000): Promise<T | undefined> {
-  const endMs = performance.now() + withinMs
-  do {
-    const value = await check()
-    if (value !== undefined && value !== false) return value
-    await sleep(20)
-  } while (performance.now() < endMs)
-  return undefined
 }

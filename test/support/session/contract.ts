@@ -1,7 +1,8 @@
 import test, { type ExecutionContext } from "ava"
 import type { BgpCommand, DesiredBgpPeer, RouteGroup, RoutesReport } from "../../../actors/session/messages.ts"
 import { createActorRef } from "../../../supervision/system.ts"
-import { type Speaker, until as untilBy } from "./system.ts"
+import type { Speaker } from "./system.ts"
+import { until } from "../until.ts"
 
 // Tests of the backend contract in `actors/session/README.md`.
 
@@ -28,35 +29,33 @@ export function testBackendContract(
   start: (t: ExecutionContext) => Promise<Backend>,
   boundMs = 30_000,
 ): void {
-  const until = (what: string, condition: () => boolean) => untilBy(what, condition, boundMs)
-
   test.serial(
     `${name}: all routes are advertised, route changes keep the session up, and a session loss is reported`,
     async (t) => {
       const { speaker, router, lose, routes } = await start(t)
       t.timeout(10 * boundMs)
-      await until("answered at once", () => speaker.reports.length > 0)
+      await until(() => speaker.reports.length > 0, "answered at once", boundMs)
       t.deepEqual(speaker.reports[0]?.sessions, [])
       const session = () => speaker.session("router")
       const complete = (count: number) => () =>
         session()?.state === "established" && session()?.prefixesSent === count && session()?.prefixesDesired === count
 
       speaker.want(router(group(0, [], "192.0.2.1/32", "192.0.2.2/32"), group(0, [], "fd00::1/128")))
-      await until("both; the third is of another family", complete(2))
+      await until(complete(2), "both; the third is of another family", boundMs)
       speaker.want(router(group(0, [], "192.0.2.2/32"), group(100, ["1:2"], "192.0.2.2/32", "192.0.2.3/32")))
-      await until("at the router", () => routes().join() === "192.0.2.2/32,192.0.2.3/32")
-      await until("the prefix in two groups counts once", complete(2))
+      await until(() => routes().join() === "192.0.2.2/32,192.0.2.3/32", "at the router", boundMs)
+      await until(complete(2), "the prefix in two groups counts once", boundMs)
       t.like(session(), { ups: 1, downs: 0 })
 
       lose()
-      await until("back", () => session()?.ups === 2 && complete(2)())
+      await until(() => session()?.ups === 2 && complete(2)(), "back", boundMs)
       t.is(session()?.downs, 1)
       const down = speaker.reports.flatMap(({ sessions }) => sessions.filter(({ state }) => state !== "established"))
       t.true(down.every(({ prefixesSent }) => prefixesSent === 0))
 
       speaker.want()
-      await until("closed", () => speaker.reports.at(-1)?.sessions.length === 0)
-      await until("the router has nothing left", () => routes().length === 0)
+      await until(() => speaker.reports.at(-1)?.sessions.length === 0, "closed", boundMs)
+      await until(() => routes().length === 0, "the router has nothing left", boundMs)
     },
   )
 
@@ -75,14 +74,14 @@ export function testBackendContract(
         return response.ok ? response.value.groups : undefined
       }
       speaker.want(router(group(7, ["1:2"], "192.0.2.1/32")))
-      await until("established", () => speaker.session("router")?.prefixesSent === 1)
+      await until(() => speaker.session("router")?.prefixesSent === 1, "established", boundMs)
       t.deepEqual(await routesOf("router"), [
         { localPref: 7, communities: ["1:2"], sent: ["192.0.2.1/32"], waiting: [] },
       ])
       t.deepEqual(await routesOf("missing"), [])
       const signed = router()
       speaker.want({ ...signed, session: { ...signed.session, address: "127.0.0.9", password: "hunter2" } })
-      await until("the report", () => speaker.session("router")?.address === "127.0.0.9")
+      await until(() => speaker.session("router")?.address === "127.0.0.9", "the report", boundMs)
       t.is(speaker.session("router")?.transport.authentication, "md5")
       t.true(await speaker.shutDown())
       speaker.want(router(group(0, [], "192.0.2.9/32")))

@@ -9,7 +9,7 @@ import {
 import { type CapabilityOffer, buildOpenMessage, defaultCapabilityOffer } from "../../../protocols/bgp/open.ts"
 import { extractRoutes } from "../../../protocols/bgp/update.ts"
 import type { Ip } from "../../../protocols/ip.ts"
-import { until } from "./system.ts"
+import { until } from "../until.ts"
 
 /** A scripted peer that accepts connections, answers the OPEN, and records received messages. */
 export interface FakePeer {
@@ -79,7 +79,7 @@ export async function startFakePeer(options: FakeOptions = {}): Promise<FakePeer
     })
   })
   server.listen(options.port ?? 0, at)
-  await until("listening", () => server.address() !== null)
+  await until(() => server.address() !== null, "listening")
   const address = server.address()
   return {
     port: typeof address === "object" && address !== null ? address.port : 0,

@@ -2,7 +2,7 @@ import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_pr
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
-import { until } from "./system.ts"
+import { until } from "../until.ts"
 
 /** Real routers, each in a network namespace of its own, joined to this one by a veth pair. */
 export interface Link {
@@ -138,13 +138,13 @@ ${extraProtocols}
   async start(): Promise<void> {
     const at = (name: string): string => path.join(this.#directory, name)
     this.#child = start(this.link, "bird", ["-f", "-c", at("bird.conf"), "-s", at("ctl"), "-P", at("pid")])
-    await until("BIRD answers", () => this.query("show", "status").includes("up and running"))
+    await until(() => this.query("show", "status").includes("up and running"), "BIRD answers")
   }
 
   async stop(signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
     const child = this.#child
     child?.kill(signal)
-    await until("BIRD is gone", () => child?.exitCode !== null || child.signalCode !== null)
+    await until(() => child?.exitCode !== null || child.signalCode !== null, "BIRD is gone")
   }
 
   signal(signal: NodeJS.Signals): void {
@@ -232,16 +232,16 @@ ${activated.join("\n")}
       "-f",
       at("empty.conf"),
     ])
-    await until("zebra answers", () => existsSync(at("zserv")))
+    await until(() => existsSync(at("zserv")), "zebra answers")
     const own = ["-P", "0", "-n", "-S", "-f", at("bgpd.conf"), "-i", at("bgpd.pid")]
     this.#child = start(this.link, `${frr}/bgpd`, [...common, ...own])
-    await until("FRR answers", () => this.query("show bgp summary").includes("router identifier"))
+    await until(() => this.query("show bgp summary").includes("router identifier"), "FRR answers")
   }
 
   async stop(): Promise<void> {
     const child = this.#child
     child?.kill("SIGTERM")
-    await until("FRR is gone", () => child?.exitCode !== null || child.signalCode !== null)
+    await until(() => child?.exitCode !== null || child.signalCode !== null, "FRR is gone")
     this.#zebra?.kill("SIGTERM")
   }
 
@@ -303,13 +303,13 @@ ${families.join("")}`,
       "127.0.0.1:50051",
       "--pprof-disable",
     ])
-    await until("GoBGP answers", () => this.query("global").includes("AS:"))
+    await until(() => this.query("global").includes("AS:"), "GoBGP answers")
   }
 
   async stop(): Promise<void> {
     const child = this.#child
     child?.kill("SIGTERM")
-    await until("GoBGP is gone", () => child?.exitCode !== null || child.signalCode !== null)
+    await until(() => child?.exitCode !== null || child.signalCode !== null, "GoBGP is gone")
   }
 
   signal(signal: NodeJS.Signals): void {

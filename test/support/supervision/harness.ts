@@ -40,15 +40,6 @@ export function start(): Running {
   return { system, log, dead }
 }
 
-/** Waits for the condition. The timeout is generous, for slow machines. */
-export async function until(condition: () => boolean | Promise<boolean>, withinMs = 60_000): Promise<void> {
-  const endMs = performance.now() + withinMs
-  while (!(await condition())) {
-    if (performance.now() > endMs) throw new Error(`not within ${withinMs} ms: ${condition.toString()}`)
-    await new Promise((resolve) => setTimeout(resolve, 5))
-  }
-}
-
 /** Resolves after all ready callbacks have run. */
 export async function settled(): Promise<void> {
   for (let iteration = 0; iteration < 20; iteration++) await new Promise((resolve) => setImmediate(resolve))

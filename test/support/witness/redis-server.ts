@@ -3,8 +3,8 @@ import { once } from "node:events"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { setTimeout as sleep } from "node:timers/promises"
 import { promisify } from "node:util"
+import { until } from "../until.ts"
 
 const run = promisify(execFile)
 
@@ -58,15 +58,4 @@ export class RedisServer {
     await this.kill()
     rmSync(this.#directory, { recursive: true, force: true })
   }
-}
-
-/** Polls until `check` returns a value. The timeout is generous, for slow machines. */
-export async function until<T>(check: () => Promise<T | undefined> | T | undefined, otherwise: string): Promise<T> {
-  const untilMs = performance.now() + 30_000
-  while (performance.now() < untilMs) {
-    const found = await check()
-    if (found !== undefined) return found
-    await sleep(20)
-  }
-  throw new Error(otherwise)
 }

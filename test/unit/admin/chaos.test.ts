@@ -7,7 +7,7 @@ import { scheduleKills } from "../../../admin/chaos/schedule.ts"
 import { startTraffic } from "../../../admin/chaos/traffic.ts"
 import { type ChaosRun, formatChaos, judgeChaos } from "../../../admin/chaos/verdict.ts"
 import type { ActorTreeNode } from "../../../supervision/introspection.ts"
-import { until } from "../../support/supervision/harness.ts"
+import { until } from "../../support/until.ts"
 
 const actor = (path: string, kind: string, thread: string, children: ActorTreeNode[] = []): ActorTreeNode => ({
   path,

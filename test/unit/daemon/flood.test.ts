@@ -7,7 +7,7 @@ import test from "ava"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { serveHttp, textResponse } from "../../../daemon/http/serve.ts"
 import { issueSelfSigned } from "../../../kubernetes/certificates/issue.ts"
-import { until } from "../../support/supervision/harness.ts"
+import { until } from "../../support/until.ts"
 
 const host = "127.0.0.1"
 const secure = { settings: { minVersion: "TLSv1.3" }, pair: await issueSelfSigned(Date.now()) } as const

@@ -2,15 +2,8 @@
 import { readFileSync } from "node:fs"
 import test, { type ExecutionContext } from "ava"
 import { createLeadership } from "../../../daemon/leadership.ts"
-import {
-  connectTo,
-  fakeApi,
-  json,
-  memoryLog,
-  type Request,
-  status,
-  until,
-} from "../../support/kubernetes/client/fake-api.ts"
+import { connectTo, fakeApi, json, memoryLog, type Request, status } from "../../support/kubernetes/client/fake-api.ts"
+import { until } from "../../support/until.ts"
 
 const namespace = "metallb-system"
 const isLease = ({ url }: Request) => url.pathname.includes("/leases")

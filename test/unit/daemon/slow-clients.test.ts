@@ -6,7 +6,7 @@ import { type HttpListenAddress, type HttpServer, serveHttp, textResponse } from
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
-import { until } from "../../support/supervision/harness.ts"
+import { until } from "../../support/until.ts"
 
 const host = "127.0.0.1"
 
@@ -64,7 +64,7 @@ requires(linux).serial("idle connections do not block active clients, and one ad
 test("a connection that sends no headers is closed after a few seconds", async (t) => {
   const server = await opened(t)
   const [socket] = await openIdleClients(t, server.port, 1, "GET / HTTP/1.1\r\n")
-  await until(() => socket?.closed === true, 30_000)
+  await until(() => socket?.closed === true)
   t.pass()
 })
 

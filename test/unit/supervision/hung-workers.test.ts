@@ -2,7 +2,8 @@ import test from "ava"
 import type { Actor } from "../../../supervision/actor.ts"
 import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import { startActorSystem } from "../../../supervision/system.ts"
-import { memoryLog, until } from "../../support/kubernetes/client/fake-api.ts"
+import { memoryLog } from "../../support/kubernetes/client/fake-api.ts"
+import { until } from "../../support/until.ts"
 
 test("workers that hang while loading do not pile up, and the thread restarts when they exit", async (t) => {
   const config = new Int32Array(new SharedArrayBuffer(12))

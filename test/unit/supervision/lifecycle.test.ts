@@ -2,15 +2,8 @@ import test from "ava"
 import type { Actor, SupervisionPolicy } from "../../../supervision/actor.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { createActorRef } from "../../../supervision/system.ts"
-import {
-  type Inside,
-  nodeAt,
-  type Simulated,
-  scripted,
-  simulated,
-  start,
-  until,
-} from "../../support/supervision/harness.ts"
+import { type Inside, nodeAt, type Simulated, scripted, simulated, start } from "../../support/supervision/harness.ts"
+import { until } from "../../support/until.ts"
 
 const withinMs = 100_000
 const patient: SupervisionPolicy = {

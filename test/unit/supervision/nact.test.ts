@@ -2,7 +2,8 @@ import test from "ava"
 import type { Actor } from "../../../supervision/actor.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { createActorRef } from "../../../supervision/system.ts"
-import { scripted, start, until } from "../../support/supervision/harness.ts"
+import { scripted, start } from "../../support/supervision/harness.ts"
+import { until } from "../../support/until.ts"
 import type { WorkerMessage } from "./threads/worker.ts"
 
 type CounterMessage =

@@ -5,7 +5,7 @@ import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import type { TcpConnection, TcpHandlers, TcpListener, TcpTarget } from "../../../supervision/environment.ts"
 import { ipv6Loopback, linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
-import { until } from "../../support/supervision/harness.ts"
+import { until } from "../../support/until.ts"
 
 const { network, timers, random, packets, clock } = createRealEnvironment()
 

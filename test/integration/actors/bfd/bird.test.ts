@@ -1,6 +1,6 @@
 import test from "ava"
 import type { BfdSessionId } from "../../../../actors/bfd/messages.ts"
-import { until } from "../../../support/io/namespaces.ts"
+import { until } from "../../../support/until.ts"
 import { address, Network } from "../../../support/bfd/network.ts"
 import { birdRouter } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
@@ -83,7 +83,7 @@ live("a 50 ms × 3 session does not flap while the main thread is blocked for te
     const before = await net.settled(direct)
     const unblocked = net.speaker.lines.filter(isUnblocked).length
     net.send({ kind: "block", ms: 10_000 })
-    t.truthy(await until(() => net.speaker.lines.filter(isUnblocked).length > unblocked, 30_000))
+    t.truthy(await until(() => net.speaker.lines.filter(isUnblocked).length > unblocked))
     const after = await net.reached(direct, ({ counters }) => {
       return counters.controlPacketOutput - before.counters.controlPacketOutput >= 200
     })

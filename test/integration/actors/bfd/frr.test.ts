@@ -1,6 +1,6 @@
 import test from "ava"
 import type { BfdSessionId } from "../../../../actors/bfd/messages.ts"
-import { until } from "../../../support/io/namespaces.ts"
+import { until } from "../../../support/until.ts"
 import { address, type Frr, Network } from "../../../support/bfd/network.ts"
 import { frrRouter } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
@@ -35,8 +35,7 @@ const peer = (...more: readonly string[]): readonly string[] => [
   " exit",
   "exit",
 ]
-const shows = (frr: Frr, pattern: RegExp): Promise<true | undefined | false> =>
-  until(() => pattern.test(frr.vtysh("show bfd peers")))
+const shows = (frr: Frr, pattern: RegExp): Promise<true> => until(() => pattern.test(frr.vtysh("show bfd peers")))
 
 live("single-hop: the session comes up, detects a paused FRR, and reports its AdminDown", async (t) => {
   const net = network("frr")

@@ -7,7 +7,8 @@ import { memoryLog } from "../../../support/kubernetes/client/fake-api.ts"
 import { findApiServerBinaries, startKubeApiServer } from "../../../../dev-cluster/programs/api-server.ts"
 import { frrK8sBuild, frrSidecar, kubeApiServerProgram } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
-import { startSpeaker, until } from "../../../support/session/system.ts"
+import { startSpeaker } from "../../../support/session/system.ts"
+import { until } from "../../../support/until.ts"
 import { exampleRouter } from "../../../support/frr/examples.ts"
 import { apply, kubectl, namespace, nodeName, startFrrK8s } from "../../../support/frr/frr-k8s/start.ts"
 import { frrAndRouter, routeAt, routesAt } from "../../../support/frr/network.ts"
@@ -37,7 +38,10 @@ test("real frr-k8s advertises the routes, reports sessions and errors, and is cl
 
   const prefix = "198.51.100.7/32"
   speaker.want({ ...exampleRouter, session: { ...exampleRouter.session, connectSeconds: 1 } })
-  await until("the route is at the router", () => routesAt(site).includes(prefix), 60_000, frrK8s.output)
+  await until(
+    () => routesAt(site).includes(prefix),
+    () => `the route is at the router: ${frrK8s.output()}`,
+  )
   t.regex(routeAt(site, prefix), /BGP\.community: \(64512,10\)/)
   await speaker.reached("router", "established", 60_000)
 
@@ -46,14 +50,15 @@ test("real frr-k8s advertises the routes, reports sessions and errors, and is cl
   await apply(kubeconfig, { apiVersion: "frrk8s.metallb.io/v1beta1", ...other })
   const problem = () => speaker.reports.at(-1)?.problem ?? ""
   await until(
-    "the rejection is reported",
     () => problem().includes("FRRConfiguration of-another-team"),
-    60_000,
-    problem,
+    () => `the rejection is reported: ${problem()}`,
   )
   t.true(routesAt(site).includes(prefix), "FRR goes on with the last good configuration")
   await kubectl(kubeconfig, ["--namespace", namespace, "delete", "frrconfiguration", "of-another-team"])
-  await until("nothing is wrong any more", () => problem() === "", 60_000, problem)
+  await until(
+    () => problem() === "",
+    () => `nothing is wrong any more: ${problem()}`,
+  )
 
   // The version under test is older than the field for prepends.
   const prepending = (...communities: string[]) => ({
@@ -61,10 +66,19 @@ test("real frr-k8s advertises the routes, reports sessions and errors, and is cl
     routes: [{ localPref: 0, communities, prepend: 2, prefixes: [prefix] }],
   })
   speaker.want(prepending())
-  await until("the lost prepends are reported", () => problem().includes("Upgrade it to 0.0.27"), 60_000, problem)
+  await until(
+    () => problem().includes("Upgrade it to 0.0.27"),
+    () => `the lost prepends are reported: ${problem()}`,
+  )
   speaker.want(prepending("65535:0"))
-  await until("GRACEFUL_SHUTDOWN works without them", () => problem() === "", 60_000, problem)
+  await until(
+    () => problem() === "",
+    () => `GRACEFUL_SHUTDOWN works without them: ${problem()}`,
+  )
 
   speaker.want()
-  await until("the router has nothing left", () => routesAt(site).length === 0, 60_000, frrK8s.output)
+  await until(
+    () => routesAt(site).length === 0,
+    () => `the router has nothing left: ${frrK8s.output()}`,
+  )
 })

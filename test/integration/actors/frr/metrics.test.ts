@@ -6,7 +6,7 @@ import { startEmbeddedApi } from "../../../../api-server/index.ts"
 import { kubeconfig, temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
 import { frrSidecar } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
-import { until } from "../../../support/session/system.ts"
+import { until } from "../../../support/until.ts"
 import { frrAndRouter } from "../../../support/frr/network.ts"
 
 const test = requires(frrSidecar)
@@ -39,7 +39,7 @@ test("troupe frr-metrics serves FRR's counters under MetalLB's names to authoriz
     output += data.toString()
   })
   const port = () => /"port":(\d+)/.exec(output)?.[1]
-  await until("the port is open", () => port() !== undefined, 60_000)
+  await until(() => port() !== undefined, "the port is open")
   const get = async (at: string, ...args: readonly string[]): Promise<string> => {
     const url = `https://127.0.0.1:${port()}${at}`
     return (await promisify(execFile)("curl", ["--silent", "--insecure", ...args, url])).stdout
@@ -49,14 +49,12 @@ test("troupe frr-metrics serves FRR's counters under MetalLB's names to authoriz
   const value = (name: string, peer: string) =>
     new RegExp(`^${name}{peer="${peer.replaceAll(".", "\\.")}",vrf="default"} (\\S+)$`, "m").exec(metrics)?.[1]
   await until(
-    "the session is up, and BFD monitors the router",
     async () => {
       metrics = await get("/metrics", "--header", "Authorization: Bearer any-token")
       const sent = Number(value("metallb_bfd_control_packet_output", "192.0.2.254"))
       return value("metallb_bgp_session_up", "192.0.2.254:179") === "1" && sent > 0
     },
-    60_000,
-    () => metrics,
+    () => `the session is up, and BFD monitors the router: ${metrics}`,
   )
   for (const name of ["opens_sent", "opens_received", "keepalives_sent", "total_received"])
     t.true(Number(value(`metallb_bgp_${name}`, "192.0.2.254:179")) > 0, name)
@@ -71,5 +69,5 @@ test("troupe frr-metrics serves FRR's counters under MetalLB's names to authoriz
   t.regex(await get("/metrics"), /^Unauthorized/)
   t.is(await get("/livez"), "not running: watchfrr\n")
   exporter.kill("SIGTERM")
-  await until("it ends", () => exporter.exitCode === 0)
+  await until(() => exporter.exitCode === 0, "it ends")
 })

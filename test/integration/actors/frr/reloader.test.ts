@@ -10,7 +10,8 @@ import {
   readReloadStatus,
   writeFrrConfiguration,
 } from "../../../../daemon/frr/reloader-files.ts"
-import { temporaryDirectory, until } from "../../../support/kubernetes/client/fake-api.ts"
+import { temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
+import { until } from "../../../support/until.ts"
 import { linux } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 

@@ -6,7 +6,7 @@ import type { FrrStatus } from "../../../../config/frr-host.ts"
 import { queryFrr } from "../../../../daemon/frr/vty.ts"
 import { frrSidecar } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
-import { until } from "../../../support/session/system.ts"
+import { until } from "../../../support/until.ts"
 import { startFrrSidecar } from "../../../support/frr/sidecar.ts"
 import { exampleRouter, withSession } from "../../../support/frr/examples.ts"
 import { frrAndRouter, routeAt, routesAt } from "../../../support/frr/network.ts"
@@ -42,36 +42,44 @@ test("routes reach the router through FRR, and stay if FRR rejects a file", asyn
     "lines of the user may be in force: nothing is written before they are known",
   )
   host.extras("")
-  await until("the route is at the router", () => has("198.51.100.7/32"), 60_000, output)
+  await until(
+    () => has("198.51.100.7/32"),
+    () => `the route is at the router: ${output()}`,
+  )
   const route = routeAt(site, "198.51.100.7/32")
   for (const attribute of ["as_path: 64512 64512", "med: 7", "community: (64512,10)"])
     t.true(route.includes(`BGP.${attribute}\n`), `${attribute} in ${route}`)
   const session = () => now()?.sessions.get("192.0.2.254")
   await until(
-    "FRR reports it",
     () => session()?.prefixesSent === 1,
+    () => `FRR reports it: ${JSON.stringify(session())}`,
     30_000,
-    () => JSON.stringify(session()),
   )
   t.is(session()?.state, "established")
   t.true((session()?.messages?.sent.opens ?? 0) > 0)
 
   host.extras("router bgp 64512\n  neighbor 192.0.2.254 password-of secret\n")
-  await until("FRR refuses it", () => now()?.problem !== undefined, 60_000, output)
+  await until(
+    () => now()?.problem !== undefined,
+    () => `FRR refuses it: ${output()}`,
+  )
   t.regex(now()?.problem ?? "", /^FRR rejected the configuration and keeps the last valid one: line \d+: /)
   t.true(has("198.51.100.7/32"))
   t.is(session()?.state, "established")
 
   host.extras("")
   want("198.51.100.8/32")
-  await until("the other route instead", () => has("198.51.100.8/32") && !has("198.51.100.7/32"), 60_000)
-  await until("nothing is wrong any more", () => now()?.problem === undefined, 30_000)
+  await until(() => has("198.51.100.8/32") && !has("198.51.100.7/32"), "the other route instead")
+  await until(() => now()?.problem === undefined, "nothing is wrong any more", 30_000)
   t.false(output().includes("password-of secret"))
 
   const count = (text: string) => output().split(text).length
   const [reloads, mentions] = [count("FRR reloaded successfully!"), count("198.51.100.8/32")]
   want("198.51.100.7/32", "198.51.100.8/32")
-  await until("one more", () => has("198.51.100.7/32") && count("FRR reloaded successfully!") > reloads, 60_000, output)
+  await until(
+    () => has("198.51.100.7/32") && count("FRR reloaded successfully!") > reloads,
+    () => `one more: ${output()}`,
+  )
   t.is(count("198.51.100.8/32"), mentions, "the line of a Service that was there before is not touched")
 })
 
@@ -95,16 +103,22 @@ test("graceful restart: a Pod that ends just after its session came up keeps its
   host.desire(configuration)
   for (const reload of [1, 2]) {
     host.extras(`route-map 192.0.2.254-in permit 20\n! ${reload}\n`)
-    await until("a reload", () => output().split("FRR has loaded").length > reload, 60_000, output)
+    await until(
+      () => output().split("FRR has loaded").length > reload,
+      () => `a reload: ${output()}`,
+    )
     t.deepEqual((await show("running-config")).match(/^route-map \S+-in .*/gm)?.slice(), [
       "route-map 192.0.2.254-in permit 20",
     ])
   }
   t.notRegex(output(), /Executed "no (route-map|bgp route-map)/, "a reload removes no line that it needs")
-  await until("the route is at the router", () => routesAt(site).length > 0, 60_000, output)
+  await until(
+    () => routesAt(site).length > 0,
+    () => `the route is at the router: ${output()}`,
+  )
 
   await site.replaceFrr()
-  await until("the router has noticed", () => !bird("show", "protocols").includes("Established"), 60_000)
+  await until(() => !bird("show", "protocols").includes("Established"), "the router has noticed")
   host.extras("")
   let delay: string | undefined
   while (delay === undefined) {
@@ -112,7 +126,7 @@ test("graceful restart: a Pod that ends just after its session came up keeps its
     delay = /Coalesce Time: (\d+)/.exec(await show("bgp ipv4 unicast update-groups"))?.[1]
   }
   t.is(delay, "0", "FRR does not hold back the routes of a new session")
-  await until("End-of-RIB", () => /Established(?![^]*restart active)/.test(bird("show", "protocols", "all")), 60_000)
+  await until(() => /Established(?![^]*restart active)/.test(bird("show", "protocols", "all")), "End-of-RIB")
   await site.replaceFrr()
   t.regex(routeAt(site, "198.51.100.7/32"), /BGP\.community: \(64512,10\)/)
   t.notRegex(readFileSync(routerLog, "utf8"), /> removed/, "the route was not gone for a moment")

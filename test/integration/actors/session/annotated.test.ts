@@ -9,7 +9,8 @@ import { bgpNamed, node, nothing, peerNamed, poolNamed } from "../../../support/
 import { birdRouter, frrRouter, gobgpRouter } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { addLink, Bird, cleanUp, Frr, GoBgp, type Link } from "../../../support/session/routers.ts"
-import { startSpeaker, until } from "../../../support/session/system.ts"
+import { startSpeaker } from "../../../support/session/system.ts"
+import { until } from "../../../support/until.ts"
 import { groupPeerRoutes } from "../../../../actors/session/route-groups.ts"
 
 /** Tests that annotations on the resources reach the tables of real routers. */
@@ -59,12 +60,12 @@ for (const [title, peerAsn, path] of [
     await bird.start()
     const speaker = startSpeaker()
     speaker.want(...desired(bird.link, peerAsn, annotations))
-    await until("route", () => bird.route(prefix) !== "")
+    await until(() => bird.route(prefix) !== "", "route")
     t.regex(bird.route(prefix), /BGP\.med: 70\n/)
     t.regex(bird.route(prefix), new RegExp(`BGP\\.as_path: ${path}\n`))
     t.regex(bird.route(prefix), /BGP\.community: \(65000,1\)\n/, "the other advertisement's part")
     speaker.want(...desired(bird.link, peerAsn, {}, { asPathPrepend: 1 }))
-    await until("changed", () => !bird.route(prefix).includes("BGP.med"))
+    await until(() => !bird.route(prefix).includes("BGP.med"), "changed")
     t.regex(bird.route(prefix), new RegExp(`BGP\\.as_path: ${path && "64512 64512"}\n`), "the field asPathPrepend")
     await speaker.system.stop()
     await bird.stop()
@@ -75,7 +76,7 @@ for (const [title, peerAsn, path] of [
     await frr.start()
     const speaker = startSpeaker()
     speaker.want(...desired(frr.link, peerAsn, annotations))
-    await until("route", () => frr.route(prefix).includes("metric 70"))
+    await until(() => frr.route(prefix).includes("metric 70"), "route")
     t.regex(frr.route(prefix), path === "" ? /^ {2}Local/m : new RegExp(`^ {2}${path}`, "m"))
     await speaker.system.stop()
     await frr.stop()
@@ -86,7 +87,7 @@ for (const [title, peerAsn, path] of [
     await gobgp.start()
     const speaker = startSpeaker()
     speaker.want(...desired(gobgp.link, peerAsn, annotations))
-    await until("route", () => gobgp.query("global", "rib").includes(prefix))
+    await until(() => gobgp.query("global", "rib").includes(prefix), "route")
     const shown = gobgp.query("global", "rib")
     t.regex(shown, /\{Med: 70\}/)
     if (path !== "") t.true(shown.includes(path), shown)

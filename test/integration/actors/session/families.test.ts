@@ -3,7 +3,8 @@ import type { DesiredBgpPeer, RouteGroup, BgpPeerSettings } from "../../../../ac
 import { birdRouter } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { addLink, Bird, cleanUp, type Link } from "../../../support/session/routers.ts"
-import { startSpeaker, until } from "../../../support/session/system.ts"
+import { startSpeaker } from "../../../support/session/system.ts"
+import { until } from "../../../support/until.ts"
 
 anyTest.after.always(cleanUp)
 
@@ -46,10 +47,10 @@ live("with an IPv4-only BIRD, IPv4 routes are sent and IPv6 routes are reported 
   await bird.start()
   const speaker = startSpeaker()
   speaker.want(peer(link, "ipv4", {}))
-  await until("routes", () => bird.count() === 2)
+  await until(() => bird.count() === 2, "routes")
   const refused = speaker.lines.filter(({ fields }) => fields["error"] === "the peer does not support IPv6 unicast")
   t.deepEqual(refused.map(({ fields }) => String(fields["prefix"])).sort(), ["2001:db8:7::1/128", "2001:db8:8::/48"])
-  await until("report", () => speaker.session("router")?.prefixesSent === 2)
+  await until(() => speaker.session("router")?.prefixesSent === 2, "report")
   t.is(speaker.session("router")?.prefixesDesired, 4)
   await speaker.system.stop()
   await bird.stop()
@@ -62,10 +63,11 @@ live("all of 10,000 IPv6 routes arrive", async (t) => {
   const speaker = startSpeaker()
   const prefixes = Array.from({ length: 10_000 }, (_, i) => `2001:db8:${(i + 1).toString(16)}::1/128`)
   speaker.want(peer(link, "ipv6", { families: ["ipv6"] }, [{ localPref: 0, communities: [], prefixes }]))
-  await until("all", () =>
-    bird.query("show", "route", "count").includes("10000 of 10000 routes for 10000 networks in table master6"),
+  await until(
+    () => bird.query("show", "route", "count").includes("10000 of 10000 routes for 10000 networks in table master6"),
+    "all",
   )
-  await until("report", () => speaker.session("router")?.prefixesSent === 10_000)
+  await until(() => speaker.session("router")?.prefixesSent === 10_000, "report")
   t.true((speaker.session("router")?.updatesSent ?? 0) <= 45)
   await speaker.system.stop()
   await bird.stop()

@@ -5,7 +5,8 @@ import { kernelRouteProtocolId } from "../../../../actors/session/kernel-plan.ts
 import type { DesiredBgpPeer } from "../../../../actors/session/messages.ts"
 import { createKernelRoutingApi } from "../../../../io/routing.ts"
 import { network } from "../../../support/session/network.ts"
-import { startSpeaker, until } from "../../../support/session/system.ts"
+import { startSpeaker } from "../../../support/session/system.ts"
+import { until } from "../../../support/until.ts"
 
 const speaker = startSpeaker({ parts: { network, routing: createKernelRoutingApi(kernelRouteProtocolId) } })
 const print = (line: unknown): void => void process.stdout.write(`${JSON.stringify(line)}\n`)
@@ -24,6 +25,6 @@ createInterface({ input: process.stdin }).on("line", (line) => {
       .then(() => speaker.system.stop())
       .then(() => process.exit(0))
   } else if ("kill" in command) {
-    void until("killed", () => speaker.system.kill(command.kill))
+    void until(() => speaker.system.kill(command.kill), "killed")
   } else speaker.want(...command.want)
 })

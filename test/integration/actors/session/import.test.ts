@@ -7,7 +7,8 @@ import type { PeerImportSettings } from "../../../../config/snapshot.ts"
 import { birdRouter, frrRouter, gobgpRouter } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { Bird, cleanUp, Frr, GoBgp, type Link } from "../../../support/session/routers.ts"
-import { type LogLine, until } from "../../../support/session/system.ts"
+import type { LogLine } from "../../../support/session/system.ts"
+import { until } from "../../../support/until.ts"
 
 /*
  *                    ┌── up1 ── router1 (BIRD) ──┐
@@ -186,33 +187,49 @@ test("routes from BIRD are installed with a rule, carry the return traffic, and 
   t.false(answers("198.51.100.7"), "the node's own default route leads nowhere")
   const speaker = startOnNode(t)
   speaker.want(peer("r1", links[0], 64513))
-  await until("routes", () => /203\.0\.113\.0\/24/.test(table()) && /2001:db8:c::\/48/.test(table("-6")), 30_000, seen)
+  await until(
+    () => /203\.0\.113\.0\/24/.test(table()) && /2001:db8:c::\/48/.test(table("-6")),
+    () => `routes: ${seen()}`,
+    30_000,
+  )
   t.regex(table(), /^default via 100\.64\.1\.2 dev up1 proto 179 metric 20/m)
   t.regex(table(), /^203\.0\.113\.0\/24 via 100\.64\.1\.2 dev up1 proto 179 metric 20/m)
   t.regex(table("-6"), /^default via \S+ dev up1 proto 179 metric 20/m)
-  await until("rules", () => rules().includes("198.51.100.7"), 30_000, seen)
+  await until(
+    () => rules().includes("198.51.100.7"),
+    () => `rules: ${seen()}`,
+    30_000,
+  )
   t.regex(rules(), /^17900:\tfrom 198\.51\.100\.7 lookup 1790 proto 179/m)
   t.regex(rules("-6"), /^17900:\tfrom 2001:db8:7::1 lookup 1790 proto 179/m)
-  await until("IPv4 answers arrive", () => answers("198.51.100.7"))
-  await until("IPv6 answers arrive", () => answers("2001:db8:7::1"))
+  await until(() => answers("198.51.100.7"), "IPv4 answers arrive")
+  await until(() => answers("2001:db8:7::1"), "IPv6 answers arrive")
   t.regex(ip("-n", node, "route", "get", "203.0.113.10"), /via 100\.64\.3\.2/, "all else goes its own way")
-  await until("the report", () => speaker.session("r1")?.imported?.accepted === 4)
+  await until(() => speaker.session("r1")?.imported?.accepted === 4, "the report")
   t.like(speaker.session("r1")?.imported, { maximum: 100, surplus: false })
-  await until("reported", () => speaker.report()?.kernel?.routes === 4 && speaker.report()?.kernel?.rules === 2)
+  await until(() => speaker.report()?.kernel?.routes === 4 && speaker.report()?.kernel?.rules === 2, "reported")
   t.true(speaker.log.some(({ message }) => message === "imported routes"))
 
   // Withdrawing a Service removes its rule, but no route.
   speaker.want({ ...peer("r1", links[0], 64513), routes: [] })
-  await until("rules are gone", () => !seen().includes("17900"), 30_000, seen)
+  await until(
+    () => !seen().includes("17900"),
+    () => `rules are gone: ${seen()}`,
+    30_000,
+  )
   t.regex(table(), /^default/m)
   speaker.want(peer("r1", links[0], 64513))
-  await until("rules again", () => rules().includes("17900"))
+  await until(() => rules().includes("17900"), "rules again")
 
   // Withdrawn routes are removed too.
   bird.query("disable", "static1")
-  await until("withdrawn", () => !/default/.test(table()) && /default/.test(table("-6")), 30_000, seen)
+  await until(
+    () => !/default/.test(table()) && /default/.test(table("-6")),
+    () => `withdrawn: ${seen()}`,
+    30_000,
+  )
   bird.query("enable", "static1")
-  await until("again", () => /default/.test(table()))
+  await until(() => /default/.test(table()), "again")
   await speaker.shutDown()
   t.notRegex(seen(), /179/)
 })
@@ -222,27 +239,51 @@ test("routes are removed with their session, and the next speaker removes those 
   await setUp(t, bird)
   const first = startOnNode(t)
   first.want(peer("r1", links[0], 64513))
-  await until("routes", () => /default/.test(table()) && /default/.test(table("-6")), 30_000, seen)
+  await until(
+    () => /default/.test(table()) && /default/.test(table("-6")),
+    () => `routes: ${seen()}`,
+    30_000,
+  )
   await bird.stop("SIGKILL")
-  await until("gone with the session", () => !/default/.test(table() + table("-6")), 30_000, seen)
+  await until(
+    () => !/default/.test(table() + table("-6")),
+    () => `gone with the session: ${seen()}`,
+    30_000,
+  )
   await bird.start()
-  await until("back with it", () => /default/.test(table()), 30_000, seen)
+  await until(
+    () => /default/.test(table()),
+    () => `back with it: ${seen()}`,
+    30_000,
+  )
 
   // A restarted actor reads the kernel's state.
   first.kill("/speaker/bgp/kernel:routes")
-  await until("restarted", () => first.log.some(({ message }) => message === "actor crashed"))
-  await until("routes and rules", () => /default/.test(table()) && rules().includes("17900"), 30_000, seen)
+  await until(() => first.log.some(({ message }) => message === "actor crashed"), "restarted")
+  await until(
+    () => /default/.test(table()) && rules().includes("17900"),
+    () => `routes and rules: ${seen()}`,
+    30_000,
+  )
   first.kill("/speaker/bgp/r1")
-  await until("crashed", () => first.log.filter(({ message }) => message === "actor crashed").length === 2)
+  await until(() => first.log.filter(({ message }) => message === "actor crashed").length === 2, "crashed")
   await first.die()
-  await until("the router has noticed", () => !bird.established())
+  await until(() => !bird.established(), "the router has noticed")
   const left = seen()
   t.regex(left, /17900:/, "the killed speaker left its rules")
 
   const second = startOnNode(t)
-  await until("removed", () => !/ 179|17900/.test(seen()), 30_000, seen)
+  await until(
+    () => !/ 179|17900/.test(seen()),
+    () => `removed: ${seen()}`,
+    30_000,
+  )
   second.want(peer("r1", links[0], 64513))
-  await until("and there again", () => /default/.test(table()) && rules().includes("17900"), 30_000, seen)
+  await until(
+    () => /default/.test(table()) && rules().includes("17900"),
+    () => `and there again: ${seen()}`,
+    30_000,
+  )
   await second.shutDown()
   t.notRegex(seen(), /proto 179/)
 })
@@ -260,13 +301,24 @@ test("equal routes from two peers use ECMP, a better route wins, and a lost one 
   speaker.want(peer("r1", links[0], 64513), peer("r2", links[1], 64514))
   const shared =
     /^default proto 179 metric 20 *\n\tnexthop via 100\.64\.1\.2 dev up1 weight 1 *\n\tnexthop via 100\.64\.2\.2 dev up2 weight 1/m
-  await until("both ways", () => shared.test(table()), 30_000, seen)
+  await until(
+    () => shared.test(table()),
+    () => `both ways: ${seen()}`,
+    30_000,
+  )
   t.regex(table(), /^10\.1\.0\.0\/16 via 100\.64\.1\.2 dev up1/m, "the shorter path")
   await first.stop()
-  await until("the other alone", () => /^default via 100\.64\.2\.2 dev up2/m.test(table()), 30_000, seen)
+  await until(
+    () => /^default via 100\.64\.2\.2 dev up2/m.test(table()),
+    () => `the other alone: ${seen()}`,
+    30_000,
+  )
   t.regex(table(), /^10\.1\.0\.0\/16 via 100\.64\.2\.2 dev up2/m)
   await first.start()
-  await until("both again", () => shared.test(table()), 60_000, seen)
+  await until(
+    () => shared.test(table()),
+    () => `both again: ${seen()}`,
+  )
   await speaker.shutDown()
 })
 
@@ -280,8 +332,12 @@ test("filtered, looped and reflected routes are rejected and counted by reason",
   await setUp(t, bird)
   const speaker = startOnNode(t)
   speaker.want(peer("r1", links[0], 64513, { prefixes: ["0.0.0.0/0", "10.0.0.0/8{16,24}"], table: 200 }))
-  await until("taken", () => speaker.session("r1")?.imported?.accepted === 2)
-  await until("in the kernel", () => /10\.1\.0\.0\/16/.test(table("-4", "200")), 30_000, seen)
+  await until(() => speaker.session("r1")?.imported?.accepted === 2, "taken")
+  await until(
+    () => /10\.1\.0\.0\/16/.test(table("-4", "200")),
+    () => `in the kernel: ${seen()}`,
+    30_000,
+  )
   t.notRegex(table("-4", "200"), /10\.2|192\.168/)
   t.like(speaker.session("r1")?.imported?.rejected, { filtered: 1, loop: 1, maximum: 0 })
   await speaker.shutDown()
@@ -296,7 +352,11 @@ test("other sources, such as Pods, use imported routes where the main table has 
   t.regex(way("203.0.113.10"), /via 100\.64\.3\.2 /)
   const speaker = startOnNode(t)
   speaker.want(peer("r1", links[0], 64513, { sources: ["10.244.1.0/24"] }))
-  await until("the table's", () => way("203.0.113.10").includes("via 100.64.1.2 "), 30_000, seen)
+  await until(
+    () => way("203.0.113.10").includes("via 100.64.1.2 "),
+    () => `the table's: ${seen()}`,
+    30_000,
+  )
   t.regex(way("10.244.2.5"), /via 100\.64\.2\.2 /, "what the main table knows is left to it")
   t.regex(rules(), /^17899:\tfrom 10\.244\.1\.0\/24 lookup main suppress_prefixlength 0 proto 179/m)
   await speaker.shutDown()
@@ -310,8 +370,12 @@ test("above the prefix limit with warn, the session stays up and further routes 
   await setUp(t, bird)
   const speaker = startOnNode(t)
   speaker.want(peer("r1", links[0], 64513, { maximum: 15 }))
-  await until("full", () => speaker.session("r1")?.imported?.surplus === true)
-  await until("in the kernel", () => table().trim().split("\n").length === 15, 30_000, seen)
+  await until(() => speaker.session("r1")?.imported?.surplus === true, "full")
+  await until(
+    () => table().trim().split("\n").length === 15,
+    () => `in the kernel: ${seen()}`,
+    30_000,
+  )
   t.like(speaker.session("r1"), { state: "established" })
   t.like(speaker.session("r1")?.imported, { accepted: 15, maximum: 15, surplus: true })
   t.true(
@@ -329,13 +393,13 @@ test("above the prefix limit with shutdown, the session ends with Cease/Maximum 
   const speaker = startOnNode(t)
   speaker.want(peer("r1", links[0], 64513, { maximum: 15, beyondMaximum: "shutdown" }))
   const want = "the peer exceeded the import limit of 15 routes, so the session stays down until its settings change"
-  await until("ended", () => speaker.session("r1")?.lastError === want)
+  await until(() => speaker.session("r1")?.lastError === want, "ended")
   t.is(speaker.session("r1")?.state, "idle")
   t.is(speaker.session("r1")?.lastNotification?.text, "Cease/Maximum Number of Prefixes Reached")
   t.regex(bird.query("show", "protocols", "all", "speaker"), /Received: Maximum number of prefixes reached/i)
   t.is(table(), "")
   speaker.want(peer("r1", links[0], 64513, { maximum: 30, beyondMaximum: "shutdown" }))
-  await until("all of them", () => speaker.session("r1")?.imported?.accepted === 20, 60_000)
+  await until(() => speaker.session("r1")?.imported?.accepted === 20, "all of them")
   await speaker.shutDown()
 })
 
@@ -345,22 +409,25 @@ test("a route with an unreachable next hop is reported, and installed once the n
   ip("-n", node, "route", "add", "unreachable", "10.77.0.0/16")
   const speaker = startOnNode(t)
   speaker.want(peer("r1", links[0], 64513))
-  await until("named", () => speaker.report()?.kernel?.unreachable === 1)
+  await until(() => speaker.report()?.kernel?.unreachable === 1, "named")
   t.regex(speaker.report()?.kernel?.error ?? "", /^cannot look up the route to 10\.77\.0\.1: /)
   t.is(table(), "")
   ip("-n", node, "route", "replace", "10.77.0.0/16", "via", "100.64.2.2")
   await until(
-    "by the router that leads there",
     () => /^10\.1\.0\.0\/16 via 100\.64\.2\.2 dev up2/m.test(table()),
+    () => `by the router that leads there: ${seen()}`,
     30_000,
-    seen,
   )
   // The kernel silently removes the routes of an interface that goes down.
   ip("-n", node, "link", "set", "up2", "down")
   ip("-n", node, "link", "set", "up2", "up")
   ip("-n", node, "route", "replace", "10.77.0.0/16", "via", "100.64.2.2")
   t.is(table(), "")
-  await until("put right", () => /^10\.1\.0\.0\/16 via 100\.64\.2\.2 dev up2/m.test(table()), 30_000, seen)
+  await until(
+    () => /^10\.1\.0\.0\/16 via 100\.64\.2\.2 dev up2/m.test(table()),
+    () => `put right: ${seen()}`,
+    30_000,
+  )
   ip("-n", node, "route", "del", "10.77.0.0/16")
   ip("-n", node, "addr", "replace", "fd64:2::1/64", "dev", "up2", "nodad")
   await speaker.shutDown()
@@ -393,10 +460,13 @@ protocol radv { interface "to-node" { min ra interval 3; max ra interval 4; }; }
     session: { ...session, address: "up1", interface: "up1", routerId: "10.9.8.7" },
   })
   const state = () => `${JSON.stringify(speaker.report())} ${seen()}`
-  await until("both", () => /default/.test(table()) && /default/.test(table("-6")), 60_000, state)
+  await until(
+    () => /default/.test(table()) && /default/.test(table("-6")),
+    () => `both: ${state()}`,
+  )
   t.regex(table(), /^default via inet6 fe80::2 dev up1 proto 179/m)
   t.regex(table("-6"), /^default via fe80::2 dev up1 proto 179/m)
-  await until("answers arrive", () => answers("198.51.100.7") && answers("2001:db8:7::1"))
+  await until(() => answers("198.51.100.7") && answers("2001:db8:7::1"), "answers arrive")
   await speaker.shutDown()
 })
 
@@ -411,12 +481,11 @@ withFrr("a default route and a network from FRR are imported", async (t) => {
   const speaker = startOnNode(t)
   speaker.want(peer("r1", links[0], 64513))
   await until(
-    "routes",
     () => /default/.test(table()) && /203\.0\.113\.0/.test(table()) && /2001:db8:c::/.test(table("-6")),
+    () => `routes: ${seen()}`,
     30_000,
-    seen,
   )
-  await until("answers arrive", () => answers("198.51.100.7"))
+  await until(() => answers("198.51.100.7"), "answers arrive")
   t.pass()
   await speaker.shutDown()
 })
@@ -427,11 +496,23 @@ test("LOCAL_PREF from GoBGP decides between two internal peers", async (t) => {
   await setUp(t, gobgp, bird)
   const speaker = startOnNode(t)
   speaker.want(peer("r1", links[0], 64512), peer("r2", links[1], 64512))
-  await until("the only one", () => /^default via 100\.64\.1\.2/m.test(table()), 30_000, seen)
+  await until(
+    () => /^default via 100\.64\.1\.2/m.test(table()),
+    () => `the only one: ${seen()}`,
+    30_000,
+  )
   gobgp.query("global", "rib", "add", "0.0.0.0/0", "nexthop", "100.64.2.2", "local-pref", "200")
-  await until("the better one", () => /^default via 100\.64\.2\.2/m.test(table()), 30_000, seen)
+  await until(
+    () => /^default via 100\.64\.2\.2/m.test(table()),
+    () => `the better one: ${seen()}`,
+    30_000,
+  )
   gobgp.query("global", "rib", "del", "0.0.0.0/0")
-  await until("the other again", () => /^default via 100\.64\.1\.2/m.test(table()), 30_000, seen)
+  await until(
+    () => /^default via 100\.64\.1\.2/m.test(table()),
+    () => `the other again: ${seen()}`,
+    30_000,
+  )
   t.pass()
   await speaker.shutDown()
 })

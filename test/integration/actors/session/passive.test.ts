@@ -8,7 +8,8 @@ import { birdRouter, condition, frrRouter, gobgpRouter, namespaces } from "../..
 import { requires } from "../../../support/requires.ts"
 import { network } from "../../../support/session/network.ts"
 import { addLink, Bird, cleanUp, Frr, GoBgp, type Link } from "../../../support/session/routers.ts"
-import { type Speaker, startSpeaker, until } from "../../../support/session/system.ts"
+import { type Speaker, startSpeaker } from "../../../support/session/system.ts"
+import { until } from "../../../support/until.ts"
 
 anyTest.after.always(cleanUp)
 
@@ -61,12 +62,12 @@ async function theyConnect(
   const port = await freePort()
   const speaker = start()
   speaker.want(passive("router", six ? link.theirs6 : link.theirs, port, settings))
-  await until("listening", () => listeners(speaker).some((one) => one.port === port && one.peers === 1))
+  await until(() => listeners(speaker).some((one) => one.port === port && one.peers === 1), "listening")
   t.is(speaker.session("router")?.state, "active")
   const router = make(link, port)
   await router.start()
   await speaker.reached("router", "established", 60_000)
-  await until("routes written", () => speaker.session("router")?.prefixesSent === 1)
+  await until(() => speaker.session("router")?.prefixesSent === 1, "routes written")
   t.is(listeners(speaker)[0]?.refused, 0)
   t.is(speaker.session("router")?.transport.local?.port, port)
   await speaker.system.stop()
@@ -115,7 +116,7 @@ test("two peers share a listener with separate passwords; unknown hosts are refu
   const a = passive("a", first.theirs, port, { password: "one" })
   const b = passive("b", second.theirs, port, { password: "two" })
   speaker.want(a, b)
-  await until("listening", () => listeners(speaker)[0]?.peers === 2)
+  await until(() => listeners(speaker)[0]?.peers === 2, "listening")
   t.is(listeners(speaker).length, 1)
   const birds = [
     new Bird(first, { ...external, connectTo: port, extra: `password "one";` }),
@@ -125,7 +126,7 @@ test("two peers share a listener with separate passwords; unknown hosts are refu
   await Promise.all(birds.map((bird) => bird.start()))
   await speaker.reached("a", "established")
   await speaker.reached("b", "established")
-  await until("the unknown host is refused", () => (listeners(speaker)[0]?.refused ?? 0) > 0)
+  await until(() => (listeners(speaker)[0]?.refused ?? 0) > 0, "the unknown host is refused")
   t.true(
     speaker.lines.some(
       ({ message, fields }) => message === "BGP connection refused" && fields["from"] === unknownLink.theirs,
@@ -136,13 +137,13 @@ test("two peers share a listener with separate passwords; unknown hosts are refu
   // The new password applies from now on, without disturbing the other peer.
   const before = speaker.session("b")?.sinceMs
   speaker.want({ ...a, session: { ...a.session, password: "three" } }, b)
-  await until("a is down", () => speaker.session("a")?.state === "active")
+  await until(() => speaker.session("a")?.state === "active", "a is down")
   t.is(speaker.session("b")?.sinceMs, before)
   speaker.want(b)
-  await until("one is left", () => listeners(speaker)[0]?.peers === 1)
+  await until(() => listeners(speaker)[0]?.peers === 1, "one is left")
   await speaker.reached("b", "established")
   speaker.want()
-  await until("none is left", () => listeners(speaker).length === 0)
+  await until(() => listeners(speaker).length === 0, "none is left")
   const refused = net.connect({ host: "127.0.0.1", port })
   const [error] = (await once(refused, "error")) as [NodeJS.ErrnoException]
   t.is(error.code, "ECONNREFUSED")
@@ -159,14 +160,13 @@ test("a port in use is reported, and bound as soon as it is free", async (t) => 
   speaker.want(passive("router", "100.127.0.1", port))
   const want = `cannot bind to 0.0.0.0 port ${port}: address already in use (EADDRINUSE)`
   await until(
-    "the report",
     () => speaker.session("router")?.lastError === want,
+    () => `the report: ${JSON.stringify(speaker.session("router"))}`,
     10_000,
-    () => JSON.stringify(speaker.session("router")),
   )
   await new Promise((resolve) => server.close(resolve))
-  await until("listening", () => listeners(speaker)[0]?.error === undefined)
-  await until("forgotten", () => speaker.session("router")?.lastError === undefined)
+  await until(() => listeners(speaker)[0]?.error === undefined, "listening")
+  await until(() => speaker.session("router")?.lastError === undefined, "forgotten")
   t.pass()
   await speaker.system.stop()
 })
@@ -184,11 +184,11 @@ for (const [title, routerId] of [
     speaker.want({ name: "router", session: both, routes })
     await bird.start()
     await speaker.reached("router", "established")
-    await until("route", () => bird.count() === 1)
+    await until(() => bird.count() === 1, "route")
     // The session survives collision resolution.
     const { sinceMs, downs } = await speaker.reached("router", "established")
     const startMs = performance.now()
-    await until("both have had time to try again", () => performance.now() - startMs > 2_500)
+    await until(() => performance.now() - startMs > 2_500, "both have had time to try again")
     t.deepEqual([speaker.session("router")?.sinceMs, speaker.session("router")?.downs], [sinceMs, downs])
     t.is(bird.count(), 1)
     await speaker.system.stop()
@@ -209,7 +209,7 @@ withAo("TCP-AO works between an active and a passive speaker, and a wrong key ge
     routes,
   })
   connecting.want(to({ ...key, key: "falsch" } as unknown as typeof key))
-  await until("silence", () => (connecting.session("router")?.lastError ?? "").includes("no answer"))
+  await until(() => (connecting.session("router")?.lastError ?? "").includes("no answer"), "silence")
   connecting.want(to(key))
   await connecting.reached("router", "established")
   t.is(waiting.session("router")?.transport.authentication, "ao")
@@ -222,7 +222,7 @@ test("without kernel support for TCP-AO, the session stays Idle and names the re
   const { passive: _, listenPort: _port, ...session } = passive("router", "100.127.0.1", 1, { authentication }).session
   speaker.want({ name: "router", session, routes })
   const want = "this kernel does not support TCP-AO, which requires Linux 6.7 or later with CONFIG_TCP_AO"
-  await until("the report", () => speaker.session("router")?.lastError === want)
+  await until(() => speaker.session("router")?.lastError === want, "the report")
   t.is(speaker.session("router")?.state, "idle")
   t.notRegex(JSON.stringify([speaker.reports, speaker.lines]), /geheim/)
   await speaker.system.stop()
@@ -245,10 +245,10 @@ requires(namespaces).serial(
       ip(`addr add ${ours}/64 dev ${vrf} nodad`)
       ip(`-n ${namespace} addr add ${theirs}/64 dev vrf0 nodad`)
       if (accepted === 1) speaker.want(passive("router", theirs, port, { vrf, routerId: "192.0.2.1" }))
-      await until("the listener", () => listeners(speaker)[0]?.peers === 1)
+      await until(() => listeners(speaker)[0]?.peers === 1, "the listener")
       const connect = ["netns", "exec", namespace, "bash", "-c", `: </dev/tcp/${ours}/${port}`]
-      await until("a connection", () => spawnSync("ip", connect).status === 0)
-      await until("the report", () => listeners(speaker)[0]?.accepted === accepted)
+      await until(() => spawnSync("ip", connect).status === 0, "a connection")
+      await until(() => listeners(speaker)[0]?.accepted === accepted, "the report")
       ip(`link delete ${vrf}`)
     }
     t.is(listeners(speaker)[0]?.vrf, vrf)

@@ -7,7 +7,8 @@ import { birdRouter } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { BirdControl } from "../../../support/session/bird-control.ts"
 import { addLink, Bird, cleanUp, type Link } from "../../../support/session/routers.ts"
-import { startSpeaker, until } from "../../../support/session/system.ts"
+import { startSpeaker } from "../../../support/session/system.ts"
+import { until } from "../../../support/until.ts"
 
 anyTest.after.always(cleanUp)
 
@@ -72,25 +73,25 @@ for (const internal of [false, true]) {
     const speaker = startSpeaker({ thread: true })
     const there = (prefix: string): boolean => bird.route(prefix) !== ""
     speaker.want(peer(link, [...kept, ...leaving], asn))
-    await until("routes", () => [...kept, ...leaving].every(there))
-    await until("agreed", () => speaker.session("router")?.negotiated?.gracefulRestart === true)
+    await until(() => [...kept, ...leaving].every(there), "routes")
+    await until(() => speaker.session("router")?.negotiated?.gracefulRestart === true, "agreed")
     const watch = new Watch(await BirdControl.open(bird.control))
     for (let round = 0; round < 3; round++) {
       t.true(await speaker.system.kill("/speaker/bgp"))
       // The restarted thread gets this state, so the omitted routes were withdrawn during the restart.
       speaker.want(peer(link, kept, asn))
-      await until("withdrawn after End-of-RIB", () => !leaving.some(there))
-      await until("back", () => speaker.session("router")?.prefixesSent === 2)
+      await until(() => !leaving.some(there), "withdrawn after End-of-RIB")
+      await until(() => speaker.session("router")?.prefixesSent === 2, "back")
       if (round < 2) {
         speaker.want(peer(link, [...kept, ...leaving], asn))
-        await until("again", () => leaving.every(there))
+        await until(() => leaving.every(there), "again")
       }
     }
     await watch.stop()
     t.true(watch.polls > 100, `polled ${watch.polls} times`)
     t.is(watch.missing, 0)
     speaker.want()
-    await until("removing the peer takes the routes at once", () => !kept.some(there), 5_000)
+    await until(() => !kept.some(there), "removing the peer takes the routes at once", 5_000)
     await speaker.system.stop()
     await bird.stop()
   })
@@ -102,12 +103,12 @@ live("without graceful restart, the routes are withdrawn during a restart", asyn
   await bird.start()
   const speaker = startSpeaker({ thread: true })
   speaker.want(peer(link, kept))
-  await until("routes", () => kept.every((prefix) => bird.route(prefix) !== ""))
+  await until(() => kept.every((prefix) => bird.route(prefix) !== ""), "routes")
   const watch = new Watch(await BirdControl.open(bird.control))
-  await until("watching", () => watch.polls > 10)
+  await until(() => watch.polls > 10, "watching")
   t.true(await speaker.system.kill("/speaker/bgp"))
-  await until("away", () => watch.missing > 0)
-  await until("back", () => kept.every((prefix) => bird.route(prefix) !== ""))
+  await until(() => watch.missing > 0, "away")
+  await until(() => kept.every((prefix) => bird.route(prefix) !== ""), "back")
   await watch.stop()
   t.true(watch.missing > 0)
   await speaker.system.stop()
@@ -123,15 +124,15 @@ live("with graceful restart, BIRD keeps the routes while the process is killed a
     spawn(process.execPath, [program, JSON.stringify([peer(link, prefixes)])], { stdio: "inherit" })
   const there = (prefix: string): boolean => bird.route(prefix) !== ""
   const first = start([...kept, ...leaving])
-  await until("routes", () => [...kept, ...leaving].every(there))
+  await until(() => [...kept, ...leaving].every(there), "routes")
   // The peer may keep routes of a session whose End-of-RIB it has seen.
-  await until("settled", () => /Established/.test(bird.query("show", "protocols", "all", "speaker")))
+  await until(() => /Established/.test(bird.query("show", "protocols", "all", "speaker")), "settled")
   const watch = new Watch(await BirdControl.open(bird.control))
   first.kill("SIGKILL")
   await once(first, "exit")
   const second = start(kept)
   try {
-    await until("withdrawn after End-of-RIB", () => !leaving.some(there))
+    await until(() => !leaving.some(there), "withdrawn after End-of-RIB")
     await watch.stop()
     t.true(watch.polls > 100, `polled ${watch.polls} times`)
     t.is(watch.missing, 0)

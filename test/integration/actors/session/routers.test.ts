@@ -5,7 +5,8 @@ import type { DesiredBgpPeer, RouteGroup, BgpPeerSettings } from "../../../../ac
 import { birdRouter, gobgpRouter } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { addLink, Bird, cleanUp, GoBgp, type Link } from "../../../support/session/routers.ts"
-import { startSpeaker, until } from "../../../support/session/system.ts"
+import { startSpeaker } from "../../../support/session/system.ts"
+import { until } from "../../../support/until.ts"
 
 const test = requires(birdRouter, gobgpRouter).serial
 anyTest.after.always(cleanUp)
@@ -33,7 +34,7 @@ test("eBGP with BIRD carries next hop, AS path and communities, but no LOCAL_PRE
   const settings = { myASN: 4200000000, peerASN: 4200000001 }
   const routes = [route("198.51.100.7/32", 300, ["65000:1", "65535:65281"]), route("203.0.113.0/24")]
   speaker.want(peer("bird", bird.link, routes, settings))
-  await until("both routes", () => bird.count() === 2)
+  await until(() => bird.count() === 2, "both routes")
   const shown = bird.route("198.51.100.7/32")
   t.regex(shown, /BGP\.origin: IGP/)
   t.regex(shown, /BGP\.as_path: 4200000000\n/)
@@ -43,10 +44,10 @@ test("eBGP with BIRD carries next hop, AS path and communities, but no LOCAL_PRE
   t.notRegex(bird.route("203.0.113.0/24"), /community/)
 
   speaker.want(peer("bird", bird.link, [route("203.0.113.0/24", 0, ["65000:9"])], settings))
-  await until("withdrawn and changed", () => bird.count() === 1 && bird.route("203.0.113.0/24").includes("(65000,9)"))
+  await until(() => bird.count() === 1 && bird.route("203.0.113.0/24").includes("(65000,9)"), "withdrawn and changed")
   t.is(bird.route("198.51.100.7/32"), "")
   t.true(await speaker.shutDown())
-  await until("goodbye", () => bird.query("show", "protocols", "all", "speaker").includes("speaker is shutting down"))
+  await until(() => bird.query("show", "protocols", "all", "speaker").includes("speaker is shutting down"), "goodbye")
   t.is(bird.count(), 0)
   await speaker.system.stop()
   await bird.stop()
@@ -58,7 +59,7 @@ test("iBGP with BIRD on a custom port carries LOCAL_PREF, an empty AS path and t
   const speaker = startSpeaker()
   const settings = { peerASN: 64512, port: 1790, routerId: "10.9.8.7" }
   speaker.want(peer("bird", bird.link, [route("198.51.100.0/24", 250), route("203.0.113.0/24")], settings))
-  await until("both routes", () => bird.count() === 2)
+  await until(() => bird.count() === 2, "both routes")
   t.regex(bird.route("198.51.100.0/24"), /BGP\.local_pref: 250\n/)
   t.regex(bird.route("203.0.113.0/24"), /BGP\.local_pref: 0\n/)
   t.regex(bird.route("203.0.113.0/24"), /BGP\.as_path: \n/)
@@ -73,13 +74,13 @@ test("after a BIRD restart, the session reconnects and sends all routes", async 
   const speaker = startSpeaker()
   const routes = [route("198.51.100.7/32"), route("198.51.100.8/32")]
   speaker.want(peer("bird", bird.link, routes))
-  await until("routes", () => bird.count() === 2)
+  await until(() => bird.count() === 2, "routes")
   await speaker.reached("bird", "established")
   await bird.stop()
-  await until("down", () => speaker.session("bird")?.prefixesSent === 0)
+  await until(() => speaker.session("bird")?.prefixesSent === 0, "down")
   speaker.want(peer("bird", bird.link, [...routes, route("198.51.100.9/32")]))
   await bird.start()
-  await until("routes again, the one added meanwhile too", () => bird.count() === 3)
+  await until(() => bird.count() === 3, "routes again, the one added meanwhile too")
   t.is((await speaker.reached("bird", "established")).prefixesSent, 3)
   await speaker.system.stop()
   await bird.stop()
@@ -90,11 +91,11 @@ test("the session recovers after BIRD is killed and restarted", async (t) => {
   await bird.start()
   const speaker = startSpeaker()
   speaker.want(peer("bird", bird.link, [route("198.51.100.7/32")]))
-  await until("route", () => bird.count() === 1)
+  await until(() => bird.count() === 1, "route")
   await bird.stop("SIGKILL")
   await bird.start()
-  await until("route again", () => bird.count() === 1)
-  await until("why it went down", () => speaker.session("bird")?.lastError !== undefined)
+  await until(() => bird.count() === 1, "route again")
+  await until(() => speaker.session("bird")?.lastError !== undefined, "why it went down")
   t.regex(speaker.session("bird")?.lastError ?? "", /connect|connection/)
   await speaker.system.stop()
   await bird.stop()
@@ -108,18 +109,20 @@ test("a killed session actor reconnects, and another session keeps its routes an
   const routes = [route("198.51.100.7/32")]
   speaker.want(peer("first", first.link, routes), peer("second", second.link, routes))
   const other = await speaker.reached("second", "established")
-  await until("route", () => first.count() === 1)
+  await until(() => first.count() === 1, "route")
   // A report within 100 ms of the previous one is delayed, and a newer error could then replace the crash reason.
   const quietMs = performance.now() + 300
-  await until("time", () => performance.now() > quietMs)
+  await until(() => performance.now() > quietMs, "time")
   t.true(await speaker.system.kill("/speaker/bgp/first"))
   const reason = "the BGP session was restarted after an internal error: killed"
-  await until("the crash in a report", () =>
-    speaker.reports.some(({ sessions }) =>
-      sessions.some(({ name, lastError }) => name === "first" && lastError === reason),
-    ),
+  await until(
+    () =>
+      speaker.reports.some(({ sessions }) =>
+        sessions.some(({ name, lastError }) => name === "first" && lastError === reason),
+      ),
+    "the crash in a report",
   )
-  await until("route again", () => first.count() === 1)
+  await until(() => first.count() === 1, "route again")
   await speaker.reached("first", "established")
   t.is(speaker.session("second")?.sinceMs, other.sinceMs)
   t.regex(second.query("global", "rib"), /198\.51\.100\.7\/32/)
@@ -132,14 +135,14 @@ test("a paused BIRD causes Hold Timer Expired after the negotiated 3 s, and the 
   await bird.start()
   const speaker = startSpeaker()
   speaker.want(peer("bird", bird.link, [route("198.51.100.7/32")]))
-  await until("route", () => bird.count() === 1)
+  await until(() => bird.count() === 1, "route")
   // Wait longer than the hold time, to show that keepalives keep the session up.
   const upMs = performance.now()
-  await until("time", () => performance.now() - upMs > 4_000)
+  await until(() => performance.now() - upMs > 4_000, "time")
   t.is(speaker.session("bird")?.lastError, undefined)
   bird.signal("SIGSTOP")
   const stoppedMs = performance.now()
-  await until("down", () => speaker.session("bird")?.state !== "established")
+  await until(() => speaker.session("bird")?.state !== "established", "down")
   const tookMs = performance.now() - stoppedMs
   t.true(tookMs > 1_500 && tookMs < 6_000, `${tookMs} ms`)
   t.is(
@@ -148,7 +151,7 @@ test("a paused BIRD causes Hold Timer Expired after the negotiated 3 s, and the 
   )
   bird.signal("SIGCONT")
   await speaker.reached("bird", "established")
-  await until("route again", () => bird.count() === 1)
+  await until(() => bird.count() === 1, "route again")
   await speaker.system.stop()
   await bird.stop()
 })
@@ -160,12 +163,12 @@ test("a paused speaker expires BIRD's hold timer, and reconnects when it resumes
   const peers = [peer("bird", bird.link, [route("198.51.100.7/32")])]
   const speaker = spawn(process.execPath, [program, JSON.stringify(peers)], { stdio: "inherit" })
   try {
-    await until("route", () => bird.count() === 1)
+    await until(() => bird.count() === 1, "route")
     speaker.kill("SIGSTOP")
-    await until("withdrawn", () => bird.count() === 0)
+    await until(() => bird.count() === 0, "withdrawn")
     t.regex(bird.query("show", "protocols", "all", "speaker"), /Last error:\s+BGP Error: Hold timer expired/)
     speaker.kill("SIGCONT")
-    await until("route again", () => bird.count() === 1)
+    await until(() => bird.count() === 1, "route again")
   } finally {
     speaker.kill("SIGKILL")
   }
@@ -177,14 +180,15 @@ test("a wrong ASN in the local configuration is reported with the reason", async
   await bird.start()
   const speaker = startSpeaker()
   speaker.want(peer("bird", bird.link, [], { peerASN: 64999 }))
-  await until("reason", () => speaker.session("bird")?.lastError?.includes("64999") === true)
+  await until(() => speaker.session("bird")?.lastError?.includes("64999") === true, "reason")
   t.true(
     speaker
       .session("bird")
       ?.lastError?.endsWith("unexpected peer ASN 64513, want 64999; sent NOTIFICATION OPEN Message Error/Bad Peer AS"),
   )
-  await until("BIRD has received it", () =>
-    /Received: Bad peer AS/.test(bird.query("show", "protocols", "all", "speaker")),
+  await until(
+    () => /Received: Bad peer AS/.test(bird.query("show", "protocols", "all", "speaker")),
+    "BIRD has received it",
   )
   await speaker.system.stop()
   await bird.stop()
@@ -195,10 +199,10 @@ test("a wrong ASN in BIRD's configuration is reported with its NOTIFICATION", as
   await bird.start()
   const speaker = startSpeaker()
   speaker.want(peer("bird", bird.link, []))
-  await until("reason", () => speaker.session("bird")?.lastError?.includes("NOTIFICATION") === true)
+  await until(() => speaker.session("bird")?.lastError?.includes("NOTIFICATION") === true, "reason")
   t.true(speaker.session("bird")?.lastError?.endsWith("peer sent NOTIFICATION OPEN Message Error/Bad Peer AS"))
   // BIRD now refuses connections for a while. That must not overwrite the original error.
-  await until("more tries", () => (speaker.session("bird")?.lastError ?? "").includes("; before that: "))
+  await until(() => (speaker.session("bird")?.lastError ?? "").includes("; before that: "), "more tries")
   t.true(speaker.session("bird")?.lastError?.endsWith("peer sent NOTIFICATION OPEN Message Error/Bad Peer AS"))
   t.true(speaker.lines.some(({ message }) => message === "peer sent notification, closing session"))
   await speaker.system.stop()
@@ -211,7 +215,7 @@ test("exceeding BIRD's prefix limit is reported as Cease/Maximum Number of Prefi
   const speaker = startSpeaker()
   const routes = [route("198.51.100.7/32"), route("198.51.100.8/32"), route("198.51.100.9/32")]
   speaker.want(peer("bird", bird.link, routes))
-  await until("reason", () => speaker.session("bird")?.lastError?.includes("NOTIFICATION") === true)
+  await until(() => speaker.session("bird")?.lastError?.includes("NOTIFICATION") === true, "reason")
   t.regex(speaker.session("bird")?.lastError ?? "", /Cease\/Maximum Number of Prefixes Reached/)
   await speaker.system.stop()
   await bird.stop()
@@ -223,10 +227,10 @@ test("a changed hold time restarts the session, which sends its routes again", a
   const speaker = startSpeaker()
   const routes = [route("198.51.100.7/32")]
   speaker.want(peer("bird", bird.link, routes))
-  await until("route", () => bird.count() === 1)
+  await until(() => bird.count() === 1, "route")
   speaker.want(peer("bird", bird.link, routes, { holdSeconds: 30 }))
-  await until("new hold time", () => /Hold timer:\s+[\d.]+\/30/.test(bird.query("show", "protocols", "all", "speaker")))
-  await until("route again", () => bird.count() === 1)
+  await until(() => /Hold timer:\s+[\d.]+\/30/.test(bird.query("show", "protocols", "all", "speaker")), "new hold time")
+  await until(() => bird.count() === 1, "route again")
   t.pass()
   await speaker.system.stop()
   await bird.stop()
@@ -238,12 +242,12 @@ test("after a GoBGP restart, the session reconnects and sends all routes", async
   const speaker = startSpeaker()
   speaker.want(peer("gobgp", gobgp.link, [route("198.51.100.7/32")]))
   const there = (): boolean => gobgp.query("global", "rib").includes("198.51.100.7/32")
-  await until("route", there)
+  await until(there, "route")
   await speaker.reached("gobgp", "established")
   await gobgp.stop()
-  await until("down", () => speaker.session("gobgp")?.prefixesSent === 0)
+  await until(() => speaker.session("gobgp")?.prefixesSent === 0, "down")
   await gobgp.start()
-  await until("route again", there)
+  await until(there, "route again")
   t.pass()
   await speaker.system.stop()
   await gobgp.stop()
@@ -255,16 +259,15 @@ test("all of 10,000 routes arrive, and half of them are withdrawn", async (t) =>
   const speaker = startSpeaker()
   const routes = Array.from({ length: 10_000 }, (_, i) => route(`10.1.${i >> 8}.${i & 255}/32`, 0, [`65000:${i % 4}`]))
   speaker.want(peer("bird", bird.link, routes))
-  await until("all", () => bird.count() === 10_000)
+  await until(() => bird.count() === 10_000, "all")
   // Four sets of attributes of 2500 prefixes each, four UPDATEs a set, and End-of-RIB.
   await until(
-    "report",
     () => speaker.session("bird")?.updatesSent === 17,
+    () => `report: ${String(speaker.session("bird")?.updatesSent)}`,
     5_000,
-    () => String(speaker.session("bird")?.updatesSent),
   )
   speaker.want(peer("bird", bird.link, routes.slice(0, 5_000)))
-  await until("half", () => bird.count() === 5_000)
+  await until(() => bird.count() === 5_000, "half")
   t.is(bird.route("10.1.39.15/32"), "")
   await speaker.system.stop()
   await bird.stop()

@@ -6,7 +6,8 @@ import { birdRouter, vrfDevices } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { network } from "../../../support/session/network.ts"
 import { addLink, Bird, type BirdOptions, cleanUp } from "../../../support/session/routers.ts"
-import { type Speaker, startSpeaker, until } from "../../../support/session/system.ts"
+import { type Speaker, startSpeaker } from "../../../support/session/system.ts"
+import { until } from "../../../support/until.ts"
 
 anyTest.after.always(cleanUp)
 
@@ -50,7 +51,7 @@ for (const [title, extra, settings] of [
     const speaker = start()
     speaker.want(peer("router", link.theirs, settings))
     await speaker.reached("router", "established")
-    await until("routes written", () => speaker.session("router")?.prefixesSent === 1)
+    await until(() => speaker.session("router")?.prefixesSent === 1, "routes written")
     t.is(speaker.session("router")?.state, "established")
     await speaker.system.stop()
     await bird.stop()
@@ -78,10 +79,9 @@ for (const [title, extra, settings, hint] of [
     const speaker = start()
     speaker.want(peer("router", link.theirs, settings))
     await until(
-      "reason",
       () => hint.test(lastError(speaker)),
+      () => `reason: ${lastError(speaker)}`,
       20_000,
-      () => lastError(speaker),
     )
     t.not(speaker.session("router")?.state, "established")
     speaker.want(peer("router", link.theirs, extra === "" ? {} : { password }))
@@ -109,10 +109,9 @@ for (const [title, extra, settings, hint] of [
     const speaker = start()
     speaker.want(peer("router", link.theirs, { holdSeconds: 3, ...settings }))
     await until(
-      "reason",
       () => hint.test(lastError(speaker)),
+      () => `reason: ${lastError(speaker)}`,
       30_000,
-      () => lastError(speaker),
     )
     t.not(speaker.session("router")?.state, "established")
     // In the reverse case BIRD also drops the NOTIFICATION, and keeps the old connection for minutes.
@@ -137,7 +136,7 @@ test("a changed password restarts only that session", async (t) => {
   const changed = new Bird(first, { ...external, extra: `password "two";` })
   await changed.start()
   speaker.want(peer("router", first.theirs, { password: "two" }), other)
-  await until("up with the new one", () => changed.count() === 1)
+  await until(() => changed.count() === 1, "up with the new one")
   t.is((await speaker.reached("other", "established")).sinceMs, since)
   await speaker.system.stop()
   await changed.stop()
@@ -151,7 +150,7 @@ test("password and TTL security work in a worker thread, as in the daemon", asyn
   const speaker = startSpeaker({ thread: true })
   speaker.want(peer("router", link.theirs, { password, ttlSecurityHops: 1 }))
   await speaker.reached("router", "established")
-  await until("route", () => bird.count() === 1)
+  await until(() => bird.count() === 1, "route")
   t.true(await speaker.shutDown())
   await speaker.system.stop()
   await bird.stop()
@@ -166,10 +165,10 @@ test("the configured source address is used for the connection and as the next h
   await bird.start()
   const speaker = start()
   speaker.want(peer("router", link.theirs, { sourceAddress: source }))
-  await until("route", () => bird.count() === 1)
+  await until(() => bird.count() === 1, "route")
   t.regex(bird.route("198.51.100.7/32"), new RegExp(`BGP\\.next_hop: ${source.replaceAll(".", "\\.")}\n`))
   speaker.want(peer("router", link.theirs, { sourceAddress: "192.0.2.77" }))
-  await until("reason", () => lastError(speaker).includes(`address "192.0.2.77" doesn't exist on this host`))
+  await until(() => lastError(speaker).includes(`address "192.0.2.77" doesn't exist on this host`), "reason")
   await speaker.system.stop()
   await bird.stop()
 })
@@ -182,9 +181,9 @@ test("a session bound to an interface works only on the right one, and a missing
   speaker.want(peer("router", link.theirs, { interface: deviceOf(link.ours) }))
   await speaker.reached("router", "established")
   speaker.want(peer("router", link.theirs, { interface: "nosuch0" }))
-  await until("reason", () => lastError(speaker).includes(`network device "nosuch0" doesn't exist on this host`))
+  await until(() => lastError(speaker).includes(`network device "nosuch0" doesn't exist on this host`), "reason")
   speaker.want(peer("router", link.theirs, { vrf: "a-name-too-long-for-linux" }))
-  await until("reason", () => lastError(speaker).includes(`"a-name-too-long-for-linux" doesn't exist on this host`))
+  await until(() => lastError(speaker).includes(`"a-name-too-long-for-linux" doesn't exist on this host`), "reason")
   t.not(speaker.session("router")?.state, "established")
   await speaker.system.stop()
   await bird.stop()
@@ -203,16 +202,15 @@ for (const [wanted, options, refusal] of [
     const speaker = start()
     speaker.want(peer("router", link.theirs, { peerASN: wanted }))
     if (refusal === undefined) {
-      await until("route", () => bird.count() === 1)
+      await until(() => bird.count() === 1, "route")
       const internal = wanted === "internal"
       t.regex(bird.route("198.51.100.7/32"), internal ? /as_path: \n/ : /as_path: 64512\n/)
       t.regex(bird.route("198.51.100.7/32"), internal ? /local_pref: 250\n/ : /local_pref: 100\n/)
     } else {
       await until(
-        "reason",
         () => lastError(speaker).includes(refusal),
+        () => `reason: ${lastError(speaker)}`,
         20_000,
-        () => lastError(speaker),
       )
       t.pass()
     }
@@ -228,7 +226,7 @@ test("a configured keepalive time of one second applies with a hold time of 90",
   speaker.want(peer("router", link.theirs, { keepaliveSeconds: 1 }))
   await speaker.reached("router", "established")
   const beats = (): number => speaker.session("router")?.messages?.sent.keepalives ?? 0
-  await until("KEEPALIVEs", () => beats() >= 5, 15_000)
+  await until(() => beats() >= 5, "KEEPALIVEs", 15_000)
   t.is(speaker.session("router")?.state, "established")
   await speaker.system.stop()
   await bird.stop()
@@ -241,7 +239,7 @@ test("a configured connect time gives a constant retry interval without backoff"
   speaker.want(peer("router", link.theirs, { connectSeconds: 1 }))
   const tries = (): number => speaker.lines.filter(({ message }) => message === "failed to connect to peer").length
   // The tests' backoff of 0.05, 0.1 … 0.5 s would give three times as many attempts, and MetalLB's would give fewer.
-  await until("six tries", () => tries() >= 6)
+  await until(() => tries() >= 6, "six tries")
   const tookMs = performance.now() - beganMs
   t.true(tookMs > 3_000, `${tookMs} ms`)
   await speaker.system.stop()
@@ -262,10 +260,9 @@ test("an unnumbered router is discovered by its Router Advertisement and receive
   })
   const noRouterError = `no Router Advertisement was received on interface "${device}"`
   await until(
-    "no router yet",
     () => lastError(speaker).includes(noRouterError),
+    () => `no router yet: ${lastError(speaker)}`,
     10_000,
-    () => lastError(speaker),
   )
   const bird = new Bird(
     { ...link, ours6: "fe80::1", theirs6: "fe80::2" },
@@ -280,7 +277,7 @@ test("an unnumbered router is discovered by its Router Advertisement and receive
   )
   await bird.start()
   await speaker.reached("router", "established")
-  await until("routes", () => bird.route("198.51.100.7/32") !== "" && bird.route("2001:db8:7::1/128") !== "")
+  await until(() => bird.route("198.51.100.7/32") !== "" && bird.route("2001:db8:7::1/128") !== "", "routes")
   t.is(speaker.session("router")?.address, device)
   await speaker.system.stop()
   await bird.stop()
@@ -299,9 +296,9 @@ withVrf("a peer in a VRF is reachable only through that VRF", async (t) => {
     await bird.start()
     const speaker = start()
     speaker.want(peer("router", link.theirs, { vrf, password }))
-    await until("route", () => bird.count() === 1)
+    await until(() => bird.count() === 1, "route")
     speaker.want(peer("router", link.theirs, { password }))
-    await until("not outside of it", () => lastError(speaker).startsWith("failed to connect"))
+    await until(() => lastError(speaker).startsWith("failed to connect"), "not outside of it")
     t.pass()
     await speaker.system.stop()
     await bird.stop()

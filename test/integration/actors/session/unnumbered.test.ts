@@ -5,7 +5,8 @@ import { birdRouter, frrRouter } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { network } from "../../../support/session/network.ts"
 import { addLink, cleanUp, Frr } from "../../../support/session/routers.ts"
-import { startSpeaker, until } from "../../../support/session/system.ts"
+import { startSpeaker } from "../../../support/session/system.ts"
+import { until } from "../../../support/until.ts"
 
 anyTest.after.always(cleanUp)
 
@@ -40,7 +41,7 @@ live("an unnumbered FRR discovers the speaker by Router Advertisements, and acce
     routes: [{ localPref: 0, communities: [], prefixes }],
   })
   await speaker.reached("router", "established", 60_000)
-  await until("routes", () => prefixes.every((prefix) => frr.route(prefix) !== ""))
+  await until(() => prefixes.every((prefix) => frr.route(prefix) !== ""), "routes")
   for (const prefix of prefixes) t.true(frr.route(prefix).includes(linkLocal()), frr.route(prefix))
   // The Router Advertisements must not create a default route.
   const routes = execFileSync("ip", ["-n", link.namespace, "-6", "route", "show", "default"], { encoding: "utf8" })
@@ -53,9 +54,9 @@ live("an unnumbered FRR discovers the speaker by Router Advertisements, and acce
   t.is(began, 1)
   const ip = (...args: string[]): void => void execFileSync("ip", args)
   ip("link", "set", device, "down")
-  await until("noticed", () => countLogLines("cannot send Router Adv") > failed)
+  await until(() => countLogLines("cannot send Router Adv") > failed, "noticed")
   ip("link", "set", device, "up")
-  await until("sent again", () => countLogLines("sending Router Adv") > began)
+  await until(() => countLogLines("sending Router Adv") > began, "sent again")
   t.not(linkLocal(), "none")
   await frr.stop()
 })

@@ -3,7 +3,7 @@
 import test from "ava"
 import type { BGPPeerSpec } from "../../../../config/objects.ts"
 import { address, type Bird, type Frr, Network } from "../../../support/bfd/network.ts"
-import { until } from "../../../support/io/namespaces.ts"
+import { until } from "../../../support/until.ts"
 import { birdRouter, frrRouter, vrfDevices } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import type { SessionStates, PeerCommand } from "./programs/bfd-speaker.ts"
@@ -36,12 +36,11 @@ function configurePeer(net: Network, peer: Partial<BGPPeerSpec>, more: PeerComma
 const seenBy = (net: Network): SessionStates | undefined => net.speaker.lines.at(-1) as SessionStates | undefined
 
 async function sees(net: Network, what: string, so: (seen: SessionStates) => boolean): Promise<SessionStates> {
-  const found = await until(() => {
+  const find = () => {
     const seen = seenBy(net)
     return seen !== undefined && so(seen) ? seen : undefined
-  }, 60_000)
-  if (found === undefined) throw new Error(`not within a minute: ${what}; ${JSON.stringify(seenBy(net))}`)
-  return found
+  }
+  return until(find, () => `${what}; ${JSON.stringify(seenBy(net))}`)
 }
 
 const isUp = ({ bgp, bfd }: SessionStates): boolean => bgp === "established" && bfd === "up"
@@ -54,7 +53,7 @@ const watchedBy = async (net: Network): Promise<string | undefined> =>
 const lostByBfd = ({ bgp, lastError = "" }: SessionStates): boolean =>
   bgp !== "established" && /BFD lost the path to the peer/.test(lastError)
 const hasRoute = (bird: Bird): boolean => bird.query("show", "route", prefix).includes(prefix)
-const frrUp = (frr: Frr): Promise<unknown> => until(() => /Status: up/.test(frr.vtysh("show bfd peers")), 60_000)
+const frrUp = (frr: Frr): Promise<unknown> => until(() => /Status: up/.test(frr.vtysh("show bfd peers")))
 
 /** Kills the BFD session's actor and then the thread, and returns the state after the sessions have gone on for a while. */
 async function crashBfd(net: Network, key: string): Promise<SessionStates | undefined> {

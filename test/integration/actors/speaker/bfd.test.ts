@@ -1,6 +1,6 @@
 import test from "ava"
 import { address, type Bird, Network } from "../../../support/bfd/network.ts"
-import { until } from "../../../support/io/namespaces.ts"
+import { until } from "../../../support/until.ts"
 import { birdRouter } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import type { SessionStates, PeerCommand } from "./programs/bfd-speaker.ts"
@@ -22,12 +22,11 @@ const seenBy = (net: Network): SessionStates | undefined => net.speaker.lines.at
 const hasRoute = (bird: Bird): boolean => bird.query("show", "route", prefix).includes(prefix)
 
 async function sees(net: Network, what: string, so: (seen: SessionStates) => boolean): Promise<SessionStates> {
-  const found = await until(() => {
+  const find = () => {
     const seen = seenBy(net)
     return seen !== undefined && so(seen) ? seen : undefined
-  }, 60_000)
-  if (found === undefined) throw new Error(`not within a minute: ${what}; ${JSON.stringify(seenBy(net))}`)
-  return found
+  }
+  return until(find, () => `${what}; ${JSON.stringify(seenBy(net))}`)
 }
 
 async function watched(name: string): Promise<{ readonly net: Network; readonly bird: Bird }> {
@@ -47,7 +46,7 @@ async function watched(name: string): Promise<{ readonly net: Network; readonly 
   const command: PeerCommand = { peer: { myASN: 64500, peerASN: 64501, peerAddress: address.client }, profile }
   net.speaker.send(command)
   await sees(net, "both up", isUp)
-  if (!(await until(() => hasRoute(bird)))) throw new Error("BIRD has no route")
+  await until(() => hasRoute(bird), "BIRD has no route")
   return { net, bird }
 }
 

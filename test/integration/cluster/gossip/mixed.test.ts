@@ -12,8 +12,8 @@ import {
   type Peer,
   startTroupe,
   startMemberlist,
-  until,
 } from "../../../support/gossip/processes.ts"
+import { until } from "../../../support/until.ts"
 import { goProgram, ipv6Loopback, linux } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 

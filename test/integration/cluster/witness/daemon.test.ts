@@ -11,7 +11,8 @@ import { speakerFlags } from "../../../../daemon/flags/daemon.ts"
 import { parseFlags } from "../../../../daemon/flags/parse.ts"
 import { openWitness } from "../../../../daemon/witness/open.ts"
 import { requires } from "../../../support/requires.ts"
-import { RedisServer, until } from "../../../support/witness/redis-server.ts"
+import { RedisServer } from "../../../support/witness/redis-server.ts"
+import { until } from "../../../support/until.ts"
 
 const test = requires("redis-server", "redis-cli")
 

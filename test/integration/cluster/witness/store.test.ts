@@ -12,7 +12,8 @@ import type { WitnessResponse, WitnessRequest, WitnessStore } from "../../../../
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { requires } from "../../../support/requires.ts"
 import { MemoryWitness } from "../../../support/witness/memory-store.ts"
-import { RedisServer, until } from "../../../support/witness/redis-server.ts"
+import { RedisServer } from "../../../support/witness/redis-server.ts"
+import { until } from "../../../support/until.ts"
 
 const test = requires("redis-server", "redis-cli", "openssl")
 

@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from "node:util"
 import type { SyscallResult } from "../../../../io/outcome.ts"
 import { createPacketSocketApi } from "../../../../io/packet-port.ts"
 import { createPollLoop } from "../../../../io/poll-loop.ts"
+import { until } from "../../../support/until.ts"
 
 const ip = (...commands: readonly string[]) => execFileSync("ip", ["-batch", "-"], { input: commands.join("\n") })
 
@@ -16,11 +17,6 @@ function valueOf<Value>(outcome: SyscallResult<Value>): Value {
 const loop = createPollLoop()
 const port = createPacketSocketApi(loop)
 const cached = () => valueOf(port.interfaces("cached"))
-
-async function until(holds: () => boolean): Promise<void> {
-  const endMs = performance.now() + 20_000
-  while (!holds() && performance.now() < endMs) await new Promise<void>((resolve) => loop.timers.after(10, resolve))
-}
 
 // Link-local addresses and late carrier events would change links that the test does not touch.
 fs.writeFileSync("/proc/sys/net/ipv6/conf/default/disable_ipv6", "1")

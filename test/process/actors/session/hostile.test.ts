@@ -5,7 +5,8 @@ import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix, type Prefix } from "../../../../protocols/prefix.ts"
 import type { ActorTreeNode } from "../../../../supervision/introspection.ts"
 import { type FakePeer, type FakeConnection, startFakePeer } from "../../../support/session/fake-peer.ts"
-import { type Speaker, startSpeaker, until } from "../../../support/session/system.ts"
+import { type Speaker, startSpeaker } from "../../../support/session/system.ts"
+import { until } from "../../../support/until.ts"
 
 /** Runs a hostile router next to a well-behaved one, against a real BGP thread. */
 
@@ -31,7 +32,7 @@ async function startWithGoodPeer(settings: Partial<BgpPeerSettings>) {
   speaker.want(peer("good", fakes[0]), peer("bad", fakes[1], settings))
   await speaker.reached("good", "established")
   await speaker.reached("bad", "established")
-  await until("all routes there", () => fakes[1].routes().length === own.length)
+  await until(() => fakes[1].routes().length === own.length, "all routes there")
   const bad = fakes[1].connections.at(-1)
   if (bad === undefined) throw new Error("no connection")
   const end = async () => {
@@ -116,7 +117,7 @@ test.serial("a flood of ROUTE-REFRESH requests is answered once a second", async
   await flood(bad, requests, () => Promise.resolve(++times > 100))
   const markers = () =>
     bad.messages.filter((message) => message.kind === "route-refresh" && message.subtype === 2).length
-  await until("the second answer", () => markers() >= 2)
+  await until(() => markers() >= 2, "the second answer")
   const seconds = (performance.now() - fromMs) / 1000
   t.true(markers() <= seconds + 1, `${markers()} answers in ${seconds} s`)
   t.true(bad.bytes <= tableBytes * (seconds + 2), `${bad.bytes} bytes`)

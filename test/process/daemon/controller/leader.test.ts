@@ -1,5 +1,5 @@
 import test from "ava"
-import { until } from "../../../support/supervision/harness.ts"
+import { until } from "../../../support/until.ts"
 import type { Daemon } from "../../../support/controller/daemon.ts"
 import { addresses, duplicates, namespace, pool, service, stage } from "../../../support/controller/processes.ts"
 
@@ -7,7 +7,7 @@ import { addresses, duplicates, namespace, pool, service, stage } from "../../..
 const serial = test.serial
 
 const ready = (daemon: Daemon, how: "ok" | "standby") =>
-  until(async () => (await daemon.debugGet("/readyz")) === `${how}\n`, 60_000)
+  until(async () => (await daemon.debugGet("/readyz")) === `${how}\n`)
 const leads = async (daemon: Daemon) => /^troupe_leader (\d)$/m.exec((await daemon.debugGet("/metrics")) ?? "")?.[1]
 
 async function two() {
@@ -19,7 +19,7 @@ async function two() {
   // Without retention, a released address goes to the next Service, which a stale leader must not undo.
   const a = set.controller("a", "--pod-name=a", "--address-retention=0")
   await ready(a, "ok")
-  await until(() => [...addresses(api).values()].every((address) => address !== ""), 60_000)
+  await until(() => [...addresses(api).values()].every((address) => address !== ""))
   const b = set.controller("b", "--pod-name=b", "--address-retention=0")
   await ready(b, "standby")
   const assigned = addresses(api)
@@ -41,12 +41,12 @@ serial("a leader that resumes after a freeze stops writing and becomes a standby
   const freed = addresses(api).get(first)
   api.objects.delete("v1", "Service", first, "default")
   api.objects.put(service("heir"))
-  await until(() => addresses(api).get("heir") === freed, 60_000)
+  await until(() => addresses(api).get("heir") === freed)
   t.regex(holder(api), /^b_/)
   a.child.kill("SIGCONT")
   api.objects.put(service("late"))
   await ready(a, "standby")
-  await until(() => addresses(api).get("late") !== "", 60_000)
+  await until(() => addresses(api).get("late") !== "")
   await until(async () => (await leads(a)) === "0" && (await leads(b)) === "1")
   t.true(a.lines().some(({ msg }) => msg === "leadership lost"))
   t.false((await a.debugGet("/debug/actors"))?.includes("/controller/allocator"))
@@ -58,7 +58,7 @@ serial("a leader that resumes after a freeze stops writing and becomes a standby
   b.child.kill("SIGTERM")
   await b.ended
   api.objects.put(service("later"))
-  await until(() => addresses(api).get("later") !== "", 60_000)
+  await until(() => addresses(api).get("later") !== "")
   t.regex(holder(api), /^a_/)
   t.deepEqual(duplicates(api), [])
 })

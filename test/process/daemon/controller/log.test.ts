@@ -3,7 +3,7 @@ import net from "node:net"
 import { pipeline } from "node:stream"
 import test from "ava"
 import { addresses, pool, service, stage } from "../../../support/controller/processes.ts"
-import { until } from "../../../support/supervision/harness.ts"
+import { until } from "../../../support/until.ts"
 
 test("an API server that starts late and a clean stop are no warnings", async (t) => {
   const { api, controller, kubeconfig, close } = await stage()

@@ -1,6 +1,6 @@
 import test from "ava"
 import { pollUntil } from "../../../../lab/wait.ts"
-import { until } from "../../../support/supervision/harness.ts"
+import { until } from "../../../support/until.ts"
 import type { Daemon } from "../../../support/controller/daemon.ts"
 import { addresses, namespace, pool, service, stage } from "../../../support/controller/processes.ts"
 
@@ -77,8 +77,8 @@ test.serial("the metrics of MetalLB's dashboards exist and are correct", async (
   api.objects.put(pool("p", "10.0.0.0/31"))
   for (const name of ["a", "b", "c"]) api.objects.put(service(name))
   const one = controller("one", longLease)
-  await until(async () => (await one.debugGet("/readyz")) === "ok\n", 60_000)
-  await until(() => [...addresses(api).values()].filter((ip) => ip !== "").length === 2, 60_000)
+  await until(async () => (await one.debugGet("/readyz")) === "ok\n")
+  await until(() => [...addresses(api).values()].filter((ip) => ip !== "").length === 2)
   // The pending Service's condition is written too. A write may be repeated, and each causes another reconcile.
   const first = await scrapeWhen(
     one,
@@ -154,7 +154,7 @@ test.serial("the metrics of MetalLB's dashboards exist and are correct", async (
 
   // A second controller is a standby. It has no configuration and no pools, and is not the leader.
   const two = controller("two", longLease)
-  await until(async () => (await two.debugGet("/readyz")) === "standby\n", 60_000)
+  await until(async () => (await two.debugGet("/readyz")) === "standby\n")
   const master = 'leader_election_master_status{name="troupe-controller"}'
   const standby = await scrapeWhen(two, (now) => now.get(master) === 0)
   for (const name of ["updates_total", "update_errors_total"]) t.is(standby.get(`metallb_k8s_client_${name}`), 0, name)
@@ -173,7 +173,7 @@ test.serial("the metrics of MetalLB's dashboards exist and are correct", async (
     const now = await scrapeOf(one)
     const hasFailedWrite = (now.get('controller_runtime_reconcile_errors_total{controller="service-status"}') ?? 0) > 0
     return hasFailedWrite && (now.get("metallb_k8s_client_update_errors_total") ?? 0) > (errors ?? 0)
-  }, 60_000)
+  })
   api.chaos.errorRate = 0
   const retries = 'workqueue_retries_total{controller="service-status",name="service-status"}'
   const late = await scrapeWhen(one, (now) => (now.get(retries) ?? 0) > 0)
@@ -186,7 +186,7 @@ test.serial("a deleted pool's series are removed", async (t) => {
   api.objects.put(pool("p", "10.0.0.0/31", "fc00::/64"))
   const one = controller("one", "--leader-elect=false")
   const series = async () => [...(await scrapeOf(one)).keys()].filter((key) => key.includes('pool="p"')).length
-  await until(async () => (await one.debugGet("/readyz")) === "ok\n", 60_000)
+  await until(async () => (await one.debugGet("/readyz")) === "ok\n")
   await until(async () => (await series()) === 7)
   t.is(
     (await scrapeOf(one)).get('metallb_allocator_addresses_total{pool="p"}'),
@@ -218,14 +218,14 @@ test.serial(
     const state = () => api.objects.get("metallb.io/v1beta1", "ConfigurationState", "controller", namespace)?.status
     const one = controller("one", longLease, "--resources-secret=values")
     setValues("10.0.0.9-10.0.0.1")
-    await until(() => state()?.["result"] === "Invalid", 60_000)
+    await until(() => state()?.["result"] === "Invalid")
     t.regex(
       JSON.stringify(state()?.["errorSummary"]),
       /Helm values are invalid.*IPAddressPool p: .*is after the end IP/,
     )
     await scrapeWhen(one, (now) => now.get(stale) === 1)
     setValues("10.0.0.1-10.0.0.9")
-    await until(() => state()?.["result"] === "Valid", 60_000)
+    await until(() => state()?.["result"] === "Valid")
     await scrapeWhen(one, (now) => now.get(stale) === 0)
   },
 )

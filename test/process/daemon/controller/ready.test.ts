@@ -1,7 +1,7 @@
 import test from "ava"
 import { linux } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
-import { until } from "../../../support/supervision/harness.ts"
+import { until } from "../../../support/until.ts"
 import { startDaemon } from "../../../support/controller/daemon.ts"
 import {
   addresses,
@@ -26,13 +26,13 @@ test.serial(
     at.api.objects.put(invalid)
     at.api.objects.put(service("a"))
     const controller = at.controller("one")
-    await until(async () => (await controller.debugGet("/readyz")) === "ok\n", 30_000)
+    await until(async () => (await controller.debugGet("/readyz")) === "ok\n")
     const errorLine = () => controller.lines().find(({ msg }) => msg === "failed to parse the configuration")
     await until(() => errorLine() !== undefined)
     t.regex(String(errorLine()?.["error"]), /10\.0\.0\.0\/33/)
     t.is(addresses(at.api).get("a"), "")
     at.api.objects.put(pool("p", "10.0.0.0/24"))
-    await until(async () => addresses(at.api).get("a") === "10.0.0.0", 30_000)
+    await until(async () => addresses(at.api).get("a") === "10.0.0.0")
     t.is(await controller.debugGet("/readyz"), "ok\n")
     controller.child.kill("SIGTERM")
     t.is(await controller.ended, 0)
@@ -46,11 +46,11 @@ requires(linux).serial(
     const args = [`--kubeconfig=${at.kubeconfig()}`, `--namespace=${namespace}`, "--node-name=a"]
     const speaker = startDaemon({ directory: at.directory, name: "speaker", program: "speaker", args })
     t.teardown(() => speaker.child.kill("SIGKILL"))
-    await until(async () => /the configuration is invalid/.test((await speaker.debugGet("/readyz")) ?? ""), 60_000)
+    await until(async () => /the configuration is invalid/.test((await speaker.debugGet("/readyz")) ?? ""))
     at.api.objects.put(pool("p", "10.0.0.0/24"))
-    await until(async () => (await speaker.debugGet("/readyz")) === "ok\n", 30_000)
+    await until(async () => (await speaker.debugGet("/readyz")) === "ok\n")
     at.api.objects.put(invalid)
-    await until(() => speaker.lines().some(({ level }) => level === "error"), 30_000)
+    await until(() => speaker.lines().some(({ level }) => level === "error"))
     t.is(await speaker.debugGet("/readyz"), "ok\n", "it goes on with the valid one")
     speaker.child.kill("SIGTERM")
     t.is(await speaker.ended, 0)

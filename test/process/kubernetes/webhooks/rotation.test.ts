@@ -4,14 +4,8 @@ import type { KeyPair } from "../../../../kubernetes/certificates/certificates.t
 import { issueCertificates } from "../../../../kubernetes/certificates/issue.ts"
 import { rotateCertificates } from "../../../../kubernetes/certificates/rotation.ts"
 import { getObjectAt, asString } from "../../../../common/json.ts"
-import {
-  connectTo,
-  fakeApi,
-  accelerated,
-  memoryLog,
-  status,
-  until,
-} from "../../../support/kubernetes/client/fake-api.ts"
+import { connectTo, fakeApi, accelerated, memoryLog, status } from "../../../support/kubernetes/client/fake-api.ts"
+import { until } from "../../../support/until.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 
 const dnsName = `metallb-webhook-service.${ours}.svc`

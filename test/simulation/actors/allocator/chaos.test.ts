@@ -1,7 +1,7 @@
 import test from "ava"
 import { service } from "../../../support/service.ts"
 import { simulate } from "../../../../supervision/simulator/environment.ts"
-import { until } from "../../../support/supervision/harness.ts"
+import { until } from "../../../support/until.ts"
 import { startController, type RunningController } from "../../../support/allocator/running.ts"
 import { playChaos } from "./chaos.ts"
 

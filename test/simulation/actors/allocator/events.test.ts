@@ -2,7 +2,7 @@ import test from "ava"
 import { simulate } from "../../../../supervision/simulator/environment.ts"
 import type { MemoryClusterApi } from "../../../support/memory-cluster-api.ts"
 import { dualStack, service } from "../../../support/service.ts"
-import { until } from "../../../support/supervision/harness.ts"
+import { until } from "../../../support/until.ts"
 import { startController, type RunningController, injectWriteFailures } from "../../../support/allocator/running.ts"
 
 /*

@@ -3,7 +3,8 @@ import fc from "fast-check"
 import { serviceCollection } from "../../../../kubernetes/client/connection/collections.ts"
 import { getObjectAt, asString } from "../../../../common/json.ts"
 import { Reflector } from "../../../../kubernetes/client/watch/reflector.ts"
-import { connectTo, fakeApi, accelerated, status, until } from "../../../support/kubernetes/client/fake-api.ts"
+import { connectTo, fakeApi, accelerated, status } from "../../../support/kubernetes/client/fake-api.ts"
+import { until } from "../../../support/until.ts"
 
 const all = serviceCollection.path
 const action = fc.constantFrom(

@@ -2,7 +2,7 @@ import { type ChildProcess, execFile, spawn } from "node:child_process"
 import { existsSync } from "node:fs"
 import path from "node:path"
 import { promisify } from "node:util"
-import { until } from "../../session/system.ts"
+import { until } from "../../until.ts"
 import type { Site } from "../network.ts"
 import { frrK8sPrograms } from "./build.ts"
 
@@ -46,7 +46,7 @@ export async function startFrrK8s(
     children.push(child)
   }
   start("frr-reloader.sh")
-  await until("the reloader is there", () => existsSync(`${site.shared}/lock`))
+  await until(() => existsSync(`${site.shared}/lock`), "the reloader is there")
   const where = [`--node-name=${nodeName}`, `--namespace=${namespace}`, `--pod-name=${nodeName}`]
   const ports = ["--metrics-bind-address=0", "--health-probe-bind-address=0"]
   // By default it delays a reload by three seconds, and polls FRR every two minutes.
@@ -56,7 +56,7 @@ export async function startFrrK8s(
     output: () => output,
     async stop() {
       for (const child of children) child.kill("SIGTERM")
-      await until("all programs end", () => children.every((one) => one.exitCode !== null || one.signalCode !== null))
+      await until(() => children.every((one) => one.exitCode !== null || one.signalCode !== null), "all programs end")
     },
   }
 }

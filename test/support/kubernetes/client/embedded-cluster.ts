@@ -8,7 +8,8 @@ import { type EmbeddedApi, type KubeObject, startEmbeddedApi } from "../../../..
 import { convertersByCrdName } from "../../../../kubernetes/resources/convert.ts"
 import { crds } from "../../../../kubernetes/resources/definitions.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
-import { accelerated, kubeconfig, memoryLog, temporaryDirectory, until } from "./fake-api.ts"
+import { accelerated, kubeconfig, memoryLog, temporaryDirectory } from "./fake-api.ts"
+import { until } from "../../until.ts"
 
 export const ours = "metallb-system"
 

@@ -267,11 +267,3 @@ export function memoryLog(): Log & { readonly lines: string[] } {
       void lines.push(`${level} ${message} ${JSON.stringify(fields)}`)
   return { lines, debug: line("debug"), info: line("info"), warn: line("warn"), error: line("error") }
 }
-
-/** Waits for the condition. @throws after 30 s, with `description`. */
-export async function until(holds: () => boolean, description: string): Promise<void> {
-  for (const deadline = performance.now() + 30_000; !holds(); ) {
-    if (performance.now() > deadline) throw new Error(`still not: ${description}`)
-    await new Promise((resolve) => setTimeout(resolve, 5))
-  }
-}

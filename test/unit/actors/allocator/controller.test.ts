@@ -5,7 +5,7 @@ import type { ActorRef } from "../../../../supervision/reference.ts"
 import { simulate } from "../../../../supervision/simulator/environment.ts"
 import { createActorRef } from "../../../../supervision/system.ts"
 import { dualStack, holding, service } from "../../../support/service.ts"
-import { until } from "../../../support/supervision/harness.ts"
+import { until } from "../../../support/until.ts"
 import { startController } from "../../../support/allocator/running.ts"
 
 const one = { p: ["10.0.0.0/30"] }

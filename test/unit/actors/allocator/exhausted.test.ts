@@ -17,7 +17,8 @@ import type { IpFamily } from "../../../../protocols/ip.ts"
 import { nothing } from "../../../support/configuration.ts"
 import { type PoolSpecs, poolResourcesOf, poolsOf } from "../../../support/pools.ts"
 import { dualStack, service } from "../../../support/service.ts"
-import { settled, until } from "../../../support/supervision/harness.ts"
+import { settled } from "../../../support/supervision/harness.ts"
+import { until } from "../../../support/until.ts"
 import { startController, type RunningController } from "../../../support/allocator/running.ts"
 
 const terms = (key: string, sharing = ""): SharingConstraints => ({

@@ -4,7 +4,7 @@ import type { DesiredBgpPeer } from "../../../../actors/session/messages.ts"
 import type { FrrStatus } from "../../../../config/frr-host.ts"
 import { getObjectAt } from "../../../../common/json.ts"
 import { embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
-import { until } from "../../../support/kubernetes/client/fake-api.ts"
+import { until } from "../../../support/until.ts"
 import { exampleRouter, withSession } from "../../../support/frr/examples.ts"
 import { frrK8sDefinitions } from "../../../support/frr/kinds.ts"
 

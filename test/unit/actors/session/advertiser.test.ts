@@ -5,7 +5,8 @@ import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import { startActorSystem } from "../../../../supervision/system.ts"
 import type { SocketApi } from "../../../../supervision/environment.ts"
-import { type LogLine, startSpeaker, until } from "../../../support/session/system.ts"
+import { type LogLine, startSpeaker } from "../../../support/session/system.ts"
+import { until } from "../../../support/until.ts"
 
 type SendResult = ReturnType<NonNullable<SocketApi["sendToAllNodes"]>>
 const sendResult: SendResult = { ok: true, value: undefined }
@@ -47,7 +48,7 @@ async function advertise(t: ExecutionContext, outcomes: readonly SendResult[], r
   const log = { debug: write("debug"), info: write("info"), warn: write("warn"), error: write("error") }
   const system = startActorSystem({ name: "advertiser-test", environment, log })
   system.spawn({ id: "advertiser", actor: routerAdvertiserActor, config: { device: "eth0" } })
-  await until("all rounds", () => waits.length >= rounds)
+  await until(() => waits.length >= rounds, "all rounds")
   const seen = { waits: [...waits], sent: [...sent], lines: [...lines] }
   await system.stop()
   return seen
@@ -125,14 +126,14 @@ test.serial("each link with an unnumbered peer has one sender, until its last su
       ?.sessions.map(({ name }) => name)
       .join("") === names
   speaker.want(a, b, c, ...numbered)
-  await until("all peers", () => listed("abcde"))
+  await until(() => listed("abcde"), "all peers")
   t.deepEqual(devices.sort(), ["eth0", "eth1"])
   // The sender on eth0 continues without a restart when one of its two peers is removed.
   speaker.want(b, ...numbered)
-  await until("peers gone", () => listed("bde"))
+  await until(() => listed("bde"), "peers gone")
   t.deepEqual(devices, ["eth0", "eth1"])
   // The sender on eth1 was stopped, so a new one starts with its peer.
   speaker.want(b, c, ...numbered)
-  await until("back", () => devices.length > 2)
+  await until(() => devices.length > 2, "back")
   t.deepEqual(devices, ["eth0", "eth1", "eth1"])
 })

@@ -13,7 +13,8 @@ import { createActorRef } from "../../../../supervision/system.ts"
 import { linux } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { type FakePeer, startFakePeer } from "../../../support/session/fake-peer.ts"
-import { startSpeaker, until } from "../../../support/session/system.ts"
+import { startSpeaker } from "../../../support/session/system.ts"
+import { until } from "../../../support/until.ts"
 
 const route = (prefix: string, localPref = 0): RouteGroup => ({
   localPref,
@@ -44,19 +45,19 @@ test.serial("a new session sends its routes and End-of-RIB, then incremental upd
   const fake = await startFakePeer()
   const speaker = startSpeaker()
   speaker.want(peer("a", fake, [route("10.0.0.1/32"), route("10.0.0.2/32")]))
-  await until("routes", () => fake.routes().length === 2)
+  await until(() => fake.routes().length === 2, "routes")
   const kinds = (fake.connections[0]?.messages ?? []).map(({ kind }) => kind)
   t.deepEqual(kinds.slice(0, 2), ["open", "keepalive"])
-  await until("End-of-RIB", () => {
+  await until(() => {
     const last = fake.connections[0]?.messages.at(-1)
     return last?.kind === "update" && last.nlri.length === 0 && last.withdrawn.length === 0
-  })
+  }, "End-of-RIB")
   const updates = (fake.connections[0]?.messages ?? []).filter(({ kind }) => kind === "update")
   t.is(updates.length, 2, "both prefixes in one UPDATE, then the marker")
 
   speaker.want(peer("a", fake, [route("10.0.0.2/32"), route("10.0.0.3/32")]))
-  await until("change", () => fake.routes().join() === "10.0.0.2/32,10.0.0.3/32")
-  await until("report", () => speaker.session("a")?.prefixesSent === 2 && speaker.session("a")?.updatesSent === 4)
+  await until(() => fake.routes().join() === "10.0.0.2/32,10.0.0.3/32", "change")
+  await until(() => speaker.session("a")?.prefixesSent === 2 && speaker.session("a")?.updatesSent === 4, "report")
   const report = speaker.session("a")
   t.deepEqual([report?.state, report?.prefixesDesired, report?.port], ["established", 2, fake.port])
   const up = speaker.lines.find(({ message }) => message === "BGP session established")
@@ -83,7 +84,7 @@ test.serial(
       { localPref: 0, communities: ["nonsense"], prefixes: ["10.0.0.3/32"] },
     ]
     speaker.want({ ...peer("a", fake, []), routes: groups })
-    await until("sent", () => fake.routes().length === 2 && speaker.session("a")?.prefixesSent === 2)
+    await until(() => fake.routes().length === 2 && speaker.session("a")?.prefixesSent === 2, "sent")
     const report = speaker.session("a")
     t.deepEqual(
       [report?.ups, report?.downs, report?.negotiated?.holdSeconds, report?.negotiated?.keepaliveSeconds],
@@ -122,9 +123,9 @@ test.serial(
     const unknownPeer = await queryRoutes("missing")
     t.deepEqual(unknownPeer.ok && unknownPeer.value.groups, [])
     fake.connections[0]?.socket.destroy()
-    await until("down and up again", () => speaker.session("a")?.ups === 2 && speaker.session("a")?.downs === 1)
+    await until(() => speaker.session("a")?.ups === 2 && speaker.session("a")?.downs === 1, "down and up again")
     fake.close()
-    await until("down", () => speaker.session("a")?.downs === 2)
+    await until(() => speaker.session("a")?.downs === 2, "down")
     t.is(speaker.session("a")?.transport.local, undefined)
     const down = await queryRoutes("a")
     t.deepEqual(down.ok && down.value.groups.flatMap(({ waiting }) => waiting), [
@@ -145,7 +146,7 @@ test.serial("shutdown sends Cease with a message to every peer, replies, and ign
   await speaker.reached("b", "established")
   t.true(await speaker.shutDown())
   for (const fake of fakes) {
-    await until("goodbye", () => notifications(fake.connections[0]?.messages ?? []).length === 1)
+    await until(() => notifications(fake.connections[0]?.messages ?? []).length === 1, "goodbye")
     t.deepEqual(notifications(fake.connections[0]?.messages ?? []), [
       'Cease/Administrative Shutdown ("speaker is shutting down")',
     ])
@@ -171,11 +172,11 @@ test.serial(
     await speaker.reached("a", "established")
     await speaker.reached("b", "established")
     speaker.want(b)
-    await until("goodbye", () => first.connections[0]?.ended === true)
+    await until(() => first.connections[0]?.ended === true, "goodbye")
     t.deepEqual(notifications(first.connections[0]?.messages ?? []), ["Cease/Peer De-configured"])
-    await until("report without it", () => speaker.session("a") === undefined)
+    await until(() => speaker.session("a") === undefined, "report without it")
     speaker.want(a, b)
-    await until("again", () => first.connections.length === 2 && first.routes().length === 1)
+    await until(() => first.connections.length === 2 && first.routes().length === 1, "again")
     t.is(second.connections.length, 1)
     t.false(second.connections[0]?.ended)
     await speaker.system.stop()
@@ -192,7 +193,7 @@ test.serial("removing and adding a peer at once leaves one session", async (t) =
   await speaker.reached("a", "established")
   speaker.want()
   speaker.want(a)
-  await until("again", () => fake.connections.length === 2 && fake.routes().length === 1)
+  await until(() => fake.connections.length === 2 && fake.routes().length === 1, "again")
   t.is(fake.connections[0]?.ended, true)
   t.is((await speaker.reached("a", "established")).prefixesSent, 1)
   await speaker.system.stop()
@@ -206,9 +207,9 @@ test.serial("changed settings restart that session only, with Cease/Other Config
   await speaker.reached("a", "established")
   await speaker.reached("b", "established")
   speaker.want(peer("a", first, [], { holdSeconds: 30 }), peer("b", second, []))
-  await until("second connection", () => first.connections.length === 2)
+  await until(() => first.connections.length === 2, "second connection")
   t.deepEqual(notifications(first.connections[0]?.messages ?? []), ["Cease/Other Configuration Change"])
-  await until("OPEN", () => first.connections[1]?.messages[0]?.kind === "open")
+  await until(() => first.connections[1]?.messages[0]?.kind === "open", "OPEN")
   t.like(first.connections[1]?.messages[0], { kind: "open", holdSeconds: 30 })
   t.is(second.connections.length, 1)
   await speaker.system.stop()
@@ -220,14 +221,15 @@ test.serial("a killed session actor restarts with its routes, and other sessions
   const [first, second] = [await startFakePeer(), await startFakePeer()]
   const speaker = startSpeaker()
   speaker.want(peer("a", first, hosts(3)), peer("b", second, hosts(3)))
-  await until("routes", () => first.routes().length === 3 && second.routes().length === 3)
+  await until(() => first.routes().length === 3 && second.routes().length === 3, "routes")
   t.true(await speaker.system.kill("/speaker/bgp/a", "by the test"))
-  await until("routes again", () => first.connections.length === 2 && first.routes().length === 3)
+  await until(() => first.connections.length === 2 && first.routes().length === 3, "routes again")
   t.true(first.connections[0]?.ended)
   t.is(second.connections.length, 1)
   t.false(second.connections[0]?.ended)
-  await until("the crash in a report", () =>
-    speaker.reports.some(({ sessions }) => sessions.some(({ lastError }) => lastError?.includes("by the test"))),
+  await until(
+    () => speaker.reports.some(({ sessions }) => sessions.some(({ lastError }) => lastError?.includes("by the test"))),
+    "the crash in a report",
   )
   await speaker.reached("a", "established")
   await speaker.system.stop()
@@ -241,7 +243,7 @@ test.serial("a deleted peer ends its session without a warning", async (t) => {
   speaker.want(peer("a", fake, []))
   await speaker.reached("a", "established")
   speaker.want()
-  await until("the log line", () => speaker.lines.some(({ message }) => message === "BGP session down"))
+  await until(() => speaker.lines.some(({ message }) => message === "BGP session down"), "the log line")
   await speaker.system.stop()
   fake.close()
   t.deepEqual(
@@ -256,8 +258,8 @@ test.serial("the peer's NOTIFICATION is decoded in the log and in lastError, and
   speaker.want(peer("a", fake, []))
   await speaker.reached("a", "established")
   fake.connections[0]?.send({ kind: "notification", code: 6, subcode: 1, data: new Uint8Array(0) })
-  await until("again", () => fake.connections.length >= 2)
-  await until("report", () => speaker.session("a")?.lastError !== undefined)
+  await until(() => fake.connections.length >= 2, "again")
+  await until(() => speaker.session("a")?.lastError !== undefined, "report")
   t.is(speaker.session("a")?.lastError, "peer sent NOTIFICATION Cease/Maximum Number of Prefixes Reached")
   const line = speaker.lines.find(({ message }) => message === "peer sent notification, closing session")
   t.like(line?.fields, {
@@ -277,9 +279,9 @@ test.serial("bytes that are not BGP get the matching NOTIFICATION", async (t) =>
   })
   const speaker = startSpeaker()
   speaker.want(peer("a", fake, []))
-  await until("answer", () => notifications(fake.connections[0]?.messages ?? []).length === 1)
+  await until(() => notifications(fake.connections[0]?.messages ?? []).length === 1, "answer")
   t.deepEqual(notifications(fake.connections[0]?.messages ?? []), ["Message Header Error/Connection Not Synchronized"])
-  await until("report", () => speaker.session("a")?.lastError !== undefined)
+  await until(() => speaker.session("a")?.lastError !== undefined, "report")
   t.regex(speaker.session("a")?.lastError ?? "", /^the BGP header has an invalid marker; sent NOTIFICATION /)
   await speaker.system.stop()
   fake.close()
@@ -289,7 +291,7 @@ test.serial("RFC 4271 §6.5: a peer that is silent for the hold time gets Hold T
   const fake = await startFakePeer({ holdSeconds: 3 })
   const speaker = startSpeaker()
   speaker.want(peer("a", fake, []))
-  await until("goodbye", () => notifications(fake.connections[0]?.messages ?? []).length === 1)
+  await until(() => notifications(fake.connections[0]?.messages ?? []).length === 1, "goodbye")
   const received = fake.connections[0]?.messages ?? []
   t.deepEqual(notifications(received), ["Hold Timer Expired"])
   const beats = received.filter(({ kind }) => kind === "keepalive").length
@@ -306,11 +308,11 @@ test.serial(
     gone.close()
     const speaker = startSpeaker()
     speaker.want(peer("a", gone, []))
-    await until("reason", () => speaker.session("a")?.lastError !== undefined)
+    await until(() => speaker.session("a")?.lastError !== undefined, "reason")
     t.regex(speaker.session("a")?.lastError ?? "", /^failed to connect to 127\.0\.0\.1 port \d+: .*ECONNREFUSED/)
     const line = speaker.lines.find(({ message }) => message === "failed to connect to peer")
     t.like(line?.fields, { op: "connect", peer: "127.0.0.1", localASN: 64512, peerASN: 64513 })
-    await until("waiting", () => speaker.session("a")?.state === "active")
+    await until(() => speaker.session("a")?.state === "active", "waiting")
     const fake = await startFakePeer({ port: gone.port })
     await speaker.reached("a", "established")
     await speaker.system.stop()
@@ -322,7 +324,7 @@ test.serial("a source address that is not local is reported", async (t) => {
   const fake = await startFakePeer()
   const speaker = startSpeaker()
   speaker.want(peer("a", fake, [], { sourceAddress: "192.0.2.77" }))
-  await until("reason", () => speaker.session("a")?.lastError !== undefined)
+  await until(() => speaker.session("a")?.lastError !== undefined, "reason")
   t.is(speaker.session("a")?.lastError, 'address "192.0.2.77" doesn\'t exist on this host')
   await speaker.system.stop()
   fake.close()
@@ -332,16 +334,16 @@ test.serial("in a worker thread, sessions and routes recover from a killed sessi
   const [first, second] = [await startFakePeer(), await startFakePeer()]
   const speaker = startSpeaker({ thread: true })
   speaker.want(peer("a", first, hosts(3)), peer("b", second, hosts(3)))
-  await until("routes", () => first.routes().length === 3 && second.routes().length === 3)
+  await until(() => first.routes().length === 3 && second.routes().length === 3, "routes")
   t.true(await speaker.system.kill("/speaker/bgp/a"))
-  await until("routes again", () => first.connections.length === 2 && first.routes().length === 3)
+  await until(() => first.connections.length === 2 && first.routes().length === 3, "routes again")
   t.is(second.connections.length, 1)
   t.true(await speaker.system.kill("/speaker/bgp"))
-  await until("all again", () => second.connections.length === 2 && second.routes().length === 3)
-  await until("the other too", () => first.connections.length === 3 && first.routes().length === 3)
+  await until(() => second.connections.length === 2 && second.routes().length === 3, "all again")
+  await until(() => first.connections.length === 3 && first.routes().length === 3, "the other too")
   await speaker.reached("b", "established")
   t.true(await speaker.shutDown())
-  await until("goodbye", () => notifications(second.connections[1]?.messages ?? []).length === 1)
+  await until(() => notifications(second.connections[1]?.messages ?? []).length === 1, "goodbye")
   await speaker.system.stop()
   first.close()
   second.close()
@@ -353,7 +355,7 @@ test.serial(
     const fake = await startFakePeer()
     const speaker = startSpeaker()
     speaker.want(peer("a", fake, [], { password: "hunter2" }))
-    await until("reason", () => speaker.session("a")?.lastError !== undefined)
+    await until(() => speaker.session("a")?.lastError !== undefined, "reason")
     t.is(speaker.session("a")?.state, "idle")
     t.regex(speaker.session("a")?.lastError ?? "", /TCP MD5/)
     speaker.want(peer("a", fake, [], { peerASN: 1, password: "hunter2" }))
@@ -391,7 +393,7 @@ test.serial("an invalid peer address is rejected with a reason", async (t) => {
   const fake = await startFakePeer()
   const speaker = startSpeaker()
   speaker.want(peer("a", fake, [], { address: "router.example" }))
-  await until("reason", () => speaker.session("a")?.lastError !== undefined)
+  await until(() => speaker.session("a")?.lastError !== undefined, "reason")
   t.is(speaker.session("a")?.lastError, 'peer address "router.example" is not an IP address')
   await speaker.system.stop()
   fake.close()
@@ -403,9 +405,9 @@ test.serial("routes that cannot be advertised are logged once, and the others ar
   const routes = [route("2001:db8::1/128"), route("10.0.0.1/32")]
   const families = ["ipv4", "ipv6"] as const
   speaker.want(peer("a", fake, routes, { families }))
-  await until("route", () => fake.routes().join() === "10.0.0.1/32")
+  await until(() => fake.routes().join() === "10.0.0.1/32", "route")
   speaker.want(peer("a", fake, [...routes, route("10.0.0.2/32")], { families }))
-  await until("routes", () => fake.routes().length === 2)
+  await until(() => fake.routes().length === 2, "routes")
   const refused = speaker.lines.filter(({ message }) => message === "failed to send BGP update")
   t.is(refused.length, 1)
   t.like(refused[0]?.fields, {
@@ -413,7 +415,7 @@ test.serial("routes that cannot be advertised are logged once, and the others ar
     prefix: "2001:db8::1/128",
     error: "the interface has no global IPv6 address to use as the next hop",
   })
-  await until("report", () => speaker.session("a")?.prefixesSent === 2)
+  await until(() => speaker.session("a")?.prefixesSent === 2, "report")
   t.is(speaker.session("a")?.prefixesDesired, 3)
   await speaker.system.stop()
   fake.close()
@@ -425,7 +427,7 @@ test.serial("writing pauses while a peer does not read, and then only the latest
   const speaker = startSpeaker()
   speaker.want(peer("a", fake, [route("10.255.0.1/32")]))
   await speaker.reached("a", "established")
-  await until("first route", () => fake.routes().length === 1)
+  await until(() => fake.routes().length === 1, "first route")
   const connection = fake.connections[0]
   connection?.socket.pause()
   // Each set has new attributes and is sent in full, which overflows any socket buffer.
@@ -441,14 +443,14 @@ test.serial("writing pauses while a peer does not read, and then only the latest
     )
     await new Promise((resolve) => setTimeout(resolve, 5))
   }
-  await until("blocked", () => {
+  await until(() => {
     const sent = speaker.session("a")?.updatesSent ?? 0
     return sent > 10
-  })
+  }, "blocked")
   speaker.want(peer("a", fake, [route("10.255.0.2/32")]))
   const before = speaker.session("a")?.updatesSent ?? 0
   connection?.socket.resume()
-  await until("the last set", () => connection?.routes.size === 1 && fake.routes()[0] === "10.255.0.2/32", 60_000)
+  await until(() => connection?.routes.size === 1 && fake.routes()[0] === "10.255.0.2/32", "the last set")
   t.true(before < (12 * 100_000) / 807, `not everything was written into memory: ${before} UPDATEs`)
   t.true((connection?.bytes ?? 0) < 12 * 100_000 * 5, "what was overtaken was never sent")
   t.is(fake.connections.length, 1)
@@ -465,7 +467,7 @@ test.serial("reports come at most every 100 ms, the first at once", async (t) =>
     speaker.want(peer("a", fake, hosts(i)))
     await new Promise((resolve) => setImmediate(resolve))
   }
-  await until("all", () => speaker.session("a")?.prefixesSent === 199)
+  await until(() => speaker.session("a")?.prefixesSent === 199, "all")
   const tookMs = performance.now() - startMs
   t.true(speaker.reports.length <= tookMs / 100 + 3, `${speaker.reports.length} reports in ${tookMs} ms`)
   await speaker.system.stop()
@@ -478,13 +480,13 @@ test.serial("shutdown sends GRACEFUL_SHUTDOWN (RFC 8326), then Cease after a del
     const speaker = startSpeaker()
     const routes = [{ localPref: 100, communities: ["65000:1"], prefixes: ["10.0.0.1/32", "10.0.0.2/32"] }]
     speaker.want(peer("a", fake, routes, { peerASN: internal ? 64512 : 64513 }))
-    await until("routes", () => fake.routes().length === 2 && speaker.session("a")?.prefixesSent === 2)
+    await until(() => fake.routes().length === 2 && speaker.session("a")?.prefixesSent === 2, "routes")
     const before = fake.connections[0]?.messages.length ?? 0
     const startMs = performance.now()
     t.true(await speaker.shutDown())
     const tookMs = performance.now() - startMs
     t.true(tookMs > 290, `${tookMs} ms`)
-    await until("goodbye", () => fake.connections[0]?.ended === true)
+    await until(() => fake.connections[0]?.ended === true, "goodbye")
     const [last, ...rest] = (fake.connections[0]?.messages ?? [])
       .slice(before)
       .filter(({ kind }) => kind !== "keepalive")
@@ -504,15 +506,15 @@ test.serial(
     const fake = await startFakePeer({ offer: { families: ["ipv4"], routeRefresh: true } })
     const speaker = startSpeaker()
     speaker.want(peer("a", fake, hosts(2_000)))
-    await until("routes", () => fake.routes().length === 2_000)
-    await until("settled", () => speaker.session("a")?.prefixesSent === 2_000)
+    await until(() => fake.routes().length === 2_000, "routes")
+    await until(() => speaker.session("a")?.prefixesSent === 2_000, "settled")
     const [received] = fake.connections
     const before = received?.messages.length ?? 0
     received?.send({ kind: "route-refresh", afi: 2, safi: 1, subtype: 0 })
     received?.send({ kind: "route-refresh", afi: 1, safi: 1, subtype: 0 })
     const since = (): ReceivedBgpMessage[] =>
       (received?.messages ?? []).slice(before).filter(({ kind }) => kind !== "keepalive")
-    await until("end", () => since().some((message) => message.kind === "route-refresh" && message.subtype === 2))
+    await until(() => since().some((message) => message.kind === "route-refresh" && message.subtype === 2), "end")
     const sent = since().flatMap((message) => (message.kind === "update" ? message.nlri : []))
     t.is(
       sent
@@ -527,7 +529,7 @@ test.serial(
     )
     t.is(markers[0], "mark 1")
     t.is(markers.at(-1), "mark 2")
-    await until("report", () => speaker.session("a")?.messages?.received.routeRefreshes === 2)
+    await until(() => speaker.session("a")?.messages?.received.routeRefreshes === 2, "report")
     const report = speaker.session("a")
     t.deepEqual([report?.prefixesSent, report?.messages?.sent.routeRefreshes], [2_000, 2])
     t.like(report?.negotiated, {
@@ -547,8 +549,8 @@ test.serial("extended messages (RFC 8654) carry 10,000 routes in one UPDATE if b
   speaker.want(
     peer("a", fake, [{ localPref: 0, communities: [], prefixes: hosts(10_000).flatMap((one) => one.prefixes) }]),
   )
-  await until("routes", () => fake.routes().length === 10_000)
-  await until("report", () => speaker.session("a")?.updatesSent === 2)
+  await until(() => fake.routes().length === 10_000, "routes")
+  await until(() => speaker.session("a")?.updatesSent === 2, "report")
   t.true(speaker.session("a")?.negotiated?.extendedMessage)
   t.like(speaker.session("a")?.messages?.sent, { opens: 1, updates: 2, notifications: 0 })
   await speaker.system.stop()
@@ -560,22 +562,24 @@ test.serial("a session over IPv6 carries IPv6 routes", async (t) => {
   const speaker = startSpeaker()
   const routes = [route("2001:db8::1/128"), route("2001:db8:1::/64"), route("10.0.0.1/32")]
   speaker.want(peer("a", fake, routes, { address: "::1", routerId: "192.0.2.7" }))
-  await until("routes", () => fake.routes().length === 2)
+  await until(() => fake.routes().length === 2, "routes")
   t.deepEqual(fake.routes(), ["2001:db8:1::/64", "2001:db8::1/128"])
-  await until("End-of-RIB", () =>
-    (fake.connections[0]?.messages ?? []).some(
-      (one) =>
-        one.kind === "update" &&
-        one.attributes.mpUnreach?.family === "ipv6" &&
-        one.attributes.mpUnreach.withdrawn.length === 0,
-    ),
+  await until(
+    () =>
+      (fake.connections[0]?.messages ?? []).some(
+        (one) =>
+          one.kind === "update" &&
+          one.attributes.mpUnreach?.family === "ipv6" &&
+          one.attributes.mpUnreach.withdrawn.length === 0,
+      ),
+    "End-of-RIB",
   )
   const first = fake.connections[0]?.messages.find(({ kind }) => kind === "update")
   t.like(first, { kind: "update", nlri: [], attributes: { mpReach: { family: "ipv6", nextHop: "::1" } } })
-  await until("report", () => speaker.session("a")?.prefixesSent === 2)
+  await until(() => speaker.session("a")?.prefixesSent === 2, "report")
   t.is(speaker.session("a")?.prefixesDesired, 2, "the other family is none of its business")
   speaker.want(peer("a", fake, routes.slice(0, 1), { address: "::1", routerId: "192.0.2.7" }))
-  await until("withdrawn", () => fake.routes().join() === "2001:db8::1/128")
+  await until(() => fake.routes().join() === "2001:db8::1/128", "withdrawn")
   await speaker.system.stop()
   fake.close()
 })
@@ -588,12 +592,12 @@ test.serial(
     const speaker = startSpeaker({ config: { retry: { firstMs: 50, maxMs: 500 }, drainMs: 0 } })
     const a = peer("a", fake, [route("10.0.0.1/32")], { gracefulRestart: { seconds: 120 } })
     speaker.want(a)
-    await until("routes", () => fake.routes().length === 1)
+    await until(() => fake.routes().length === 1, "routes")
     t.true((await speaker.reached("a", "established")).negotiated?.gracefulRestart)
     fake.connections[0]?.socket.destroy()
-    await until("again", () => fake.connections.length === 2 && fake.routes().length === 1)
+    await until(() => fake.connections.length === 2 && fake.routes().length === 1, "again")
     t.true(await speaker.system.kill("/speaker/bgp/a"))
-    await until("and again", () => fake.connections.length === 3 && fake.routes().length === 1)
+    await until(() => fake.connections.length === 3 && fake.routes().length === 1, "and again")
     const restarts = fake.connections.map(({ messages: [open] }) =>
       open?.kind === "open" ? open.capabilities.find((one) => one.kind === "graceful-restart") : undefined,
     )
@@ -607,7 +611,7 @@ test.serial(
     t.deepEqual(notifications(fake.connections[1]?.messages ?? []), [], "no NOTIFICATION is sent before a restart")
     await speaker.reached("a", "established")
     speaker.want()
-    await until("goodbye", () => fake.connections[2]?.ended === true)
+    await until(() => fake.connections[2]?.ended === true, "goodbye")
     t.deepEqual(notifications(fake.connections[2]?.messages ?? []), ["Cease/Hard Reset (Cease/Peer De-configured)"])
     await speaker.system.stop()
     fake.close()
@@ -620,10 +624,10 @@ requires(linux).serial("after a peer address change, the old router keeps no rou
   const speaker = startSpeaker()
   const settings = { gracefulRestart: { seconds: 120 } }
   speaker.want(peer("a", old, [route("10.0.0.1/32")], settings))
-  await until("routes", () => old.routes().length === 1)
+  await until(() => old.routes().length === 1, "routes")
   speaker.want(peer("a", next, [route("10.0.0.1/32")], { ...settings, address: "127.0.0.2" }))
-  await until("routes at the new one", () => next.routes().length === 1)
-  await until("goodbye", () => old.connections[0]?.ended === true)
+  await until(() => next.routes().length === 1, "routes at the new one")
+  await until(() => old.connections[0]?.ended === true, "goodbye")
   t.deepEqual(notifications(old.connections[0]?.messages ?? []), ["Cease/Hard Reset (Cease/Peer De-configured)"])
   await speaker.system.stop()
   old.close()
@@ -637,8 +641,8 @@ test.serial("the report keeps the last NOTIFICATION, decoded, after the session 
   await speaker.reached("a", "established")
   t.is(speaker.session("a")?.lastNotification, undefined)
   fake.connections[0]?.send({ kind: "notification", code: 6, subcode: 4, data: new Uint8Array(0) })
-  await until("again", () => fake.connections.length === 2)
-  await until("report", () => speaker.session("a")?.messages?.received.opens === 2)
+  await until(() => fake.connections.length === 2, "again")
+  await until(() => speaker.session("a")?.messages?.received.opens === 2, "report")
   await speaker.reached("a", "established")
   t.like(speaker.session("a")?.lastNotification, {
     direction: "received",
@@ -666,7 +670,7 @@ for (const [title, isHelper, isDrained, expected] of [
     })
     await speaker.reached("a", "established")
     t.true(await speaker.shutDown())
-    await until("closed", () => fake.connections[0]?.ended === true)
+    await until(() => fake.connections[0]?.ended === true, "closed")
     t.regex(notifications(fake.connections[0]?.messages ?? []).join(), expected)
     await speaker.system.stop()
     fake.close()

@@ -16,7 +16,8 @@ import type { Environment } from "../../../../supervision/environment.ts"
 import { linux } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { type FakePeer, startFakePeer } from "../../../support/session/fake-peer.ts"
-import { type Speaker, startSpeaker, until } from "../../../support/session/system.ts"
+import { type Speaker, startSpeaker } from "../../../support/session/system.ts"
+import { until } from "../../../support/until.ts"
 
 /** The peer's end of a connection that the peer opens. */
 interface Caller {
@@ -67,7 +68,7 @@ async function bothWays(t: ExecutionContext, settings: Partial<BgpPeerSettings>)
   const fake = await startFakePeer({ answer: () => {} })
   const speaker = startSpeaker()
   const spare = net.createServer().listen(0, "127.0.0.1")
-  await until("port", () => spare.address() !== null)
+  await until(() => spare.address() !== null, "port")
   const address = spare.address()
   const port = typeof address === "object" && address !== null ? address.port : 0
   await new Promise((resolve) => spare.close(resolve))
@@ -85,8 +86,8 @@ async function bothWays(t: ExecutionContext, settings: Partial<BgpPeerSettings>)
     routes: [{ localPref: 0, communities: [], prefixes: ["10.0.0.1/32"] }],
   }
   speaker.want(peer)
-  await until("our OPEN", () => has(fake.connections[0]?.messages ?? [], "open"))
-  await until("listening", () => speaker.reports.at(-1)?.listeners?.[0]?.peers === 1)
+  await until(() => has(fake.connections[0]?.messages ?? [], "open"), "our OPEN")
+  await until(() => speaker.reports.at(-1)?.listeners?.[0]?.peers === 1, "listening")
   t.teardown(async () => {
     await speaker.system.stop()
     fake.close()
@@ -100,16 +101,16 @@ test.serial(
     const { fake, speaker, port } = await bothWays(t, { routerId: "10.0.0.1" })
     const [ours] = fake.connections
     ours?.send(open())
-    await until("confirmed", () => speaker.session("a")?.state === "open-confirm")
+    await until(() => speaker.session("a")?.state === "open-confirm", "confirmed")
     const theirs = call(t, port)
-    await until("our OPEN there", () => has(theirs.messages, "open"))
+    await until(() => has(theirs.messages, "open"), "our OPEN there")
     t.deepEqual(summarize(ours?.messages ?? []), [], "not before the peer's OPEN is there")
     theirs.send(open())
-    await until("decided", () => summarize(ours?.messages ?? []).length > 0)
+    await until(() => summarize(ours?.messages ?? []).length > 0, "decided")
     t.deepEqual(summarize(ours?.messages ?? []), [collision])
     theirs.send(keepalive)
     await speaker.reached("a", "established")
-    await until("routes by the one that stayed", () => has(theirs.messages, "update"))
+    await until(() => has(theirs.messages, "update"), "routes by the one that stayed")
     t.deepEqual(summarize(theirs.messages), [])
     t.is(speaker.session("a")?.downs, 0)
   },
@@ -119,16 +120,16 @@ test.serial("if the local identifier is higher, the outbound connection stays", 
   const { fake, speaker, port } = await bothWays(t, { routerId: "250.0.0.1" })
   const [ours] = fake.connections
   const theirs = call(t, port)
-  await until("our OPEN there", () => has(theirs.messages, "open"))
+  await until(() => has(theirs.messages, "open"), "our OPEN there")
   theirs.send(open())
-  await until("confirmed there", () => has(theirs.messages, "keepalive"))
+  await until(() => has(theirs.messages, "keepalive"), "confirmed there")
   ours?.send(open())
-  await until("decided", () => summarize(theirs.messages).length > 0)
+  await until(() => summarize(theirs.messages).length > 0, "decided")
   t.deepEqual(summarize(theirs.messages), [collision])
-  await until("closed", theirs.ended)
+  await until(theirs.ended, "closed")
   ours?.send(keepalive)
   await speaker.reached("a", "established")
-  await until("routes by the one that stayed", () => has(ours?.messages ?? [], "update"))
+  await until(() => has(ours?.messages ?? [], "update"), "routes by the one that stayed")
   t.deepEqual(summarize(ours?.messages ?? []), [])
 })
 
@@ -141,11 +142,11 @@ test.serial(
     theirs.send(open())
     theirs.send(keepalive)
     await speaker.reached("a", "established")
-    await until("the outbound connection is closed", () => summarize(ours?.messages ?? []).length > 0)
+    await until(() => summarize(ours?.messages ?? []).length > 0, "the outbound connection is closed")
     t.deepEqual(summarize(ours?.messages ?? []), [collision])
     const { sinceMs } = await speaker.reached("a", "established")
     const later = call(t, port)
-    await until("refused", () => later.ended())
+    await until(() => later.ended(), "refused")
     t.deepEqual(summarize(later.messages), [collision])
     t.is(speaker.session("a")?.sinceMs, sinceMs)
   },
@@ -156,14 +157,14 @@ test.serial("a second connection that fails does not affect the first", async (t
   const [ours] = fake.connections
   const wrong = call(t, port)
   wrong.send(open(64999))
-  await until("refused", () => wrong.ended())
+  await until(() => wrong.ended(), "refused")
   t.deepEqual(summarize(wrong.messages), ["OPEN Message Error/Bad Peer AS"])
   const silent = call(t, port)
-  await until("our OPEN there", () => has(silent.messages, "open"))
+  await until(() => has(silent.messages, "open"), "our OPEN there")
   ours?.send(open())
   ours?.send(keepalive)
   await speaker.reached("a", "established")
-  await until("the silent one is closed", silent.ended)
+  await until(silent.ended, "the silent one is closed")
   t.deepEqual(summarize(silent.messages), [collision])
   t.deepEqual(summarize(ours?.messages ?? []), [])
 })
@@ -172,11 +173,11 @@ test.serial("the second connection continues if the first is lost before the col
   const { fake, speaker, port } = await bothWays(t, { routerId: "250.0.0.1" })
   const theirs = call(t, port)
   theirs.send(open())
-  await until("confirmed there", () => has(theirs.messages, "keepalive"))
+  await until(() => has(theirs.messages, "keepalive"), "confirmed there")
   fake.connections[0]?.socket.destroy()
   theirs.send(keepalive)
   await speaker.reached("a", "established")
-  await until("routes", () => has(theirs.messages, "update"))
+  await until(() => has(theirs.messages, "update"), "routes")
   t.deepEqual(summarize(theirs.messages), [])
 })
 
@@ -184,11 +185,11 @@ test.serial("a passive session replaces a hung connection with the peer's next o
   const { speaker, port, fake } = await bothWays(t, {})
   const { session } = { session: { myASN: 64512, peerASN: 64513, address: "127.0.0.1", holdSeconds: 90 } }
   speaker.want({ name: "a", session: { ...session, port: fake.port, listenPort: port, passive: true }, routes: [] })
-  await until("waiting", () => speaker.session("a")?.state === "active")
+  await until(() => speaker.session("a")?.state === "active", "waiting")
   const hanging = call(t, port)
-  await until("our OPEN there", () => has(hanging.messages, "open"))
+  await until(() => has(hanging.messages, "open"), "our OPEN there")
   const next = call(t, port)
-  await until("the first one is closed", hanging.ended)
+  await until(hanging.ended, "the first one is closed")
   next.send(open())
   next.send(keepalive)
   await speaker.reached("a", "established")
@@ -198,18 +199,18 @@ test.serial("a passive session replaces a hung connection with the peer's next o
 requires(linux).serial("unknown hosts are disconnected without a NOTIFICATION, and counted", async (t) => {
   const { speaker, port } = await bothWays(t, {})
   const unknownHost = call(t, port, "127.0.0.9")
-  await until("closed", unknownHost.ended)
+  await until(unknownHost.ended, "closed")
   t.deepEqual(unknownHost.messages, [])
-  await until("counted", () => speaker.reports.at(-1)?.listeners?.[0]?.refused === 1)
+  await until(() => speaker.reports.at(-1)?.listeners?.[0]?.refused === 1, "counted")
 
   // A restarted listener gets its allowed peers again.
   t.true(await speaker.system.kill(`/speaker/bgp/listener:ipv4:${port}`))
-  await until("restarted", () => speaker.reports.at(-1)?.listeners?.[0]?.refused === 0)
-  await until("knows them", () => speaker.reports.at(-1)?.listeners?.[0]?.peers === 1)
+  await until(() => speaker.reports.at(-1)?.listeners?.[0]?.refused === 0, "restarted")
+  await until(() => speaker.reports.at(-1)?.listeners?.[0]?.peers === 1, "knows them")
   const again = call(t, port, "127.0.0.9")
-  await until("closed again", again.ended)
+  await until(again.ended, "closed again")
   const theirs = call(t, port)
-  await until("our OPEN", () => has(theirs.messages, "open"))
+  await until(() => has(theirs.messages, "open"), "our OPEN")
   t.pass()
 })
 

@@ -3,7 +3,8 @@ import test from "ava"
 import type { DesiredBgpPeer, RouteGroup } from "../../../../actors/session/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { type FakePeer, startFakePeer } from "../../../support/session/fake-peer.ts"
-import { startSpeaker, until } from "../../../support/session/system.ts"
+import { startSpeaker } from "../../../support/session/system.ts"
+import { until } from "../../../support/until.ts"
 
 const route = (prefix: string): RouteGroup => ({
   localPref: 100,
@@ -33,20 +34,20 @@ test.serial("removed routes first get GRACEFUL_SHUTDOWN, and the others are not 
   const fake = await startFakePeer()
   const speaker = startSpeaker({ config: { drainMs: 150 } })
   speaker.want(peer(fake, ["10.0.0.1/32", "10.0.0.2/32"]))
-  await until("routes", () => fake.routes().length === 2)
+  await until(() => fake.routes().length === 2, "routes")
   const before = received(fake).length
   const drainedMs = performance.now()
   speaker.want(peer(fake, ["10.0.0.2/32"], true))
-  await until("the last choice", () => received(fake).length > before)
+  await until(() => received(fake).length > before, "the last choice")
   // Another update neither extends the delay nor repeats an UPDATE.
   speaker.want(peer(fake, ["10.0.0.2/32"], true))
-  await until("withdrawn", () => fake.routes().join() === "10.0.0.2/32")
+  await until(() => fake.routes().join() === "10.0.0.2/32", "withdrawn")
   t.true(performance.now() - drainedMs >= 140)
   t.deepEqual(received(fake).slice(before), ["+10.0.0.1/32 65000:1 65535:0", "-10.0.0.1/32"])
   t.is(fake.connections.length, 1)
   t.is((await speaker.reached("a", "established")).state, "established")
   speaker.want(peer(fake, ["10.0.0.1/32", "10.0.0.2/32"]))
-  await until("undone", () => fake.routes().length === 2)
+  await until(() => fake.routes().length === 2, "undone")
   t.deepEqual(received(fake).slice(before + 2), ["+10.0.0.1/32 65000:1"])
   await speaker.system.stop()
   fake.close()
@@ -56,17 +57,17 @@ test.serial("an undrain during GRACEFUL_SHUTDOWN restores the routes without wit
   const fake = await startFakePeer()
   const speaker = startSpeaker({ config: { drainMs: 2_000 } })
   speaker.want(peer(fake, ["10.0.0.1/32"]))
-  await until("routes", () => fake.routes().length === 1)
+  await until(() => fake.routes().length === 1, "routes")
   const before = received(fake).length
   speaker.want(peer(fake, [], true))
-  await until("the last choice", () => received(fake).length > before)
+  await until(() => received(fake).length > before, "the last choice")
   speaker.want(peer(fake, ["10.0.0.1/32"]))
   // A route sent after the delay proves that no other UPDATE came before it.
-  await until("as before", () => received(fake).length === before + 2)
+  await until(() => received(fake).length === before + 2, "as before")
   const overMs = performance.now() + 2_150
-  await until("time", () => performance.now() > overMs)
+  await until(() => performance.now() > overMs, "time")
   speaker.want(peer(fake, ["10.0.0.1/32", "10.0.0.3/32"]))
-  await until("another", () => fake.routes().length === 2)
+  await until(() => fake.routes().length === 2, "another")
   t.deepEqual(received(fake).slice(before), [
     "+10.0.0.1/32 65000:1 65535:0",
     "+10.0.0.1/32 65000:1",
@@ -80,7 +81,7 @@ test.serial("a session that comes up on a drained node never advertises the drai
   const fake = await startFakePeer()
   const speaker = startSpeaker({ config: { drainMs: 150 } })
   speaker.want(peer(fake, ["10.0.0.2/32"], true))
-  await until("routes", () => fake.routes().length === 1)
+  await until(() => fake.routes().length === 1, "routes")
   t.deepEqual(received(fake), ["+10.0.0.2/32 65000:1"])
   await speaker.system.stop()
   fake.close()

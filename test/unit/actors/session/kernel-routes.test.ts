@@ -18,7 +18,8 @@ import type { ReceivedRoute } from "../../../../protocols/bgp/rib-in.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix, type Prefix } from "../../../../protocols/prefix.ts"
 import { type FakeConnection, startFakePeer } from "../../../support/session/fake-peer.ts"
-import { startSpeaker, until } from "../../../support/session/system.ts"
+import { startSpeaker } from "../../../support/session/system.ts"
+import { until } from "../../../support/until.ts"
 
 const prefix = (text: string): Prefix => {
   const parsed = parsePrefix(text)
@@ -195,15 +196,15 @@ test.serial("a change that the kernel rejects is reported and retried, and the o
   kernel.refuses = (change) =>
     change.kind === "set-route" && change.route.prefix === "10.1.0.0/16" ? "setting route 10.1.0.0/16: no" : undefined
   speaker.want(peer)
-  await until("the rest", () => kernel.routes.has("10.2.0.0/16") && kernel.rules.has("198.51.100.7/32"))
-  await until("the report", () => speaker.reports.at(-1)?.kernel?.failed === 1)
+  await until(() => kernel.routes.has("10.2.0.0/16") && kernel.rules.has("198.51.100.7/32"), "the rest")
+  await until(() => speaker.reports.at(-1)?.kernel?.failed === 1, "the report")
   t.like(speaker.reports.at(-1)?.kernel, { routes: 1, rules: 1, error: "setting route 10.1.0.0/16: no" })
   kernel.refuses = () => undefined
-  await until("tried again", () => kernel.routes.has("10.1.0.0/16"))
-  await until("reported", () => speaker.reports.at(-1)?.kernel?.routes === 2)
+  await until(() => kernel.routes.has("10.1.0.0/16"), "tried again")
+  await until(() => speaker.reports.at(-1)?.kernel?.routes === 2, "reported")
   t.is(speaker.reports.at(-1)?.kernel?.error, undefined)
   speaker.want()
-  await until("nothing is left", () => kernel.routes.size + kernel.rules.size === 0)
+  await until(() => kernel.routes.size + kernel.rules.size === 0, "nothing is left")
 })
 
 test.serial("routes of a previous process are removed; without any peer nothing is changed", async (t) => {
@@ -212,7 +213,7 @@ test.serial("routes of a previous process are removed; without any peer nothing 
   kernel.routes.set("10.9.0.0/16", left)
   kernel.rules.set("198.51.100.9/32", { from: "198.51.100.9/32", table: 1, priority: 17_900 })
   const speaker = startSpeaker({ parts: { routing: kernel } })
-  await until("removed", () => kernel.routes.size + kernel.rules.size === 0)
+  await until(() => kernel.routes.size + kernel.rules.size === 0, "removed")
   t.pass()
   await speaker.system.stop()
 })
@@ -220,18 +221,18 @@ test.serial("routes of a previous process are removed; without any peer nothing 
 test.serial("routes beyond the limit are dropped, and requested again when there is capacity", async (t) => {
   const { kernel, fake, speaker, peer } = await stage(t, 2, "10.1.0.0/16", "10.2.0.0/16", "10.3.0.0/16")
   speaker.want(peer)
-  await until("two of them", () => kernel.routes.size === 2)
-  await until("the report", () => speaker.session("a")?.imported?.surplus === true)
+  await until(() => kernel.routes.size === 2, "two of them")
+  await until(() => speaker.session("a")?.imported?.surplus === true, "the report")
   t.like(speaker.session("a")?.imported, { accepted: 2, maximum: 2 })
   t.is(speaker.session("a")?.imported?.rejected.maximum, 1)
   fake.connections[0]?.send(withdraw("10.1.0.0/16"))
   await until(
-    "the ROUTE-REFRESH",
     () => fake.connections[0]?.messages.some(({ kind }) => kind === "route-refresh") === true,
+    "the ROUTE-REFRESH",
   )
   fake.connections[0]?.send(announce("10.2.0.0/16", "10.3.0.0/16"))
-  await until("the rest", () => [...kernel.routes.keys()].sort().join() === "10.2.0.0/16,10.3.0.0/16")
-  await until("all there is", () => speaker.session("a")?.imported?.surplus === false)
+  await until(() => [...kernel.routes.keys()].sort().join() === "10.2.0.0/16,10.3.0.0/16", "the rest")
+  await until(() => speaker.session("a")?.imported?.surplus === false, "all there is")
   t.pass()
   await speaker.system.stop()
   fake.close()
@@ -240,14 +241,14 @@ test.serial("routes beyond the limit are dropped, and requested again when there
 test.serial("a malformed UPDATE withdraws its routes, and the session stays up (RFC 7606)", async (t) => {
   const { kernel, fake, speaker, peer } = await stage(t, 10, "10.1.0.0/16", "10.2.0.0/16")
   speaker.want(peer)
-  await until("both", () => kernel.routes.size === 2)
+  await until(() => kernel.routes.size === 2, "both")
   // ORIGIN 7 for 10.1.0.0/16.
   const body = [0, 0, 0, 14, 0x40, 1, 1, 7, 0x40, 2, 0, 0x40, 3, 4, 192, 0, 2, 2, 16, 10, 1]
   const message = Uint8Array.from([...Array.from({ length: 16 }, () => 255), 0, 19 + body.length, 2, ...body])
   fake.connections[0]?.socket.write(message)
-  await until("one is gone", () => kernel.routes.size === 1)
+  await until(() => kernel.routes.size === 1, "one is gone")
   t.deepEqual([...kernel.routes.keys()], ["10.2.0.0/16"])
-  await until("counted", () => speaker.session("a")?.imported?.rejected.malformed === 1)
+  await until(() => speaker.session("a")?.imported?.rejected.malformed === 1, "counted")
   t.is(speaker.session("a")?.state, "established")
   await speaker.system.stop()
   t.is(kernel.routes.size + kernel.rules.size, 0, "nothing stays behind")

@@ -7,7 +7,8 @@ import { type CapabilityOffer, buildOpenMessage } from "../../../../protocols/bg
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix } from "../../../../protocols/prefix.ts"
 import { type FakePeer, type FakeConnection, startFakePeer } from "../../../support/session/fake-peer.ts"
-import { type Speaker, startSpeaker, until } from "../../../support/session/system.ts"
+import { type Speaker, startSpeaker } from "../../../support/session/system.ts"
+import { until } from "../../../support/until.ts"
 
 /** A misbehaving peer beside a healthy one. Checks the reported error and the effect on the healthy session. */
 
@@ -169,7 +170,7 @@ for (const { title, answer, settings, expectedError, established } of misbehavio
     const isReported = (): boolean => speaker.reports.some(({ sessions }) => sessions.some(hasExpectedError))
     const hasExpectedError = ({ name, lastError = "" }: BgpSessionReport): boolean =>
       name === "bad" && expectedError.test(lastError)
-    await until("the reason", isReported, 20_000, reason)
+    await until(isReported, () => `the reason: ${reason()}`, 20_000)
     if (established) {
       await speaker.reached("bad", "established")
       const { error } = speaker.lines.find(({ message }) => message === "failed to send BGP update")?.fields ?? {}
@@ -186,7 +187,7 @@ for (const { title, answer, settings, expectedError, established } of misbehavio
     }
     t.is(speaker.session("good")?.sinceMs, up.sinceMs)
     t.is(good.connections.length, 1)
-    await until("the routes", () => good.routes().length === prefixes.length)
+    await until(() => good.routes().length === prefixes.length, "the routes")
     t.deepEqual(good.routes(), prefixes)
     await speaker.system.stop()
     bad.close()
@@ -209,8 +210,8 @@ test("a peer that sends one octet at a time is decoded correctly", async (t) => 
   const speaker = startSpeaker()
   speaker.want(peer("slow", slow))
   await speaker.reached("slow", "established")
-  await until("routes", () => slow.routes().length === 2)
-  await until("all three messages", () => speaker.session("slow")?.messages?.received.total === 3)
+  await until(() => slow.routes().length === 2, "routes")
+  await until(() => speaker.session("slow")?.messages?.received.total === 3, "all three messages")
   t.is(slow.connections.length, 1)
   await speaker.system.stop()
   slow.close()
@@ -228,7 +229,7 @@ test("a flapping peer is retried with growing delays, and the flaps are counted"
   const startedMs = performance.now()
   speaker.want(peer("good", good), peer("flapping", flapping))
   const up = await speaker.reached("good", "established")
-  await until("the third fall", () => (speaker.session("flapping")?.downs ?? 0) >= 3, 20_000)
+  await until(() => (speaker.session("flapping")?.downs ?? 0) >= 3, "the third fall", 20_000)
   const falls = speaker.lines.filter(({ message }) => message === "BGP session down")
   t.true(falls.length >= 3)
   const maxAttempts = triesWithin(performance.now() - startedMs)
@@ -250,7 +251,7 @@ test.serial("a million routes from a peer are not retained, and its session stay
   speaker.want(peer("good", good), peer("flooding", flooding))
   const up = await speaker.reached("good", "established")
   await speaker.reached("flooding", "established")
-  await until("routes", () => flooding.routes().length === 2)
+  await until(() => flooding.routes().length === 2, "routes")
   const nlri = Array.from({ length: 900 }, (_, i) => parsePrefix(`198.${18 + (i >> 8)}.${i & 255}.1/32`)).filter(
     (one) => one !== undefined,
   )
@@ -268,7 +269,7 @@ test.serial("a million routes from a peer are not retained, and its session stay
     if (connection?.socket.write(update) === false)
       await new Promise((resolve) => connection.socket.once("drain", resolve))
   }
-  await until("all routes received", () => speaker.session("flooding")?.messages?.received.updates === messages, 60_000)
+  await until(() => speaker.session("flooding")?.messages?.received.updates === messages, "all routes received")
   collect()
   const grownMb = (process.memoryUsage().heapUsed - before) / 2 ** 20
   t.true(grownMb < 20, `${grownMb} MB more`)

@@ -4,7 +4,8 @@ import { describeNotification } from "../../../../protocols/bgp/notification.ts"
 import { defaultCapabilityOffer } from "../../../../protocols/bgp/open.ts"
 import { createActorRef } from "../../../../supervision/system.ts"
 import { type FakePeer, startFakePeer } from "../../../support/session/fake-peer.ts"
-import { type Speaker, startSpeaker, until } from "../../../support/session/system.ts"
+import { type Speaker, startSpeaker } from "../../../support/session/system.ts"
+import { until } from "../../../support/until.ts"
 
 const peer = (name: string, { port }: FakePeer, settings: Partial<DesiredBgpPeer["session"]> = {}): DesiredBgpPeer => ({
   name,
@@ -41,10 +42,10 @@ test.serial("a new BFD failure takes only its session down at once, and the sess
   )
 
   sendPaths(speaker, { a: { losses: 1, isUp: false } })
-  await until("goodbye", () => notifications(watched).length === 1)
+  await until(() => notifications(watched).length === 1, "goodbye")
   t.deepEqual(notifications(watched), ["Cease/BFD Down"])
-  await until("back", () => watched.connections.length === 2 && watched.routes().length === 1)
-  await until("report", () => speaker.session("a")?.lastNotification !== undefined)
+  await until(() => watched.connections.length === 2 && watched.routes().length === 1, "back")
+  await until(() => speaker.session("a")?.lastNotification !== undefined, "report")
   await speaker.reached("a", "established")
   t.is(speaker.session("a")?.lastError, "BFD lost the path to the peer; sent NOTIFICATION Cease/BFD Down")
   t.like(speaker.session("a")?.lastNotification, { direction: "sent", code: 6, subcode: 10 })
@@ -62,7 +63,7 @@ test.serial("a BFD failure between two reports still takes the session down", as
   await speaker.reached("a", "established")
   sendPaths(speaker, { a: { losses: 0, isUp: true } })
   sendPaths(speaker, { a: { losses: 1, isUp: true } })
-  await until("goodbye", () => notifications(fake).join() === "Cease/BFD Down")
+  await until(() => notifications(fake).join() === "Cease/BFD Down", "goodbye")
   await speaker.system.stop()
   t.pass()
   fake.close()
@@ -82,7 +83,7 @@ test.serial("BFD Up ends the wait for the next connection attempt", async (t) =>
   await handled(speaker)
   t.is(again.connections.length, 0, "the next try is in an hour")
   sendPaths(speaker, { a: { losses: 1, isUp: true } })
-  await until("connected", () => again.routes().length === 1)
+  await until(() => again.routes().length === 1, "connected")
   await speaker.system.stop()
   again.close()
 })
@@ -98,7 +99,7 @@ test.serial("while BFD is Up, a router that refuses connections is tried again w
   for (const { socket } of fake.connections) socket.destroy()
   await speaker.reached("a", "active")
   const again = await startFakePeer({ port: fake.port })
-  await t.notThrowsAsync(until("connected", () => again.routes().length === 1))
+  await t.notThrowsAsync(until(() => again.routes().length === 1, "connected"))
   await speaker.system.stop()
   again.close()
 })
@@ -111,7 +112,7 @@ test.serial("a peer that keeps routes after a NOTIFICATION gets a Hard Reset (RF
   await speaker.reached("a", "established")
   sendPaths(speaker, { a: { losses: 0, isUp: true } })
   sendPaths(speaker, { a: { losses: 1, isUp: false } })
-  await until("goodbye", () => notifications(fake).length === 1)
+  await until(() => notifications(fake).length === 1, "goodbye")
   t.deepEqual(notifications(fake), ["Cease/Hard Reset (Cease/BFD Down)"])
   await speaker.system.stop()
   fake.close()
@@ -133,8 +134,8 @@ for (const isFinal of [false, true])
         10_000,
       )
       await until(
-        "closed",
         () => fake.connections[0]?.socket.readableEnded === true || fake.connections[0]?.socket.destroyed === true,
+        "closed",
       )
       t.is(notifications(fake).length, isFinal ? 1 : 0)
       await speaker.system.stop()

@@ -7,7 +7,7 @@ import { createMessageCounters } from "../../../../actors/session/counters.ts"
 import type { BgpEvent } from "../../../../protocols/bgp/session.ts"
 import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import { simulate } from "../../../../supervision/simulator/environment.ts"
-import { until } from "../../../support/session/system.ts"
+import { until } from "../../../support/until.ts"
 
 const minuteMs = 60_000
 
@@ -34,7 +34,7 @@ async function withFullBuffer(t: ExecutionContext) {
     peer.destroy()
     server.close()
   })
-  await until("the connection", () => seen.events.length > 0)
+  await until(() => seen.events.length > 0, "the connection")
   // More than the send and receive buffers can hold.
   t.false(connection.write(new Uint8Array(64 * 1024 * 1024)))
   return { simulator, connection, peer, seen }
@@ -50,14 +50,14 @@ test("a peer that reads nothing loses its connection after eight minutes", async
     kind: "tcp-closed",
     error: "the peer has not read any data for 8 minutes (Send Hold Timer Expired)",
   })
-  await until("the end of the connection", () => seen.gone)
+  await until(() => seen.gone, "the end of the connection")
 })
 
 test("a peer that reads again in time keeps its connection", async (t) => {
   const { simulator, peer, seen } = await withFullBuffer(t)
   await simulator.runFor(7 * minuteMs)
   peer.resume()
-  await until("room in the buffer", () => seen.drained)
+  await until(() => seen.drained, "room in the buffer")
   await simulator.runFor(20 * minuteMs)
   t.is(seen.events.at(-1)?.kind, "tcp-opened")
 })

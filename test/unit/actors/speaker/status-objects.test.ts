@@ -3,6 +3,7 @@ import { asArray, getObjectAt } from "../../../../common/json.ts"
 import type { EmbeddedApi } from "../../../../api-server/index.ts"
 import { custom, embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { member, speaker } from "../../../support/speaker/harness.ts"
+import { until } from "../../../support/until.ts"
 
 /** Formats each object as `default/web@charlie eth0`, sorted. */
 const summarize = (server: EmbeddedApi, kind: string) =>
@@ -61,15 +62,12 @@ test("two speakers write status objects with leader and peers, and restore delet
   if (alpha === undefined || charlie === undefined) return t.fail()
   t.teardown(() => Promise.all(speakers.map(({ system }) => system.stop())))
   /** The API server runs on real time, and the speakers on virtual time. */
-  const eventually = async (holds: () => boolean, expected: string) => {
-    const passing = async () => {
+  const eventually = (holds: () => boolean, expected: string) =>
+    until(async () => {
+      if (holds()) return true
       for (const one of speakers) await one.pass(500)
-    }
-    for (const deadline = performance.now() + 30_000; !holds(); await passing()) {
-      if (performance.now() > deadline) throw new Error(`still not: ${expected}`)
-      await new Promise((resolve) => setTimeout(resolve, 5))
-    }
-  }
+      return false
+    }, expected)
   const setMembers = async (...members: readonly string[]) => {
     for (const one of speakers) {
       await one.members(...members)

@@ -11,7 +11,8 @@ import { startEmbeddedApi } from "../../../../api-server/index.ts"
 import { crds } from "../../../../kubernetes/resources/definitions.ts"
 import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import { createActorRef, startActorSystem } from "../../../../supervision/system.ts"
-import { recordingLog, until } from "../../../support/supervision/harness.ts"
+import { recordingLog } from "../../../support/supervision/harness.ts"
+import { until } from "../../../support/until.ts"
 import { addresses, duplicates, namespace, pool, service } from "../../../support/controller/processes.ts"
 
 /** Runs the controller's tree with the real client and the embedded API server, all in this process. */
@@ -94,9 +95,9 @@ test("allocation survives API failures, Service churn and crashing pools", async
     if (i % 20 === 10) server.closeWatches()
     await new Promise((resolve) => setTimeout(resolve, 10))
   }
-  await until(() => served(server, count), 60_000)
+  await until(() => served(server, count))
   Object.assign(server.chaos, { errorRate: 0, delayMs: 0 })
-  await until(async () => (await metrics())?.pools[0]?.inUse === BigInt(count), 60_000)
+  await until(async () => (await metrics())?.pools[0]?.inUse === BigInt(count))
   t.deepEqual(duplicates(server), [])
   for (const all of had.values()) t.is(all.length, 1, all.join(" → "))
   t.true(failures().length > 0)
@@ -184,8 +185,8 @@ test("allocation survives repeated pool crashes during assignments", async (t) =
     if (i % 10 === 0) await system.kill("/controller/allocator/pools/p")
     else await new Promise((resolve) => setImmediate(resolve))
   }
-  await until(() => served(server, count), 60_000)
-  await until(async () => (await metrics())?.pools[0]?.inUse === BigInt(count), 60_000)
+  await until(() => served(server, count))
+  await until(async () => (await metrics())?.pools[0]?.inUse === BigInt(count))
   t.deepEqual(duplicates(server), [])
   for (const all of had.values()) t.is(all.length, 1, all.join(" → "))
   await until(() => writes() === count)

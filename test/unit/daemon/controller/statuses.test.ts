@@ -1,5 +1,5 @@
 import test from "ava"
-import { until } from "../../../support/supervision/harness.ts"
+import { until } from "../../../support/until.ts"
 import { addresses, namespace, pool, service, stage } from "../../../support/controller/processes.ts"
 
 test.serial("the memberlist Secret waits for its Deployment, and nothing else waits for the Secret", async (t) => {
@@ -9,9 +9,9 @@ test.serial("the memberlist Secret waits for its Deployment, and nothing else wa
   api.objects.put(service("a"))
   const daemon = controller("one", "--ml-secret-name=memberlist", "--deployment=controller")
   const failures = () => daemon.lines().filter(({ msg }) => msg === "failed to create memberlist secret")
-  await until(() => failures().length > 0, 30_000)
+  await until(() => failures().length > 0)
   t.regex(String(failures()[0]?.["error"]), /^cannot read Deployment metallb-system\/controller: /)
-  await until(() => addresses(api).get("a") === "10.0.0.0", 30_000)
+  await until(() => addresses(api).get("a") === "10.0.0.0")
   const labels = { app: "metallb" }
   api.objects.put({
     apiVersion: "apps/v1",
@@ -19,6 +19,6 @@ test.serial("the memberlist Secret waits for its Deployment, and nothing else wa
     metadata: { name: "controller", namespace },
     spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec: { containers: [] } } },
   })
-  await until(() => api.objects.get("v1", "Secret", "memberlist", namespace) !== undefined, 30_000)
+  await until(() => api.objects.get("v1", "Secret", "memberlist", namespace) !== undefined)
   t.is(failures().length, 1, "logged once")
 })

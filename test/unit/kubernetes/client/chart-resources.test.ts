@@ -3,7 +3,8 @@ import { ChartResourceWatcher } from "../../../../kubernetes/client/writers/char
 import { getObjectAt, asString, asStringArray } from "../../../../common/json.ts"
 import { pool } from "../../../support/cli/small-cluster.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
-import { accelerated, memoryLog, until } from "../../../support/kubernetes/client/fake-api.ts"
+import { accelerated, memoryLog } from "../../../support/kubernetes/client/fake-api.ts"
+import { until } from "../../../support/until.ts"
 
 const apiVersion = "metallb.io/v1beta1"
 const item = (name: string, range: string) => ({ kind: "IPAddressPool", name, spec: { addresses: [range] } })

@@ -10,8 +10,8 @@ import {
   accelerated,
   memoryLog,
   status,
-  until,
 } from "../../../support/kubernetes/client/fake-api.ts"
+import { until } from "../../../support/until.ts"
 
 const services = "/api/v1/services"
 const slices = "/apis/discovery.k8s.io/v1/endpointslices"

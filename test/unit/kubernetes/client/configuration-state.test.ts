@@ -4,7 +4,7 @@ import { summarizeConditions } from "../../../../kubernetes/client/writers/confi
 import { asArray, getObjectAt, asString } from "../../../../common/json.ts"
 import type { EmbeddedApi } from "../../../../api-server/index.ts"
 import { custom, customPath, embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
-import { until } from "../../../support/kubernetes/client/fake-api.ts"
+import { until } from "../../../support/until.ts"
 
 const fine: ConfigurationCondition = { status: "True", reason: "Reconciled", message: "" }
 const wrong: ConfigurationCondition = {

@@ -3,7 +3,7 @@ import { inspect, isDeepStrictEqual } from "node:util"
 import type { ConfigResources } from "../../../../config/objects.ts"
 import { SecretText } from "../../../../config/secret-text.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
-import { until } from "../../../support/kubernetes/client/fake-api.ts"
+import { until } from "../../../support/until.ts"
 
 const secret = (name: string, password: string, type = "kubernetes.io/basic-auth", namespace = ours) => ({
   apiVersion: "v1",

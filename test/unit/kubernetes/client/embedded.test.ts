@@ -9,13 +9,8 @@ import { loadApiClient } from "../../../../kubernetes/client/connection/load.ts"
 import { type EmbeddedApiOptions, startEmbeddedApi } from "../../../../api-server/index.ts"
 import { convertersByCrdName } from "../../../../kubernetes/resources/convert.ts"
 import { crds } from "../../../../kubernetes/resources/definitions.ts"
-import {
-  accelerated,
-  kubeconfig,
-  memoryLog,
-  temporaryDirectory,
-  until,
-} from "../../../support/kubernetes/client/fake-api.ts"
+import { accelerated, kubeconfig, memoryLog, temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
+import { until } from "../../../support/until.ts"
 
 /** Runs the real client against the embedded API server. */
 async function start(t: ExecutionContext, more: Partial<EmbeddedApiOptions> = {}) {

@@ -4,7 +4,8 @@ import type { NodeEvent, ServiceEvent } from "../../../../config/cluster-api.ts"
 import { createEventRecorder } from "../../../../kubernetes/client/writers/events.ts"
 import { createEventAggregator } from "../../../../kubernetes/client/writers/event-aggregator.ts"
 import type { Time } from "../../../../kubernetes/client/connection/time.ts"
-import { connectTo, fakeApi, accelerated, until } from "../../../support/kubernetes/client/fake-api.ts"
+import { connectTo, fakeApi, accelerated } from "../../../support/kubernetes/client/fake-api.ts"
+import { until } from "../../../support/until.ts"
 
 const event = (i: number, more: Partial<ServiceEvent> = {}): ServiceEvent => ({
   key: `shop/web-${i}`,

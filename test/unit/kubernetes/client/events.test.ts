@@ -3,14 +3,8 @@ import type { ServiceEvent } from "../../../../config/cluster-api.ts"
 import { createEventRecorder } from "../../../../kubernetes/client/writers/events.ts"
 import { getObjectAt, asString } from "../../../../common/json.ts"
 import type { Time } from "../../../../kubernetes/client/connection/time.ts"
-import {
-  connectTo,
-  fakeApi,
-  accelerated,
-  type Request,
-  status,
-  until,
-} from "../../../support/kubernetes/client/fake-api.ts"
+import { connectTo, fakeApi, accelerated, type Request, status } from "../../../support/kubernetes/client/fake-api.ts"
+import { until } from "../../../support/until.ts"
 
 const event = (more: Partial<ServiceEvent> = {}): ServiceEvent => ({
   key: "shop/web",

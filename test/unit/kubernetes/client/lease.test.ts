@@ -10,7 +10,8 @@ import {
 } from "../../../../kubernetes/client/lease/election.ts"
 import { systemTime, type Time } from "../../../../kubernetes/client/connection/time.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
-import { memoryLog, until } from "../../../support/kubernetes/client/fake-api.ts"
+import { memoryLog } from "../../../support/kubernetes/client/fake-api.ts"
+import { until } from "../../../support/until.ts"
 import { LeaseSimulation, type Machine } from "./lease-simulation.ts"
 
 const lease = { namespace: ours, name: "troupe-controller" }

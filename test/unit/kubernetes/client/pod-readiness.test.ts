@@ -1,7 +1,8 @@
 import test, { type ExecutionContext } from "ava"
 import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { systemTime, type Time } from "../../../../kubernetes/client/connection/time.ts"
-import { connectTo, fakeApi, memoryLog, until } from "../../../support/kubernetes/client/fake-api.ts"
+import { connectTo, fakeApi, memoryLog } from "../../../support/kubernetes/client/fake-api.ts"
+import { until } from "../../../support/until.ts"
 
 const pod = (name: string, app: string, ...conditions: readonly object[]) => ({
   metadata: { name, namespace: "shop", labels: { app } },

@@ -5,14 +5,8 @@ import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { stringifyExactJson, parseExactJson } from "../../../../common/exact-json.ts"
 import { getObjectAt } from "../../../../common/json.ts"
 import { customPath, embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
-import {
-  connectTo,
-  fakeApi,
-  accelerated,
-  memoryLog,
-  status,
-  until,
-} from "../../../support/kubernetes/client/fake-api.ts"
+import { connectTo, fakeApi, accelerated, memoryLog, status } from "../../../support/kubernetes/client/fake-api.ts"
+import { until } from "../../../support/until.ts"
 
 const huge = 2n ** 63n - 1n
 const desired = {

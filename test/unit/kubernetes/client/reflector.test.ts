@@ -16,8 +16,8 @@ import {
   memoryLog,
   type Request,
   status,
-  until,
 } from "../../../support/kubernetes/client/fake-api.ts"
+import { until } from "../../../support/until.ts"
 
 const all = serviceCollection.path
 const service = (name: string, more: object = {}) => ({ metadata: { name, namespace: "shop", ...more } })

@@ -4,7 +4,7 @@ import type { DesiredServiceConditions } from "../../../../config/cluster-api.ts
 import type { ServiceCondition, ParsedService } from "../../../../config/objects.ts"
 import { isObject, type JsonObject, asArray, getObjectAt } from "../../../../common/json.ts"
 import { embeddedCluster } from "../../../support/kubernetes/client/embedded-cluster.ts"
-import { until } from "../../../support/kubernetes/client/fake-api.ts"
+import { until } from "../../../support/until.ts"
 
 const type = "troupe.dev/SplitBrain"
 const split: ServiceCondition = { status: "True", reason: "GossipSplit", message: "two have it" }

@@ -4,7 +4,7 @@ import type { ServiceReport, ReceivedServiceReport } from "../../../../config/cl
 import { parseServiceReport } from "../../../../kubernetes/client/watch/parse/reports.ts"
 import { getObjectAt } from "../../../../common/json.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
-import { until } from "../../../support/kubernetes/client/fake-api.ts"
+import { until } from "../../../support/until.ts"
 
 const finding = { uid: "uid-1", reason: "GossipSplit", message: "two have it" } as const
 const report = (...keys: readonly string[]): ServiceReport => ({

@@ -4,7 +4,7 @@ import type { ServiceKey } from "../../../../config/objects.ts"
 import { asArray, getObjectAt } from "../../../../common/json.ts"
 import type { EmbeddedApi, KubeObject } from "../../../../api-server/index.ts"
 import { custom, customPath, embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
-import { until } from "../../../support/kubernetes/client/fake-api.ts"
+import { until } from "../../../support/until.ts"
 
 const desired = (
   kind: DesiredServiceStatuses["kind"],

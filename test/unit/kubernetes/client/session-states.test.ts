@@ -8,13 +8,8 @@ import { crds } from "../../../../kubernetes/resources/definitions.ts"
 import { loadApiClient } from "../../../../kubernetes/client/connection/load.ts"
 import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
-import {
-  accelerated,
-  kubeconfig,
-  memoryLog,
-  temporaryDirectory,
-  until,
-} from "../../../support/kubernetes/client/fake-api.ts"
+import { accelerated, kubeconfig, memoryLog, temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
+import { until } from "../../../support/until.ts"
 
 const group = "troupe.dev/v1beta1"
 const kind = "BGPSessionState"

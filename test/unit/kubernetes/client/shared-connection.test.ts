@@ -14,8 +14,8 @@ import {
   type FakeApi,
   fakeApi,
   memoryLog,
-  until,
 } from "../../../support/kubernetes/client/fake-api.ts"
+import { until } from "../../../support/until.ts"
 
 /** Never starts a second attempt to connect, so that a busy machine does not change the number of connections. */
 const withoutHedging: Time = {

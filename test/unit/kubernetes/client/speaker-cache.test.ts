@@ -1,7 +1,8 @@
 import test from "ava"
 import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { endpointSliceCollection, serviceCollection } from "../../../../kubernetes/client/connection/collections.ts"
-import { connectTo, fakeApi, memoryLog, until } from "../../../support/kubernetes/client/fake-api.ts"
+import { connectTo, fakeApi, memoryLog } from "../../../support/kubernetes/client/fake-api.ts"
+import { until } from "../../../support/until.ts"
 
 test("a speaker gets a Service and its endpoints only once it is a LoadBalancer, and then until they are deleted", async (t) => {
   const fake = await fakeApi()

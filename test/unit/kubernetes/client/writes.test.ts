@@ -14,8 +14,8 @@ import {
   memoryLog,
   type Request,
   status,
-  until,
 } from "../../../support/kubernetes/client/fake-api.ts"
+import { until } from "../../../support/until.ts"
 
 const services = "/api/v1/services"
 const web = {
