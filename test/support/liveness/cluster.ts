@@ -227,6 +227,10 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     leave,
     drain,
     drainStatus,
+    rotateKey(host: string, key: string) {
+      const keyring = { active: [new TextEncoder().encode(key)], retired: [] }
+      systems.get(host)?.send(createActorRef<SpeakerMessage>("/speaker"), { kind: "keyring", keyring })
+    },
     nodeOf,
     shutDown,
     killActor: async (host: string, path: string) => (await systems.get(host)?.kill(path)) === true,

@@ -59,10 +59,10 @@ test("a last-resort node takes over when the others die", async (t) => {
   await t.notThrowsAsync(it.answeredBy("bravo", 3000))
 })
 
-test("NotReady moves nothing from a running speaker, even if its announcer crashes", async (t) => {
+test("NotReady moves nothing from a running speaker, even if its actors crash", async (t) => {
   const it = await start()
   mark(it, "charlie", notReady)
-  void it.killActor("charlie", "/speaker/announcer")
+  for (const path of ["/speaker/announcer", "/speaker/node-health"]) void it.killActor("charlie", path)
   t.deepEqual(await watchAnswers(it, 4000), ["charlie"])
 })
 
@@ -105,10 +105,10 @@ test("an address does not return to a node before it is Ready", async (t) => {
   await it.answeredBy("charlie", 1000)
 })
 
-test("an address returns to a booted node once it reaches a Pod, also after an announcer crash", async (t) => {
+test("an address returns to a booted node once it reaches a Pod, also after crashes", async (t) => {
   const { it, pod } = await join({}, true)
   t.deepEqual(await watchAnswers(it, 5000), ["bravo"])
-  void it.killActor("charlie", "/speaker/announcer")
+  for (const path of ["/speaker/announcer", "/speaker/node-health"]) void it.killActor("charlie", path)
   t.deepEqual(await watchAnswers(it, 5000), ["bravo"])
   t.is((await it.metrics("charlie"))?.lastResort, "warming-up")
   pod.isReachable = true
