@@ -49,6 +49,7 @@ function applyOperation(document: unknown, operation: Operation): unknown {
       if (operation.op === "move") apply({ op: "remove", path: operation.from })
       return apply({ op: "add", path, value })
     }
+    case "_get": // The library's internal operation.
     default:
       throw new Error("unknown operation")
   }

@@ -40,10 +40,14 @@ export interface SchemaRules<Child> {
 /** Any schema that can be validated. */
 export interface Schema extends SchemaRules<Schema> {}
 
+type TextRule = "minLength" | "maxLength" | "pattern" | "format"
+type NumberRule = "minimum" | "maximum" | "multipleOf" | "int32"
+type ListRule = "minItems" | "maxItems" | "uniqueItems"
+type MapRule = "minProperties" | "maxProperties" | "required" | "additionalProperties"
+
 /** A rule that a field breaks. The caller puts it into words. */
 export interface Violation {
-  /** The keyword, or `int32` for the range of that format. */
-  readonly rule: keyof Schema | "int32"
+  readonly rule: "type" | "enum" | "anyOf" | "oneOf" | "not" | TextRule | NumberRule | ListRule | MapRule
   /** The schema that has the rule. */
   readonly schema: Schema
   /** The field, such as `spec.addresses[0]`. */
@@ -83,7 +87,7 @@ export function getJsonTypeName(value: unknown): string {
 export function listTypes({ type, "x-kubernetes-int-or-string": isIntOrString }: Schema): readonly string[] {
   if (isIntOrString === true) return ["integer", "string"]
   if (type === undefined || type === "") return []
-  return Array.isArray(type) ? type : [String(type)]
+  return typeof type === "string" ? [type] : type
 }
 
 /** Returns true if the schema allows the value's type. */

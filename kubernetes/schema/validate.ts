@@ -55,7 +55,7 @@ function toCause({ rule, schema, path, value, count }: Violation): StatusCause {
     }
     case "not":
       return invalidValue(path, "", `"${path}" must not validate the schema (not)`)
-    default:
-      return invalid(`violates ${rule}`)
+    case "additionalProperties":
+      return invalid("is a forbidden property")
   }
 }
