@@ -113,7 +113,7 @@ module.exports = {
       "client-only-in-kubernetes",
       "node_modules/@kubernetes",
       "^kubernetes/",
-      "no other module knows a Kubernetes type",
+      "other modules get its types from kubernetes/objects.ts",
     ),
   ],
   options: {

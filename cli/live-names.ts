@@ -14,6 +14,7 @@ import {
 import { configurationCollections } from "../kubernetes/client/watch/parse/configuration.ts"
 import { asArray, getObjectAt, asString } from "../common/json.ts"
 import { findDefaultKubeconfig } from "../kubernetes/client/connection/default-config.ts"
+import { getName } from "../kubernetes/client/connection/metadata.ts"
 
 /** The kinds of names that shell completion can list. */
 export type CompletionNameKind = ResourceType | "namespace" | "context" | "lab"
@@ -47,7 +48,7 @@ async function readNames(kind: CompletionNameKind, options: ClusterOptions & Ser
           ? addressSourceCollection(await findInstallNamespace(options))
           : { node: nodeCollection, namespace: namespaceCollection }[kind]
     const listed = await listCollection(cluster, collection)
-    return "failure" in listed ? [] : listed.objects.map((object) => asString(getObjectAt(object, "metadata")["name"]))
+    return "failure" in listed ? [] : listed.objects.map(getName)
   })
 }
 

@@ -19,11 +19,12 @@ export function getObjectAt(value: unknown, ...path: string[]): JsonObject {
 /** Returns the value if it is an array, and `[]` otherwise. */
 export const asArray = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : [])
 
-/** Returns the objects in an array, or `[]` for any other value. */
-export const asObjectArray = (value: unknown): JsonObject[] => asArray(value).filter(isObject)
-
-/** Returns the items of a list response. */
-export const getListItems = (list: unknown): JsonObject[] => asObjectArray(getObjectAt(list)["items"])
+/** Returns the objects in an array, or `[]` for any other value. A list with a declared type keeps it. */
+export function asObjectArray<Item extends object>(value: readonly Item[] | null | undefined): Item[]
+export function asObjectArray(value: unknown): JsonObject[]
+export function asObjectArray(value: unknown): JsonObject[] {
+  return asArray(value).filter(isObject)
+}
 
 /** Returns the value if it is a string, and `""` otherwise. */
 export const asString = (value: unknown): string => (typeof value === "string" ? value : "")

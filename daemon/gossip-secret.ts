@@ -2,13 +2,14 @@ import fs from "node:fs"
 import type { SpeakerFlags } from "./flags/daemon.ts"
 import type { Keyring } from "../cluster/messages.ts"
 import type { ApiClient } from "../kubernetes/client/connection/api-client.ts"
-import { secretCollection } from "../kubernetes/client/connection/collections.ts"
+import { secretCollection, selectByName } from "../kubernetes/client/connection/collections.ts"
 import { startInformer } from "../kubernetes/client/watch/informer.ts"
 import { systemTime as time } from "../kubernetes/client/connection/time.ts"
-import { getObjectAt, asString } from "../common/json.ts"
 import { err, ok, type Result } from "../common/result.ts"
 import type { DaemonContext } from "./context.ts"
 import { KeyRotation } from "./keyring.ts"
+import type { Secret } from "../kubernetes/objects.ts"
+import { requestObject } from "../kubernetes/client/connection/requests.ts"
 
 const retryMs = 2_000
 const filePollMs = 10_000
@@ -40,6 +41,7 @@ export function loadGossipSecret(
   if (directory === "") return undefined
   const file = `${directory}/secretkey`
   const name = flags.text("ml-secret-name")
+  const secrets = secretCollection(namespace)
   const stopped = new AbortController()
   let lastLoggedError: string | undefined
   let retry: NodeJS.Timeout | undefined
@@ -64,8 +66,7 @@ export function loadGossipSecret(
   }
 
   async function readSecret(): Promise<Result<Uint8Array, string>> {
-    const { path, resource } = secretCollection(namespace)
-    const response = await cluster.request({ verb: "get", path: `${path}/${name}`, resource, signal: stopped.signal })
+    const response = await requestObject(cluster, secrets, { verb: "get", name, signal: stopped.signal })
     if (!response.ok) return err(`the Secret ${namespace}/${name} cannot be read: ${response.error.message}`)
     const key = decodeKey(response.value)
     return key.length === 0 ? err(`the Secret ${namespace}/${name} has no value for the data key "secretkey"`) : ok(key)
@@ -78,8 +79,7 @@ export function loadGossipSecret(
       log.info(rotationMessages[step], { op: "gossipKey" })
       onChange(keyring)
     })
-    const collection = { ...secretCollection(namespace), fieldSelector: `metadata.name=${name}` }
-    const informer = startInformer({ cluster, collection, keep: decodeKey, log, time })
+    const informer = startInformer({ cluster, collection: selectByName(secrets, name), keep: decodeKey, log, time })
     let isSameSecret = false
     function update(): void {
       const [watched] = informer.values.values()
@@ -112,8 +112,8 @@ export function loadGossipSecret(
   }
 }
 
-const decodeKey = (secret: unknown): Uint8Array =>
-  Uint8Array.from(Buffer.from(asString(getObjectAt(secret, "data")["secretkey"]), "base64"))
+const decodeKey = (secret: Secret): Uint8Array =>
+  Uint8Array.from(Buffer.from(secret.data?.["secretkey"] ?? "", "base64"))
 
 function readMounted(file: string): Result<Uint8Array, string> {
   try {

@@ -7,6 +7,7 @@ import { getProgramPath } from "./programs/build.ts"
 import type { ClusterLayout, NodeHost } from "./layout.ts"
 import { withParentDeathSignal } from "./process.ts"
 import { apiPort, buildEtcdArguments, routeApiTraffic, writeSharedCertificate } from "./stacked.ts"
+import type { ObjectOf } from "../kubernetes/objects.ts"
 
 const proxyUser = "system:kube-proxy"
 const managerUser = "system:kube-controller-manager"
@@ -122,7 +123,7 @@ export async function startControlPlane(
 }
 
 /** Lets kube-proxies read Services and their endpoints. */
-export const kubeProxyRoleBinding = {
+export const kubeProxyRoleBinding: ObjectOf<"ClusterRoleBinding"> = {
   apiVersion: "rbac.authorization.k8s.io/v1",
   kind: "ClusterRoleBinding",
   metadata: { name: "kube-proxy" },

@@ -1,6 +1,8 @@
 import { readFileSync } from "node:fs"
 import { parseAllDocuments } from "yaml"
-import { type JsonObject, asArray, getObjectAt, asString, asStringArray } from "../common/json.ts"
+import { asString, asStringArray, asObjectArray } from "../common/json.ts"
+import type { ObjectOf, PolicyRule } from "../kubernetes/objects.ts"
+import { getName, getNamespace } from "../kubernetes/client/connection/metadata.ts"
 
 /** A rule of `deploy/rbac.yaml` with its subjects and scope. */
 export interface GrantedRule {
@@ -9,7 +11,7 @@ export interface GrantedRule {
   readonly accounts: readonly string[]
   /** The namespace in which the rule applies. Undefined for a ClusterRoleBinding. */
   readonly namespace: string | undefined
-  readonly rule: JsonObject
+  readonly rule: PolicyRule
 }
 
 /** The RBAC attributes of an API request. */
@@ -24,6 +26,9 @@ export interface ApiCall {
   readonly name?: string
 }
 
+/** Roles and RoleBindings have the same fields as these. */
+type RbacObject = ObjectOf<"ClusterRole"> & ObjectOf<"ClusterRoleBinding">
+
 const file = new URL("../deploy/rbac.yaml", import.meta.url)
 
 /**
@@ -31,32 +36,30 @@ const file = new URL("../deploy/rbac.yaml", import.meta.url)
  * @throws {Error} if a binding names an unknown role.
  */
 export function readGrantedRules(): readonly GrantedRule[] {
-  const objects = parseAllDocuments(readFileSync(file, "utf8")).map((document) => getObjectAt(document.toJS()))
+  const documents = parseAllDocuments(readFileSync(file, "utf8"))
+  const objects = documents.map((document): RbacObject => document.toJS() ?? {})
   const toKey = (kind: unknown, name: unknown, namespace: string) => `${asString(kind)} ${asString(name)} ${namespace}`
-  const roles = new Map(objects.map((object) => [toKey(object["kind"], getName(object), getNamespace(object)), object]))
+  const roles = new Map(objects.map((object) => [toKey(object.kind, getName(object), getNamespace(object)), object]))
   return objects
     .filter(({ kind }) => kind === "ClusterRoleBinding" || kind === "RoleBinding")
     .flatMap((binding) => {
-      const { kind, name } = getObjectAt(binding, "roleRef")
+      const { kind, name } = binding.roleRef ?? {}
       const role = roles.get(toKey(kind, name, kind === "Role" ? getNamespace(binding) : ""))
       if (role === undefined)
         throw new Error(`${getName(binding)} refers to a role that deploy/rbac.yaml does not define`)
-      return asArray(role["rules"]).map((rule) => ({
+      return asObjectArray(role.rules).map((rule) => ({
         role: getName(role),
-        accounts: asArray(binding["subjects"]).map((subject) => asString(getObjectAt(subject)["name"])),
+        accounts: asObjectArray(binding.subjects).map(({ name }) => name ?? ""),
         namespace: getNamespace(binding) || undefined,
-        rule: getObjectAt(rule),
+        rule,
       }))
     })
 }
 
-const getName = (object: JsonObject): string => asString(getObjectAt(object, "metadata")["name"])
-const getNamespace = (object: JsonObject): string => asString(getObjectAt(object, "metadata")["namespace"])
-
 /** Returns true if an RBAC rule authorizes a Kubernetes API call. */
 export function isCallAllowed({ accounts, namespace, rule }: GrantedRule, call: ApiCall): boolean {
-  const names = asStringArray(rule["resourceNames"])
-  const has = (field: string, wanted: string) =>
+  const names = asStringArray(rule.resourceNames)
+  const has = (field: keyof PolicyRule, wanted: string) =>
     asStringArray(rule[field]).some((value) => value === "*" || value === wanted)
   return (
     accounts.includes(call.account) &&

@@ -7,6 +7,7 @@ import type { LabObject } from "../lab/kube.ts"
 import type { AdminClient } from "./administrator.ts"
 import type { DevCluster } from "./cluster.ts"
 import type { DualStackAddresses } from "../lab/actions.ts"
+import type { ObjectOf, Service } from "../kubernetes/objects.ts"
 
 const chart = fileURLToPath(new URL("../deploy/chart", import.meta.url))
 const release = "metallb"
@@ -93,14 +94,14 @@ export function buildDemoDeployment(replicas: number, { name = "hello", graceSec
         },
       },
     },
-  }
+  } satisfies ObjectOf<"Deployment">
 }
 
 /** Creates a dual-stack LoadBalancer Service for the demo web servers, and waits until it has both addresses. */
 export async function addClusterService(cluster: DevCluster, name: string, pool?: string): Promise<DualStackAddresses> {
   await cluster.apply([buildService(name, pool, true)])
   return pollUntil(`waiting for an IPv4 and an IPv6 address for Service ${name}`, 30_000, async () => {
-    const found = JSON.parse(await cluster.kubectl(["get", "service", name, "--output=json"])) as LabObject
+    const found = JSON.parse(await cluster.kubectl(["get", "service", name, "--output=json"])) as Service
     const [ipv4, ipv6] = getServiceIps(found)
     return ipv4 !== undefined && ipv6 !== undefined && { ipv4, ipv6 }
   })

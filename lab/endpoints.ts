@@ -1,6 +1,7 @@
-import type { KubeClient, LabObject } from "./kube.ts"
+import type { KubeClient } from "./kube.ts"
 import type { Host } from "./layout.ts"
 import { buildEndpointSlice } from "./objects.ts"
+import type { Service } from "../kubernetes/objects.ts"
 
 /** Runs a minimal EndpointSlice controller: each Service with a selector gets an endpoint on every node. */
 export function startEndpointController(kube: KubeClient, nodes: readonly Host[], signal: AbortSignal): void {
@@ -22,10 +23,6 @@ export function startEndpointController(kube: KubeClient, nodes: readonly Host[]
   )
 }
 
-const getIpFamilies = (service: LabObject): readonly ("IPv4" | "IPv6")[] =>
-  (service["spec"] as { ipFamilies?: ("IPv4" | "IPv6")[] }).ipFamilies ?? ["IPv4"]
+const getIpFamilies = ({ spec }: Service) => (spec?.ipFamilies ?? ["IPv4"]) as readonly ("IPv4" | "IPv6")[]
 
-function hasSelector(service: LabObject): boolean {
-  const { selector } = service["spec"] as { selector?: Record<string, string> }
-  return selector !== undefined && Object.keys(selector).length > 0
-}
+const hasSelector = ({ spec }: Service): boolean => Object.keys(spec?.selector ?? {}).length > 0

@@ -1,6 +1,7 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { LabObject } from "./kube.ts"
 import { type Host, type LabLayout, nodeAsn, routerAsn } from "./layout.ts"
+import type { EndpointSlice, ObjectOf, Pod, Service } from "../kubernetes/objects.ts"
 
 /** The namespace in which the lab runs Troupe. */
 export const systemNamespace = "metallb-system"
@@ -39,7 +40,7 @@ export function buildNode(host: Host): LabObject {
         },
       ],
     },
-  }
+  } satisfies ObjectOf<"Node">
 }
 
 const listIps = (host: Host) => [{ ip: host.address }, { ip: host.address6 }]
@@ -86,7 +87,7 @@ export function buildSpeakerPod(
         },
       ],
     },
-  }
+  } satisfies Pod
 }
 
 const buildCustomResource = (version: string, kind: string, name: string, spec: unknown): LabObject => ({
@@ -127,7 +128,7 @@ export function buildService(name: string, pool?: string, isDualStack = false): 
   return {
     apiVersion: "v1",
     kind: "Service",
-    metadata: omitUndefined({
+    metadata: omitUndefined<LabObject["metadata"]>({
       name,
       namespace: "default",
       annotations: pool === undefined ? undefined : { "metallb.io/address-pool": pool },
@@ -139,7 +140,7 @@ export function buildService(name: string, pool?: string, isDualStack = false): 
       ipFamilyPolicy: isDualStack ? "RequireDualStack" : undefined,
       ipFamilies: isDualStack ? ["IPv4", "IPv6"] : undefined,
     }),
-  }
+  } satisfies Service
 }
 
 /** Returns an EndpointSlice with one endpoint on each of the `ready` nodes. */
@@ -163,5 +164,5 @@ export function buildEndpointSlice(
       nodeName: host.name,
       conditions: { ready: true, serving: true, terminating: false },
     })),
-  }
+  } satisfies EndpointSlice
 }

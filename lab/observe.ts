@@ -1,6 +1,7 @@
 import type { LabObject } from "./kube.ts"
 import type { TestLab } from "./lab.ts"
 import { type RouterRoute, readRouterRoutes } from "./router.ts"
+import type { Service } from "../kubernetes/objects.ts"
 
 /** The observed state of a lab: the result of an HTTP request to each Service address, and the routes of the lab's router. */
 export interface LabState {
@@ -25,7 +26,7 @@ export async function readLabState(lab: TestLab): Promise<LabState> {
     lab.kube.list("/api/v1/services"),
     lab.hasRouter ? readRouterRoutes(lab.layout) : [],
   ])
-  const balanced = services.filter((service) => (service["spec"] as { type?: string }).type === "LoadBalancer")
+  const balanced = services.filter(({ spec }: Service) => spec?.type === "LoadBalancer")
   return {
     services: await Promise.all(
       balanced.flatMap((service) => {
@@ -55,7 +56,6 @@ export const isOnLabSegment = (ip: string | undefined): ip is string =>
   ip?.startsWith("192.0.2.") === true || ip?.startsWith("2001:db8:1::") === true
 
 /** Returns the ingress addresses in a Service's status. */
-export function getServiceIps(service: LabObject): string[] {
-  const status = service["status"] as { loadBalancer?: { ingress?: { ip?: string }[] } } | undefined
+export function getServiceIps({ status }: Service): string[] {
   return (status?.loadBalancer?.ingress ?? []).flatMap(({ ip }) => ip ?? [])
 }

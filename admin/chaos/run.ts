@@ -2,7 +2,7 @@ import { setTimeout } from "node:timers/promises"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
-import { asArray, asString, getObjectAt, type JsonObject } from "../../common/json.ts"
+import { asObjectArray } from "../../common/json.ts"
 import type { ActorTreeNode } from "../../supervision/introspection.ts"
 import type { Daemon } from "../connect/daemons.ts"
 import { fetchActorTree, fetchSpeakerStatus, killActor, NotFoundError } from "../connect/debug-client.ts"
@@ -10,6 +10,8 @@ import { fetchServices, getIngressAddresses, getServiceKey } from "../connect/se
 import { type Kill, type KillScope, scheduleKills } from "./schedule.ts"
 import type { Target, TrafficStarter } from "./traffic.ts"
 import type { ChaosRun, KillRecord } from "./verdict.ts"
+import type { Service } from "../../kubernetes/objects.ts"
+import { getUid } from "../../kubernetes/client/connection/metadata.ts"
 
 export interface ChaosOptions {
   readonly cluster: ApiClient
@@ -36,11 +38,11 @@ const listEveryMs = 5_000
  * Returns the addresses of a Service with `port`, or with its first TCP port.
  * @throws {UserError} if it has no address or no such port.
  */
-export function listTargets(service: JsonObject, port?: number): readonly Target[] {
+export function listTargets(service: Service, port?: number): readonly Target[] {
   const name = `Service ${getServiceKey(service)}`
-  const ports = asArray(getObjectAt(service, "spec")["ports"])
-    .map((entry) => getObjectAt(entry))
-    .flatMap((entry) => ((entry["protocol"] ?? "TCP") === "TCP" ? Number(entry["port"]) : []))
+  const ports = asObjectArray(service.spec?.ports).flatMap(({ protocol, port }) =>
+    (protocol ?? "TCP") === "TCP" ? Number(port) : [],
+  )
   const chosen = ports.find((candidate) => candidate === (port ?? candidate))
   if (chosen === undefined) throw new UserError(`${name} has no TCP port${port === undefined ? "" : ` ${port}`}.`)
   const ips = getIngressAddresses(service)
@@ -144,7 +146,7 @@ async function followAddresses(cluster: ApiClient) {
   const list = async () =>
     (await fetchServices(cluster, undefined, {})).map((service) => ({
       // A Service that is deleted and created again may get another address.
-      uid: asString(getObjectAt(service, "metadata")["uid"]),
+      uid: getUid(service),
       name: getServiceKey(service),
       ips: getIngressAddresses(service).toSorted().join(),
     }))

@@ -99,7 +99,7 @@ async function listClusterDaemons(
   { troupeNamespace: namespace = defaultInstallNamespace, node, account = debugAccount }: DaemonOptions,
 ): Promise<FoundDaemons> {
   const location = `namespace ${namespace} of ${cluster.context || cluster.server}`
-  const listed = await listCollection(cluster, podCollection(namespace, ""))
+  const listed = await listCollection(cluster, podCollection(namespace))
   if ("failure" in listed) throw new UserError(`cannot list the Pods of ${location}: ${listed.failure}`)
   const all = selectDaemonPods(listed.objects)
   if (all.length === 0)

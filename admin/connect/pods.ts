@@ -1,14 +1,8 @@
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
-import {
-  isObject,
-  type JsonObject,
-  asArray,
-  getObjectAt,
-  asStringMap,
-  asString,
-  asStringArray,
-} from "../../common/json.ts"
+import { asString, asStringArray, asObjectArray } from "../../common/json.ts"
 import { readTail, withTruncationNote } from "./log-text.ts"
+import type { Container, ContainerStatus, Pod } from "../../kubernetes/objects.ts"
+import { getName } from "../../kubernetes/client/connection/metadata.ts"
 
 /** A controller or speaker Pod. */
 export interface DaemonPod {
@@ -26,15 +20,12 @@ export interface DaemonPod {
 const components = ["controller", "speaker"] as const
 
 /** Selects controller and speaker Pods by their component label or container name. */
-export function selectDaemonPods(pods: readonly JsonObject[]): readonly DaemonPod[] {
+export function selectDaemonPods(pods: readonly Pod[]): readonly DaemonPod[] {
   return pods.flatMap((pod) => {
-    const metadata = getObjectAt(pod, "metadata")
-    const labels = asStringMap(metadata["labels"])
-    const spec = getObjectAt(pod, "spec")
-    const main = asArray(spec["containers"]).filter(isObject)
-    const names = [...asArray(spec["initContainers"]).filter(isObject), ...main].map((container) =>
-      asString(container["name"]),
-    )
+    const { metadata, spec, status } = pod
+    const labels = metadata?.labels ?? {}
+    const main = asObjectArray(spec?.containers)
+    const names = [...asObjectArray(spec?.initContainers), ...main].map(({ name }) => asString(name))
     const component = components.find(
       (candidate) =>
         labels["component"] === candidate ||
@@ -42,28 +33,28 @@ export function selectDaemonPods(pods: readonly JsonObject[]): readonly DaemonPo
         names.includes(candidate),
     )
     if (component === undefined) return []
-    const status = getObjectAt(pod, "status")
-    const states = [status["containerStatuses"], status["initContainerStatuses"]].flatMap(asArray).filter(isObject)
-    const restarted = states
-      .filter(({ restartCount }) => Number(restartCount) > 0)
-      .map((state) => asString(state["name"]))
+    const restarted = listContainerStatuses(pod).filter(({ restartCount }) => Number(restartCount) > 0)
     return [
       {
-        name: asString(metadata["name"]),
-        node: asString(spec["nodeName"]),
+        name: getName(pod),
+        node: asString(spec?.nodeName),
         component,
         containers: names,
-        restarted: new Set(restarted),
-        isRunning: status["phase"] === "Running",
-        healthPort: readHealthPort(main.find((container) => container["name"] === component) ?? {}),
+        restarted: new Set(restarted.map(({ name }) => asString(name))),
+        isRunning: status?.phase === "Running",
+        healthPort: readHealthPort(main.find((container) => container.name === component) ?? {}),
       },
     ]
   })
 }
 
+/** Returns the statuses of a Pod's init containers, and then those of the others. */
+export const listContainerStatuses = ({ status }: Pod): readonly ContainerStatus[] =>
+  [status?.initContainerStatuses, status?.containerStatuses].flatMap((statuses) => asObjectArray(statuses))
+
 /** Returns the value of a command-line flag of a container, or undefined if it is not set. */
-export function readPodFlag(container: JsonObject, flag: string): string | undefined {
-  const words = [...asStringArray(container["command"]), ...asStringArray(container["args"])]
+export function readPodFlag(container: Container, flag: string): string | undefined {
+  const words = [...asStringArray(container.command), ...asStringArray(container.args)]
   for (const [i, word] of words.entries()) {
     const parts = /^--?([^=]+)(?:=(.*))?$/s.exec(word)
     if (parts?.[1] === flag) return parts[2] ?? words[i + 1]
@@ -71,7 +62,7 @@ export function readPodFlag(container: JsonObject, flag: string): string | undef
   return undefined
 }
 
-function readHealthPort(container: JsonObject): number {
+function readHealthPort(container: Container): number {
   const port = Number(readPodFlag(container, "health-probe-port") ?? "17472")
   return Number.isInteger(port) && port > 0 && port < 65_536 ? port : 17472
 }

@@ -2,10 +2,12 @@ import { UsageError, UserError } from "../../common/user-error.ts"
 import { matchesSelector, parseKubectlSelector } from "../../config/selector.ts"
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
 import { serviceCollection } from "../../kubernetes/client/connection/collections.ts"
-import { type JsonObject, asArray, getObjectAt, asString, asStringArray, asStringMap } from "../../common/json.ts"
+import { type JsonObject, asString, asStringArray, asStringMap, asObjectArray } from "../../common/json.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { requireCollection } from "../manifests/cluster.ts"
 import { parseServiceName } from "./service-name.ts"
+import { type ApiObject, type Service, indexByKind } from "../../kubernetes/objects.ts"
+import { getName, getNamespace } from "../../kubernetes/client/connection/metadata.ts"
 
 /** The flags -n, -A and -l, with the same meaning as in kubectl. */
 export interface ServiceScope {
@@ -15,28 +17,23 @@ export interface ServiceScope {
 }
 
 /** Returns the `namespace/name` of a Service object. */
-export function getServiceKey(service: JsonObject): string {
-  const { namespace, name } = getObjectAt(service, "metadata")
-  return `${asString(namespace) || "default"}/${asString(name)}`
-}
+export const getServiceKey = (service: ApiObject): string => `${getNamespace(service) || "default"}/${getName(service)}`
 
 /** Returns the addresses in a Service's `status.loadBalancer.ingress`. */
-export const getIngressAddresses = (service: JsonObject | undefined): readonly string[] =>
-  asArray(getObjectAt(service, "status", "loadBalancer")["ingress"]).flatMap(
-    (ingress) => asString(getObjectAt(ingress)["ip"]) || [],
-  )
+export const getIngressAddresses = (service: Service | undefined): readonly string[] =>
+  asObjectArray(service?.status?.loadBalancer?.ingress).flatMap(({ ip }) => asString(ip) || [])
 
 /**
  * Returns a predicate that filters objects by the flags -n (namespace) and -l (labels). Without -n, every namespace matches.
  *
  * @throws {UsageError} if the selector is malformed.
  */
-export function createScopeFilter({ namespace, selector = "" }: ServiceScope): (object: JsonObject) => boolean {
+export function createScopeFilter({ namespace, selector = "" }: ServiceScope): (object: ApiObject) => boolean {
   const parsed = parseKubectlSelector(selector)
   if (!parsed.ok) throw new UsageError(`Invalid label selector "${selector}". Example: -l app=web,tier!=test.`)
   return (object) =>
     (namespace === undefined || getServiceKey(object).startsWith(`${namespace}/`)) &&
-    matchesSelector(parsed.value, asStringMap(getObjectAt(object, "metadata", "labels")))
+    matchesSelector(parsed.value, asStringMap(object.metadata?.labels))
 }
 
 /**
@@ -50,16 +47,17 @@ export function selectServices(
   scope: ServiceScope,
   /** The namespace in which to look up a Service name if neither -n nor -A is given. */
   defaultNamespace: string,
-): readonly JsonObject[] {
-  const inScope = [...objects].filter(({ kind }) => kind === "Service").filter(createScopeFilter(scope))
-  if (name === undefined) return inScope.filter((service) => getObjectAt(service, "spec")["type"] === "LoadBalancer")
+): readonly Service[] {
+  const listKind = indexByKind(objects)
+  const inScope = listKind("Service").filter(createScopeFilter(scope))
+  if (name === undefined) return inScope.filter((service) => service.spec?.type === "LoadBalancer")
   const ip = parseIp(name)
   const key = resolveServiceKey(name, scope, defaultNamespace)
   const namesakes = inScope.filter((service) => getServiceKey(service).endsWith(`/${name}`))
   const found =
     ip !== undefined
       ? inScope.filter((service) =>
-          [...getIngressAddresses(service), ...asStringArray(getObjectAt(service, "spec")["externalIPs"])].some(
+          [...getIngressAddresses(service), ...asStringArray(service.spec?.externalIPs)].some(
             (address) => parseIp(address) === ip,
           ),
         )
@@ -82,7 +80,7 @@ export async function fetchServices(
   cluster: ApiClient,
   name: string | undefined,
   scope: ServiceScope,
-): Promise<readonly JsonObject[]> {
+): Promise<readonly Service[]> {
   const defaultNamespace = cluster.namespace ?? "default"
   const namespace =
     (name === undefined ? undefined : resolveServiceKey(name, scope, defaultNamespace)?.split("/")[0]) ??

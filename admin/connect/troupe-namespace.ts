@@ -1,10 +1,11 @@
 import { UserError } from "../../common/user-error.ts"
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
 import { daemonSetCollection, podCollection } from "../../kubernetes/client/connection/collections.ts"
-import { type JsonObject, getObjectAt, asString } from "../../common/json.ts"
-import { listCollection } from "../manifests/cluster.ts"
+import { type CollectionListing, listCollection } from "../manifests/cluster.ts"
 import { type ClusterOptions, withCluster } from "./cluster.ts"
 import { selectDaemonPods } from "./pods.ts"
+import { type ApiObject, getPodTemplate } from "../../kubernetes/objects.ts"
+import { getNamespace } from "../../kubernetes/client/connection/metadata.ts"
 
 /** The namespace in which Troupe is installed by default. It is the same as MetalLB's. */
 export const defaultInstallNamespace = "metallb-system"
@@ -31,7 +32,7 @@ export async function findInstallNamespace(
   // The search above can miss speakers: a local test cluster has no DaemonSets, and the user may not be allowed to list them.
   // As a last resort, look for speaker Pods in Troupe's default namespace.
   const listed = await withCluster(options, (cluster) =>
-    listCollection(cluster, podCollection(defaultInstallNamespace, "")),
+    listCollection(cluster, podCollection(defaultInstallNamespace)),
   )
   return "objects" in listed && listed.objects.some(runsSpeaker) ? defaultInstallNamespace : fallback
 }
@@ -40,14 +41,13 @@ async function listSpeakerNamespaces(cluster: ApiClient): Promise<readonly strin
   const { namespace: current } = cluster
   const signal = AbortSignal.timeout(timeoutMs)
   const limited: Pick<ApiClient, "request"> = { request: (request) => cluster.request({ ...request, signal }) }
-  let listed = await listCollection(limited, daemonSetCollection)
+  let listed: CollectionListing<"DaemonSet" | "Pod"> = await listCollection(limited, daemonSetCollection)
   // A user without cluster-wide RBAC permissions may still be allowed to read the namespace of the kubeconfig context.
-  if ("failure" in listed && current !== undefined) listed = await listCollection(limited, podCollection(current, ""))
+  if ("failure" in listed && current !== undefined) listed = await listCollection(limited, podCollection(current))
   if ("failure" in listed) return []
-  const all = listed.objects.filter(runsSpeaker).map((object) => asString(getObjectAt(object, "metadata")["namespace"]))
+  const all = listed.objects.filter(runsSpeaker).map(getNamespace)
   return current !== undefined && all.includes(current) ? [current] : [...new Set(all)].sort()
 }
 
-const runsSpeaker = (object: JsonObject): boolean =>
-  selectDaemonPods([object["kind"] === "Pod" ? object : getObjectAt(object, "spec", "template")])[0]?.component ===
-  "speaker"
+const runsSpeaker = (object: ApiObject): boolean =>
+  selectDaemonPods([getPodTemplate(object)])[0]?.component === "speaker"

@@ -3,15 +3,7 @@ import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { AllocationState, DiagnosisInput } from "../../diagnosis/input.ts"
-import {
-  isObject,
-  type JsonObject,
-  asArray,
-  asNumber,
-  getObjectAt,
-  asString,
-  asStringArray,
-} from "../../common/json.ts"
+import { asArray, asNumber, asString, asStringArray, asObjectArray } from "../../common/json.ts"
 import { parseEndpointSlice } from "../../kubernetes/client/watch/parse/endpoints.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
@@ -28,6 +20,7 @@ import { findGossipPartitions, withObservedLeader } from "./speaker-views.ts"
 import { listAggregates } from "./aggregates.ts"
 import { findAddressAgesMs, findDisruptions } from "./disruptions.ts"
 import { getServiceKey } from "../connect/select-services.ts"
+import { type EndpointSlice, type Service, indexByKind } from "../../kubernetes/objects.ts"
 
 /** Provides the input of `diagnose` for each Service, from one snapshot of the cluster. */
 export interface DiagnosisIndex extends Pick<DiagnosisInput, "findings" | "runningSpeakers"> {
@@ -52,8 +45,7 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
   const sessionsByNode = Map.groupBy(sessions, ({ node }) => node)
   const disruptions = findDisruptions(gathered.histories ?? [])
   const addressAgesMs = findAddressAgesMs(gathered.histories ?? [])
-  const kinds = Map.groupBy([...objects.values(), ...(gathered.workloads ?? [])], ({ kind }) => kind)
-  const listKind = (kind: string) => kinds.get(kind) ?? []
+  const listKind = indexByKind([...objects.values(), ...(gathered.workloads ?? [])])
   const manifests = new Map(listKind("Service").map((object) => [getServiceKey(object), object]))
   const slices = Map.groupBy(listKind("EndpointSlice"), (slice) => parseEndpointSlice(slice)?.service)
   const errors = active.errors.map(({ object, text }) => `${object.kind} ${object.name}: ${text}`)
@@ -138,7 +130,7 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
           (sessionsByNode.get(node) ?? []).filter(({ peer }) => peers.includes(peer)),
         ),
       )
-      const spec = getObjectAt(manifests.get(key), "spec")
+      const spec = manifests.get(key)?.spec ?? {}
       const ownSlices = slices.get(key) ?? []
       // Earlier events belong to a deleted Service with the same name or address. An overwrite itself causes an assignment.
       const ageMs = addressAgesMs.get(key) ?? Number.POSITIVE_INFINITY
@@ -153,8 +145,8 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
         endpoints: endpoints?.endpoints ?? [],
         pods: mapPodNames(ownSlices),
         backedPorts: listBackedPorts(spec, ownSlices),
-        sourceRanges: asStringArray(spec["loadBalancerSourceRanges"]).map((range) => range.trim()),
-        externalIPs: asStringArray(spec["externalIPs"]).map((text) => parseIp(text) ?? text),
+        sourceRanges: asStringArray(spec.loadBalancerSourceRanges).map((range) => range.trim()),
+        externalIPs: asStringArray(spec.externalIPs).map((text) => parseIp(text) ?? text),
         aggregates: listAggregates(service, announcement, parsedObjects.services, reported.announced),
         isConfirmed: writers.length > 0 || statuses.length > 0,
         allocation: predictAllocation(service),
@@ -178,27 +170,28 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
  * Maps endpoint addresses to Pod names. The names end up in suggested shell commands, and the API server does not validate
  * them, so malformed names are skipped.
  */
-function mapPodNames(slices: readonly JsonObject[]): ReadonlyMap<string, string> {
-  const endpoints = slices.flatMap((slice) => asArray(slice["endpoints"]).filter(isObject))
+function mapPodNames(slices: readonly EndpointSlice[]): ReadonlyMap<string, string> {
+  const endpoints = slices.flatMap((slice) => asObjectArray(slice.endpoints))
   return new Map(
     endpoints.flatMap((endpoint) => {
-      const { kind, name } = getObjectAt(endpoint, "targetRef")
+      const { kind, name } = endpoint.targetRef ?? {}
       const isPod = kind === "Pod" && /^[a-z0-9][a-z0-9.-]*$/.test(asString(name))
-      return isPod ? asStringArray(endpoint["addresses"]).map((address) => [address, asString(name)] as const) : []
+      return isPod ? asStringArray(endpoint.addresses).map((address) => [address, asString(name)] as const) : []
     }),
   )
 }
 
 /** Matches the ports of a Service with those of its EndpointSlices by name and protocol, as kube-proxy does. */
-function listBackedPorts(spec: JsonObject, slices: readonly JsonObject[]): DiagnosisInput["backedPorts"] {
-  const listPorts = ({ ports }: JsonObject) =>
-    asArray(ports)
-      .filter(isObject)
-      .map(({ name, protocol, port }) => ({
-        name: asString(name),
-        protocol: asString(protocol) || "TCP",
-        port: asNumber(port),
-      }))
+function listBackedPorts(
+  spec: NonNullable<Service["spec"]>,
+  slices: readonly EndpointSlice[],
+): DiagnosisInput["backedPorts"] {
+  const listPorts = ({ ports }: Pick<EndpointSlice, "ports">) =>
+    asObjectArray(ports).map(({ name, protocol, port }) => ({
+      name: asString(name),
+      protocol: asString(protocol) || "TCP",
+      port: asNumber(port),
+    }))
   return slices
     .filter(({ endpoints }) => asArray(endpoints).length > 0)
     .flatMap((slice) =>
@@ -206,6 +199,6 @@ function listBackedPorts(spec: JsonObject, slices: readonly JsonObject[]): Diagn
         .filter(({ name, protocol }) =>
           listPorts(slice).some((port) => port.name === name && port.protocol === protocol),
         )
-        .map(({ protocol, port }) => ({ protocol, port, isIpv6: slice["addressType"] === "IPv6" })),
+        .map(({ protocol, port }) => ({ protocol, port, isIpv6: slice.addressType === "IPv6" })),
     )
 }

@@ -5,16 +5,18 @@ import { describeIneligible, findIneligibleReason } from "../../decisions/announ
 import type { HealthFinding } from "../../diagnosis/health-finding.ts"
 import type { DiagnosisInput } from "../../diagnosis/input.ts"
 import { formatList, inflect, pluralize } from "../../diagnosis/text.ts"
-import { type JsonObject, asNumber, asString, getObjectAt } from "../../common/json.ts"
+import { type JsonObject, asNumber, asString } from "../../common/json.ts"
 import { parseSilentNodeReport } from "../../kubernetes/client/watch/parse/reports.ts"
 import type { LeaderState } from "../history.ts"
-import { type DaemonClocks, explainMissingPods, findCondition, type PodHealth, selectWorkloads } from "./pods.ts"
+import { type DaemonClocks, explainMissingPods, type PodHealth, selectWorkloads } from "./pods.ts"
+import { type KindLister, findCondition } from "../../kubernetes/objects.ts"
+import { getName } from "../../kubernetes/client/connection/metadata.ts"
 
 /** What the API objects say about the installation. */
 export interface Installation extends Pick<DiagnosisInput, "installNamespace" | "controller"> {
   readonly clocks: DaemonClocks
   readonly leader: LeaderState | undefined
-  readonly listKind: (kind: string) => readonly JsonObject[]
+  readonly listKind: KindLister
   readonly nodes: ReadonlyMap<string, ParsedNode>
   readonly pods: readonly PodHealth[]
   /** The nodes whose speakers are ready or respond. Undefined if unknown. */
@@ -40,7 +42,7 @@ export function checkNodes(installation: Installation): readonly HealthFinding[]
     listKind("Node").flatMap((node) => {
       const { status = "True", reason, message } = findCondition(node, "Ready") ?? {}
       const why = asString(message) || asString(reason)
-      return status === "True" ? [] : [[asString(getObjectAt(node, "metadata")["name"]), why] as const]
+      return status === "True" ? [] : [[getName(node), why] as const]
     }),
   )
   const podsByNode = Map.groupBy(speakers, ({ node }) => node)
@@ -64,7 +66,7 @@ export function checkNodes(installation: Installation): readonly HealthFinding[]
       const [kind, text] = findFault(node) ?? []
       return kind === undefined || text === undefined ? [] : [{ node: node || "a node", kind, text }]
     })
-  const { desiredNumberScheduled: desired, currentNumberScheduled: current } = getObjectAt(daemonSet, "status")
+  const { desiredNumberScheduled: desired, currentNumberScheduled: current } = daemonSet?.status ?? {}
   const lacking = asNumber(desired) - asNumber(current)
   const missing = `${pluralize(lacking, "speaker Pod")} ${lacking === 1 ? "is" : "are"} missing${because(whyMissing)}`
   return [

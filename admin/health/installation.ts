@@ -32,7 +32,7 @@ export function assessInstallation(
   const isCurrent = (node: string) =>
     statuses.some((status) => status.node === node) || (!down.has(node) && (running?.has(node) ?? true))
   const reported = listKind("ConfigurationState").flatMap((object) => {
-    const node = asString(getObjectAt(object, "metadata", "labels")["metallb.io/node-name"])
+    const node = asString(object.metadata?.labels?.["metallb.io/node-name"])
     return node === "" || isCurrent(node)
       ? asString(getObjectAt(object, "status")["errorSummary"]).split("\n").filter(Boolean)
       : []

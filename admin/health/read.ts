@@ -2,7 +2,7 @@ import { randomUUID } from "node:crypto"
 import type { Advice } from "../../diagnosis/diagnosis.ts"
 import type { HealthFinding } from "../../diagnosis/health-finding.ts"
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
-import { defineCollection, metallbCollection } from "../../kubernetes/client/connection/collections.ts"
+import { defineCollection, metallbCollection, eventCollection } from "../../kubernetes/client/connection/collections.ts"
 import type { JsonObject } from "../../common/json.ts"
 import { listCollection } from "../manifests/cluster.ts"
 
@@ -11,7 +11,7 @@ export async function readWorkloads(cluster: ApiClient, namespace: string): Prom
   const lists = [
     defineCollection("apps/v1", "daemonsets", "DaemonSet", namespace),
     defineCollection("apps/v1", "deployments", "Deployment", namespace),
-    { ...defineCollection("v1", "events", "Event", namespace), fieldSelector: "type=Warning" },
+    { ...eventCollection(namespace), fieldSelector: "type=Warning" },
   ].map((collection) => listCollection(cluster, collection))
   return (await Promise.all(lists)).flatMap((listed) => ("objects" in listed ? listed.objects : []))
 }

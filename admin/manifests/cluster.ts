@@ -11,11 +11,14 @@ import {
   podCollection,
   secretCollection,
   serviceCollection,
+  defineCollection,
 } from "../../kubernetes/client/connection/collections.ts"
 import { configurationCollections } from "../../kubernetes/client/watch/parse/configuration.ts"
-import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../common/json.ts"
+import type { JsonObject } from "../../common/json.ts"
 import { type ClusterOptions, withCluster } from "../connect/cluster.ts"
 import { controllerConfigMaps } from "../../kubernetes/client/writers/config-map-store.ts"
+import type { ObjectOf } from "../../kubernetes/objects.ts"
+import { requestList } from "../../kubernetes/client/connection/requests.ts"
 
 /** The objects that were read from a cluster. */
 export interface ClusterObjects {
@@ -27,12 +30,7 @@ export interface ClusterObjects {
 }
 
 /** The ServiceCIDR collection, which shows the cluster's IP families. It exists since Kubernetes 1.33. */
-const serviceCidrs: Collection = {
-  path: "/apis/networking.k8s.io/v1/servicecidrs",
-  resource: "servicecidrs",
-  kind: "ServiceCIDR",
-  apiVersion: "networking.k8s.io/v1",
-}
+const serviceCidrs = defineCollection("networking.k8s.io/v1", "servicecidrs", "ServiceCIDR")
 
 const pageSize = 500
 const maxPages = 400
@@ -62,7 +60,7 @@ export function listCollectionsToRead(installNamespace: string, scope: "everythi
     ? {
         essential: [serviceCollection, endpointSliceCollection, nodeCollection, namespaceCollection, ...resources],
         useful: [
-          podCollection(installNamespace, ""),
+          podCollection(installNamespace),
           serviceCidrs,
           controllerConfigMaps(installNamespace),
           states,
@@ -104,40 +102,36 @@ export async function listClusterObjects(
     if ("failure" in found) listErrors.set(found.resource, `cannot list ${found.resource}: ${found.failure}`)
     else objects.push(...found.objects)
   // Whoever uses no AddressSource needs no permission to list them.
-  if (!objects.some((object) => sourceLabel in getObjectAt(object, "metadata", "labels")))
-    listErrors.delete("addresssources")
+  if (!objects.some((object) => sourceLabel in (object.metadata?.labels ?? {}))) listErrors.delete("addresssources")
   return { namespace: cluster.namespace ?? "default", objects, listErrors }
 }
 
 /** The objects of a collection, or the error that prevented listing it. */
-export type CollectionListing =
-  | { readonly objects: readonly JsonObject[] }
+export type CollectionListing<Kind extends string = string> =
+  | { readonly objects: readonly ObjectOf<Kind>[] }
   | { readonly resource: string; readonly failure: string }
 
 /**
  * Lists all objects of an API collection, following pagination. The list is empty if the resource's CRD is not installed. With
  * `hasExactIntegers`, integers that are too large for a JavaScript number become BigInt.
  */
-export async function listCollection(
+export async function listCollection<Kind extends string>(
   cluster: Pick<ApiClient, "request">,
-  { path, resource, kind, apiVersion, labelSelector, fieldSelector }: Collection,
+  collection: Collection<Kind>,
   hasExactIntegers = false,
-): Promise<CollectionListing> {
-  const objects: JsonObject[] = []
+): Promise<CollectionListing<Kind>> {
+  const { resource, kind, apiVersion } = collection
+  const objects: ObjectOf<Kind>[] = []
   let next: string | undefined
   for (let page = 0; page < maxPages; page++) {
-    const query = { limit: pageSize, continue: next, labelSelector, fieldSelector }
-    const answer = await cluster.request({ verb: "list", path, resource, query, hasExactIntegers })
+    const query = { limit: pageSize, continue: next }
+    const answer = await requestList(cluster, collection, { query, hasExactIntegers })
     if (!answer.ok && answer.error.kind === "refused" && answer.error.status === 404) return { objects }
     if (!answer.ok && answer.error.kind === "refused" && answer.error.status === 403)
-      return {
-        resource,
-        failure: `forbidden (missing permission: ${describeListPermission({ path, resource, apiVersion })})`,
-      }
+      return { resource, failure: `forbidden (missing permission: ${describeListPermission(collection)})` }
     if (!answer.ok) return { resource, failure: answer.error.message }
-    const items = asArray(getObjectAt(answer.value)["items"]).filter(isObject)
-    objects.push(...items.map((item) => ({ ...item, apiVersion, kind })))
-    next = asString(getObjectAt(answer.value, "metadata")["continue"]) || undefined
+    objects.push(...answer.value.items.map((item) => ({ ...item, apiVersion, kind })))
+    next = answer.value.next
     if (next === undefined) return { objects }
   }
   return {
@@ -150,21 +144,17 @@ export async function listCollection(
  * Lists all objects of a collection.
  * @throws {UserError} if the list fails.
  */
-export async function requireCollection(
+export async function requireCollection<Kind extends string>(
   cluster: Pick<ApiClient, "request">,
-  collection: Collection,
-): Promise<readonly JsonObject[]> {
+  collection: Collection<Kind>,
+): Promise<readonly ObjectOf<Kind>[]> {
   const listed = await listCollection(cluster, collection)
   if ("failure" in listed) throw new UserError(`cannot list ${listed.resource}: ${listed.failure}`)
   return listed.objects
 }
 
 /** Describes the RBAC permission needed to list a collection, such as "list ipaddresspools.metallb.io in namespace lb". */
-function describeListPermission({
-  path,
-  resource,
-  apiVersion,
-}: Pick<Collection, "path" | "resource" | "apiVersion">): string {
+function describeListPermission({ path, resource, apiVersion }: Collection): string {
   const group = apiVersion.split("/").slice(0, -1)
   const namespace = /\/namespaces\/([^/]+)\//.exec(path)?.[1]
   return `list ${[resource, ...group].join(".")} ${namespace === undefined ? "cluster-wide" : `in namespace ${namespace}`}`

@@ -1,9 +1,10 @@
-import { isObject, type JsonObject, asArray, getObjectAt, asStringArray } from "../../common/json.ts"
+import { asStringArray } from "../../common/json.ts"
 import { defaultLastResortTaints, parseTaintKeys } from "../../decisions/announcement/last-resort.ts"
 import { readPodFlag } from "../connect/pods.ts"
+import { type ApiObject, type Container, listContainers } from "../../kubernetes/objects.ts"
 
 /** Returns the controller's `--lb-class` from its Pod or Deployment, or an empty string if it has none or is not found. */
-export function findLoadBalancerClass(objects: Iterable<JsonObject>, installNamespace: string): string {
+export function findLoadBalancerClass(objects: Iterable<ApiObject>, installNamespace: string): string {
   return (
     listDaemonContainers(objects, installNamespace, "controller").flatMap(
       (container) => readPodFlag(container, "lb-class") ?? [],
@@ -12,7 +13,7 @@ export function findLoadBalancerClass(objects: Iterable<JsonObject>, installName
 }
 
 /** Returns true if a speaker Pod or DaemonSet in the namespace has `--ignore-exclude-lb`. */
-export const ignoresExcludeLabel = (objects: Iterable<JsonObject>, installNamespace: string): boolean =>
+export const ignoresExcludeLabel = (objects: Iterable<ApiObject>, installNamespace: string): boolean =>
   listDaemonContainers(objects, installNamespace, "speaker").some(({ command, args }) =>
     [...asStringArray(command), ...asStringArray(args)].some((word) =>
       /^--?ignore-exclude-lb(=(1|t|true))?$/i.test(word),
@@ -20,7 +21,7 @@ export const ignoresExcludeLabel = (objects: Iterable<JsonObject>, installNamesp
   )
 
 /** Returns the speakers' `--last-resort-taints`, or the default. */
-export function findLastResortTaints(objects: Iterable<JsonObject>, installNamespace: string): readonly string[] {
+export function findLastResortTaints(objects: Iterable<ApiObject>, installNamespace: string): readonly string[] {
   const [text] = listDaemonContainers(objects, installNamespace, "speaker").flatMap(
     (container) => readPodFlag(container, "last-resort-taints") ?? [],
   )
@@ -28,15 +29,12 @@ export function findLastResortTaints(objects: Iterable<JsonObject>, installNames
 }
 
 function listDaemonContainers(
-  objects: Iterable<JsonObject>,
+  objects: Iterable<ApiObject>,
   installNamespace: string,
   component: string,
-): readonly JsonObject[] {
+): readonly Container[] {
   return [...objects]
-    .filter((object) => getObjectAt(object, "metadata")["namespace"] === installNamespace)
-    .map((object) =>
-      object["kind"] === "Pod" ? getObjectAt(object, "spec") : getObjectAt(object, "spec", "template", "spec"),
-    )
-    .flatMap(({ containers }) => asArray(containers).filter(isObject))
+    .filter((object) => object.metadata?.namespace === installNamespace)
+    .flatMap(listContainers)
     .filter(({ name }) => name === component || name === `metallb-${component}`)
 }

@@ -2,8 +2,9 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { LabelSelector } from "../../config/objects.ts"
 import { hasSources, sourcedFields } from "../../config/peer-sources.ts"
 import { selectorsAllow } from "../../config/selector.ts"
-import { asString, asStringArray, asStringMap, getObjectAt, type JsonObject } from "../../common/json.ts"
+import { asString, asStringArray, getObjectAt, type JsonObject } from "../../common/json.ts"
 import { getName } from "../../kubernetes/client/connection/metadata.ts"
+import { type ApiObject, indexByKind } from "../../kubernetes/objects.ts"
 
 const hostnameLabel = "kubernetes.io/hostname"
 const droppedAnnotations: readonly string[] = [
@@ -11,11 +12,8 @@ const droppedAnnotations: readonly string[] = [
   "kubectl.kubernetes.io/last-applied-configuration",
 ]
 
-const readMap = (object: JsonObject, field: "labels" | "annotations") =>
-  asStringMap(getObjectAt(object, "metadata")[field])
-
 /** Returns true for a BGPPeer that takes a value from each node. */
-export const variesByNode = (peer: JsonObject): boolean => hasSources({ annotations: readMap(peer, "annotations") })
+export const variesByNode = (peer: ApiObject): boolean => hasSources({ annotations: peer.metadata?.annotations ?? {} })
 
 /**
  * Turns BGPPeers that vary by node into plain ones, with the values in the BGPSessionStates. Nodes with equal values share a
@@ -23,7 +21,7 @@ export const variesByNode = (peer: JsonObject): boolean => hasSources({ annotati
  * @returns The BGPAdvertisements that must name the new BGPPeers, and then the BGPPeers.
  */
 export function expandPeers(objects: readonly JsonObject[]): { items: JsonObject[]; warnings: string[] } {
-  const listKind = (kind: string) => objects.filter((object) => object["kind"] === kind)
+  const listKind = indexByKind(objects)
   const states = listKind("BGPSessionState").map((state) => getObjectAt(state, "status"))
   const nodes = listKind("Node").toSorted((a, b) => (getName(a) < getName(b) ? -1 : 1))
   const taken = new Set(listKind("BGPPeer").map(getName))
@@ -34,7 +32,7 @@ export function expandPeers(objects: readonly JsonObject[]): { items: JsonObject
     if (!variesByNode(peer)) return [toManifest(peer, name, spec)]
     const byNode = new Map(states.flatMap((state) => (state["peerName"] === name ? [[state["node"], state]] : [])))
     const known = nodes.flatMap((node) => {
-      const labels = readMap(node, "labels")
+      const labels = node.metadata?.labels ?? {}
       if (!selectorsAllow((spec["nodeSelectors"] ?? []) as readonly LabelSelector[], labels)) return []
       const { resolved, lastError } = byNode.get(getName(node)) ?? {}
       const hostname = labels[hostnameLabel]
@@ -74,10 +72,10 @@ function reserveName(base: string, taken: Set<string>): string {
   return `${base}-${number}`
 }
 
-function toManifest(object: JsonObject, name: string, spec: JsonObject): JsonObject {
-  const { namespace, labels } = getObjectAt(object, "metadata")
-  const kept = Object.entries(readMap(object, "annotations")).filter(([key]) => !droppedAnnotations.includes(key))
+function toManifest(object: ApiObject, name: string, spec: JsonObject): JsonObject {
+  const { namespace, labels } = object.metadata ?? {}
+  const kept = Object.entries(object.metadata?.annotations ?? {}).filter(([key]) => !droppedAnnotations.includes(key))
   const annotations = kept.length === 0 ? undefined : Object.fromEntries(kept)
   const metadata = omitUndefined({ name, namespace, labels, annotations })
-  return { apiVersion: object["apiVersion"], kind: object["kind"], metadata, spec }
+  return { apiVersion: object.apiVersion, kind: object.kind, metadata, spec }
 }

@@ -1,7 +1,9 @@
-import { isObject, type JsonObject, asArray, asNumber, getObjectAt, asStringMap, asString } from "../../common/json.ts"
+import { type JsonObject, asString } from "../../common/json.ts"
 import { createMigrationFinding, type MigrationFinding } from "../migrate/finding.ts"
 import { detectInstallation } from "../migrate/installed.ts"
 import { checkEnvironment } from "../migrate/environment.ts"
+import { type Pod, indexByKind, listContainers } from "../../kubernetes/objects.ts"
+import { getName, getNamespace } from "../../kubernetes/client/connection/metadata.ts"
 
 export interface PreInstallCheckInput {
   readonly objects: readonly JsonObject[]
@@ -20,7 +22,7 @@ const ports = [7946, 9120, 17472]
 
 /** Checks whether Troupe can be installed in this cluster. Yields each problem or note for the user. */
 export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallCheckInput): Iterable<MigrationFinding> {
-  const listKind = (kind: string) => objects.filter((object) => object["kind"] === kind)
+  const listKind = indexByKind(objects)
   const { major, minor } = version
   if (major === 1 && minor < oldestMinor)
     yield createMigrationFinding(
@@ -34,12 +36,8 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallC
       "RBAC permissions",
       `You lack the permission to ${forbidden.join(", ")}. Install as a cluster administrator.`,
     )
-  const level = asStringMap(
-    getObjectAt(
-      listKind("Namespace").find((namespace) => getObjectAt(namespace, "metadata")["name"] === installNamespace),
-      "metadata",
-    )["labels"],
-  )[podSecurity]
+  const namespace = listKind("Namespace").find((object) => getName(object) === installNamespace)
+  const level = namespace?.metadata?.labels?.[podSecurity]
   if (level !== undefined && level !== "privileged")
     yield createMigrationFinding(
       "first",
@@ -48,8 +46,8 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallC
       `kubectl label --overwrite namespace ${installNamespace} ${podSecurity}=privileged`,
     )
   for (const node of listKind("Node")) {
-    const { operatingSystem, architecture } = getObjectAt(node, "status", "nodeInfo")
-    const name = `Node ${asString(getObjectAt(node, "metadata")["name"])}`
+    const { operatingSystem, architecture } = node.status?.nodeInfo ?? {}
+    const name = `Node ${getName(node)}`
     // Some API servers do not report nodeInfo.
     if (operatingSystem === undefined) continue
     if (operatingSystem === "linux" && (architecture === "amd64" || architecture === "arm64")) continue
@@ -68,8 +66,8 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallC
       "troupe migrate check",
     )
   yield* checkEnvironment(objects)
-  const daemons = listKind("DaemonSet").map((daemonSet) => asString(getObjectAt(daemonSet, "metadata")["name"]))
-  const definitions = listKind("CustomResourceDefinition").map((crd) => asString(getObjectAt(crd, "metadata")["name"]))
+  const daemons = listKind("DaemonSet").map(getName)
+  const definitions = listKind("CustomResourceDefinition").map(getName)
   const cni = daemons.includes("calico-node")
     ? "Calico"
     : daemons.includes("kube-router")
@@ -86,17 +84,13 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallC
   if (installed === undefined) yield* checkHostPorts(listKind("Pod"))
 }
 
-function* checkHostPorts(pods: readonly JsonObject[]): Iterable<MigrationFinding> {
+function* checkHostPorts(pods: readonly Pod[]): Iterable<MigrationFinding> {
   const ownerByPort = new Map<number, string>()
-  const hasEnded = (pod: JsonObject) => ["Succeeded", "Failed"].includes(asString(getObjectAt(pod, "status")["phase"]))
+  const hasEnded = (pod: Pod) => ["Succeeded", "Failed"].includes(asString(pod.status?.phase))
   for (const pod of pods.filter((pod) => !hasEnded(pod))) {
-    const { hostNetwork, containers } = getObjectAt(pod, "spec")
-    const { namespace, name } = getObjectAt(pod, "metadata")
-    for (const port of asArray(containers)
-      .filter(isObject)
-      .flatMap((container) => asArray(container["ports"]).filter(isObject))) {
-      const number = asNumber(port["hostPort"]) || (hostNetwork === true ? asNumber(port["containerPort"]) : 0)
-      if (ports.includes(number)) ownerByPort.set(number, `${asString(namespace)}/${asString(name)}`)
+    for (const port of listContainers(pod).flatMap((container) => container.ports ?? [])) {
+      const number = port.hostPort || (pod.spec?.hostNetwork === true ? port.containerPort : undefined)
+      if (number && ports.includes(number)) ownerByPort.set(number, `${getNamespace(pod)}/${getName(pod)}`)
     }
   }
   for (const [port, pod] of ownerByPort)

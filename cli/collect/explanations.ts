@@ -1,8 +1,9 @@
-import { type JsonObject, asArray, getObjectAt } from "../../common/json.ts"
+import type { JsonObject } from "../../common/json.ts"
 import { describeExplanation } from "../commands/explain.ts"
 import { createObjectSet } from "../../admin/manifests/objects.ts"
 import { createExplainer, type ExplainOptions } from "../../admin/planning/explain.ts"
 import { getServiceKey } from "../../admin/connect/select-services.ts"
+import { indexByKind } from "../../kubernetes/objects.ts"
 
 /** Maximum number of Services to explain. */
 const limit = 200
@@ -15,12 +16,13 @@ export function explainAllServices(
   readonly files: readonly { readonly name: string; readonly content: string }[]
   readonly failures: readonly string[]
 } {
-  const services = clusterObjects
-    .filter((object) => object["kind"] === "Service" && getObjectAt(object, "spec")["type"] === "LoadBalancer")
-    .map((service) => {
-      const hasAddress = asArray(getObjectAt(service, "status", "loadBalancer")["ingress"]).length > 0
-      return { key: getServiceKey(service), hasAddress }
-    })
+  const listKind = indexByKind(clusterObjects)
+  const services = listKind("Service")
+    .filter(({ spec }) => spec?.type === "LoadBalancer")
+    .map((service) => ({
+      key: getServiceKey(service),
+      hasAddress: Boolean(service.status?.loadBalancer?.ingress?.length),
+    }))
     .sort((a, b) => Number(a.hasAddress) - Number(b.hasAddress) || (a.key < b.key ? -1 : 1))
   const files: { name: string; content: string }[] = []
   const failures: string[] = []

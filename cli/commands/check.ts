@@ -19,6 +19,7 @@ import { print } from "../../common/output.ts"
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printStructured } from "../output.ts"
+import { requestObject } from "../../kubernetes/client/connection/requests.ts"
 
 export interface CheckOptions extends ClusterOptions {
   readonly output: OutputFormat
@@ -76,17 +77,16 @@ export function runCheckCommand(options: CheckOptions): Promise<number> {
 
 /** Returns true only if a SelfSubjectAccessReview explicitly denies the user this RBAC permission. */
 async function isDenied(cluster: ApiClient, group: string, resource: string): Promise<boolean> {
-  const answer = await cluster.request({
+  const reviews = defineCollection("authorization.k8s.io/v1", "selfsubjectaccessreviews", "SelfSubjectAccessReview")
+  const answer = await requestObject(cluster, reviews, {
     verb: "create",
-    path: "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews",
-    resource: "selfsubjectaccessreviews",
     body: {
       apiVersion: "authorization.k8s.io/v1",
       kind: "SelfSubjectAccessReview",
       spec: { resourceAttributes: { verb: "create", group, resource } },
     },
   })
-  return answer.ok && getObjectAt(answer.value, "status")["allowed"] === false
+  return answer.ok && answer.value.status?.allowed === false
 }
 
 /** Formats the result of `troupe check --pre`. */

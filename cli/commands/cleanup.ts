@@ -7,8 +7,10 @@ import {
   serviceCollection,
   crdCollection,
   daemonSetCollection,
+  leaseCollection,
+  selectByName,
 } from "../../kubernetes/client/connection/collections.ts"
-import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../common/json.ts"
+import { asString, asObjectArray } from "../../common/json.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { listCollection, requireCollection } from "../../admin/manifests/cluster.ts"
@@ -24,6 +26,8 @@ import { getName } from "../../kubernetes/client/connection/metadata.ts"
 import { configurationCollections } from "../../kubernetes/client/watch/parse/configuration.ts"
 import { readLearned } from "../../decisions/address-source/plan.ts"
 import { parseStoredPool } from "../../kubernetes/client/writers/source-store.ts"
+import type { ApiObject, Lease, ObjectOf, Service } from "../../kubernetes/objects.ts"
+import { mergePatch } from "../../kubernetes/client/connection/requests.ts"
 
 export interface CleanupOptions extends ClusterOptions {
   readonly troupeNamespace: string
@@ -105,14 +109,8 @@ ${leases.map(({ address }) => `  ${address}`).join("\n")}`)
 }
 
 async function listLeftovers(cluster: Pick<ApiClient, "request">, namespace: string): Promise<readonly Leftover[]> {
-  const leases: Collection = {
-    path: `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases`,
-    resource: "leases",
-    kind: "Lease",
-    apiVersion: "coordination.k8s.io/v1",
-    fieldSelector: `metadata.name=${leaseName}`,
-  }
-  const listAll = (collection: Collection) => requireCollection(cluster, collection)
+  const leases = selectByName(leaseCollection(namespace), leaseName)
+  const listAll = <Kind extends string>(collection: Collection<Kind>) => requireCollection(cluster, collection)
   const holder = await findLiveHolder(() => listAll(leases))
   if (holder !== undefined)
     throw new UserError(
@@ -131,68 +129,71 @@ async function listLeftovers(cluster: Pick<ApiClient, "request">, namespace: str
       toDeletion(controllerConfigMaps(namespace), configMap),
     ),
     ...(await listAll(crdCollection))
-      .filter((crd) => getObjectAt(crd, "spec")["group"] === apiGroup)
+      .filter((crd) => crd.spec?.group === apiGroup)
       .map((crd) => toDeletion(crdCollection, crd)),
   ]
 }
 
 /** Returns the Lease's holder if it renews the Lease within its duration. `renewTime` alone tells nothing, as clocks differ. */
-async function findLiveHolder(list: () => Promise<readonly JsonObject[]>): Promise<string | undefined> {
-  const read = async () => getObjectAt((await list())[0], "spec")
+async function findLiveHolder(list: () => Promise<readonly Lease[]>): Promise<string | undefined> {
+  const read = async () => (await list())[0]?.spec ?? {}
   const first = await read()
-  if (asString(first["holderIdentity"]) === "") return undefined
-  const seconds = Number(first["leaseDurationSeconds"] ?? 15)
+  if (!first.holderIdentity) return undefined
+  const seconds = first.leaseDurationSeconds ?? 15
   printError(`Waiting up to ${seconds} s to see whether a controller renews the Lease ${leaseName}.`)
   for (let waited = 0; waited < seconds; waited++) {
     await setTimeout(1_000)
     const { holderIdentity, renewTime } = await read()
-    if (renewTime !== first["renewTime"] && asString(holderIdentity) !== "") return asString(holderIdentity)
+    if (renewTime !== first.renewTime && holderIdentity) return holderIdentity
   }
   return undefined
 }
 
-const toDeletion = ({ path, resource, kind }: Collection, object: JsonObject): Leftover => {
-  const name = asString(getObjectAt(object, "metadata")["name"])
+const toDeletion = ({ path, resource, kind }: Collection, object: ApiObject): Leftover => {
+  const name = getName(object)
   return { subject: `${kind} ${name}`, removal: { verb: "delete", path: `${path}/${name}`, resource } }
 }
 
-function findLeftoverConditions(service: JsonObject): readonly Leftover[] {
-  const { namespace, name, resourceVersion } = getObjectAt(service, "metadata")
-  const all = asArray(getObjectAt(service, "status")["conditions"]).filter(isObject)
+function findLeftoverConditions(service: Service): readonly Leftover[] {
+  const { namespace, name, resourceVersion } = service.metadata ?? {}
+  const all = asObjectArray(service.status?.conditions)
   const own = all.filter(({ type }) => isOwn(type))
   if (own.length === 0) return []
   return [
     {
-      subject: `Service ${asString(namespace)}/${asString(name)}: condition ${own.map(({ type }) => asString(type)).join(", ")}`,
+      subject: `Service ${namespace}/${name}: condition ${own.map(({ type }) => type).join(", ")}`,
       removal: {
         verb: "patch",
-        path: `/api/v1/namespaces/${asString(namespace)}/services/${asString(name)}/status`,
+        path: `/api/v1/namespaces/${namespace}/services/${name}/status`,
         resource: "services/status",
-        contentType: "application/merge-patch+json",
+        contentType: mergePatch,
         // With the resourceVersion, the patch fails instead of overwriting a concurrent change.
         body: {
           metadata: { resourceVersion },
           status: { conditions: all.filter((condition) => !own.includes(condition)) },
-        },
+        } satisfies Service,
       },
     },
   ]
 }
 
-function findLeftoverTaints(node: JsonObject): readonly Leftover[] {
-  const { name, resourceVersion } = getObjectAt(node, "metadata")
-  const all = asArray(getObjectAt(node, "spec")["taints"]).filter(isObject)
+function findLeftoverTaints(node: ObjectOf<"Node">): readonly Leftover[] {
+  const { name, resourceVersion } = node.metadata ?? {}
+  const all = asObjectArray(node.spec?.taints)
   const own = all.filter(({ key }) => isOwn(key))
   if (own.length === 0) return []
   return [
     {
-      subject: `Node ${asString(name)}: taint ${own.map(({ key }) => asString(key)).join(", ")}`,
+      subject: `Node ${name}: taint ${own.map(({ key }) => key).join(", ")}`,
       removal: {
         verb: "patch",
-        path: `/api/v1/nodes/${asString(name)}`,
+        path: `/api/v1/nodes/${name}`,
         resource: "nodes",
-        contentType: "application/merge-patch+json",
-        body: { metadata: { resourceVersion }, spec: { taints: all.filter((taint) => !own.includes(taint)) } },
+        contentType: mergePatch,
+        body: {
+          metadata: { resourceVersion },
+          spec: { taints: all.filter((taint) => !own.includes(taint)) },
+        } satisfies typeof node,
       },
     },
   ]

@@ -1,7 +1,9 @@
 import { drainTaint } from "../../decisions/announcement/node-eligibility.ts"
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
-import { isObject, asArray, getObjectAt } from "../../common/json.ts"
+import { asObjectArray } from "../../common/json.ts"
 import { UserError } from "../../common/user-error.ts"
+import { mergePatch, requestObject } from "../../kubernetes/client/connection/requests.ts"
+import { nodeCollection } from "../../kubernetes/client/connection/collections.ts"
 
 const tries = 5
 
@@ -14,18 +16,15 @@ export async function setDrainTaint(
   node: string,
   isDrained: boolean,
 ): Promise<void> {
-  const at = { path: `/api/v1/nodes/${node}`, resource: "nodes" }
   for (let left = tries; ; left--) {
-    const read = await cluster.request({ verb: "get", ...at })
+    const read = await requestObject(cluster, nodeCollection, { verb: "get", name: node })
     if (!read.ok) throw new UserError(`cannot read Node ${node}: ${read.error.message}`)
-    const others = asArray(getObjectAt(read.value, "spec")["taints"]).filter(
-      (taint) => isObject(taint) && taint["key"] !== drainTaint,
-    )
-    const { resourceVersion } = getObjectAt(read.value, "metadata")
-    const written = await cluster.request({
+    const others = asObjectArray(read.value.spec?.taints).filter(({ key }) => key !== drainTaint)
+    const { resourceVersion } = read.value.metadata ?? {}
+    const written = await requestObject(cluster, nodeCollection, {
       verb: "patch",
-      ...at,
-      contentType: "application/merge-patch+json",
+      name: node,
+      contentType: mergePatch,
       body: {
         // With the resourceVersion, the patch fails instead of overwriting a concurrent change.
         metadata: { resourceVersion },

@@ -155,13 +155,13 @@ async function read(cluster: ApiClient, type: ResourceType, name: string | undef
   const { troupeNamespace: installNamespace, selector = "" } = options
   const { pools, peers } = configurationCollections(installNamespace)
   const statuses = [
-    podCollection(installNamespace, ""),
+    podCollection(installNamespace),
     silentNodeCollection(installNamespace),
     ...listStatusCollections(installNamespace),
   ]
   const related: readonly Collection[] = {
     service: statuses,
-    pool: [serviceCollection, podCollection(installNamespace, "")],
+    pool: [serviceCollection, podCollection(installNamespace)],
     source: [],
     peer: statuses,
     node: [serviceCollection, ...statuses],

@@ -3,11 +3,13 @@ import { predictAnnouncements, compileActiveConfig } from "../../admin/planning/
 import type { BGPPeerSpec } from "../../config/objects.ts"
 import { excludeLabel } from "../../decisions/announcement/node-eligibility.ts"
 import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
-import { type JsonObject, getObjectAt, asString } from "../../common/json.ts"
+import type { JsonObject } from "../../common/json.ts"
 import { type MigrationImpact, createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import { type DetectedInstallation, isOlderThan } from "./installed.ts"
 import type { WorkloadSettings } from "./settings.ts"
 import type { MigratedWorkload } from "./workloads.ts"
+import { getName } from "../../kubernetes/client/connection/metadata.ts"
+import { indexByKind } from "../../kubernetes/objects.ts"
 
 /** The installed MetalLB and the cluster's objects, which `checkBehaviorChanges` examines. */
 export interface BehaviorCheckInput {
@@ -90,10 +92,7 @@ function listBehaviorChanges(
   const { nodes, peers, pools, bgpAdvertisements } = parsedObjects.configuration
   const selectNames = <T extends { readonly name: string }>(all: readonly T[], matches: (item: T) => boolean) =>
     all.filter(matches).map(({ name }) => name)
-  const selectObjectNames = (kind: string, matches: (spec: JsonObject) => boolean) =>
-    objects
-      .filter((object) => object["kind"] === kind && matches(getObjectAt(object, "spec")))
-      .map((object) => asString(getObjectAt(object, "metadata")["name"]))
+  const listKind = indexByKind(objects)
   const routes = [...announcedBefore.values()].flatMap(({ bgp }) => bgp)
   const getsOtherFamily = (name: string, { peerAddress = "" }: BGPPeerSpec) =>
     routes.some((route) => route.peers.includes(name) && route.prefix.includes(":") !== peerAddress.includes(":"))
@@ -117,21 +116,21 @@ function listBehaviorChanges(
       isApplicable: isOlderThan(installed, "0.13.10"),
       impact: "different",
       kind: "L2Advertisement",
-      names: selectObjectNames("L2Advertisement", () => true),
+      names: listKind("L2Advertisement").map(getName),
       text: "After the migration, the speakers do not announce addresses on certain virtual interfaces, as in MetalLB 0.13.10 and later. The ConfigMap metallb-excludel2 lists the excluded interfaces.",
     },
     {
       isApplicable: isOlderThan(installed, "0.14.0"),
       impact: "first",
       kind: "AddressPool",
-      names: selectObjectNames("AddressPool", () => true),
+      names: listKind("AddressPool").map(getName),
       text: "Troupe does not read AddressPools. MetalLB removed this kind in 0.14. Replace it with an IPAddressPool and an advertisement.",
     },
     {
       isApplicable: isOlderThan(installed, "0.15.0") && !isOlderThan(installed, "0.14.9"),
       impact: "different",
       kind: "Node",
-      names: selectObjectNames("Node", ({ unschedulable }) => unschedulable === true),
+      names: listKind("Node").flatMap((node) => (node.spec?.unschedulable ? getName(node) : [])),
       text: "Cordoned nodes keep announcing, as in MetalLB 0.15 and later. To stop a node's announcements, use troupe drain.",
     },
     {

@@ -1,5 +1,5 @@
 import type { BgpMode } from "../../config/modes.ts"
-import { type JsonObject, getObjectAt, asStringMap, asString } from "../../common/json.ts"
+import { type JsonObject, getObjectAt, asString } from "../../common/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type ObjectWithSource, checkManifests } from "../../admin/manifests/check.ts"
 import { getObjectId, formatObjectId, isMetalLBResource, createObjectSet } from "../../admin/manifests/objects.ts"
@@ -8,13 +8,15 @@ import { migrationImpacts, createMigrationFinding, type MigrationFinding } from 
 import { type DetectedInstallation, detectInstallation, findDaemonContainer } from "./installed.ts"
 import { parseClusterObjects } from "../../admin/manifests/parse-objects.ts"
 import { checkBehaviorChanges } from "./behavior.ts"
-import { checkDeletions } from "./deletions.ts"
+import { checkDeletions, hasKeepPolicy } from "./deletions.ts"
 import { checkPrometheusRules, checkScraping } from "./monitoring.ts"
 import { checkResourceLimits, checkPodSpec, readWorkloads, checkSettings } from "./workloads.ts"
 import { type HelmRelease, findHelmRelease } from "./release.ts"
 import { checkEnvironment } from "./environment.ts"
 import { checkFrrK8sHandover } from "./frr-k8s.ts"
 import { checkHelmValues } from "./values.ts"
+import { getName } from "../../kubernetes/client/connection/metadata.ts"
+import { indexByKind } from "../../kubernetes/objects.ts"
 
 /** The result of `troupe migrate check`. */
 export interface MigrationCheck {
@@ -86,7 +88,7 @@ function* checkInstallation(
       `Troupe's manifests install into metallb-system. Change their namespace to ${namespace}, or Troupe would run alongside MetalLB.`,
     )
   const parsedObjects = parseClusterObjects(createObjectSet(objects, namespace), namespace)
-  const serviceCount = objects.filter((object) => getObjectAt(object, "spec")["type"] === "LoadBalancer").length
+  const serviceCount = [...parsedObjects.services.values()].filter(({ type }) => type === "LoadBalancer").length
   for (const workload of readWorkloads(objects, installed, release)) {
     yield* checkSettings(workload, release)
     if (release !== undefined || by === "manifests") yield* checkPodSpec(workload, release)
@@ -156,21 +158,17 @@ function* checkCustomFrr(
   objects: readonly JsonObject[],
   installed: DetectedInstallation | undefined,
 ): Iterable<MigrationFinding> {
-  for (const object of objects) {
-    const { kind, namespace, name } = getObjectId(object, "")
-    const extras = asString(getObjectAt(object, "data")["extras"]).trim()
-    if (kind === "ConfigMap" && name === "bgpextras" && extras !== "")
+  const listKind = indexByKind(objects)
+  for (const object of listKind("ConfigMap")) {
+    const { namespace, name } = getObjectId(object, "")
+    if (name === "bgpextras" && object.data?.["extras"]?.trim())
       yield createMigrationFinding(
         "lost",
         `ConfigMap ${namespace}/${name}`,
         "The FRR settings in the ConfigMap bgpextras have no effect without the FRR sidecar. Either keep the sidecar with speaker.frr.enabled=true, or replace the settings with BGPPeer annotations. Annotations exist for most settings (docs/reference/annotations.md).",
       )
   }
-  const own = objects.filter(
-    (object) =>
-      object["kind"] === "FRRConfiguration" &&
-      !asString(getObjectAt(object, "metadata")["name"]).startsWith("metallb-"),
-  )
+  const own = listKind("FRRConfiguration").filter((object) => !getName(object).startsWith("metallb-"))
   for (const object of own)
     yield createMigrationFinding(
       "lost",
@@ -179,11 +177,9 @@ function* checkCustomFrr(
     )
   const isOfChart = typeof installed?.by === "object" || installed?.by === "chart"
   if (!isOfChart || own.length === 0) return
-  const dropped = objects.flatMap((object) => {
-    const { name, annotations } = getObjectAt(object, "metadata")
-    const isFrrCrd = object["kind"] === "CustomResourceDefinition" && asString(name).endsWith(`.${frrGroup}`)
-    return isFrrCrd && asStringMap(annotations)["helm.sh/resource-policy"] !== "keep" ? asString(name) : []
-  })
+  const dropped = listKind("CustomResourceDefinition")
+    .filter((crd) => getName(crd).endsWith(`.${frrGroup}`) && !hasKeepPolicy(crd))
+    .map(getName)
   if (dropped.length > 0)
     yield createMigrationFinding(
       "first",

@@ -3,6 +3,7 @@ import { type JsonObject, getObjectAt } from "../../common/json.ts"
 import { crds } from "../../kubernetes/resources/definitions.ts"
 import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import type { HelmRelease } from "./release.ts"
+import type { ApiObject } from "../../kubernetes/objects.ts"
 
 const roles = /(:controller|:speaker|-controller|-pod-lister|-prometheus|-metrics-reader)$/
 
@@ -83,7 +84,7 @@ function isReplaced({ template, object }: HelmRelease["objects"][number], { valu
   return replacedNames[kind]?.test(name) === true
 }
 
-const hasKeepPolicy = (object: JsonObject): boolean =>
-  getObjectAt(object, "metadata", "annotations")["helm.sh/resource-policy"] === "keep"
+export const hasKeepPolicy = (object: ApiObject): boolean =>
+  object.metadata?.annotations?.["helm.sh/resource-policy"] === "keep"
 
 const describe = (object: JsonObject): string => formatObjectId({ ...getObjectId(object, ""), namespace: "" })

@@ -1,16 +1,16 @@
 import { parse } from "yaml"
-import { isObject, type JsonObject, asArray, getObjectAt, asStringMap, asString } from "../../common/json.ts"
+import { type JsonObject, asArray, getObjectAt, asString, asObjectArray } from "../../common/json.ts"
 import { formatObjectId, getObjectId } from "../../admin/manifests/objects.ts"
 import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
+import { type Container, indexByKind, listContainers } from "../../kubernetes/objects.ts"
 
 /** Finds competing load balancers, and environments in which layer 2 mode cannot work. */
 export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<MigrationFinding> {
-  const listKind = (kind: string) => objects.filter((object) => object["kind"] === kind)
+  const listKind = indexByKind(objects)
   const formatName = (object: JsonObject) => formatObjectId(getObjectId(object, ""))
 
   const klipper = listKind("DaemonSet").find(
-    (daemonSet) =>
-      asStringMap(getObjectAt(daemonSet, "metadata")["labels"])["svccontroller.k3s.cattle.io/svcname"] !== undefined,
+    ({ metadata }) => metadata?.labels?.["svccontroller.k3s.cattle.io/svcname"] !== undefined,
   )
   if (klipper !== undefined)
     yield createMigrationFinding(
@@ -20,7 +20,7 @@ export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<Migr
     )
 
   const vip = [...listKind("DaemonSet"), ...listKind("Pod")].find((workload) =>
-    listPodContainers(workload).some(isKubeVipForServices),
+    listContainers(workload).some(isKubeVipForServices),
   )
   if (vip !== undefined)
     yield createMigrationFinding(
@@ -29,8 +29,8 @@ export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<Migr
       "kube-vip also manages LoadBalancer Services, and would overwrite their addresses. Set its environment variable svc_enable to false",
     )
 
-  const proxy = listKind("ConfigMap").find((configMap) => getObjectAt(configMap, "metadata")["name"] === "kube-proxy")
-  const configuration = parseYamlObject(asString(getObjectAt(proxy, "data")["config.conf"]))
+  const proxy = listKind("ConfigMap").find((configMap) => configMap.metadata?.name === "kube-proxy")
+  const configuration = parseYamlObject(proxy?.data?.["config.conf"] ?? "")
   if (configuration["mode"] === "ipvs" && getObjectAt(configuration, "ipvs")["strictARP"] !== true)
     yield createMigrationFinding(
       "first",
@@ -42,7 +42,7 @@ export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<Migr
   const layer2 = listKind("L2Advertisement")
   const clouds = new Set(
     listKind("Node").flatMap(
-      (node) => /^(aws|gce|azure|digitalocean|oci):/.exec(asString(getObjectAt(node, "spec")["providerID"]))?.[1] ?? [],
+      (node) => /^(aws|gce|azure|digitalocean|oci):/.exec(node.spec?.providerID ?? "")?.[1] ?? [],
     ),
   )
   if (layer2.length > 0 && clouds.size > 0)
@@ -62,17 +62,9 @@ export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<Migr
     )
 }
 
-/** Returns the containers of a Pod or of a workload's Pod template. */
-const listPodContainers = (object: JsonObject): readonly JsonObject[] =>
-  [getObjectAt(object, "spec"), getObjectAt(object, "spec", "template", "spec")].flatMap(({ containers }) =>
-    asArray(containers).filter(isObject),
-  )
-
-const isKubeVipForServices = ({ image, env }: JsonObject): boolean =>
+const isKubeVipForServices = ({ image, env }: Container): boolean =>
   asString(image).includes("kube-vip/kube-vip") &&
-  asArray(env).some(
-    (variable) => getObjectAt(variable)["name"] === "svc_enable" && getObjectAt(variable)["value"] === "true",
-  )
+  asObjectArray(env).some(({ name, value }) => name === "svc_enable" && value === "true")
 
 function parseYamlObject(text: string): JsonObject {
   try {

@@ -4,6 +4,7 @@ import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import type { DetectedInstallation } from "./installed.ts"
 import type { HelmRelease } from "./release.ts"
 import { formatHelmSetOption } from "./values.ts"
+import { indexByKind } from "../../kubernetes/objects.ts"
 
 /** Reports what would leave a router without a route while built-in BGP replaces frr-k8s. Mirrors `refusals/routes.yaml`. */
 export function* checkFrrK8sHandover(
@@ -42,13 +43,12 @@ export function* checkFrrK8sHandover(
 
 /** Returns the nodes that announce each prefix. The FRRConfiguration of a deleted node stays behind, and does not count. */
 function listAnnouncers(objects: readonly JsonObject[]): ReadonlyMap<string, ReadonlySet<string>> {
-  const nodes = new Map(
-    objects.filter(({ kind }) => kind === "Node").map((node) => [`metallb-${getName(node)}`, getName(node)]),
-  )
+  const listKind = indexByKind(objects)
+  const nodes = new Map(listKind("Node").map((node) => [`metallb-${getName(node)}`, getName(node)]))
   const announcers = new Map<string, Set<string>>()
-  for (const object of objects) {
+  for (const object of listKind("FRRConfiguration")) {
     const node = nodes.get(getName(object))
-    if (object["kind"] !== "FRRConfiguration" || node === undefined) continue
+    if (node === undefined) continue
     for (const { prefixes } of asObjectArray(getObjectAt(object, "spec", "bgp")["routers"]))
       for (const prefix of asStringArray(prefixes))
         announcers.set(prefix, (announcers.get(prefix) ?? new Set<string>()).add(node))

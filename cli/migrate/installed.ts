@@ -1,5 +1,6 @@
-import { isObject, type JsonObject, asArray, getObjectAt, asStringMap, asString } from "../../common/json.ts"
+import { asObjectArray } from "../../common/json.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
+import { type ApiObject, type Container, listContainers } from "../../kubernetes/objects.ts"
 
 /** The names of MetalLB's two components, which are also the names of their containers. */
 export const metallbComponents = ["controller", "speaker"] as const
@@ -20,16 +21,16 @@ export interface DetectedInstallation {
 }
 
 /** Finds the installation by its speaker DaemonSet, in any namespace. Returns undefined if there is none. */
-export function detectInstallation(objects: readonly JsonObject[]): DetectedInstallation | undefined {
+export function detectInstallation(objects: readonly ApiObject[]): DetectedInstallation | undefined {
   const speaker = objects.find((object) => findDaemonContainer(object, "speaker") !== undefined)
   if (speaker === undefined) return undefined
   const container = findDaemonContainer(speaker, "speaker") ?? {}
-  const metadata = getObjectAt(speaker, "metadata")
-  const namespace = asString(metadata["namespace"])
-  const image = asString(container["image"])
-  const release = asStringMap(metadata["annotations"])["meta.helm.sh/release-name"]
-  const owners = asArray(metadata["ownerReferences"]).filter(isObject)
-  const isOfChart = asStringMap(metadata["labels"])["helm.sh/chart"] !== undefined
+  const metadata = speaker.metadata ?? {}
+  const namespace = metadata.namespace ?? ""
+  const image = container.image ?? ""
+  const release = metadata.annotations?.["meta.helm.sh/release-name"]
+  const owners = asObjectArray(metadata.ownerReferences)
+  const isOfChart = metadata.labels?.["helm.sh/chart"] !== undefined
   const byOthers = owners.some(({ kind }) => kind === "MetalLB") ? "operator" : isOfChart ? "chart" : "manifests"
   return {
     namespace,
@@ -41,13 +42,9 @@ export function detectInstallation(objects: readonly JsonObject[]): DetectedInst
   }
 }
 
-/** Returns the containers of a workload's Pod template. */
-export const listContainers = (workload: JsonObject | undefined): readonly JsonObject[] =>
-  asArray(getObjectAt(workload, "spec", "template", "spec")["containers"]).filter(isObject)
-
 /** Returns the controller or speaker container of a workload. Returns undefined if the workload does not run that component. */
-export const findDaemonContainer = (workload: JsonObject, component: MetallbComponent): JsonObject | undefined =>
-  workload["kind"] === (component === "speaker" ? "DaemonSet" : "Deployment")
+export const findDaemonContainer = (workload: ApiObject, component: MetallbComponent): Container | undefined =>
+  workload.kind === (component === "speaker" ? "DaemonSet" : "Deployment")
     ? listContainers(workload).find(({ name }) => name === component || name === `metallb-${component}`)
     : undefined
 
@@ -57,9 +54,8 @@ export function isOlderThan({ version }: DetectedInstallation, otherVersion: str
   return number !== undefined && number.localeCompare(otherVersion, "en", { numeric: true }) < 0
 }
 
-function detectBgpBackend(speaker: JsonObject, container: JsonObject): DetectedInstallation["bgp"] {
-  const type = asArray(container["env"]).find((variable) => getObjectAt(variable)["name"] === "METALLB_BGP_TYPE")
-  const value = asString(getObjectAt(type)["value"])
+function detectBgpBackend(speaker: ApiObject, container: Container): DetectedInstallation["bgp"] {
+  const value = container.env?.find(({ name }) => name === "METALLB_BGP_TYPE")?.value ?? ""
   if (value.startsWith("frr-k8s")) return "frr-k8s"
   return value === "frr" || listContainers(speaker).some(({ name }) => name === "frr") ? "frr" : "native"
 }

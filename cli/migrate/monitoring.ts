@@ -5,6 +5,7 @@ import { type DetectedInstallation, isOlderThan } from "./installed.ts"
 import type { HelmRelease } from "./release.ts"
 import { getEffectiveValue } from "./settings.ts"
 import type { MigratedWorkload } from "./workloads.ts"
+import { getPodTemplate } from "../../kubernetes/objects.ts"
 
 /** Reports how the migration to Troupe changes a daemon's metrics endpoint and Prometheus scrape annotations. */
 export function* checkScraping(
@@ -22,7 +23,7 @@ export function* checkScraping(
       `${component} metrics`,
       `HTTP port ${oldPort} becomes HTTPS port ${port ?? "9120 by default"}, named metricshttps. Scrapes need a bearer token. Update your own scrape configuration (docs/guides/monitoring.md).`,
     )
-  const annotations = getObjectAt(live, "spec", "template", "metadata", "annotations")
+  const annotations = getPodTemplate(live).metadata?.annotations ?? {}
   if (annotations["prometheus.io/scrape"] !== "true" || port === undefined) return
   const isGenerated =
     installed.by === "manifests" || getObjectAt(release?.values, "prometheus")["scrapeAnnotations"] === true

@@ -1,7 +1,8 @@
 import { gunzipSync } from "node:zlib"
 import { parseManifests } from "../../admin/manifests/parse.ts"
-import { isObject, type JsonObject, getObjectAt, parseJson, asStringMap, asString } from "../../common/json.ts"
+import { isObject, type JsonObject, getObjectAt, parseJson, asString } from "../../common/json.ts"
 import { findDaemonContainer } from "./installed.ts"
+import type { Secret } from "../../kubernetes/objects.ts"
 
 /** The parts of a Helm release that belong to MetalLB's chart, which may be a subchart. */
 export interface HelmRelease {
@@ -23,13 +24,13 @@ export interface HelmRelease {
 const maxBytes = 64 * 1024 * 1024
 
 /** Reads the newest deployed revision of a Helm release. Returns undefined if there is none, or if it deploys no speaker. */
-export function findHelmRelease(secrets: readonly JsonObject[], name: string): HelmRelease | undefined {
+export function findHelmRelease(secrets: readonly Secret[], name: string): HelmRelease | undefined {
   const [newest] = secrets
     .filter(({ type }) => type === "helm.sh/release.v1")
-    .map((secret) => ({ secret, labels: asStringMap(getObjectAt(secret, "metadata")["labels"]) }))
+    .map((secret) => ({ secret, labels: secret.metadata?.labels ?? {} }))
     .filter(({ labels }) => labels["name"] === name && labels["status"] === "deployed")
     .sort((a, b) => Number(b.labels["version"]) - Number(a.labels["version"]))
-  const record = decodeRecord(asString(getObjectAt(newest?.secret, "data")["release"]))
+  const record = decodeRecord(newest?.secret.data?.["release"] ?? "")
   const rendered = parseManifests(
     asString(record["manifest"])
       .split(/^# Source: /m)

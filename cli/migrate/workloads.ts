@@ -1,10 +1,9 @@
 import { estimateSpeakerMemoryMib } from "../../daemon/memory-limit.ts"
-import { isObject, type JsonObject, asArray, getObjectAt, parseJson, asString } from "../../common/json.ts"
+import { asArray, getObjectAt, parseJson, asString } from "../../common/json.ts"
 import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import {
   type MetallbComponent,
   metallbComponents,
-  listContainers,
   findDaemonContainer,
   type DetectedInstallation,
 } from "./installed.ts"
@@ -18,13 +17,14 @@ import {
   getHelmValueKeys,
 } from "./settings.ts"
 import { isValueSet, formatHelmSetOption } from "./values.ts"
+import { type ApiObject, getPodTemplate, listContainers } from "../../kubernetes/objects.ts"
 
 /** The Deployment or DaemonSet of a daemon, before and after the migration. */
 export interface MigratedWorkload {
   readonly component: MetallbComponent
-  readonly live: JsonObject
+  readonly live: ApiObject
   /** The workload manifest that Helm or kubectl last applied. If none is recorded, this is the live object. */
-  readonly applied: JsonObject
+  readonly applied: ApiObject
   readonly before: WorkloadSettings
   /** The predicted settings after the migration. Undefined if the Helm values are not stored in the cluster. */
   readonly after: WorkloadSettings | undefined
@@ -32,22 +32,20 @@ export interface MigratedWorkload {
 
 /** Finds MetalLB's workloads, and predicts their settings after the migration. */
 export function readWorkloads(
-  objects: readonly JsonObject[],
+  objects: readonly ApiObject[],
   { namespace, by }: DetectedInstallation,
   release: HelmRelease | undefined,
 ): readonly MigratedWorkload[] {
   return metallbComponents.flatMap((component) => {
     const candidates = objects.filter(
-      (object) =>
-        getObjectAt(object, "metadata")["namespace"] === namespace &&
-        findDaemonContainer(object, component) !== undefined,
+      (object) => object.metadata?.namespace === namespace && findDaemonContainer(object, component) !== undefined,
     )
     // Prefer a container whose spec mentions MetalLB, because other workloads may also have one named "controller".
     const live =
       candidates.find((object) => /metallb/i.test(JSON.stringify(findDaemonContainer(object, component)))) ??
       candidates[0]
     if (live === undefined) return []
-    const lastApplied = getObjectAt(live, "metadata", "annotations")["kubectl.kubernetes.io/last-applied-configuration"]
+    const lastApplied = live.metadata?.annotations?.["kubectl.kubernetes.io/last-applied-configuration"]
     const rendered = release?.objects.find(({ object }) => findDaemonContainer(object, component) !== undefined)?.object
     const applied = rendered ?? getObjectAt(parseJson(asString(lastApplied)) ?? live)
     const before = readSettings(component, findDaemonContainer(live, component) ?? {})
@@ -56,8 +54,8 @@ export function readWorkloads(
     if (by !== "manifests" && release === undefined) return { ...workload, after: undefined }
     // Find the environment variables that were added by hand.
     // They survive the upgrade, because Kubernetes merges `env` lists.
-    const readVariables = (object: JsonObject) =>
-      readSettings(component, { env: findDaemonContainer(object, component)?.["env"] })
+    const readVariables = (object: ApiObject) =>
+      readSettings(component, { env: findDaemonContainer(object, component)?.env })
     const addedManually = [...readVariables(live)].filter(([name]) => !readVariables(applied).has(name))
     const chart = release && {
       releaseName: release.name,
@@ -151,21 +149,17 @@ export function* checkPodSpec(
   { component, live, applied }: MigratedWorkload,
   release: HelmRelease | undefined,
 ): Iterable<MigrationFinding> {
-  const getPodSpec = (workload: JsonObject) => getObjectAt(workload, "spec", "template", "spec")
-  const { affinity, nodeSelector, imagePullSecrets } = getPodSpec(applied)
+  const { affinity, nodeSelector, imagePullSecrets } = getPodTemplate(applied).spec ?? {}
   const builtIn = /^((metallb-)?(controller|speaker)|frr|reloader|frr-metrics|kube-rbac-proxy.*)$/
-  const isDefaultToleration = ({ key }: JsonObject) =>
-    component === "speaker" &&
-    /^(node-role\.kubernetes\.io\/(master|control-plane)|troupe\.dev\/drain)$/.test(asString(key))
+  const isDefaultToleration = (key: string) =>
+    component === "speaker" && /^(node-role\.kubernetes\.io\/(master|control-plane)|troupe\.dev\/drain)$/.test(key)
   const customized = {
     affinity,
     imagePullSecrets,
     nodeSelector: Object.keys(getObjectAt(nodeSelector)).filter((label) => label !== "kubernetes.io/os"),
     // The upgrade to Troupe replaces all `tolerations`. Read them from the live object, to include those that were added by hand.
-    tolerations: asArray(getPodSpec(live)["tolerations"])
-      .filter(isObject)
-      .filter((toleration) => !isDefaultToleration(toleration)),
-    resources: findDaemonContainer(applied, component)?.["resources"],
+    tolerations: getPodTemplate(live).spec?.tolerations?.filter(({ key }) => !isDefaultToleration(key ?? "")),
+    resources: findDaemonContainer(applied, component)?.resources,
     extraContainers: listContainers(applied).filter(({ name }) => !builtIn.test(asString(name))),
   }
   const values = { ...release?.values, ...getObjectAt(release?.values, component) }
@@ -197,20 +191,20 @@ export function* checkResourceLimits(
   serviceCount: number,
   release: HelmRelease | undefined,
 ): Iterable<MigrationFinding> {
-  const { memory, cpu } = getObjectAt(findDaemonContainer(live, component), "resources", "limits")
+  const { memory, cpu } = findDaemonContainer(live, component)?.resources?.limits ?? {}
   const [, amount, unit = ""] = /^([\d.]+(?:e\d+)?)(\w*)$/.exec(asString(memory)) ?? []
   const neededMib = component === "speaker" ? estimateSpeakerMemoryMib(serviceCount) : controllerMemoryMib
   if (Number(amount) * (unitBytes[unit] ?? Infinity) < neededMib * 2 ** 20)
     yield createMigrationFinding(
       "first",
       `${component} memory limit`,
-      `Troupe needs a memory limit of at least ${neededMib}Mi, but the limit is ${asString(memory)}. ${release ? "Add this option to helm upgrade:" : "Raise the limit."}`,
+      `Troupe needs a memory limit of at least ${neededMib}Mi, but the limit is ${memory}. ${release ? "Add this option to helm upgrade:" : "Raise the limit."}`,
       release && formatHelmSetOption(release, `${component}.resources.limits.memory`, `${neededMib}Mi`),
     )
   if (cpu !== undefined)
     yield createMigrationFinding(
       "unknown",
       `${component} CPU limit`,
-      `A CPU limit of ${asString(cpu)} may be too low on a slow node. CPU throttling delays startup and failover.`,
+      `A CPU limit of ${cpu} may be too low on a slow node. CPU throttling delays startup and failover.`,
     )
 }

@@ -6,6 +6,7 @@ import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts
 import { frrK8sCollections } from "../../kubernetes/client/connection/collections.ts"
 import { asNumber, asObjectArray, asString, getObjectAt } from "../../common/json.ts"
 import { type Ip, ipFromBytes, parseIp } from "../../protocols/ip.ts"
+import { requestObject } from "../../kubernetes/client/connection/requests.ts"
 
 /** frr-k8s reloads FRR three seconds after a change. */
 const maxWaitMs = 20_000
@@ -23,8 +24,8 @@ export async function takeOverFromFrrK8s(
   { namespace, nodeName }: { readonly namespace: string; readonly nodeName: string },
   log: Log,
 ): Promise<readonly Ip[]> {
-  const { path, resource } = frrK8sCollections.configurations(namespace)
-  const read = () => cluster.request({ verb: "get", path: `${path}/metallb-${nodeName}`, resource })
+  const configurations = frrK8sCollections.configurations(namespace)
+  const read = () => requestObject(cluster, configurations, { verb: "get", name: `metallb-${nodeName}` })
   let found = await read()
   while (!found.ok && !(found.error.kind === "refused" && [403, 404].includes(found.error.status)))
     found = await sleep(1_000, undefined, { ref: false }).then(read)

@@ -3,15 +3,17 @@ import { ok, type Result } from "../../common/result.ts"
 import type { ApiClient } from "../client/connection/api-client.ts"
 import { type Collection, crdCollection, defineCollection } from "../client/connection/collections.ts"
 import { type ApiFailure, isNotFound } from "../client/connection/failure.ts"
-import { isObject, type JsonObject, getObjectAt, asObjectArray } from "../../common/json.ts"
+import { asObjectArray } from "../../common/json.ts"
 import { fieldManagerQuery } from "./secret.ts"
+import type { ApiObject, ObjectOf } from "../objects.ts"
+import { requestObject } from "../client/connection/requests.ts"
 
 /** An object whose `caBundle` field must contain the CA certificate of Troupe's webhook server. */
 export interface CaBundleTarget {
   readonly collection: Collection
   readonly name: string
   /** Returns a copy of `object` with the CA bundle set. Returns undefined if `object` has no webhook. */
-  readonly withBundle: (object: JsonObject, caBundle: string) => JsonObject | undefined
+  withBundle(this: void, object: ApiObject, caBundle: string): ApiObject | undefined
 }
 
 export type InjectionResult = "written" | "unchanged" | "missing" | "no-webhook"
@@ -25,26 +27,23 @@ export const caBundleTargets: readonly CaBundleTarget[] = [
       "ValidatingWebhookConfiguration",
     ),
     name: "metallb-webhook-configuration",
-    withBundle(object, caBundle) {
-      const webhooks = asObjectArray(object["webhooks"])
-      if (webhooks.length === 0) return undefined
-      const trusting = webhooks.map((webhook) => ({
+    withBundle(object: ObjectOf<"ValidatingWebhookConfiguration">, caBundle): typeof object | undefined {
+      const webhooks = asObjectArray(object.webhooks).map((webhook): typeof webhook => ({
         ...webhook,
-        clientConfig: { ...getObjectAt(webhook, "clientConfig"), caBundle },
+        clientConfig: { ...webhook.clientConfig, caBundle },
       }))
-      return { ...object, webhooks: trusting }
+      return webhooks.length === 0 ? undefined : { ...object, webhooks }
     },
   },
   {
     collection: crdCollection,
     name: "bgppeers.metallb.io",
-    withBundle(object, caBundle) {
-      const spec = getObjectAt(object, "spec")
-      const conversion = getObjectAt(spec, "conversion")
-      const webhook = getObjectAt(conversion, "webhook")
-      if (!isObject(webhook["clientConfig"])) return undefined
-      const clientConfig = { ...webhook["clientConfig"], caBundle }
-      return { ...object, spec: { ...spec, conversion: { ...conversion, webhook: { ...webhook, clientConfig } } } }
+    withBundle(object: ObjectOf<"CustomResourceDefinition">, caBundle): typeof object | undefined {
+      const conversion = object.spec?.conversion
+      const before = conversion?.webhook
+      if (!before?.clientConfig) return undefined
+      const webhook: typeof before = { ...before, clientConfig: { ...before.clientConfig, caBundle } }
+      return { ...object, spec: { ...object.spec, conversion: { ...conversion, webhook } } }
     },
   },
 ]
@@ -56,19 +55,15 @@ export async function injectCaBundle(
   caCert: string,
   signal: AbortSignal,
 ): Promise<Result<InjectionResult, ApiFailure>> {
-  const { resource } = collection
-  const path = `${collection.path}/${name}`
   // Parse integers exactly. A CRD's schema may contain int64 values, which must not be rounded when the CRD is written back.
-  const fetched = await cluster.request({ verb: "get", path, resource, hasExactIntegers: true, signal })
+  const fetched = await requestObject(cluster, collection, { verb: "get", name, hasExactIntegers: true, signal })
   if (!fetched.ok) return isNotFound(fetched.error) ? ok("missing") : fetched
-  const object = getObjectAt(fetched.value)
-  const wanted = withBundle(object, Buffer.from(caCert).toString("base64"))
+  const wanted = withBundle(fetched.value, Buffer.from(caCert).toString("base64"))
   if (wanted === undefined) return ok("no-webhook")
-  if (isDeepStrictEqual(object, wanted)) return ok("unchanged")
-  const written = await cluster.request({
+  if (isDeepStrictEqual(fetched.value, wanted)) return ok("unchanged")
+  const written = await requestObject(cluster, collection, {
     verb: "update",
-    path,
-    resource,
+    name,
     query: fieldManagerQuery,
     body: wanted,
     signal,

@@ -3,10 +3,12 @@ import { SecretText } from "../../config/secret-text.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { ApiClient } from "../client/connection/api-client.ts"
 import { type ApiFailure, isNotFound } from "../client/connection/failure.ts"
-import { isObject, type JsonObject, getObjectAt, asString } from "../../common/json.ts"
 import { type Certificates, type CertificateFileName, secretFiles } from "./certificates.ts"
 import { spawnIssueCertificates, spawnIssueServer } from "./subprocess.ts"
 import { describeRenewalReason, checkCertificates, type CertificatePems } from "./verdict.ts"
+import type { Secret } from "../objects.ts"
+import { requestObject } from "../client/connection/requests.ts"
+import { secretCollection } from "../client/connection/collections.ts"
 
 export interface CertificateSecret {
   readonly cluster: ApiClient
@@ -32,10 +34,10 @@ export async function ensureCertificates(
   nowMs: number,
   signal: AbortSignal,
 ): Promise<Result<StoredCertificates, ApiFailure>> {
-  const collection = `/api/v1/namespaces/${namespace}/secrets`
-  const fetched = await cluster.request({ verb: "get", path: `${collection}/${name}`, resource: "secrets", signal })
+  const collection = secretCollection(namespace)
+  const fetched = await requestObject(cluster, collection, { verb: "get", name, signal })
   if (!fetched.ok && !isNotFound(fetched.error)) return fetched
-  const secret = fetched.ok ? getObjectAt(fetched.value) : undefined
+  const secret = fetched.ok ? fetched.value : undefined
   const pems = decodePems(secret)
   const verdict = checkCertificates(pems, dnsName, nowMs)
   const present = toCertificates(pems)
@@ -48,18 +50,14 @@ export async function ensureCertificates(
       ? await spawnIssueCertificates(dnsName, nowMs)
       : { ca: present.ca, server: await spawnIssueServer(present.ca, dnsName, nowMs) }
   const body = withCertificates(secret, namespace, name, certificates)
-  const common = { resource: "secrets", query: fieldManagerQuery, body, signal }
-  const written = await cluster.request(
-    secret === undefined
-      ? { verb: "create", path: collection, ...common }
-      : { verb: "update", path: `${collection}/${name}`, ...common },
-  )
+  const target = secret === undefined ? { verb: "create" as const } : { verb: "update" as const, name }
+  const written = await requestObject(cluster, collection, { ...target, query: fieldManagerQuery, body, signal })
   return written.ok ? ok({ certificates, hasWritten: true }) : err(written.error)
 }
 
-function decodePems(secret: JsonObject | undefined): CertificatePems {
-  const data = getObjectAt(secret, "data")
-  return Object.fromEntries(secretFiles.map((file) => [file, Buffer.from(asString(data[file]), "base64").toString()]))
+function decodePems(secret: Secret | undefined): CertificatePems {
+  const data = secret?.data ?? {}
+  return Object.fromEntries(secretFiles.map((file) => [file, Buffer.from(data[file] ?? "", "base64").toString()]))
 }
 
 function toCertificates(pems: CertificatePems): Certificates {
@@ -75,11 +73,11 @@ function toCertificates(pems: CertificatePems): Certificates {
  * once, only one succeeds.
  */
 function withCertificates(
-  secret: JsonObject | undefined,
+  secret: Secret | undefined,
   namespace: string,
   name: string,
   { ca, server }: Certificates,
-): JsonObject {
+): Secret {
   const files: Readonly<Record<CertificateFileName, string>> = {
     "ca.crt": ca.cert,
     "ca.key": ca.key.reveal(),
@@ -89,13 +87,12 @@ function withCertificates(
   const data = Object.fromEntries(
     Object.entries(files).map(([file, pem]) => [file, Buffer.from(pem).toString("base64")]),
   )
-  const metadata = isObject(secret?.["metadata"]) ? secret["metadata"] : { namespace, name }
   return {
     type: "Opaque",
     ...secret,
     apiVersion: "v1",
     kind: "Secret",
-    metadata,
-    data: { ...getObjectAt(secret, "data"), ...data },
+    metadata: secret?.metadata ?? { namespace, name },
+    data: { ...secret?.data, ...data },
   }
 }

@@ -7,7 +7,6 @@ import { createReportWriter } from "./writers/service-reports.ts"
 import { createConfigStateWriter } from "./writers/configuration-state.ts"
 import { type EventCounts, createEventRecorder } from "./writers/events.ts"
 import { createFrrK8sBackend } from "./writers/frr-k8s.ts"
-import { getObjectAt, asString } from "../../common/json.ts"
 import { createPodOwnerLookup } from "./writers/own-pod.ts"
 import { createReadinessWriter } from "./writers/pod-readiness.ts"
 import { createPoolStatusWriter } from "./writers/pool-status.ts"
@@ -19,6 +18,8 @@ import { createSilentNodeWriter } from "./writers/silent-node-reports.ts"
 import { createStatusWriter } from "./writers/status-write.ts"
 import { systemTime, type Time } from "./connection/time.ts"
 import type { WriterContext } from "./writers/writer.ts"
+import { leaseCollection } from "./connection/collections.ts"
+import { requestObject } from "./connection/requests.ts"
 
 export interface ClusterApiOptions {
   /** The namespace in which Troupe is installed. */
@@ -103,9 +104,9 @@ export function createClusterApi(cluster: ApiClient, options: ClusterApiOptions)
   const frrK8sReconcilers: Reconciler[] = []
 
   async function readKubeletRenewTime(node: string): Promise<string | undefined> {
-    const path = `/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases/${node}`
-    const response = await cluster.request({ verb: "get", path, resource: "leases", timeoutMs: 2_000 })
-    return response.ok ? asString(getObjectAt(response.value, "spec")["renewTime"]) : undefined
+    const leases = leaseCollection("kube-node-lease")
+    const response = await requestObject(cluster, leases, { verb: "get", name: node, timeoutMs: 2_000 })
+    return response.ok ? (response.value.spec?.renewTime ?? "") : undefined
   }
 
   return {

@@ -6,8 +6,9 @@ import { type Collection, nodeCollection } from "../client/connection/collection
 import { parseNode } from "../client/watch/parse/cluster.ts"
 import { configurationCollections } from "../client/watch/parse/configuration.ts"
 import { parseResource } from "../client/watch/parse/resource.ts"
-import { type JsonObject, getObjectAt, asString, getListItems } from "../../common/json.ts"
+import type { JsonObject } from "../../common/json.ts"
 import type { NeededKind } from "./review.ts"
+import { requestList } from "../client/connection/requests.ts"
 
 // The timeout for listing the configuration. The API server waits only ten seconds for a webhook.
 const listTimeoutMs = 8_000
@@ -51,19 +52,16 @@ function parseValidResources(
   })
 }
 
-async function list(
-  cluster: ApiClient,
-  { path, resource }: Collection,
-): Promise<Result<readonly JsonObject[], string>> {
+async function list(cluster: ApiClient, collection: Collection): Promise<Result<readonly JsonObject[], string>> {
   const found: JsonObject[] = []
   let next: string | undefined
   for (let page = 0; page < maxPages; page++) {
     const query = { limit: pageSize, continue: next }
-    const response = await cluster.request({ verb: "list", path, resource, query, timeoutMs: listTimeoutMs })
+    const response = await requestList(cluster, collection, { query, timeoutMs: listTimeoutMs })
     if (!response.ok) return err(response.error.message)
-    found.push(...getListItems(response.value))
-    next = asString(getObjectAt(response.value, "metadata")["continue"]) || undefined
+    found.push(...response.value.items)
+    next = response.value.next
     if (next === undefined) return ok(found)
   }
-  return err(`the webhook cannot list more than ${maxPages * pageSize} ${resource}`)
+  return err(`the webhook cannot list more than ${maxPages * pageSize} ${collection.resource}`)
 }

@@ -5,7 +5,7 @@ import { selectDaemonPods } from "../../admin/connect/pods.ts"
 import { collectClocks } from "../../admin/health/clocks.ts"
 import type { ClusterState } from "../../admin/health/cluster-state.ts"
 import { findSilentNodes } from "../../admin/health/components.ts"
-import { findCondition, listDesiredSpeakerNodes, readPodHealth } from "../../admin/health/pods.ts"
+import { listDesiredSpeakerNodes, readPodHealth } from "../../admin/health/pods.ts"
 import { listCollectionsToRead } from "../../admin/manifests/cluster.ts"
 import type { HealthFinding } from "../../diagnosis/health-finding.ts"
 import { type ParsedCluster, parseClusterObjects } from "../../admin/manifests/parse-objects.ts"
@@ -13,7 +13,7 @@ import { createObjectSet, type ObjectSet } from "../../admin/manifests/objects.t
 import { type ReportedAnnouncements, readReportedStatus } from "../../admin/manifests/reported-status.ts"
 import { isSessionUp, parseSessionState } from "../../admin/status/session-states.ts"
 import type { ServiceKey } from "../../config/objects.ts"
-import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../common/json.ts"
+import { type JsonObject, asString, asObjectArray } from "../../common/json.ts"
 import { configurationCollections } from "../../kubernetes/client/watch/parse/configuration.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
@@ -28,6 +28,8 @@ import { memoize } from "../../common/collections.ts"
 import { quoteName } from "../../common/plain-text.ts"
 import { selectorsAllow } from "../../config/selector.ts"
 import { getSourceText } from "../../config/peer-sources.ts"
+import { type KindLister, type Pod, type Service, findCondition, indexByKind } from "../../kubernetes/objects.ts"
+import { getName, getNamespace } from "../../kubernetes/client/connection/metadata.ts"
 
 export interface ViewModelOptions {
   readonly cluster: string
@@ -38,7 +40,7 @@ export interface ViewModelOptions {
   /** Maps a resource kind to an error message, if the objects of that kind cannot be read or may be out of date. */
   readonly readErrors?: ReadonlyMap<string, string>
   /** Selects the Services to show. The usage of pools still includes the Services that are hidden. */
-  readonly isInScope?: (service: JsonObject) => boolean
+  readonly isInScope?: (service: Service) => boolean
   /** True if the cluster is a lab, whose controller runs without a Pod. */
   readonly isLab?: boolean
   /** The latest result of `pollHealth`. */
@@ -54,8 +56,7 @@ export interface ViewModelOptions {
 /** Builds the view model from the cluster's objects. It reuses the previous view models of unchanged Services and pools. */
 export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): ViewModel {
   const { cluster, installNamespace, atMs, readErrors = new Map<string, string>(), isInScope } = options
-  const kinds = Map.groupBy(objects.values(), ({ kind }) => asString(kind))
-  const listKind = (kind: string) => kinds.get(kind) ?? []
+  const listKind = indexByKind(objects.values())
   // Only these kinds affect the parsed configuration. Services and their status objects are numerous, and are not needed for it.
   const configurationKinds = [
     "Node",
@@ -97,7 +98,7 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
     ),
   )
   const context: ServiceContext = { answering: options.answering, standIns, mayRun, down, hasStatuses, cacheKey }
-  const buildServiceModels = (services: readonly JsonObject[]) =>
+  const buildServiceModels = (services: readonly Service[]) =>
     services
       .map(readServiceFields)
       .filter((fields) => fields.isLoadBalancer && fields.loadBalancerClass === options.loadBalancerClass)
@@ -128,7 +129,7 @@ const serviceKinds = ["Service", "EndpointSlice", "ServiceL2Status", "ServiceBGP
 /** In a large cluster, only Services whose status shows a problem are diagnosed, and a change of any other does not count. */
 function getFindings(
   objects: ObjectSet,
-  listKind: (kind: string) => readonly JsonObject[],
+  listKind: KindLister,
   parts: Pick<ViewModel, "nodes" | "services" | "sessions">,
   options: ViewModelOptions,
 ): readonly HealthFinding[] {
@@ -204,7 +205,7 @@ const compareBy =
 const getSessionKey = ({ node, router }: Pick<SessionModel, "node" | "router">): string => `${node} ${router}`
 
 /** Returns, by node name, whether the node's speaker Pod is ready. Nodes without that Pod are omitted. */
-function getReadinessByNode(pods: readonly JsonObject[]): ReadonlyMap<string, boolean> {
+function getReadinessByNode(pods: readonly Pod[]): ReadonlyMap<string, boolean> {
   const nodes = new Map<string, boolean>()
   for (const pod of pods) {
     const [daemon] = selectDaemonPods([pod])
@@ -241,7 +242,7 @@ const findSegment = (addresses: readonly Ip[], subnets: readonly string[]): stri
     return addresses.some((ip) => prefixContains(subnet, ip))
   })
 
-const isReady = (pod: JsonObject): boolean => findCondition(pod, "Ready")?.["status"] === "True"
+const isReady = (pod: Pod): boolean => findCondition(pod, "Ready")?.status === "True"
 
 interface ServiceFields {
   readonly isLoadBalancer: boolean
@@ -256,21 +257,19 @@ interface ServiceFields {
 }
 
 /** Reads the fields of a Service. The result is cached, because most Services are unchanged when the view model is rebuilt. */
-const readServiceFields = memoize((object: JsonObject): ServiceFields => {
-  const { namespace, name, annotations, creationTimestamp } = getObjectAt(object, "metadata")
-  const { type, loadBalancerClass, ports } = getObjectAt(object, "spec")
-  const pool = asString(getObjectAt(annotations)[poolAnnotation])
+const readServiceFields = memoize((object: Service): ServiceFields => {
+  const { annotations, creationTimestamp } = object.metadata ?? {}
+  const { type, loadBalancerClass, ports } = object.spec ?? {}
+  const pool = annotations?.[poolAnnotation] ?? ""
   return omitUndefined({
     isLoadBalancer: type === "LoadBalancer",
-    loadBalancerClass: asString(loadBalancerClass),
-    key: `${asString(namespace)}/${asString(name)}`,
+    loadBalancerClass: loadBalancerClass ?? "",
+    key: `${getNamespace(object)}/${getName(object)}`,
     addresses: getIngressAddresses(object),
-    ports: asArray(ports)
-      .filter(isObject)
-      .map(({ port, protocol }) => `${Number(port)}/${asString(protocol) || "TCP"}`),
-    createdMs: Date.parse(asString(creationTimestamp)) || undefined,
+    ports: asObjectArray(ports).map(({ port, protocol }) => `${Number(port)}/${protocol || "TCP"}`),
+    createdMs: Date.parse(creationTimestamp ?? "") || undefined,
     pool: pool === "" ? undefined : quoteName(pool),
-    pendingReason: asString(findCondition(object, addressConditionType)?.["message"]) || "no address assigned yet",
+    pendingReason: findCondition(object, addressConditionType)?.message || "no address assigned yet",
   })
 })
 

@@ -1,9 +1,10 @@
 import { createHash } from "node:crypto"
-import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { ApiClient } from "./api-client.ts"
 import type { ApiFailure } from "./failure.ts"
-import { isObject, type JsonObject, getObjectAt, asString, asStringArray } from "../../../common/json.ts"
+import { asString, asStringArray } from "../../../common/json.ts"
 import { systemTime, type Time } from "./time.ts"
+import { defineCollection } from "./collections.ts"
+import { requestObject } from "./requests.ts"
 
 /** The result of an authorization check. `text` is safe to send to the client. */
 type AccessResult =
@@ -45,6 +46,8 @@ const maxEntries = 1000
 const maxInFlight = 8
 const maxTokenLength = 16_384
 const timeoutMs = 5_000
+const tokenReviews = defineCollection("authentication.k8s.io/v1", "tokenreviews", "TokenReview")
+const accessReviews = defineCollection("authorization.k8s.io/v1", "subjectaccessreviews", "SubjectAccessReview")
 
 /**
  * Creates an authorizer that uses TokenReview and SubjectAccessReview. It caches an approval for a minute and a denial for ten
@@ -107,10 +110,8 @@ export function createAccessCheck({ cluster, time = systemTime, ...rule }: Acces
   }
 
   async function review(token: string): Promise<AccessResult> {
-    const reviewed = await cluster.request({
+    const reviewed = await requestObject(cluster, tokenReviews, {
       verb: "create",
-      path: "/apis/authentication.k8s.io/v1/tokenreviews",
-      resource: "tokenreviews",
       timeoutMs,
       body: {
         apiVersion: "authentication.k8s.io/v1",
@@ -119,38 +120,35 @@ export function createAccessCheck({ cluster, time = systemTime, ...rule }: Acces
       },
     })
     if (!reviewed.ok) return toUnavailableResult("Authentication", reviewed.error)
-    const status = getObjectAt(reviewed.value, "status")
-    const user = getObjectAt(status, "user")
-    const name = asString(user["username"])
-    if (status["authenticated"] !== true || name === "") {
+    const { user, authenticated, audiences } = reviewed.value.status ?? {}
+    const name = asString(user?.username)
+    if (authenticated !== true || name === "") {
       return { kind: "unauthenticated", text: "Unauthorized: the API server does not accept the bearer token" }
     }
     if ("audience" in rule) {
-      const isAllowed = name === rule.user && asStringArray(status["audiences"]).includes(rule.audience)
+      const isAllowed = name === rule.user && asStringArray(audiences).includes(rule.audience)
       return isAllowed
         ? { kind: "allowed", user: name }
         : { kind: "forbidden", text: `Authorization denied for user ${name}` }
     }
     const { nonResourceURL } = rule
-    const authorized = await cluster.request({
+    const authorized = await requestObject(cluster, accessReviews, {
       verb: "create",
-      path: "/apis/authorization.k8s.io/v1/subjectaccessreviews",
-      resource: "subjectaccessreviews",
       timeoutMs,
       body: {
         apiVersion: "authorization.k8s.io/v1",
         kind: "SubjectAccessReview",
-        spec: omitUndefined<JsonObject>({
+        spec: {
           user: name,
-          groups: asStringArray(user["groups"]),
-          uid: asString(user["uid"]) || undefined,
-          extra: isObject(user["extra"]) ? user["extra"] : undefined,
+          groups: user?.groups ?? [],
+          uid: user?.uid || undefined,
+          extra: user?.extra,
           nonResourceAttributes: { path: nonResourceURL, verb: "get" },
-        }),
+        },
       },
     })
     if (!authorized.ok) return toUnavailableResult(`Authorization for user ${name}`, authorized.error)
-    if (getObjectAt(authorized.value, "status")["allowed"] === true) return { kind: "allowed", user: name }
+    if (authorized.value.status?.allowed === true) return { kind: "allowed", user: name }
     return {
       kind: "forbidden",
       text: `Authorization denied for user ${name}: RBAC does not allow GET ${nonResourceURL}`,

@@ -1,6 +1,6 @@
 import { apiGroup } from "../../../common/api-group.ts"
 
-/** An API collection that can be listed and watched, with optional selectors. */
+/** An API collection that can be listed and watched, with optional selectors. Its objects are `ObjectOf<Kind>`. */
 export interface Collection<Kind extends string = string> {
   readonly path: string
   /** The plural resource name, such as `services`. */
@@ -26,7 +26,7 @@ export function defineCollection<Kind extends string>(
 }
 
 /** Narrows a collection to the object with this name. */
-export const selectByName = (collection: Collection, name: string): Collection => ({
+export const selectByName = <Kind extends string>(collection: Collection<Kind>, name: string): Collection<Kind> => ({
   ...collection,
   fieldSelector: `metadata.name=${name}`,
 })
@@ -38,17 +38,20 @@ export const nodeCollection = defineCollection("v1", "nodes", "Node")
 /** The Namespaces of the cluster. */
 export const namespaceCollection = defineCollection("v1", "namespaces", "Namespace")
 /** Returns the API collection of the Pods in a namespace that match a label selector. */
-export const podCollection = (namespace: string, labelSelector: string): Collection => ({
+export const podCollection = (namespace: string, labelSelector = ""): Collection<"Pod"> => ({
   ...defineCollection("v1", "pods", "Pod", namespace),
   labelSelector,
 })
 
 /** The Secrets of one namespace. */
-export const secretCollection = (namespace: string): Collection =>
-  defineCollection("v1", "secrets", "Secret", namespace)
+export const secretCollection = (namespace: string) => defineCollection("v1", "secrets", "Secret", namespace)
 /** The ConfigMaps of one namespace. */
-export const configMapCollection = (namespace: string): Collection =>
-  defineCollection("v1", "configmaps", "ConfigMap", namespace)
+export const configMapCollection = (namespace: string) => defineCollection("v1", "configmaps", "ConfigMap", namespace)
+/** The Events of one namespace. */
+export const eventCollection = (namespace: string) => defineCollection("v1", "events", "Event", namespace)
+/** The Leases of one namespace. */
+export const leaseCollection = (namespace: string) =>
+  defineCollection("coordination.k8s.io/v1", "leases", "Lease", namespace)
 
 /** The DaemonSets of all namespaces. */
 export const daemonSetCollection = defineCollection("apps/v1", "daemonsets", "DaemonSet")

@@ -1,7 +1,9 @@
 import { apiGroup } from "../../../common/api-group.ts"
 import { err, ok, type Result } from "../../../common/result.ts"
 import type { ApiClient } from "./api-client.ts"
-import { getObjectAt, asString } from "../../../common/json.ts"
+import type { ObjectOf } from "../../objects.ts"
+import { defineCollection } from "./collections.ts"
+import { requestObject } from "./requests.ts"
 
 /** The audience of the tokens for debug requests. Only the daemons accept it. */
 export const debugAudience = `${apiGroup}/debug`
@@ -21,14 +23,15 @@ export async function requestDebugToken(
   account: string,
 ): Promise<Result<string, string>> {
   // The token is valid for ten minutes, the shortest lifetime that Kubernetes allows.
-  const spec = { audiences: [debugAudience], expirationSeconds: 600 }
-  const response = await cluster.request({
+  const spec: ObjectOf<"TokenRequest">["spec"] = { audiences: [debugAudience], expirationSeconds: 600 }
+  const tokens = defineCollection("v1", "serviceaccounts", "TokenRequest", namespace)
+  const response = await requestObject(cluster, tokens, {
     verb: "create",
-    path: `/api/v1/namespaces/${namespace}/serviceaccounts/${account}/token`,
-    resource: "serviceaccounts/token",
+    name: account,
+    subresource: "token",
     body: { apiVersion: "authentication.k8s.io/v1", kind: "TokenRequest", spec },
   })
-  if (response.ok) return ok(asString(getObjectAt(response.value, "status")["token"]))
+  if (response.ok) return ok(response.value.status?.token ?? "")
   const purpose =
     account === chaosAccount
       ? "kills. The chart value chaos.enabled=true creates it, and the Role troupe-chaos grants it"

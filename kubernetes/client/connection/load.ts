@@ -57,7 +57,7 @@ async function findLogin({ kubeconfig, context, root = "" }: LoadOptions): Promi
   )
 }
 
-/** Loads kubeconfig files. If possible, it avoids the Kubernetes client library, which takes 70 MB and is slow to load. */
+/** Loads kubeconfig files. If possible, it avoids the Kubernetes client library, which takes about 20 MiB and is slow to load. */
 async function loadFromKubeconfig(
   files: readonly string[],
   context: string | undefined,

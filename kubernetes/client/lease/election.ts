@@ -1,12 +1,13 @@
 import { isDeepStrictEqual } from "node:util"
 import type { Log } from "../../../common/log.ts"
-import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../../common/result.ts"
 import type { ApiClient } from "../connection/api-client.ts"
 import { type ApiFailure, isNotFound } from "../connection/failure.ts"
-import { type JsonObject, getObjectAt } from "../../../common/json.ts"
 import { buildClaimedLeaseSpec, type LeaseRecord, parseLeaseRecord, buildReleasedLeaseSpec } from "./record.ts"
 import { apiStartMs, formatMicroTimestamp, sleep, systemTime, type Time } from "../connection/time.ts"
+import type { Lease } from "../../objects.ts"
+import { leaseCollection } from "../connection/collections.ts"
+import { requestObject } from "../connection/requests.ts"
 
 /**
  * Options for leader election, which works as in client-go, except that only another holder ends a term.
@@ -36,7 +37,7 @@ export interface ElectionHandlers {
 }
 
 interface Observed {
-  readonly lease: JsonObject
+  readonly lease: Lease
   readonly record: LeaseRecord
   /** The time on the monotonic clock at which this process first saw this version of the Lease. */
   readonly sinceMs: number
@@ -292,9 +293,9 @@ export class Election {
     const isSameTerm = this.#isLeader || this.#draining !== undefined
     const previous = current ?? this.#observed
     const term = previous === undefined ? 0 : previous.record.term + (isSameTerm ? 0 : 1)
-    const acquireTime = isSameTerm ? previous?.record.spec["acquireTime"] : formatMicroTimestamp(wallMs)
+    const acquireTime = isSameTerm ? previous?.record.spec.acquireTime : formatMicroTimestamp(wallMs)
     const spec = buildClaimedLeaseSpec({ identity, durationMs: leaseDurationMs, wallMs, term, acquireTime })
-    const body = current
+    const body: Lease = current
       ? { ...current.lease, spec: { ...current.record.spec, ...spec } }
       : { apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata: { name, namespace }, spec }
     const written = await this.#request(current ? "update" : "create", body)
@@ -310,14 +311,12 @@ export class Election {
   }
 
   /** Sends an API request for the Lease, and remembers the Lease in the response. */
-  async #request(verb: "get" | "create" | "update", body?: unknown): Promise<Result<Observed, ApiFailure>> {
+  async #request(verb: "get" | "create" | "update", body?: Lease): Promise<Result<Observed, ApiFailure>> {
     const { namespace, name } = this.#options
-    const path = `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases${verb === "create" ? "" : `/${name}`}`
-    const response = await this.#cluster.request(
-      omitUndefined({ verb, path, resource: "leases", body, signal: this.#abandoned.signal }),
-    )
+    const request = { verb, name: verb === "create" ? undefined : name, body, signal: this.#abandoned.signal }
+    const response = await requestObject(this.#cluster, leaseCollection(namespace), request)
     if (!response.ok) return response
-    const lease = getObjectAt(response.value)
+    const lease = response.value
     const record = parseLeaseRecord(lease)
     const previous = this.#observed
     const isUnchanged = previous !== undefined && isDeepStrictEqual(previous.record.spec, record.spec)

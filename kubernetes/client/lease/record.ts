@@ -1,5 +1,5 @@
-import { type JsonObject, asNumber, getObjectAt, asString } from "../../../common/json.ts"
 import { formatMicroTimestamp } from "../connection/time.ts"
+import type { Lease, LeaseSpec } from "../../objects.ts"
 
 /** The fields of a `coordination.k8s.io/v1` Lease that leader election uses. */
 export interface LeaseRecord {
@@ -12,15 +12,15 @@ export interface LeaseRecord {
    * The Lease's spec. Any change to it shows that the leader is alive. Its timestamps are never compared with the local clock,
    * because the clocks of nodes may differ.
    */
-  readonly spec: JsonObject
+  readonly spec: LeaseSpec
 }
 
-export function parseLeaseRecord(lease: JsonObject): LeaseRecord {
-  const spec = getObjectAt(lease, "spec")
+export function parseLeaseRecord(lease: Lease): LeaseRecord {
+  const spec = lease.spec ?? {}
   return {
-    holder: asString(spec["holderIdentity"]),
-    durationMs: Math.max(asNumber(spec["leaseDurationSeconds"]), 1) * 1000,
-    term: asNumber(spec["leaseTransitions"]),
+    holder: spec.holderIdentity ?? "",
+    durationMs: Math.max(spec.leaseDurationSeconds ?? 0, 1) * 1000,
+    term: spec.leaseTransitions ?? 0,
     spec,
   }
 }
@@ -31,11 +31,11 @@ export interface LeaseClaim {
   readonly wallMs: number
   /** A counter that increases each time a new leader is elected. Renewing the Lease does not change it. */
   readonly term: number
-  readonly acquireTime: unknown
+  readonly acquireTime: LeaseSpec["acquireTime"]
 }
 
 /** Builds the spec of a held Lease. The duration is rounded up to whole seconds, so that other candidates never take over early. */
-export const buildClaimedLeaseSpec = ({ identity, durationMs, wallMs, term, acquireTime }: LeaseClaim): JsonObject => ({
+export const buildClaimedLeaseSpec = ({ identity, durationMs, wallMs, term, acquireTime }: LeaseClaim): LeaseSpec => ({
   holderIdentity: identity,
   leaseDurationSeconds: Math.ceil(durationMs / 1000),
   acquireTime,
@@ -44,7 +44,7 @@ export const buildClaimedLeaseSpec = ({ identity, durationMs, wallMs, term, acqu
 })
 
 /** Builds the spec of a released Lease, which any candidate may take at once. */
-export const buildReleasedLeaseSpec = (spec: JsonObject, wallMs: number): JsonObject => ({
+export const buildReleasedLeaseSpec = (spec: LeaseSpec, wallMs: number): LeaseSpec => ({
   ...spec,
   holderIdentity: "",
   leaseDurationSeconds: 1,

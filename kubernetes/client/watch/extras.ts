@@ -1,6 +1,5 @@
 import type { Log } from "../../../common/log.ts"
 import { configMapCollection, selectByName } from "../connection/collections.ts"
-import { getObjectAt, asString } from "../../../common/json.ts"
 import type { StartInformer } from "./informer.ts"
 
 /**
@@ -13,7 +12,7 @@ export function watchBgpExtras(
 ): void {
   const { namespace, log } = context
   const collection = selectByName(configMapCollection(namespace), "bgpextras")
-  const informer = context.startInformer(collection, (object) => asString(getObjectAt(object, "data")["extras"]))
+  const informer = context.startInformer(collection, ({ data }) => data?.["extras"] ?? "")
   informer.listen({
     listed: () => onText?.([...informer.values.values()].join("")),
     changed(key, text) {

@@ -1,9 +1,8 @@
 import type { Log } from "../../../common/log.ts"
-import type { ApiClient } from "../connection/api-client.ts"
 import type { Collection } from "../connection/collections.ts"
-import type { JsonObject } from "../../../common/json.ts"
 import { Reflector, type ReflectorOptions } from "./reflector.ts"
-import { apiStartMs, type Time } from "../connection/time.ts"
+import { apiStartMs } from "../connection/time.ts"
+import type { ObjectOf } from "../../objects.ts"
 
 /** A cached collection with one watch and many listeners, like client-go's shared informer. */
 export interface Informer<T> {
@@ -31,16 +30,13 @@ export interface InformerListener<T> {
   connection?(): void
 }
 
-export interface InformerOptions<T> extends Pick<ReflectorOptions<T>, "mustWait"> {
-  readonly cluster: ApiClient
-  readonly collection: Collection
-  readonly keep: (object: JsonObject, previous: T | undefined) => T | undefined
+export interface InformerOptions<T, Kind extends string = string> extends Omit<ReflectorOptions<T, Kind>, "on"> {
   readonly log: Log
-  readonly time: Time
 }
 
 /** Starts to list and watch a collection. Logs changes of the connection state. */
-export function startInformer<T>({ cluster, collection, keep, mustWait, log, time }: InformerOptions<T>): Informer<T> {
+export function startInformer<T, Kind extends string>({ log, ...options }: InformerOptions<T, Kind>): Informer<T> {
+  const { collection, time } = options
   const listeners: InformerListener<T>[] = []
   let isListed = false
   let isCrdMissing = false
@@ -51,12 +47,8 @@ export function startInformer<T>({ cluster, collection, keep, mustWait, log, tim
   let connection: InformerConnection = { kind: "connecting" }
   const { resource, kind, apiVersion, installedBy } = collection
 
-  const reflector: Reflector<T> = new Reflector({
-    cluster,
-    collection,
-    keep,
-    mustWait,
-    time,
+  const reflector: Reflector<T, Kind> = new Reflector({
+    ...options,
     on: {
       changed: (key, value) => notifyAll((listener) => listener.changed?.(key, value)),
       listed() {
@@ -120,4 +112,7 @@ export function startInformer<T>({ cluster, collection, keep, mustWait, log, tim
 }
 
 /** Starts an informer that ends when the `ClusterApi` is stopped. */
-export type StartInformer = <T>(collection: Collection, keep: (object: JsonObject) => T | undefined) => Informer<T>
+export type StartInformer = <T, Kind extends string>(
+  collection: Collection<Kind>,
+  keep: (object: ObjectOf<Kind>) => T | undefined,
+) => Informer<T>

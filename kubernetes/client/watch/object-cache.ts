@@ -1,17 +1,18 @@
 import { isDeepStrictEqual } from "node:util"
-import { type JsonObject, asArray, getObjectAt } from "../../../common/json.ts"
+import { getObjectAt, asObjectArray } from "../../../common/json.ts"
 import { getResourceVersion, getUid } from "../connection/metadata.ts"
+import type { ApiObject } from "../../objects.ts"
 
 /** The cache of one collection, keyed by `namespace/name`, or by name for cluster-scoped objects. */
 export interface ObjectCache<T> {
   readonly values: ReadonlyMap<string, T>
   /** Converts a Kubernetes object to a cache entry without storing it. Pass such entries to `replace` to store them. */
-  convert(key: string, object: JsonObject): CacheEntry<T>
+  convert(key: string, object: ApiObject): CacheEntry<T>
   /** Replaces the whole collection. Keys that are not in `entries` are deleted. */
   replace(entries: ReadonlyMap<string, CacheEntry<T>>): void
   /** Returns the resourceVersion of a cached object. */
   getVersion(key: string): string | undefined
-  put(key: string, object: JsonObject): void
+  put(key: string, object: ApiObject): void
   remove(key: string): void
 }
 
@@ -27,14 +28,14 @@ export interface CacheEntry<T> {
  * object. `onChange` is called only if a cached value changes.
  */
 export function createObjectCache<T>(
-  toCachedValue: (object: JsonObject, previous: T | undefined) => T | undefined,
+  toCachedValue: (object: ApiObject, previous: T | undefined) => T | undefined,
   onChange: (key: string, value: T | undefined) => void,
 ): ObjectCache<T> {
   const values = new Map<string, T>()
   const uids = new Map<string, string>()
   const versions = new Map<string, string>()
 
-  function convert(key: string, object: JsonObject): CacheEntry<T> {
+  function convert(key: string, object: ApiObject): CacheEntry<T> {
     const uid = getUid(object)
     return {
       uid,
@@ -76,15 +77,17 @@ export function createObjectCache<T>(
 }
 
 /** Removes `managedFields` to save memory. Keeps only the entries that own a Service's `status.loadBalancer`. */
-function withoutManagedFields(object: JsonObject): JsonObject {
-  const { managedFields, ...metadata } = getObjectAt(object, "metadata")
-  const kept = asArray(managedFields).filter((entry) => "f:loadBalancer" in getObjectAt(entry, "fieldsV1", "f:status"))
+function withoutManagedFields(object: ApiObject): ApiObject {
+  const { managedFields, ...metadata } = object.metadata ?? {}
+  const kept = asObjectArray(managedFields).filter(
+    (entry) => "f:loadBalancer" in getObjectAt(entry.fieldsV1, "f:status"),
+  )
   return { ...object, metadata: kept.length === 0 ? metadata : { ...metadata, managedFields: kept } }
 }
 
 /** Returns an object's cache key: `namespace/name`, or just `name` if cluster-scoped. Returns undefined if it has no name. */
-export function getCacheKey(object: unknown): string | undefined {
-  const { namespace, name } = getObjectAt(object, "metadata")
+export function getCacheKey(object: ApiObject): string | undefined {
+  const { namespace, name } = object.metadata ?? {}
   if (typeof name !== "string" || name === "") return undefined
   return typeof namespace === "string" && namespace !== "" ? `${namespace}/${name}` : name
 }

@@ -1,8 +1,9 @@
 import type { ConfigResources, ParsedNode } from "../../../config/objects.ts"
 import { listAnnotationKeys, withAnnotations } from "../../../config/peer-sources.ts"
-import { asStringMap, getObjectAt, type JsonObject } from "../../../common/json.ts"
+import { asStringMap } from "../../../common/json.ts"
 import { getName } from "../connection/metadata.ts"
 import type { Informer, InformerListener } from "./informer.ts"
+import type { ApiObject } from "../../objects.ts"
 
 /**
  * The annotations of a speaker's own Node. They stay outside the Node cache, so that a change costs nothing unless a BGPPeer
@@ -13,10 +14,10 @@ export function trackOwnAnnotations(nodeName: string | undefined) {
   let all: Readonly<Record<string, string>> = {}
   let keys: readonly string[] = []
   return {
-    observe(node: JsonObject): void {
+    observe(node: ApiObject): void {
       if (getName(node) !== nodeName) return
       const before = all
-      all = asStringMap(getObjectAt(node, "metadata")["annotations"])
+      all = asStringMap(node.metadata?.annotations)
       if (keys.some((key) => before[key] !== all[key]))
         for (const listener of listeners) listener.changed?.(nodeName, undefined)
     },

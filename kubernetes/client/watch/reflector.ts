@@ -5,10 +5,11 @@ import type { Collection } from "../connection/collections.ts"
 import { getResourceVersion, isVersionAtLeast } from "../connection/metadata.ts"
 import { type ObjectCache, type CacheEntry, createObjectCache, getCacheKey } from "./object-cache.ts"
 import type { ApiFailure } from "../connection/failure.ts"
-import { isObject, type JsonObject, asNumber, getObjectAt, parseJson, asString } from "../../../common/json.ts"
+import { isObject, asNumber, getObjectAt, parseJson, asString, asObjectArray } from "../../../common/json.ts"
 import { readLines } from "./lines.ts"
 import { isFailoverError } from "../connection/shared-connection.ts"
 import { apiBackoff, sleep, type Time } from "../connection/time.ts"
+import type { ListMeta, ObjectOf } from "../../objects.ts"
 
 export interface ReflectorEvents<T> {
   /** An object was added, changed or deleted. `value` is undefined if it was deleted. */
@@ -25,11 +26,11 @@ export interface ReflectorEvents<T> {
   unwatchable(reason: string): void
 }
 
-export interface ReflectorOptions<T> {
+export interface ReflectorOptions<T, Kind extends string = string> {
   readonly cluster: ApiClient
-  readonly collection: Collection
+  readonly collection: Collection<Kind>
   /** Converts an object to the cached value. Returns undefined to ignore the object. */
-  readonly keep: (object: JsonObject, previous: T | undefined) => T | undefined
+  readonly keep: (object: ObjectOf<Kind>, previous: T | undefined) => T | undefined
   /** While this returns true, no watch resumes, and a list is held back for `maxHoldMs` at most. */
   readonly mustWait?: (() => boolean) | undefined
   readonly on: ReflectorEvents<T>
@@ -63,7 +64,7 @@ const maxHoldMs = 40_000
 const reconnectBackoff = { ...apiBackoff, maxMs: 4_000 }
 
 /** Caches one collection by list and watch, like client-go's Reflector. Starts at once. Errors never clear the cache. */
-export class Reflector<T> {
+export class Reflector<T, Kind extends string = string> {
   readonly #cluster: ApiClient
   readonly #collection: Collection
   readonly #on: ReflectorEvents<T>
@@ -88,13 +89,13 @@ export class Reflector<T> {
   #waiters: readonly (() => void)[] = []
   #currentWatch: AbortController | undefined
 
-  constructor({ cluster, collection, keep, mustWait = () => false, on, time }: ReflectorOptions<T>) {
+  constructor({ cluster, collection, keep, mustWait = () => false, on, time }: ReflectorOptions<T, Kind>) {
     this.#cluster = cluster
     this.#collection = collection
     this.#on = on
     this.#time = time
     this.#mustWait = mustWait
-    this.#cache = createObjectCache(keep, (key, value) => on.changed(key, value))
+    this.#cache = createObjectCache(keep as ReflectorOptions<T>["keep"], (key, value) => on.changed(key, value))
     this.#finished = this.#run()
   }
 
@@ -208,16 +209,16 @@ export class Reflector<T> {
         timeoutMs: 60_000,
       })
       if (!page.ok) return this.#toOutcome(page.error)
-      version = getResourceVersion(page.value)
-      const { items, metadata } = getObjectAt(page.value)
+      const { items, metadata }: { items?: unknown; metadata?: ListMeta } = getObjectAt(page.value)
+      version = asString(metadata?.resourceVersion)
       // Some servers encode an empty list as null.
       if (version === "" || !(Array.isArray(items) || items === null))
         return this.#fail("the API server returned a malformed list")
-      for (const item of items ?? []) {
+      for (const item of asObjectArray(items)) {
         const key = getCacheKey(item)
-        if (key !== undefined) entries.set(key, this.#cache.convert(key, item as JsonObject))
+        if (key !== undefined) entries.set(key, this.#cache.convert(key, item))
       }
-      next = asString(getObjectAt(metadata)["continue"]) || undefined
+      next = asString(metadata?.continue) || undefined
     } while (next !== undefined)
 
     for (let heldMs = 0; heldMs < maxHoldMs && this.#mustWait(); heldMs += 100)
@@ -293,7 +294,7 @@ export class Reflector<T> {
         this.#buildRequest("list", { limit: 1, labelSelector: undefined }, signal),
       )
       if (page.ok) {
-        const current = getResourceVersion(page.value)
+        const current = getResourceVersion(getObjectAt(page.value))
         if (signal.aborted || !(Number.parseInt(current, 10) < Number(from))) return
         this.#on.disconnected(`${this.#collection.resource}: the resourceVersion went back from ${from} to ${current}`)
         return this.relist()

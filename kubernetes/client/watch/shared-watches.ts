@@ -14,7 +14,6 @@ import {
   silentNodeCollection,
 } from "../connection/collections.ts"
 import { type Informer, type InformerOptions, startInformer } from "./informer.ts"
-import { type JsonObject, getObjectAt } from "../../../common/json.ts"
 import { getCacheKey } from "./object-cache.ts"
 import { parseGateways, parseNamespace, parseNode, parseSpeakerPod } from "./parse/cluster.ts"
 import {
@@ -32,6 +31,7 @@ import type { Time } from "../connection/time.ts"
 import { createEndpointsFeed, createObjectFeed, type ClusterChangeFeed, createDebouncedFeed } from "./change-feeds.ts"
 import { subscribeToFeeds } from "./watch.ts"
 import { trackOwnAnnotations } from "./own-annotations.ts"
+import type { ApiObject, Service } from "../../objects.ts"
 
 export interface SharedWatchOptions {
   readonly cluster: ApiClient
@@ -47,16 +47,16 @@ export interface SharedWatchOptions {
    * Called when a Service changes.
    * `object` is undefined if the Service is deleted, if etcd was restored, or if this process does not write its status.
    */
-  readonly onServiceChange: (key: string, object: JsonObject | undefined) => void
+  readonly onServiceChange: (key: string, object: Service | undefined) => void
   /** Receives each listed or watched IPAddressPool with its status, so that a wrong status can be corrected. */
-  readonly onPool: (pool: JsonObject) => void
+  readonly onPool: (pool: ApiObject) => void
   readonly log: Log
   readonly time: Time
 }
 
 interface CachedService extends FencedService {
   /** The complete Service object, kept for status updates. If undefined, the Service is fetched before an update. */
-  readonly object: JsonObject | undefined
+  readonly object: Service | undefined
 }
 
 /**
@@ -97,7 +97,11 @@ export class SharedClusterWatches {
   }
 
   /** Starts an informer that runs until `stop`. `keep` converts each object to its cached value. */
-  startInformer<T>(collection: Collection, keep: InformerOptions<T>["keep"], mustWait?: () => boolean): Informer<T> {
+  startInformer<T, Kind extends string>(
+    collection: Collection<Kind>,
+    keep: InformerOptions<T, Kind>["keep"],
+    mustWait?: () => boolean,
+  ): Informer<T> {
     const { cluster, log, time } = this.#options
     const informer = startInformer({ cluster, collection, keep, mustWait, log, time })
     this.#informers.push(informer)
@@ -157,16 +161,15 @@ export class SharedClusterWatches {
 
   #startServiceChangeFeed(): ClusterChangeFeed {
     const { isSpeaker, onServiceChange } = this.#options
-    const keep: InformerOptions<CachedService>["keep"] = (object, previous) => {
-      const isLoadBalancer = getObjectAt(object, "spec")["type"] === "LoadBalancer"
+    const keep: InformerOptions<CachedService, "Service">["keep"] = (object, previous) => {
+      const isLoadBalancer = object.spec?.type === "LoadBalancer"
       // A speaker adds only LoadBalancer Services to its cache. It keeps a cached Service whose type changes later, so that the
       // change is not mistaken for a deletion.
       if (isSpeaker && !isLoadBalancer && previous === undefined) return undefined
       const service = parseService(object)
       const isWritten =
-        !isSpeaker &&
-        (isLoadBalancer || "conditions" in getObjectAt(object, "status") || previous?.object !== undefined)
-      const publishNotReadyAddresses = getObjectAt(object, "spec")["publishNotReadyAddresses"] === true
+        !isSpeaker && (isLoadBalancer || object.status?.conditions !== undefined || previous?.object !== undefined)
+      const publishNotReadyAddresses = object.spec?.publishNotReadyAddresses === true
       return { object: isWritten ? object : undefined, service, publishNotReadyAddresses }
     }
     // After an outage, each watch returns in its own time. New Services must not meet the pools from before it.
@@ -229,9 +232,9 @@ export class SharedClusterWatches {
   }
 
   /** Watches a collection, and calls `deliver` with all of its objects after each burst of changes. */
-  #startListChangeFeed<T>(
-    collection: Collection,
-    keep: InformerOptions<T>["keep"],
+  #startListChangeFeed<T, Kind extends string>(
+    collection: Collection<Kind>,
+    keep: InformerOptions<T, Kind>["keep"],
     deliver: (on: ClusterHandlers, all: readonly T[]) => void,
   ): ClusterChangeFeed {
     const informer = this.startInformer(collection, keep)

@@ -6,15 +6,23 @@ import { compileConfiguration } from "../../../config/compile.ts"
 import { sourceLabel } from "../../../config/pools.ts"
 import type { ConfigResources } from "../../../config/objects.ts"
 import type { ApiRequest, ApiClient } from "../connection/api-client.ts"
-import { addressSourceCollection, type Collection, secretCollection, selectByName } from "../connection/collections.ts"
+import {
+  addressSourceCollection,
+  type Collection,
+  secretCollection,
+  selectByName,
+  eventCollection,
+} from "../connection/collections.ts"
 import { configurationCollections } from "../watch/parse/configuration.ts"
 import { parseResource } from "../watch/parse/resource.ts"
 import type { ApiFailure } from "../connection/failure.ts"
 import { type Informer, startInformer } from "../watch/informer.ts"
-import { type JsonObject, getObjectAt, parseJson, asString, getListItems } from "../../../common/json.ts"
+import { type JsonObject, getObjectAt, parseJson } from "../../../common/json.ts"
 import { getUid, getResourceVersion, getName } from "../connection/metadata.ts"
 import { toReconcileResult, type ReconcileResult, type Reconciler, startReconciler } from "./reconciler.ts"
 import { type Time } from "../connection/time.ts"
+import type { ApiObject, ObjectOf, Secret } from "../../objects.ts"
+import { requestList, requestObject } from "../connection/requests.ts"
 
 interface SyncerOptions {
   readonly cluster: ApiClient
@@ -37,7 +45,7 @@ interface SyncerOptions {
 interface Resource {
   readonly collection: Collection
   readonly name: string
-  readonly object: JsonObject
+  readonly object: ApiObject
   /** If true, the values give only the first spec, and edits stay. */
   readonly isEditable?: boolean
 }
@@ -64,7 +72,7 @@ export class ChartResourceWatcher {
   readonly #options: SyncerOptions
   readonly #collections: readonly Collection[]
   /** Watches the Secret in which the Helm chart stores the pools, advertisements and peers to create. */
-  readonly #secret: Informer<JsonObject>
+  readonly #secret: Informer<Secret>
   readonly #reconciler: Reconciler
   /**
    * Stores two resourceVersions for each custom resource that was written from the Helm values: its own, and that of
@@ -115,7 +123,7 @@ export class ChartResourceWatcher {
    * Makes the cluster's custom resources match the list in `secret`.
    * Returns the problems that the user must fix, or an API error to retry.
    */
-  async #sync(secret: JsonObject, signal: AbortSignal): Promise<Result<Problems, ApiFailure>> {
+  async #sync(secret: Secret, signal: AbortSignal): Promise<Result<Problems, ApiFailure>> {
     const listed = this.#parse(secret)
     if (listed === undefined)
       return ok({
@@ -128,8 +136,7 @@ export class ChartResourceWatcher {
     const foreign = new Map([...existing.value].filter(([, resource]) => !this.#isGenerated(resource)))
     // An AddressSource leaves its pool behind. It must not block the values' pool when `addresses` changes from `dhcp` to a list.
     for (const [id, { collection, name, object }] of foreign) {
-      const isLeftOver =
-        collection.kind === "IPAddressPool" && getObjectAt(object, "metadata", "labels")[sourceLabel] === name
+      const isLeftOver = collection.kind === "IPAddressPool" && object.metadata?.labels?.[sourceLabel] === name
       if (isLeftOver && listed.has(id) && !foreign.has(`AddressSource ${name}`)) foreign.delete(id)
     }
     const desired = new Map([...listed].filter(([id]) => !foreign.has(id)))
@@ -162,12 +169,12 @@ export class ChartResourceWatcher {
     // Check the annotation that marks a custom resource as created from the Helm values.
     // Its value must include the resource's own name. Otherwise, a user's copy of such a resource would also match,
     // and the controller would delete the copy.
-    return getObjectAt(object, "metadata", "annotations")[generatedAnnotation] === `${this.#options.secretName}/${name}`
+    return object.metadata?.annotations?.[generatedAnnotation] === `${this.#options.secretName}/${name}`
   }
 
-  #parse(secret: JsonObject): Resources | undefined {
+  #parse(secret: Secret): Resources | undefined {
     const { secretName } = this.#options
-    const items = parseJson(Buffer.from(asString(getObjectAt(secret, "data")["resources.json"]), "base64").toString())
+    const items = parseJson(Buffer.from(secret.data?.["resources.json"] ?? "", "base64").toString())
     if (!Array.isArray(items)) return undefined
     const resources = new Map<string, Resource>()
     for (const item of items) {
@@ -180,7 +187,7 @@ export class ChartResourceWatcher {
         annotations: { ...getObjectAt(annotations), [generatedAnnotation]: `${secretName}/${name}` },
         ownerReferences: [{ apiVersion: "v1", kind: "Secret", name: secretName, uid: getUid(secret) }],
       }
-      const object = { apiVersion: collection.apiVersion, kind, metadata, spec: getObjectAt(spec) }
+      const object: JsonObject = { apiVersion: collection.apiVersion, kind, metadata, spec: getObjectAt(spec) }
       // `addresses=dhcp` stands for a source and its advertisement. No value sets their fields.
       const isEditable =
         kind === "AddressSource" || (kind === "L2Advertisement" && resources.has(`AddressSource ${name}`))
@@ -192,12 +199,11 @@ export class ChartResourceWatcher {
   async #list(signal: AbortSignal): Promise<Result<Resources, ApiFailure>> {
     const resources = new Map<string, Resource>()
     for (const collection of this.#collections) {
-      const { path, resource, kind } = collection
-      const response = await this.#options.cluster.request({ verb: "list", path, resource, signal })
+      const response = await requestList(this.#options.cluster, collection, { signal })
       if (!response.ok) return response
-      for (const object of getListItems(response.value)) {
+      for (const object of response.value.items) {
         const name = getName(object)
-        resources.set(`${kind} ${name}`, { collection, name, object })
+        resources.set(`${collection.kind} ${name}`, { collection, name, object })
       }
     }
     return ok(resources)
@@ -234,22 +240,22 @@ export class ChartResourceWatcher {
    * Returns an error message for each rejected resource.
    */
   async #write(
-    secret: JsonObject,
+    secret: Secret,
     desired: Resources,
     existing: Resources,
     signal: AbortSignal,
   ): Promise<Result<ReadonlyMap<string, string>, ApiFailure>> {
     const rejections = new Map<string, string>()
-    const formatVersions = (object: unknown) => `${getResourceVersion(secret)} ${getResourceVersion(object)}`
+    const formatVersions = (object?: ApiObject) => `${getResourceVersion(secret)} ${getResourceVersion(object)}`
     for (const [id, resource] of desired) {
       const current = existing.get(id)?.object
       if (this.#writtenVersions.get(id) === formatVersions(current)) continue
-      const { resourceVersion, finalizers } = getObjectAt(current, "metadata")
-      const metadata = { ...getObjectAt(resource.object, "metadata"), resourceVersion, finalizers }
+      const { resourceVersion, finalizers } = current?.metadata ?? {}
+      const metadata = { ...resource.object.metadata, resourceVersion, finalizers }
       const { spec } = (resource.isEditable && current) || resource.object
       const verb = current ? "update" : "create"
       const response = await this.#send(verb, resource, { ...resource.object, metadata, spec }, signal)
-      if (response.ok) this.#writtenVersions.set(id, formatVersions(response.value))
+      if (response.ok) this.#writtenVersions.set(id, formatVersions(getObjectAt(response.value)))
       else if (isRejection(response.error)) rejections.set(id, response.error.message)
       else return err(response.error)
     }
@@ -262,7 +268,7 @@ export class ChartResourceWatcher {
   }
 
   /** Logs the problems with the Helm values, and records them as an Event on the chart's Secret. */
-  async #report(secret: JsonObject, problems: readonly string[], signal: AbortSignal): Promise<void> {
+  async #report(secret: Secret, problems: readonly string[], signal: AbortSignal): Promise<void> {
     const { cluster, namespace, secretName, log, time } = this.#options
     const isApplied = problems.length === 0
     const message = isApplied
@@ -273,7 +279,7 @@ export class ChartResourceWatcher {
     if (isApplied) log.info("applied the custom resources defined in the Helm values")
     else log.error("failed to apply the custom resources defined in the Helm values", { error: message })
     const now = formatTimestamp(time.wallMs())
-    const body = {
+    const body: ObjectOf<"Event"> = {
       apiVersion: "v1",
       kind: "Event",
       metadata: { generateName: `${secretName}-` },
@@ -285,9 +291,8 @@ export class ChartResourceWatcher {
       firstTimestamp: now,
       lastTimestamp: now,
     }
-    const path = `/api/v1/namespaces/${namespace}/events`
-    if ((await cluster.request({ verb: "create", path, resource: "events", body, signal })).ok)
-      this.#lastReport = report
+    const created = await requestObject(cluster, eventCollection(namespace), { verb: "create", body, signal })
+    if (created.ok) this.#lastReport = report
   }
 }
 

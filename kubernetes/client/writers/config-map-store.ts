@@ -1,13 +1,14 @@
 import type { Log } from "../../../common/log.ts"
-import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { err, ok } from "../../../common/result.ts"
 import type { ConfigMapStore, StoredConfigMap } from "../../../config/config-map-store.ts"
-import type { ApiRequest, ApiClient } from "../connection/api-client.ts"
+import type { ApiClient } from "../connection/api-client.ts"
 import { type Collection, configMapCollection, selectByName } from "../connection/collections.ts"
 import { startInformer } from "../watch/informer.ts"
-import { type JsonObject, getObjectAt, asStringMap, getListItems } from "../../../common/json.ts"
+import { asStringMap, type JsonObject } from "../../../common/json.ts"
 import { getResourceVersion } from "../connection/metadata.ts"
 import { systemTime } from "../connection/time.ts"
+import type { ObjectOf } from "../../objects.ts"
+import { type ObjectRequest, mergePatch, requestList, requestObject } from "../connection/requests.ts"
 
 const [labelName, labelValue] = ["app.kubernetes.io/managed-by", "troupe-controller"]
 
@@ -17,9 +18,9 @@ export const controllerConfigMaps = (namespace: string): Collection => ({
   labelSelector: `${labelName}=${labelValue}`,
 })
 
-const toStored = (object: unknown): StoredConfigMap => ({
+const toStored = (object: ObjectOf<"ConfigMap">): StoredConfigMap => ({
   resourceVersion: getResourceVersion(object),
-  data: asStringMap(getObjectAt(object)["data"]),
+  data: asStringMap(object.data),
 })
 
 /**
@@ -28,18 +29,18 @@ const toStored = (object: unknown): StoredConfigMap => ({
  */
 export function openConfigMapStore(cluster: ApiClient, namespace: string, name: string, log: Log): ConfigMapStore {
   const collection = selectByName(configMapCollection(namespace), name)
-  const { path, resource, apiVersion, kind, fieldSelector } = collection
+  const { apiVersion, kind } = collection
 
-  async function write(request: Pick<ApiRequest, "query" | "contentType" | "body">) {
-    const response = await cluster.request({ verb: "patch", path: `${path}/${name}`, resource, ...request })
+  async function write(request: Omit<ObjectRequest<"ConfigMap">, "verb">) {
+    const response = await requestObject(cluster, collection, { verb: "patch", name, ...request })
     if (response.ok) return ok(toStored(response.value).resourceVersion)
     return err(response.error.kind === "refused" && response.error.status === 409 ? "conflict" : response.error.message)
   }
 
   return {
     async read() {
-      const response = await cluster.request({ verb: "list", path, resource, query: { fieldSelector } })
-      return response.ok ? ok(getListItems(response.value).map(toStored)[0]) : err(response.error.message)
+      const response = await requestList(cluster, collection)
+      return response.ok ? ok(response.value.items.map(toStored)[0]) : err(response.error.message)
     },
     apply(data, resourceVersion) {
       const labels = { [labelName]: labelValue }
@@ -48,15 +49,11 @@ export function openConfigMapStore(cluster: ApiClient, namespace: string, name: 
       return write({
         query: { fieldManager, force: true },
         contentType: "application/apply-patch+yaml",
-        body: {
-          apiVersion,
-          kind,
-          metadata: omitUndefined<JsonObject>({ name, namespace, labels, resourceVersion }),
-          data,
-        },
+        body: { apiVersion, kind, metadata: { name, namespace, labels, resourceVersion }, data },
       })
     },
-    patch: (data) => write({ contentType: "application/merge-patch+json", body: { data } }),
+    // In a merge patch, null removes a key.
+    patch: (data) => write({ contentType: mergePatch, body: { data } as JsonObject }),
     watch(onChange) {
       const informer = startInformer({ cluster, collection, keep: toStored, log, time: systemTime })
       informer.listen({ changed: (_, stored) => onChange(stored) })

@@ -6,14 +6,9 @@ import { type JsonObject, getObjectAt, asString, asObjectArray } from "../../../
 import { getUid, getResourceVersion } from "../connection/metadata.ts"
 import { gatewayConditionType } from "../watch/parse/cluster.ts"
 import { type Reconciler, type ReconcileResult, startReconciler } from "./reconciler.ts"
-import {
-  mergePatch,
-  type ObjectResult,
-  pickReconciledFields,
-  reconcileOwnedObject,
-  type SendRequest,
-  type WriterContext,
-} from "./writer.ts"
+import { pickReconciledFields, reconcileOwnedObject, type SendRequest, type WriterContext } from "./writer.ts"
+import type { ApiObject } from "../../objects.ts"
+import { type ObjectResult, mergePatch } from "../connection/requests.ts"
 
 /** The condition type and field manager that each component uses to report whether its configuration is valid. */
 const reporters = {
@@ -48,7 +43,7 @@ interface ConfigStateWriter {
 export function createConfigStateWriter(dependencies: WriterContext): ConfigStateWriter {
   const { namespace, startInformer, log, time } = dependencies
   const collection = configStateCollection(namespace)
-  const { path, resource, apiVersion, kind } = collection
+  const { apiVersion, kind } = collection
   const desiredByName = new Map<string, DesiredState>()
   let valuesError: string | undefined
   const watchedNames = new Set<string>()
@@ -57,7 +52,7 @@ export function createConfigStateWriter(dependencies: WriterContext): ConfigStat
   async function reconcile(name: string, signal: AbortSignal): Promise<ReconcileResult> {
     const desired = desiredByName.get(name)
     if (desired === undefined) return { kind: "done", hasWritten: false }
-    const writeStatus = async (object: JsonObject, send: SendRequest) => {
+    const writeStatus = async (object: ApiObject, send: SendRequest) => {
       const applied = await applyConditions(name, desired, object, send)
       return applied.ok ? updateSummary(name, applied.value, send) : applied
     }
@@ -68,7 +63,7 @@ export function createConfigStateWriter(dependencies: WriterContext): ConfigStat
   async function applyConditions(
     name: string,
     desired: DesiredState,
-    object: JsonObject,
+    object: ApiObject,
     send: SendRequest,
   ): Promise<ObjectResult> {
     let latest = object
@@ -81,8 +76,8 @@ export function createConfigStateWriter(dependencies: WriterContext): ConfigStat
       if (Object.entries(condition).every(([field, value]) => present?.[field] === value)) continue
       const written = await send({
         verb: "patch",
-        path: `${path}/${name}/status`,
-        resource: `${resource}/status`,
+        name,
+        subresource: "status",
         query: { fieldManager, force: true },
         contentType: "application/apply-patch+yaml",
         body: { apiVersion, kind, metadata: { name, namespace }, status: { conditions: [condition] } },
@@ -93,14 +88,14 @@ export function createConfigStateWriter(dependencies: WriterContext): ConfigStat
     return ok(latest)
   }
 
-  async function updateSummary(name: string, object: JsonObject, send: SendRequest): Promise<ObjectResult> {
+  async function updateSummary(name: string, object: ApiObject, send: SendRequest): Promise<ObjectResult> {
     const { result, errorSummary } = summarizeConditions(getConditions(object))
     const status = getObjectAt(object, "status")
     if (status["result"] === result && asString(status["errorSummary"]) === errorSummary) return ok(object)
     return send({
       verb: "patch",
-      path: `${path}/${name}/status`,
-      resource: `${resource}/status`,
+      name,
+      subresource: "status",
       contentType: mergePatch,
       body: {
         metadata: { uid: getUid(object), resourceVersion: getResourceVersion(object) },
@@ -161,7 +156,7 @@ function addValuesError(condition: ConfigurationCondition, error: string | undef
   return { status: "False", reason: "ConfigurationError", message }
 }
 
-const getConditions = (object: JsonObject) => asObjectArray(getObjectAt(object, "status")["conditions"])
+const getConditions = (object: ApiObject) => asObjectArray(getObjectAt(object, "status")["conditions"])
 
 /** Computes a ConfigurationState's overall result. Configuration errors make it Invalid, but internal errors do not. */
 export function summarizeConditions(conditions: readonly JsonObject[]): {

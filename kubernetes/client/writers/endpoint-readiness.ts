@@ -1,9 +1,11 @@
 import type { ApiRequest, ApiClient } from "../connection/api-client.ts"
-import { type JsonObject, asArray, getObjectAt, asString, getListItems } from "../../../common/json.ts"
-import { getUid } from "../connection/metadata.ts"
+import { type JsonObject, asObjectArray } from "../../../common/json.ts"
+import { getUid, getName, getNamespace } from "../connection/metadata.ts"
 import { toReconcileResult, type ReconcileResult } from "./reconciler.ts"
+import type { EndpointSlice, Pod } from "../../objects.ts"
+import { defineCollection } from "../connection/collections.ts"
+import { requestList } from "../connection/requests.ts"
 
-const resource = "endpointslices"
 /**
  * Selects the EndpointSlices that Kubernetes itself manages.
  * Only these are safe to edit, because Kubernetes repairs any mistake.
@@ -12,7 +14,7 @@ const labelSelector = "endpointslice.kubernetes.io/managed-by=endpointslice-cont
 const maxParallelWrites = 16
 
 interface EndpointUpdate {
-  readonly pods: readonly JsonObject[]
+  readonly pods: readonly Pod[]
   readonly isReady: boolean
   /** Returns true if the Service (`namespace/name`) is known and does not set `publishNotReadyAddresses`. */
   readonly followsReadiness: (service: string) => boolean
@@ -27,21 +29,20 @@ export async function setEndpointReadiness(
   update: EndpointUpdate,
   signal: AbortSignal,
 ): Promise<ReconcileResult> {
-  const namespaces = new Set(update.pods.map((pod) => asString(getObjectAt(pod, "metadata")["namespace"])))
+  const namespaces = new Set(update.pods.map(getNamespace))
   const podUids = new Set(update.pods.map(getUid))
   const patches: ApiRequest[] = []
   for (const namespace of namespaces) {
-    const path = `/apis/discovery.k8s.io/v1/namespaces/${namespace}/${resource}`
-    const query = { labelSelector, resourceVersion: 0 }
-    const listed = await cluster.request({ verb: "list", path, resource, query, signal })
+    const slices = defineCollection("discovery.k8s.io/v1", "endpointslices", "EndpointSlice", namespace)
+    const { path, resource } = slices
+    const listed = await requestList(cluster, slices, { query: { labelSelector, resourceVersion: 0 }, signal })
     if (!listed.ok) return toReconcileResult(listed.error)
-    for (const slice of getListItems(listed.value)) {
-      const { name, labels } = getObjectAt(slice, "metadata")
-      const service = `${namespace}/${asString(getObjectAt(labels)["kubernetes.io/service-name"])}`
-      const body = update.followsReadiness(service) ? buildPatch(getObjectAt(slice), podUids, update.isReady) : []
+    for (const slice of listed.value.items) {
+      const service = `${namespace}/${slice.metadata?.labels?.["kubernetes.io/service-name"] ?? ""}`
+      const body = update.followsReadiness(service) ? buildPatch(slice, podUids, update.isReady) : []
       const contentType = "application/json-patch+json"
       if (body.length > 0)
-        patches.push({ verb: "patch", path: `${path}/${asString(name)}`, resource, contentType, body, signal })
+        patches.push({ verb: "patch", path: `${path}/${getName(slice)}`, resource, contentType, body, signal })
     }
   }
   for (let i = 0; i < patches.length; i += maxParallelWrites) {
@@ -57,10 +58,10 @@ export async function setEndpointReadiness(
  * Builds a JSON Patch (RFC 6902) that sets the readiness of the Pods' endpoints in an EndpointSlice. Unlike a PUT, the patch does
  * not conflict if another client has already made the same change.
  */
-function buildPatch(slice: JsonObject, podUids: ReadonlySet<string>, isReady: boolean): readonly JsonObject[] {
-  return asArray(slice["endpoints"]).flatMap((endpoint, index) => {
-    const uid = asString(getObjectAt(endpoint, "targetRef")["uid"])
-    const { serving, terminating } = getObjectAt(endpoint, "conditions")
+function buildPatch(slice: EndpointSlice, podUids: ReadonlySet<string>, isReady: boolean): readonly JsonObject[] {
+  return asObjectArray(slice.endpoints).flatMap((endpoint, index) => {
+    const uid = endpoint.targetRef?.uid ?? ""
+    const { serving, terminating } = endpoint.conditions ?? {}
     if (!podUids.has(uid) || serving === isReady) return []
     return [
       { op: "test", path: `/endpoints/${index}/targetRef/uid`, value: uid },

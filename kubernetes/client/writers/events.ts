@@ -5,11 +5,12 @@ import { randomBytes } from "node:crypto"
 import { setLruEntry } from "../../../common/collections.ts"
 import type { NodeEvent, ServiceEvent } from "../../../config/cluster-api.ts"
 import { escapeControlCharacters } from "../../../common/plain-text.ts"
-import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { ApiClient } from "../connection/api-client.ts"
-import type { JsonObject } from "../../../common/json.ts"
 import { createEventAggregator } from "./event-aggregator.ts"
 import { apiBackoff, sleep, type Time } from "../connection/time.ts"
+import type { ObjectOf } from "../../objects.ts"
+import { eventCollection } from "../connection/collections.ts"
+import { requestObject } from "../connection/requests.ts"
 
 /** Records Kubernetes Events in the background, like client-go. It counts repeated Events and applies rate limits. */
 export interface EventRecorder {
@@ -185,19 +186,16 @@ export function createEventRecorder(cluster: ApiClient, time: Time): EventRecord
   }
 
   const create = (work: QueuedEvent) =>
-    cluster.request({
+    requestObject(cluster, eventCollection(work.series.namespace), {
       verb: "create",
-      path: `/api/v1/namespaces/${work.series.namespace}/events`,
-      resource: "events",
       body: buildEventObject(work),
       signal: stopped.signal,
     })
 
   const raiseCount = ({ series, count, last }: QueuedEvent) =>
-    cluster.request({
+    requestObject(cluster, eventCollection(series.namespace), {
       verb: "patch",
-      path: `/api/v1/namespaces/${series.namespace}/events/${series.name}`,
-      resource: "events",
+      name: series.name,
       contentType: "application/strategic-merge-patch+json",
       body: { count, lastTimestamp: last },
       signal: stopped.signal,
@@ -223,13 +221,12 @@ function dropExpired<Value>(map: Map<string, Value>, isExpired: (value: Value) =
   }
 }
 
-function buildEventObject({ event, series, count, last }: QueuedEvent): JsonObject {
-  const { kind, namespace, name, uid } = event.object
+function buildEventObject({ event, series, count, last }: QueuedEvent): ObjectOf<"Event"> {
   return {
     apiVersion: "v1",
     kind: "Event",
     metadata: { name: series.name, namespace: series.namespace },
-    involvedObject: omitUndefined<JsonObject>({ apiVersion: "v1", kind, namespace, name, uid }),
+    involvedObject: { apiVersion: "v1", ...event.object },
     type: event.type,
     reason: event.reason,
     message: escapeControlCharacters(event.message).slice(0, messageLimit),

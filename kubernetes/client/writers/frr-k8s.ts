@@ -8,10 +8,12 @@ import { frrK8sCollections, selectByName } from "../connection/collections.ts"
 import type { Informer } from "../watch/informer.ts"
 import { type ApiFailure, isNotFound } from "../connection/failure.ts"
 import { findFrrConflicts } from "./frr-k8s-conflicts.ts"
-import { isObject, type JsonObject, getObjectAt, asString, getListItems } from "../../../common/json.ts"
+import { isObject, type JsonObject, getObjectAt, asString } from "../../../common/json.ts"
 import { getUid, getResourceVersion } from "../connection/metadata.ts"
 import { toReconcileResult, type ReconcileResult, type Reconciler, startReconciler } from "./reconciler.ts"
 import type { WriterContext } from "./writer.ts"
+import type { ApiObject } from "../../objects.ts"
+import { requestList, requestObject } from "../connection/requests.ts"
 
 /**
  * How long to wait for more changes before writing the FRRConfiguration. The wait is longer right after a write, because more
@@ -33,7 +35,8 @@ export function createFrrK8sBackend(
 ): FrrHost & { readonly reconciler: Reconciler } {
   const { cluster, namespace, startInformer, log, time } = context
   const name = `metallb-${nodeName}`
-  const { path, resource, apiVersion, kind } = frrK8sCollections.configurations(namespace)
+  const collection = frrK8sCollections.configurations(namespace)
+  const { path, resource, apiVersion, kind } = collection
   const reconciler = startReconciler({ description: "FRRConfiguration", workers: 1, reconcile, log, time })
   const listeners = new Set<(status: FrrStatus) => void>()
   /** The FRRConfiguration spec that the speaker requested last. It is written only after a debounce delay. */
@@ -53,19 +56,18 @@ export function createFrrK8sBackend(
   async function reconcile(_key: string, signal: AbortSignal): Promise<ReconcileResult> {
     if (desired === undefined) return { kind: "done", hasWritten: false }
     const { spec } = desired
-    const fetched = await cluster.request({ verb: "get", path: `${path}/${name}`, resource, signal })
+    const fetched = await requestObject(cluster, collection, { verb: "get", name, signal })
     if (!fetched.ok && !isNotFound(fetched.error)) return reportFailure(fetched.error)
-    const present = fetched.ok ? getObjectAt(fetched.value) : undefined
+    const present = fetched.ok ? fetched.value : undefined
     if (spec === undefined) return present === undefined ? reportSuccess(false) : remove(present, signal)
     if (present !== undefined) startWatches()
-    if (present !== undefined && isSameSpec(present["spec"], spec)) return reportSuccess(false)
+    if (present !== undefined && isSameSpec(present.spec, spec)) return reportSuccess(false)
     writtenAtMs = time.monotonicMs()
     const created = { apiVersion, kind, metadata: { name, namespace }, spec }
-    const written = await cluster.request(
+    const written =
       present === undefined
-        ? { verb: "create", path, resource, body: created, signal }
-        : { verb: "update", path: `${path}/${name}`, resource, body: { ...present, spec }, signal },
-    )
+        ? await requestObject(cluster, collection, { verb: "create", body: created, signal })
+        : await requestObject(cluster, collection, { verb: "update", name, body: { ...present, spec }, signal })
     if (written.ok) {
       startWatches()
       return reportSuccess(true, needsPrepend(spec) && !hasPrepend(written.value) ? prependDropped : undefined)
@@ -93,7 +95,7 @@ export function createFrrK8sBackend(
     return toReconcileResult(error)
   }
 
-  async function remove(present: JsonObject, signal: AbortSignal): Promise<ReconcileResult> {
+  async function remove(present: ApiObject, signal: AbortSignal): Promise<ReconcileResult> {
     const preconditions = { uid: getUid(present), resourceVersion: getResourceVersion(present) }
     const body = { apiVersion: "v1", kind: "DeleteOptions", preconditions }
     const deleted = await cluster.request({ verb: "delete", path: `${path}/${name}`, resource, body, signal })
@@ -102,7 +104,7 @@ export function createFrrK8sBackend(
 
   function startWatches(): void {
     if (watching !== undefined) return
-    const own = startInformer(selectByName(frrK8sCollections.configurations(namespace), name), getResourceVersion)
+    const own = startInformer(selectByName(collection, name), getResourceVersion)
     own.listen({ changed: () => reconciler.add(name) })
     const labelSelector = `frrk8s.metallb.io/node=${nodeName}`
     const sessions = startInformer({ ...frrK8sCollections.sessionStates(namespace), labelSelector }, parseSessionState)
@@ -134,9 +136,9 @@ export function createFrrK8sBackend(
   /** Finds the FRRConfigurations that conflict with this speaker's. frr-k8s reports a conflict without naming them. */
   async function findConflicts(problem: string): Promise<void> {
     conflicts = { problem, names: [] }
-    const listed = await cluster.request({ verb: "list", path, resource })
+    const listed = await requestList(cluster, collection)
     const spec = desired?.spec
-    const others = listed.ok ? getListItems(listed.value) : []
+    const others = listed.ok ? listed.value.items : []
     if (spec !== undefined) conflicts = { problem, names: findFrrConflicts(spec, name, others) }
     publish()
   }

@@ -2,11 +2,11 @@ import { randomBytes } from "node:crypto"
 import { computeBackoffMs } from "../../../common/backoff.ts"
 import { err, ok, type Result } from "../../../common/result.ts"
 import type { ApiRequest, ApiClient } from "../connection/api-client.ts"
-import { secretCollection } from "../connection/collections.ts"
+import { secretCollection, defineCollection, selectByName } from "../connection/collections.ts"
 import type { ApiFailure } from "../connection/failure.ts"
-import { getListItems } from "../../../common/json.ts"
 import { getUid } from "../connection/metadata.ts"
 import { apiBackoff, sleep, systemTime, type Time } from "../connection/time.ts"
+import { requestList, requestObject } from "../connection/requests.ts"
 
 export interface MemberlistSecret {
   readonly namespace: string
@@ -27,28 +27,26 @@ export async function ensureMemberlistSecret(
   { namespace, name, deployment }: MemberlistSecret,
   time: Time = systemTime,
 ): Promise<Result<"present" | "created", string>> {
-  const { path, resource } = secretCollection(namespace)
+  const retrying = { request: requestWithRetries }
+  const secrets = secretCollection(namespace)
 
   // Use a list request, because the role for this Secret grants `list` but may not grant `get`.
-  const query = { fieldSelector: `metadata.name=${name}` }
-  const listed = await requestWithRetries({ verb: "list", path, resource, query })
+  const listed = await requestList(retrying, selectByName(secrets, name))
   if (!listed.ok) return fail("read", listed.error)
-  if (getListItems(listed.value).length > 0) return ok("present")
+  if (listed.value.items.length > 0) return ok("present")
   if (deployment === "")
     return err(
       `cannot create the memberlist Secret ${namespace}/${name} without the name of the Deployment that owns it`,
     )
 
-  const owners = `/apis/apps/v1/namespaces/${namespace}/deployments/${deployment}`
-  const owner = await requestWithRetries({ verb: "get", path: owners, resource: "deployments" })
+  const owners = defineCollection("apps/v1", "deployments", "Deployment", namespace)
+  const owner = await requestObject(retrying, owners, { verb: "get", name: deployment })
   if (!owner.ok) return err(`cannot read Deployment ${namespace}/${deployment}: ${owner.error.message}`)
 
   const secretkey = randomBytes(16).toString("base64").replace(/=+$/, "")
   const uid = getUid(owner.value)
-  const created = await requestWithRetries({
+  const created = await requestObject(retrying, secrets, {
     verb: "create",
-    path,
-    resource,
     body: {
       apiVersion: "v1",
       kind: "Secret",

@@ -3,8 +3,10 @@ import { ok, type Result } from "../../../common/result.ts"
 import type { ClusterApi, ClusterHandlers } from "../../../config/cluster-api.ts"
 import type { ApiClient } from "../connection/api-client.ts"
 import { type ApiFailure, isNotFound } from "../connection/failure.ts"
-import { getObjectAt } from "../../../common/json.ts"
-import { type OwnerReference, getUid } from "../connection/metadata.ts"
+import { getUid } from "../connection/metadata.ts"
+import type { OwnerReference } from "../../objects.ts"
+import { podCollection } from "../connection/collections.ts"
+import { requestObject } from "../connection/requests.ts"
 
 type OwnerResult = Result<OwnerReference | undefined, ApiFailure>
 
@@ -28,8 +30,7 @@ export function createPodOwnerLookup(
   }
 
   async function readPod(name: string, signal: AbortSignal): Promise<OwnerResult> {
-    const path = `/api/v1/namespaces/${namespace}/pods/${name}`
-    const fetched = await cluster.request({ verb: "get", path, resource: "pods", signal })
+    const fetched = await requestObject(cluster, podCollection(namespace), { verb: "get", name, signal })
     if (fetched.ok) return ok({ apiVersion: "v1", kind: "Pod", name, uid: getUid(fetched.value) })
     if (!isNotFound(fetched.error)) return fetched
     log.warn(
@@ -66,10 +67,9 @@ export function watchPodDeletion(
   if (labelSelector !== undefined) api.watch({ speakerPods: { labelSelector } }, { speakerPods, synced() {} })
   return async () => {
     if (isDeleted) return true
-    const path = `/api/v1/namespaces/${namespace}/pods/${name}`
     const signal = AbortSignal.timeout(deletionCheckMs)
-    const fetched = await cluster.request({ verb: "get", path, resource: "pods", signal })
-    if (fetched.ok) return "deletionTimestamp" in getObjectAt(fetched.value, "metadata")
+    const fetched = await requestObject(cluster, podCollection(namespace), { verb: "get", name, signal })
+    if (fetched.ok) return fetched.value.metadata?.deletionTimestamp !== undefined
     return isDeleted || isNotFound(fetched.error) || undefined
   }
 }

@@ -4,18 +4,14 @@ import { matchesSelector } from "../../../config/selector.ts"
 import type { ApiClient } from "../connection/api-client.ts"
 import { setEndpointReadiness } from "./endpoint-readiness.ts"
 import { isNotFound } from "../connection/failure.ts"
-import {
-  type JsonObject,
-  getObjectAt,
-  asStringMap,
-  asString,
-  getListItems,
-  asObjectArray,
-} from "../../../common/json.ts"
 import type { ParsedService } from "../../../config/objects.ts"
 import type { FencedService } from "../watch/parse/service.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import { sleep, type Time } from "../connection/time.ts"
+import { type Condition, type Pod, findCondition } from "../../objects.ts"
+import { defineCollection, podCollection } from "../connection/collections.ts"
+import { getName, getNamespace } from "../connection/metadata.ts"
+import { requestList, requestObject } from "../connection/requests.ts"
 
 /** The reason in the Ready condition of a Pod that Troupe has marked as not ready, because its node is dead. */
 export const deadNodeReason = "TroupeNodeIsDead"
@@ -28,7 +24,7 @@ const maxParallelWrites = 16
 const headStartMs = 250
 
 /** Returns the new `Ready` condition of a Pod, or undefined to leave the Pod unchanged. */
-type Change = (pod: JsonObject) => JsonObject | undefined
+type Change = (pod: Pod) => Condition | undefined
 
 /**
  * Creates a writer that takes a dead node's Pods out of Service endpoints until the node recovers. The writer sets their `Ready`
@@ -47,11 +43,10 @@ export function createReadinessWriter(
     const desired = desiredByNode.get(node)
     if (desired === undefined) return { kind: "done", hasWritten: false }
     const query = { fieldSelector: `spec.nodeName=${node}`, resourceVersion: 0 }
-    const listed = await cluster.request({ verb: "list", path: "/api/v1/pods", resource: "pods", query, signal })
+    const listed = await requestList(cluster, defineCollection("v1", "pods", "Pod"), { query, signal })
     if (!listed.ok) return toReconcileResult(listed.error)
-    const pods = getListItems(listed.value)
     const known = [...getCachedServices().values()].map(({ service }) => service)
-    const { urgent = [], others = [] } = Object.groupBy(pods, (pod) =>
+    const { urgent = [], others = [] } = Object.groupBy(listed.value.items, (pod) =>
       isBehindLoadBalancer(pod, known) ? "urgent" : "others",
     )
     const change = desired === "not-ready" ? markNotReady : restoreReady
@@ -80,15 +75,15 @@ export function createReadinessWriter(
     return { kind: "done", hasWritten: early.hasWritten || late.hasWritten }
   }
 
-  function writeEndpoints(all: readonly JsonObject[], isReady: boolean, signal: AbortSignal): Promise<ReconcileResult> {
+  function writeEndpoints(all: readonly Pod[], isReady: boolean, signal: AbortSignal): Promise<ReconcileResult> {
     const pods = isReady
-      ? all.filter((pod) => (restoreReady(pod) ?? findCondition(pod, "Ready"))?.["status"] === "True")
+      ? all.filter((pod) => (restoreReady(pod) ?? findCondition(pod, "Ready"))?.status === "True")
       : all
     const followsReadiness = (key: string) => getCachedServices().get(key)?.publishNotReadyAddresses === false
     return setEndpointReadiness(cluster, { pods, isReady, followsReadiness }, signal)
   }
 
-  async function writeAll(pods: readonly JsonObject[], change: Change, signal: AbortSignal): Promise<ReconcileResult> {
+  async function writeAll(pods: readonly Pod[], change: Change, signal: AbortSignal): Promise<ReconcileResult> {
     const changes = pods.flatMap((pod) => {
       const ready = change(pod)
       return ready === undefined ? [] : [{ pod, ready }]
@@ -103,13 +98,12 @@ export function createReadinessWriter(
     return { kind: "done", hasWritten: changes.length > 0 }
   }
 
-  function write({ pod, ready }: { readonly pod: JsonObject; readonly ready: JsonObject }, signal: AbortSignal) {
-    const { namespace, name } = getObjectAt(pod, "metadata")
-    const condition = { type: "Ready", lastTransitionTime: formatTimestamp(time.wallMs()), ...ready }
-    return cluster.request({
+  function write({ pod, ready }: { readonly pod: Pod; readonly ready: Condition }, signal: AbortSignal) {
+    const condition: Condition = { type: "Ready", lastTransitionTime: formatTimestamp(time.wallMs()), ...ready }
+    return requestObject(cluster, podCollection(getNamespace(pod)), {
       verb: "patch",
-      path: `/api/v1/namespaces/${asString(namespace)}/pods/${asString(name)}/status`,
-      resource: "pods/status",
+      name: getName(pod),
+      subresource: "status",
       contentType: "application/strategic-merge-patch+json",
       body: { status: { conditions: [condition] } },
       signal,
@@ -132,23 +126,19 @@ export function createReadinessWriter(
 }
 
 /** Returns true if a LoadBalancer Service selects the Pod. */
-function isBehindLoadBalancer(pod: JsonObject, services: readonly ParsedService[]): boolean {
-  const { namespace, labels } = getObjectAt(pod, "metadata")
-  const own = asStringMap(labels)
+function isBehindLoadBalancer(pod: Pod, services: readonly ParsedService[]): boolean {
+  const { namespace, labels } = pod.metadata ?? {}
   return services.some(
     (service) =>
       service.type === "LoadBalancer" &&
       service.namespace === namespace &&
       Object.keys(service.selector).length > 0 &&
-      matchesSelector({ matchLabels: service.selector }, own),
+      matchesSelector({ matchLabels: service.selector }, labels ?? {}),
   )
 }
 
-const findCondition = (pod: JsonObject, type: string): JsonObject | undefined =>
-  asObjectArray(getObjectAt(pod, "status")["conditions"]).find((condition) => condition["type"] === type)
-
-function markNotReady(pod: JsonObject): JsonObject | undefined {
-  if (findCondition(pod, "Ready")?.["status"] !== "True") return undefined
+function markNotReady(pod: Pod): Condition | undefined {
+  if (findCondition(pod, "Ready")?.status !== "True") return undefined
   return {
     status: "False",
     reason: deadNodeReason,
@@ -160,8 +150,8 @@ function markNotReady(pod: JsonObject): JsonObject | undefined {
  * Returns a `Ready` condition with status True if Troupe earlier marked the Pod as not ready and the Pod's containers are ready.
  * Otherwise returns undefined.
  */
-function restoreReady(pod: JsonObject): JsonObject | undefined {
-  if (findCondition(pod, "Ready")?.["reason"] !== deadNodeReason) return undefined
-  if (findCondition(pod, "ContainersReady")?.["status"] !== "True") return undefined
+function restoreReady(pod: Pod): Condition | undefined {
+  if (findCondition(pod, "Ready")?.reason !== deadNodeReason) return undefined
+  if (findCondition(pod, "ContainersReady")?.status !== "True") return undefined
   return { status: "True", reason: null, message: null }
 }

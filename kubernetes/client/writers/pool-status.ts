@@ -4,10 +4,12 @@ import type { PoolStatus } from "../../../config/cluster-api.ts"
 import type { ApiClient } from "../connection/api-client.ts"
 import { metallbCollection } from "../connection/collections.ts"
 import { isNotFound } from "../connection/failure.ts"
-import { type JsonObject, getObjectAt } from "../../../common/json.ts"
+import { getObjectAt } from "../../../common/json.ts"
 import { getName } from "../connection/metadata.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import type { Time } from "../connection/time.ts"
+import type { ApiObject } from "../../objects.ts"
+import { requestObject } from "../connection/requests.ts"
 
 const counters = ["assignedIPv4", "assignedIPv6", "availableIPv4", "availableIPv6"] as const
 const maxPools = 10_000
@@ -15,29 +17,23 @@ const maxPools = 10_000
 /** Reconciles the counters in the status of IPAddressPools. Uses PUT, because MetalLB's role does not allow a patch. */
 export function createPoolStatusWriter(cluster: ApiClient, namespace: string, log: Log, time: Time) {
   const desiredByPool = new Map<string, PoolStatus>()
-  const { path, resource } = metallbCollection(namespace, "ipaddresspools", "IPAddressPool")
+  const pools = metallbCollection(namespace, "ipaddresspools", "IPAddressPool")
   const reconciler = startReconciler({ description: "IPAddressPool statuses", workers: 2, reconcile, log, time })
 
   async function reconcile(name: string, signal: AbortSignal): Promise<ReconcileResult> {
     const desired = desiredByPool.get(name)
     if (desired === undefined) return { kind: "done", hasWritten: false }
-    const fetched = await cluster.request({
-      verb: "get",
-      path: `${path}/${name}`,
-      resource,
-      hasExactIntegers: true,
-      signal,
-    })
+    const fetched = await requestObject(cluster, pools, { verb: "get", name, hasExactIntegers: true, signal })
     // A deleted pool needs no retry. If the pool is recreated, the watch requeues it.
     if (!fetched.ok)
       return isNotFound(fetched.error) ? { kind: "done", hasWritten: false } : toReconcileResult(fetched.error)
-    const pool = getObjectAt(fetched.value)
+    const pool = fetched.value
     if (hasStatus(pool, desired, (present, wanted) => present === wanted)) return { kind: "done", hasWritten: false }
     const { name: _, ...status } = desired
-    const put = await cluster.request({
+    const put = await requestObject(cluster, pools, {
       verb: "update",
-      path: `${path}/${name}/status`,
-      resource: `${resource}/status`,
+      name,
+      subresource: "status",
       body: { ...pool, status },
       signal,
     })
@@ -54,7 +50,7 @@ export function createPoolStatusWriter(cluster: ApiClient, namespace: string, lo
      * Queues a status update for an IPAddressPool if a watch event shows a status other than the desired one. Small differences
      * in address counts above 2⁵³ go unnoticed, because such numbers are rounded when the event is parsed.
      */
-    observe(pool: JsonObject): void {
+    observe(pool: ApiObject): void {
       const name = getName(pool)
       const desired = desiredByPool.get(name)
       if (desired !== undefined && !hasStatus(pool, desired, (present, wanted) => Number(present) === Number(wanted)))
@@ -68,7 +64,7 @@ export function createPoolStatusWriter(cluster: ApiClient, namespace: string, lo
 }
 
 function hasStatus(
-  pool: JsonObject,
+  pool: ApiObject,
   desired: PoolStatus,
   isEqual: (present: bigint, wanted: bigint) => boolean,
 ): boolean {

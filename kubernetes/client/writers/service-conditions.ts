@@ -3,11 +3,12 @@ import type { Log } from "../../../common/log.ts"
 import type { DesiredServiceConditions, WriteOutcome } from "../../../config/cluster-api.ts"
 import type { ServiceCondition } from "../../../config/objects.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import { getObjectAt, asObjectArray } from "../../../common/json.ts"
+import type { JsonObject } from "../../../common/json.ts"
 import { getUid } from "../connection/metadata.ts"
 import { type ReconcileResult, startReconciler } from "./reconciler.ts"
 import type { StatusWriter } from "./status-write.ts"
 import type { Time } from "../connection/time.ts"
+import { findCondition } from "../../objects.ts"
 
 /**
  * Creates a reconciler that writes entries of `status.conditions` on Services. It skips a Service that is not in the cache, or
@@ -21,12 +22,11 @@ export function createConditionWriter(writer: StatusWriter, log: Log, time: Time
   async function reconcile(key: string): Promise<ReconcileResult> {
     const service = writer.getNewest(key)
     if (service === undefined) return { kind: "done", hasWritten: false }
-    const present = asObjectArray(getObjectAt(service, "status")["conditions"])
     const changed: Record<string, ServiceCondition> = {}
     for (const [type, services] of desired) {
       const wanted = services.get(key)
       if (wanted === undefined || getUid(service) !== wanted.uid) continue
-      const entry = present.find((condition) => condition["type"] === type)
+      const entry: JsonObject | undefined = findCondition(service, type)
       if (Object.entries(wanted.condition).some(([field, value]) => entry?.[field] !== value))
         changed[type] = wanted.condition
     }

@@ -1,15 +1,8 @@
 import type { DesiredServiceStatuses } from "../../../config/cluster-api.ts"
 import type { ServiceKey } from "../../../config/objects.ts"
-import {
-  type JsonObject,
-  asArray,
-  getObjectAt,
-  asStringMap,
-  asString,
-  asStringArray,
-  asObjectArray,
-} from "../../../common/json.ts"
-import { withOwnerReference, type OwnerReference, getUid, getResourceVersion } from "../connection/metadata.ts"
+import { type JsonObject, getObjectAt, asString, asStringArray, asObjectArray } from "../../../common/json.ts"
+import { withOwnerReference, getUid, getResourceVersion, getName } from "../connection/metadata.ts"
+import type { ApiObject, OwnerReference } from "../../objects.ts"
 
 /** The kind of a status object: `layer2` for ServiceL2Status, and `bgp` for ServiceBGPStatus. */
 
@@ -29,7 +22,7 @@ export interface StatusObject {
   /** The node's name, from the labels of the ServiceL2Status or ServiceBGPStatus. */
   readonly node: string
   readonly service: ServiceKey
-  readonly ownerReferences: readonly unknown[]
+  readonly ownerReferences: readonly OwnerReference[]
   readonly status: { readonly node: string; readonly service: ServiceKey; readonly list: readonly string[] }
 }
 
@@ -38,7 +31,7 @@ export interface StatusPlan {
   /** The existing ServiceL2Status or ServiceBGPStatus that this node reuses instead of creating a new one, if any. */
   readonly keep: StatusObject | undefined
   readonly shouldCreate: boolean
-  readonly ownerReferences: readonly unknown[] | undefined
+  readonly ownerReferences: readonly OwnerReference[] | undefined
   readonly shouldWriteStatus: boolean
 }
 
@@ -105,9 +98,8 @@ export function buildStatusFields({ kind, nodeName, service, list = [] }: Desire
 }
 
 /** Parses a ServiceL2Status or ServiceBGPStatus. Returns undefined if the label for the node or the Service is missing. */
-export function parseStatusObject(kind: ServiceStatusKind, object: JsonObject): StatusObject | undefined {
-  const metadata = getObjectAt(object, "metadata")
-  const labels = asStringMap(metadata["labels"])
+export function parseStatusObject(kind: ServiceStatusKind, object: ApiObject): StatusObject | undefined {
+  const labels = object.metadata?.labels ?? {}
   const [node, name, namespace] = [labels[statusLabels.node], labels[statusLabels.name], labels[statusLabels.namespace]]
   if (!node || !name || !namespace) return undefined
   const status = getObjectAt(object, "status")
@@ -118,12 +110,12 @@ export function parseStatusObject(kind: ServiceStatusKind, object: JsonObject): 
       : asObjectArray(status["interfaces"]).map((entry) => asString(entry["name"]))
   const service = serviceName || serviceNamespace ? `${asString(serviceNamespace)}/${asString(serviceName)}` : ""
   return {
-    name: asString(metadata["name"]),
+    name: getName(object),
     uid: getUid(object),
     resourceVersion: getResourceVersion(object),
     node,
     service: `${namespace}/${name}`,
-    ownerReferences: asArray(metadata["ownerReferences"]),
+    ownerReferences: asObjectArray(object.metadata?.ownerReferences),
     status: { node: asString(status["node"]), service, list },
   }
 }

@@ -2,12 +2,10 @@ import type { DesiredServiceStatuses } from "../../../config/cluster-api.ts"
 import type { ServiceKey } from "../../../config/objects.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { ok, type Result } from "../../../common/result.ts"
-import type { ApiRequest } from "../connection/api-client.ts"
 import { type Collection, metallbCollection } from "../connection/collections.ts"
 import { type ApiFailure, isNotFound } from "../connection/failure.ts"
 import type { Informer } from "../watch/informer.ts"
-import { type JsonObject, getObjectAt, asString } from "../../../common/json.ts"
-import { isVersionAtLeast, type OwnerReference, getName } from "../connection/metadata.ts"
+import { isVersionAtLeast, getName } from "../connection/metadata.ts"
 import { toReconcileResult, type Reconciler, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import {
   buildStatusLabels,
@@ -22,7 +20,9 @@ import {
   parseStatusObject,
   type DesiredStatusObject,
 } from "./service-status-plan.ts"
-import { mergePatch, type WriterContext } from "./writer.ts"
+import type { SendRequest, WriterContext } from "./writer.ts"
+import type { ApiObject, OwnerReference } from "../../objects.ts"
+import { mergePatch, requestObject } from "../connection/requests.ts"
 
 const kinds = {
   layer2: { resource: "servicel2statuses", kind: "ServiceL2Status", generateName: "l2-" },
@@ -122,10 +122,9 @@ export class ServiceStatusWriter {
 
   /** Reads a Service's status objects from the API server if the watch is slow to deliver this speaker's own writes. */
   async #refreshWritten(service: ServiceKey, signal: AbortSignal): Promise<Result<void, ApiFailure>> {
-    const { path, resource } = this.#collection
     for (const { name, readMs } of this.#written.get(service)?.values() ?? []) {
       if (this.#context.time.monotonicMs() - readMs < watchLagMs) continue
-      const fetched = await this.#context.cluster.request({ verb: "get", path: `${path}/${name}`, resource, signal })
+      const fetched = await requestObject(this.#context.cluster, this.#collection, { verb: "get", name, signal })
       if (fetched.ok) this.#rememberWritten(service, fetched.value)
       else if (isNotFound(fetched.error)) this.#forgetWritten(service, name)
       else return fetched
@@ -148,29 +147,29 @@ export class ServiceStatusWriter {
     owner: OwnerReference | undefined,
     signal: AbortSignal,
   ): Promise<Result<void, ApiFailure>> {
-    const { path, resource, apiVersion, kind } = this.#collection
-    const send = (request: Omit<ApiRequest, "signal">) => this.#context.cluster.request({ ...request, signal })
+    const { apiVersion, kind } = this.#collection
+    const send: SendRequest = (request) =>
+      requestObject(this.#context.cluster, this.#collection, { ...request, signal })
     for (const object of plan.delete) {
-      const removed = await this.#remove(object, send)
+      const removed = await this.#remove(object, signal)
       if (!removed.ok) return removed
     }
     let object = plan.keep
     if (plan.shouldCreate) {
-      const metadata: JsonObject = omitUndefined({
+      const metadata: ApiObject["metadata"] = {
         generateName: kinds[this.#kind].generateName,
         namespace: this.#context.namespace,
         labels: buildStatusLabels(wanted),
         ownerReferences: owner && [owner],
-      })
-      const created = await send({ verb: "create", path, resource, body: { apiVersion, kind, metadata, spec: {} } })
+      }
+      const created = await send({ verb: "create", body: { apiVersion, kind, metadata, spec: {} } })
       if (!created.ok) return created
       object = this.#rememberWritten(wanted.service, created.value)
     }
     if (object !== undefined && plan.ownerReferences !== undefined) {
-      const { resourceVersion } = object
-      const body = { metadata: { resourceVersion, ownerReferences: plan.ownerReferences } }
-      const objectPath = `${path}/${object.name}`
-      const owned = await send({ verb: "patch", path: objectPath, resource, contentType: mergePatch, body })
+      const { name, resourceVersion } = object
+      const body: ApiObject = { metadata: { resourceVersion, ownerReferences: plan.ownerReferences } }
+      const owned = await send({ verb: "patch", name, contentType: mergePatch, body })
       if (!owned.ok) return owned
       object = this.#rememberWritten(wanted.service, owned.value)
     }
@@ -178,8 +177,8 @@ export class ServiceStatusWriter {
     // The API server ignores `status` when it creates an object, so the status needs its own request.
     const patched = await send({
       verb: "patch",
-      path: `${path}/${object.name}/status`,
-      resource: `${resource}/status`,
+      name: object.name,
+      subresource: "status",
       contentType: mergePatch,
       body: { metadata: { resourceVersion: object.resourceVersion }, status: buildStatusFields(wanted) },
     })
@@ -188,13 +187,16 @@ export class ServiceStatusWriter {
     return ok(undefined)
   }
 
-  async #remove(
-    { name, uid, service }: StatusObject,
-    send: (request: Omit<ApiRequest, "signal">) => Promise<Result<unknown, ApiFailure>>,
-  ): Promise<Result<void, ApiFailure>> {
+  async #remove({ name, uid, service }: StatusObject, signal: AbortSignal): Promise<Result<void, ApiFailure>> {
     const { path, resource } = this.#collection
     const body = { apiVersion: "v1", kind: "DeleteOptions", preconditions: { uid } }
-    const response = await send({ verb: "delete", path: `${path}/${name}`, resource, body })
+    const response = await this.#context.cluster.request({
+      verb: "delete",
+      path: `${path}/${name}`,
+      resource,
+      body,
+      signal,
+    })
     // The object is already deleted, or another object now has its name.
     const isDeleted = response.ok || (response.error.kind === "refused" && [404, 409].includes(response.error.status))
     if (!isDeleted) return response
@@ -203,8 +205,8 @@ export class ServiceStatusWriter {
     return ok(undefined)
   }
 
-  #rememberWritten(service: ServiceKey, response: unknown): StatusObject | undefined {
-    const object = parseStatusObject(this.#kind, getObjectAt(response))
+  #rememberWritten(service: ServiceKey, response: ApiObject): StatusObject | undefined {
+    const object = parseStatusObject(this.#kind, response)
     if (object === undefined) return undefined
     const current = this.#objectsByService.get(service)?.get(object.name)
     if (current?.uid === object.uid && isVersionAtLeast(current.resourceVersion, object.resourceVersion)) return object
@@ -222,18 +224,21 @@ export class ServiceStatusWriter {
   #startInformer(nodeName: string): Informer<StatusObject> {
     // Watch the ServiceL2Status objects of all nodes, because the announcing node deletes those that other nodes left behind.
     const labelSelector = this.#kind === "bgp" ? `${statusLabels.node}=${nodeName}` : undefined
-    const started = this.#context.startInformer(omitUndefined({ ...this.#collection, labelSelector }), (object) => {
-      if (asString(getObjectAt(object, "metadata")["deletionTimestamp"]) !== "") return undefined
-      const found = parseStatusObject(this.#kind, object)
-      if (found === undefined)
-        this.#context.log.error(
-          `${this.#collection.kind} ${getName(object)} is ignored because it lacks a label that identifies its node or Service`,
-          {
-            labels: Object.values(statusLabels),
-          },
-        )
-      return found
-    })
+    const started = this.#context.startInformer(
+      omitUndefined<Collection>({ ...this.#collection, labelSelector }),
+      (object) => {
+        if (object.metadata?.deletionTimestamp) return undefined
+        const found = parseStatusObject(this.#kind, object)
+        if (found === undefined)
+          this.#context.log.error(
+            `${this.#collection.kind} ${getName(object)} is ignored because it lacks a label that identifies its node or Service`,
+            {
+              labels: Object.values(statusLabels),
+            },
+          )
+        return found
+      },
+    )
     started.listen({ changed: (key, object) => this.#onCacheChange(key, object), listed: () => this.#enqueueAll() })
     return started
   }

@@ -11,13 +11,9 @@ import type { Informer } from "../watch/informer.ts"
 import { type JsonObject, getObjectAt } from "../../../common/json.ts"
 import { getUid, getResourceVersion } from "../connection/metadata.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
-import {
-  mergePatch,
-  pickReconciledFields,
-  reconcileOwnedObject,
-  type SendRequest,
-  type WriterContext,
-} from "./writer.ts"
+import { pickReconciledFields, reconcileOwnedObject, type SendRequest, type WriterContext } from "./writer.ts"
+import type { ApiObject } from "../../objects.ts"
+import { mergePatch } from "../connection/requests.ts"
 
 const labelNames = { node: `${apiGroup}/node`, peer: `${apiGroup}/peer` } as const
 // Retry interval while the CRD is not installed.
@@ -30,7 +26,7 @@ export function createSessionStateWriter(context: WriterContext) {
   const { path, resource } = collection
   const reconciler = startReconciler({ description: "BGPSessionState objects", workers: 2, reconcile, log, time })
   let desired: DesiredSessionStates | undefined
-  let informer: Informer<JsonObject> | undefined
+  let informer: Informer<ApiObject> | undefined
 
   async function reconcile(name: string, signal: AbortSignal): Promise<ReconcileResult> {
     if (desired === undefined || informer?.isListed !== true) return { kind: "done", hasWritten: false }
@@ -40,12 +36,12 @@ export function createSessionStateWriter(context: WriterContext) {
     if (found === undefined) return remove(name, signal)
     const [peer, session] = found
     const labels = { [labelNames.node]: nodeName, [labelNames.peer]: peer }
-    const writeStatus = (object: JsonObject, send: SendRequest) =>
+    const writeStatus = (object: ApiObject, send: SendRequest) =>
       replaceStatus(name, buildStatus(nodeName, peer, session), object, send)
     return reconcileOwnedObject(context, { collection, name, labels, spec: {}, writeStatus }, signal)
   }
 
-  async function replaceStatus(name: string, status: JsonObject, object: JsonObject, send: SendRequest) {
+  async function replaceStatus(name: string, status: JsonObject, object: ApiObject, send: SendRequest) {
     const present = getObjectAt(object, "status")
     if (isDeepStrictEqual({ ...present }, status)) return ok(object)
     const removed = Object.fromEntries(Object.keys(present).map((field) => [field, null]))
@@ -54,8 +50,8 @@ export function createSessionStateWriter(context: WriterContext) {
     const nested = "resolved" in status ? { resolved: { ...stale, ...getObjectAt(status, "resolved") } } : {}
     return send({
       verb: "patch",
-      path: `${path}/${name}/status`,
-      resource: `${resource}/status`,
+      name,
+      subresource: "status",
       contentType: mergePatch,
       body: { metadata: { resourceVersion: getResourceVersion(object) }, status: { ...removed, ...status, ...nested } },
     })
@@ -70,7 +66,7 @@ export function createSessionStateWriter(context: WriterContext) {
     return { kind: "done", hasWritten: deleted.ok }
   }
 
-  function start(nodeName: string): Informer<JsonObject> {
+  function start(nodeName: string): Informer<ApiObject> {
     const started = startInformer(
       { ...collection, labelSelector: `${labelNames.node}=${nodeName}` },
       pickReconciledFields,

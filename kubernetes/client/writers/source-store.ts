@@ -10,10 +10,11 @@ import {
   namespaceCollection,
   selectByName,
 } from "../connection/collections.ts"
-import { asStringArray, asStringMap, getListItems, getObjectAt, type JsonObject } from "../../../common/json.ts"
+import { asStringArray, asStringMap, getObjectAt, type JsonObject } from "../../../common/json.ts"
 import { getName, getResourceVersion, getUid } from "../connection/metadata.ts"
 import { systemTime } from "../connection/time.ts"
 import { startInformer } from "../watch/informer.ts"
+import { requestList } from "../connection/requests.ts"
 
 export const parseSourceObject = (object: JsonObject): SourceObject => ({
   name: getName(object),
@@ -40,9 +41,9 @@ export function openSourceStore(
   const pools = metallbCollection(namespace, "ipaddresspools", "IPAddressPool")
   let clusterId = ""
 
-  async function list({ path, resource, fieldSelector }: Collection) {
-    const response = await cluster.request({ verb: "list", path, resource, query: { fieldSelector } })
-    return response.ok ? ok(getListItems(response.value)) : err(response.error.message)
+  async function list(collection: Collection) {
+    const response = await requestList(cluster, collection)
+    return response.ok ? ok(response.value.items) : err(response.error.message)
   }
 
   async function apply(collection: Collection, name: string, subresource: string, fields: JsonObject) {

@@ -1,10 +1,10 @@
-import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { isNotFound } from "../connection/failure.ts"
 import { toReconcileResult, type ReconcileResult, type Reconciler, startReconciler } from "./reconciler.ts"
 import type { Collection } from "../connection/collections.ts"
 import { sendHedged } from "../connection/hedge.ts"
 import type { JsonObject } from "../../../common/json.ts"
 import type { WriterContext } from "./writer.ts"
+import { requestObject } from "../connection/requests.ts"
 
 interface PerNodeWriter<Report> {
   readonly reconciler: Reconciler
@@ -21,7 +21,7 @@ export function createPerNodeWriter<Report extends { readonly nodeName: string }
   dependencies: WriterContext,
   { isUrgent = false } = {},
 ): PerNodeWriter<Report> {
-  const { path, resource, apiVersion, kind } = collection
+  const { apiVersion, kind } = collection
   const { cluster, namespace, getOwnPod, log, time } = dependencies
   const reconciler = startReconciler({ description: kind, workers: 1, reconcile, log, time })
   let report: Report | undefined
@@ -32,17 +32,16 @@ export function createPerNodeWriter<Report extends { readonly nodeName: string }
     const owner = await getOwnPod(signal)
     if (!owner.ok) return toReconcileResult(owner.error)
     const send = (signal: AbortSignal) =>
-      cluster.request({
+      requestObject(cluster, collection, {
         verb: "patch",
-        path: `${path}/${name}`,
-        resource,
+        name,
         // This PATCH is a server-side apply, so it creates the object if the object does not exist.
         query: { fieldManager: "troupe-speaker", force: true },
         contentType: "application/apply-patch+yaml",
         body: {
           apiVersion,
           kind,
-          metadata: omitUndefined<JsonObject>({ name, namespace, ownerReferences: owner.value && [owner.value] }),
+          metadata: { name, namespace, ownerReferences: owner.value && [owner.value] },
           spec: buildSpec(report ?? first, time.wallMs()),
         },
         signal,

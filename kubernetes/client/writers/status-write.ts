@@ -5,18 +5,21 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { parseIp } from "../../../protocols/ip.ts"
 import type { ApiClient } from "../connection/api-client.ts"
 import type { ApiFailure } from "../connection/failure.ts"
-import { isObject, type JsonObject, asArray, getObjectAt, asString, asObjectArray } from "../../../common/json.ts"
+import { asString, asObjectArray, asStringMap } from "../../../common/json.ts"
 import { isVersionAtLeast, getUid, getResourceVersion } from "../connection/metadata.ts"
 import { type Time } from "../connection/time.ts"
 import { hasIngressOwner, isPlainEntry } from "../watch/parse/service.ts"
+import { type Condition, type Service, findCondition } from "../../objects.ts"
+import { type ObjectRequest, requestObject } from "../connection/requests.ts"
+import { defineCollection } from "../connection/collections.ts"
 
 /**
  * Writes a Service's addresses and annotations with one PUT on `services/status`, because RBAC does not let the controller update
  * `services`. The PUT fails if the Service has changed since the addresses were chosen.
  */
-export function createStatusWriter(cluster: ApiClient, time: Time, getCached: (key: string) => JsonObject | undefined) {
+export function createStatusWriter(cluster: ApiClient, time: Time, getCached: (key: string) => Service | undefined) {
   // The Services as returned by our own writes. Each is kept until the watch delivers the same or a newer version.
-  const written = new Map<string, JsonObject>()
+  const written = new Map<string, Service>()
 
   async function write(desired: ServiceStatusWrite): Promise<WriteOutcome> {
     const current = await read(desired)
@@ -26,15 +29,15 @@ export function createStatusWriter(cluster: ApiClient, time: Time, getCached: (k
     return put(desired.key, withServiceStatus(current.object, desired, time.wallMs()))
   }
 
-  async function put(key: ServiceKey, body: JsonObject): Promise<WriteOutcome> {
-    const response = await cluster.request({
-      verb: "update",
-      path: `${getServicePath(key)}/status`,
-      resource: "services/status",
-      body,
-    })
+  function request(key: ServiceKey, fields: ObjectRequest<"Service">) {
+    const [namespace = "", name = ""] = key.split("/")
+    return requestObject(cluster, defineCollection("v1", "services", "Service", namespace), { ...fields, name })
+  }
+
+  async function put(key: ServiceKey, body: Service): Promise<WriteOutcome> {
+    const response = await request(key, { verb: "update", subresource: "status", body })
     if (!response.ok) return toWriteOutcome(response.error)
-    if (!isObject(response.value)) return { kind: "failed", message: "the API server's response is not a Service" }
+    if (!response.value.metadata) return { kind: "failed", message: "the API server's response is not a Service" }
     // Remember the updated Service, unless the watch has already delivered this version or a newer one.
     const cached = getCached(key)
     if (
@@ -47,27 +50,27 @@ export function createStatusWriter(cluster: ApiClient, time: Time, getCached: (k
   }
 
   /** Returns the newest known version of a Service: the cached one or, if the cache lags, the response to our last write. */
-  const getNewest = (key: ServiceKey): JsonObject | undefined => written.get(key) ?? getCached(key)
+  const getNewest = (key: ServiceKey): Service | undefined => written.get(key) ?? getCached(key)
 
   async function read({
     key,
     resourceVersion,
-  }: ServiceStatusWrite): Promise<{ readonly object: JsonObject } | WriteOutcome> {
+  }: ServiceStatusWrite): Promise<{ readonly object: Service } | WriteOutcome> {
     const candidates = [written.get(key), getCached(key)].filter((object) => object !== undefined)
     const match = candidates.find((object) => getResourceVersion(object) === resourceVersion) ?? candidates.at(-1)
     if (match !== undefined) return { object: match }
-    const fetched = await cluster.request({ verb: "get", path: getServicePath(key), resource: "services" })
-    return fetched.ok ? { object: getObjectAt(fetched.value) } : toWriteOutcome(fetched.error)
+    const fetched = await request(key, { verb: "get" })
+    return fetched.ok ? { object: fetched.value } : toWriteOutcome(fetched.error)
   }
 
   return {
     write,
     getNewest,
     /** Updates only the status conditions of a Service. Pass the Service as returned by `getNewest`. */
-    writeConditions: (key: ServiceKey, service: JsonObject, conditions: Conditions): Promise<WriteOutcome> =>
+    writeConditions: (key: ServiceKey, service: Service, conditions: Conditions): Promise<WriteOutcome> =>
       put(key, withStatusFields(service, { conditions: withConditions(service, conditions, time.wallMs()) })),
     /** Handles a watch event. `object` is undefined if the Service was deleted. */
-    observe(key: string, object: JsonObject | undefined): void {
+    observe(key: string, object: Service | undefined): void {
       const own = written.get(key)
       if (own === undefined) return
       // Forget the result of our last write once the watch has delivered that version or a newer one.
@@ -84,39 +87,29 @@ export function createStatusWriter(cluster: ApiClient, time: Time, getCached: (k
 export type StatusWriter = ReturnType<typeof createStatusWriter>
 type Conditions = NonNullable<ServiceStatusWrite["conditions"]>
 
-function getServicePath(key: ServiceKey): string {
-  const [namespace = "", name = ""] = key.split("/")
-  return `/api/v1/namespaces/${namespace}/services/${name}`
-}
-
-const withStatusFields = (service: JsonObject, change: JsonObject): JsonObject => ({
+const withStatusFields = (service: Service, change: Service["status"]): Service => ({
   ...service,
   apiVersion: "v1",
   kind: "Service",
-  status: { ...getObjectAt(service, "status"), ...change },
+  status: { ...service.status, ...change },
 })
 
 /**
  * Returns the Service with the desired status. An ingress entry keeps fields such as `ipMode: Proxy` only if another controller
  * owns them, because they can make kube-proxy ignore the address.
  */
-export function withServiceStatus(service: JsonObject, desired: ServiceStatusWrite, wallMs: number): JsonObject {
+export function withServiceStatus(service: Service, desired: ServiceStatusWrite, wallMs: number): Service {
   const { ingress, annotations, conditions } = desired
   const canonicalize = (ip: string) => parseIp(ip) ?? ip
-  const isOwned = hasIngressOwner(getObjectAt(service, "metadata"))
-  const entries = asObjectArray(getObjectAt(service, "status", "loadBalancer")["ingress"]).filter(
-    (entry) => isOwned || isPlainEntry(entry),
-  )
+  const isOwned = hasIngressOwner(service.metadata ?? {})
+  const entries = asObjectArray(service.status?.loadBalancer?.ingress).filter((entry) => isOwned || isPlainEntry(entry))
   const next = ingress.map(
-    (ip) => entries.find((entry) => canonicalize(asString(entry["ip"])) === canonicalize(ip)) ?? { ip },
+    (ip) => entries.find((entry) => canonicalize(asString(entry.ip)) === canonicalize(ip)) ?? { ip },
   )
-  const metadata = {
-    ...getObjectAt(service, "metadata"),
-    // Undefined values are omitted from the JSON, which removes the annotation.
-    annotations: { ...getObjectAt(service, "metadata", "annotations"), ...annotations },
-  }
+  // An undefined value removes the annotation.
+  const merged = asStringMap({ ...service.metadata?.annotations, ...annotations })
   return withStatusFields(
-    { ...service, metadata },
+    { ...service, metadata: { ...service.metadata, annotations: merged } },
     omitUndefined({
       loadBalancer: next.length > 0 ? { ingress: next } : {},
       conditions: conditions && withConditions(service, conditions, wallMs),
@@ -124,26 +117,23 @@ export function withServiceStatus(service: JsonObject, desired: ServiceStatusWri
   )
 }
 
-function withConditions(service: JsonObject, desired: Conditions, wallMs: number): readonly unknown[] {
-  const present = asArray(getObjectAt(service, "status")["conditions"])
-  const others = present.filter((entry) => !(isObject(entry) && Object.hasOwn(desired, asString(entry["type"]))))
-  const own = Object.entries(desired).flatMap(([type, condition]) => {
-    if (condition === undefined) return []
-    const before = present.filter(isObject).find((entry) => entry["type"] === type)
-    return [buildCondition(before, type, condition, wallMs)]
-  })
+function withConditions(service: Service, desired: Conditions, wallMs: number): readonly Condition[] {
+  const others = asObjectArray(service.status?.conditions).filter(({ type }) => !Object.hasOwn(desired, type ?? ""))
+  const own = Object.entries(desired).flatMap(([type, condition]) =>
+    condition === undefined ? [] : [buildCondition(findCondition(service, type), type, condition, wallMs)],
+  )
   return [...others, ...own]
 }
 
 /** Builds a `metav1.Condition`. `lastTransitionTime` changes only with `status`. */
 function buildCondition(
-  before: JsonObject | undefined,
+  before: Condition | undefined,
   type: string,
   condition: ServiceCondition,
   wallMs: number,
-): JsonObject {
-  const isUnchanged = before?.["status"] === condition.status && asString(before["lastTransitionTime"]) !== ""
-  const lastTransitionTime = isUnchanged ? before["lastTransitionTime"] : formatTimestamp(wallMs)
+): Condition {
+  const isUnchanged = before?.status === condition.status && asString(before.lastTransitionTime) !== ""
+  const lastTransitionTime = isUnchanged ? before.lastTransitionTime : formatTimestamp(wallMs)
   return { ...before, type, ...condition, lastTransitionTime }
 }
 

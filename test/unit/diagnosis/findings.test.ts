@@ -4,6 +4,7 @@ import test from "ava"
 import fc from "fast-check"
 import { parse } from "yaml"
 import type { ClusterState } from "../../../admin/health/cluster-state.ts"
+import { selectServices } from "../../../admin/connect/select-services.ts"
 import { buildDiagnosisIndex } from "../../../admin/diagnose/diagnosis-index.ts"
 import { checkWebhook } from "../../../admin/health/read.ts"
 import { findServiceFaults, groupServiceFaults } from "../../../admin/health/services.ts"
@@ -18,7 +19,7 @@ import { diagnose } from "../../../diagnosis/diagnose.ts"
 import { alertsByKind } from "../../../diagnosis/health-finding.ts"
 import { judgeFindings } from "../../../diagnosis/findings.ts"
 import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
-import type { JsonObject } from "../../../common/json.ts"
+import { isObject, type JsonObject } from "../../../common/json.ts"
 import { buildViewModel } from "../../../ui/model/build-view-model.ts"
 import {
   endpoints,
@@ -383,4 +384,42 @@ test("each alert belongs to a kind of finding, unless only metrics can show it",
   )
   const named = new Set<string>(Object.values(alertsByKind).flat())
   t.deepEqual([...named].toSorted(), alerts.filter((name) => !metricsOnly.test(name)).toSorted())
+})
+
+/** Yields copies of `value` in which one field or item, at any depth, has another type. */
+function* damage(value: unknown): Iterable<unknown> {
+  yield* [null, 7, "text", {}, [null]]
+  if (Array.isArray(value))
+    for (const [i, item] of value.entries()) for (const other of damage(item)) yield value.with(i, other)
+  else if (isObject(value))
+    for (const [key, field] of Object.entries(value))
+      for (const other of damage(field)) yield { ...value, [key]: other }
+}
+
+test("a value of the wrong type in the files of `explain --state` throws nothing", (t) => {
+  const spec = {
+    nodeName: "n1",
+    nodeSelector: { rack: "a" },
+    initContainers: [],
+    containers: [{ name: "speaker", args: ["--port", "1"] }],
+  }
+  const status = { conditions: [{ type: "ReplicaFailure", status: "True", message: "quota" }] }
+  const warning = { involvedObject: { kind: "Pod", name: "speaker-n1" }, lastTimestamp: ago(1), message: "failed" }
+  const unready = pod("speaker", "n1", false)
+  const others = [...withoutPods, unready, own("v1", "Event", "older", warning)]
+  for (const object of [
+    { ...unready, spec },
+    pod("speaker", "n1", false, crashed),
+    pod("speaker", "n1", false, { state: { waiting: { reason: "Error", message: "no volume" } } }),
+    { ...node("n1"), status: { conditions: [{ type: "Ready", status: "False", message: "off" }] } },
+    own("apps/v1", "DaemonSet", "speaker", { spec: { template: { spec } }, status }),
+    own("v1", "Event", "newer", warning),
+    service("web", { ip: "198.51.100.1", pool: "routed" }),
+    endpoints("web", "n1"),
+  ])
+    for (const damaged of [...damage(object)].filter(isObject))
+      t.notThrows(() => {
+        assess([...others, damaged])
+        selectServices([...others, damaged], "198.51.100.1", {}, "default")
+      }, JSON.stringify(damaged))
 })

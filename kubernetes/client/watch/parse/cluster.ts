@@ -12,6 +12,7 @@ import {
 import { parseIp } from "../../../../protocols/ip.ts"
 import { type JsonObject, getObjectAt, asStringMap, asString, asObjectArray } from "../../../../common/json.ts"
 import { getName } from "../../connection/metadata.ts"
+import type { Pod } from "../../../objects.ts"
 
 /** Extracts the fields that Troupe uses from a Node. Missing or malformed fields become empty values. */
 export function parseNode(node: JsonObject): ParsedNode {
@@ -72,9 +73,9 @@ export function parseNamespace(namespace: JsonObject): ParsedNamespace {
 }
 
 /** Extracts the name and the IP address of a speaker Pod. Returns undefined if the Pod has no IP address yet. */
-export function parseSpeakerPod(pod: JsonObject): ParsedSpeakerPod | undefined {
-  const podIP = asString(getObjectAt(pod, "status")["podIP"])
-  const isDeleted = "deletionTimestamp" in getObjectAt(pod, "metadata") || undefined
+export function parseSpeakerPod(pod: Pod): ParsedSpeakerPod | undefined {
+  const podIP = asString(pod.status?.podIP)
+  const isDeleted = pod.metadata?.deletionTimestamp !== undefined || undefined
   return podIP === "" ? undefined : omitUndefined({ name: getName(pod), podIP, isDeleted })
 }
 
