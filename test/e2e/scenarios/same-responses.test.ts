@@ -25,6 +25,7 @@ requires(kubeApiServerProgram)("the embedded API server responds like a real kub
     const [expected, answered] = [await requestReal(request), await requestEmbedded(request)]
     const here = differences(comparable(expected), comparable(answered), known)
     differing.push(...here.map((text) => `${request.method} ${request.path} ${JSON.stringify(request.body)}: ${text}`))
+    known.forgetReleased((await requestReal({ method: "GET", path: "/api/v1/services" })).body)
   }
   t.deepEqual(differing, [])
 })

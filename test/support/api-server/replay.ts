@@ -42,6 +42,17 @@ export class Counterparts {
     return undefined
   }
 
+  /** Forgets the ports and addresses that no recorded Service holds, because either server may pick them again. */
+  forgetReleased(services: unknown): void {
+    const held = JSON.stringify(services)
+    for (const [left, right] of this.#ours) {
+      const [what, recorded = ""] = left.split(" ")
+      if ((what !== "port" && what !== "address") || held.includes(recorded)) continue
+      this.#ours.delete(left)
+      this.#theirs.delete(`${what} ${right}`)
+    }
+  }
+
   of(what: string, recorded: unknown): string | undefined {
     return this.#ours.get(`${what} ${String(recorded)}`)
   }
