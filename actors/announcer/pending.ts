@@ -25,8 +25,6 @@ export interface PendingDecisions {
   isDirty: boolean
   /** True while a `flush` message is in the mailbox. */
   isFlushScheduled: boolean
-  /** The deadline for sending changed Services to `reports`. */
-  reportDeadlineMs: number | undefined
   readonly deciding: WorkQueueMeter
 }
 
@@ -40,6 +38,5 @@ export const createPendingDecisions = (getNowMs: () => number): PendingDecisions
   undecided: new Set(),
   isDirty: false,
   isFlushScheduled: false,
-  reportDeadlineMs: undefined,
   deciding: createWorkQueueMeter(getNowMs),
 })

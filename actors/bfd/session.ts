@@ -71,8 +71,6 @@ export interface BfdSessionActorState {
   /** The last send error. It is logged once, and cleared by the next successful send. */
   readonly sendError?: string
   readonly echoError?: string
-  /** True if a timer is running to report the BFD session's counters to the parent actor. */
-  readonly isReportScheduled: boolean
 }
 type Self = ActorContext<BfdSessionMessage>
 
@@ -90,7 +88,6 @@ export const bfdSessionActor: Actor<BfdSessionConfig, BfdSessionActorState, BfdS
     isClosing: false,
     sinceMs: context.environment.clock.wallMs(),
     counters: zeroBfdCounters,
-    isReportScheduled: false,
   }),
   receive: (state, message, context) => reportChanges(state, handle(state, message, context), context),
   /** After a crash, the peer must not assume a path failure. A session that is Up resumes, and any other starts anew. */
@@ -126,7 +123,7 @@ function handle(state: BfdSessionActorState, message: BfdSessionMessage, context
       return state
     case "report":
       sendReport(state, false, context)
-      return { ...state, isReportScheduled: false }
+      return state
     default:
       return message satisfies never
   }
@@ -356,14 +353,14 @@ function reportChanges(before: BfdSessionActorState, after: BfdSessionActorState
   if (after.desired === undefined || before === after) return after
   const isSameStatus = hasSameBfdStatus(before.session, after.session)
   if (!isSameStatus || before.desired !== after.desired || before.error !== after.error) {
-    const next = { ...after, counters: incrementBfdCounters(after.counters, "notifications"), isReportScheduled: false }
+    const next = { ...after, counters: incrementBfdCounters(after.counters, "notifications") }
     context.timers.cancel("report")
     sendReport(next, true, context)
     return next
   }
-  if (after.isReportScheduled || before.counters === after.counters) return after
-  context.timers.set("report", counterReportMs, { kind: "report" })
-  return { ...after, isReportScheduled: true }
+  if (before.counters !== after.counters)
+    context.timers.debounce("report", counterReportMs, counterReportMs, { kind: "report" })
+  return after
 }
 
 function sendReport(state: BfdSessionActorState, isUrgent: boolean, context: Self): void {

@@ -24,7 +24,6 @@ export interface RouteImportState {
   readonly context: ImportContext
   /** The imported routes. Mutated in place. */
   readonly rib: AdjRibIn
-  readonly publication: { isDue: boolean }
 }
 
 /**
@@ -51,7 +50,6 @@ export function createImportState(
       extendedNextHop: negotiated.extendedNextHop,
     },
     rib: createAdjRibIn(rejected),
-    publication: { isDue: false },
   }
 }
 

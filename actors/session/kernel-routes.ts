@@ -53,7 +53,6 @@ interface KernelRoutesState {
   pending: RoutingChange[]
   failed: number
   changed: number
-  isDue: boolean
   error?: string | undefined
   reported?: KernelRouteSyncStatus
 }
@@ -82,7 +81,6 @@ export const kernelRoutesActor: Actor<KernelRoutesConfig, KernelRoutesState, Ker
       pending: [],
       failed: 0,
       changed: 0,
-      isDue: false,
     }
     read(state, context)
     report(state, context)
@@ -93,10 +91,9 @@ export const kernelRoutesActor: Actor<KernelRoutesConfig, KernelRoutesState, Ker
     switch (message.kind) {
       case "desired":
         state.desired = { importedRoutes: message.importedRoutes, sourcePolicies: message.sourcePolicies }
-        scheduleReconcile(state, context)
+        context.timers.debounce("reconcile", debounceMs, debounceMs, { kind: "reconcile" })
         return state
       case "reconcile":
-        state.isDue = false
         reconcile(state, context)
         return state
       case "more":
@@ -123,12 +120,6 @@ function read(state: KernelRoutesState, { environment, log }: KernelContext): vo
     routes: new Map(routes.map((route) => [toRouteKey(route), route])),
     rules: new Map(rules.map((rule) => [toRuleKey(rule), rule])),
   }
-}
-
-function scheduleReconcile(state: KernelRoutesState, context: KernelContext): void {
-  if (state.isDue) return
-  state.isDue = true
-  context.timers.set("reconcile", debounceMs, { kind: "reconcile" })
 }
 
 /** Reads the routes and policy rules from the kernel again, and corrects any that differ from the desired ones. */

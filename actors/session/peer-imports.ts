@@ -21,13 +21,10 @@ export function importPeerUpdate(
 ): { readonly familyOverPrefixLimit: IpFamily } | undefined {
   const { importing, desired } = state
   if (importing === undefined || desired === undefined) return undefined
-  const { rib, policy, settings, publication } = importing
+  const { rib, policy, settings } = importing
   const wasOverLimit = rib.isOverLimit
   const { hasChanged, exceeded } = importUpdate(rib, update, policy, importing.context)
-  if (hasChanged && !publication.isDue) {
-    publication.isDue = true
-    context.timers.set("publish-imports", debounceMs, { kind: "publish-imports" })
-  }
+  if (hasChanged) context.timers.debounce("publish-imports", debounceMs, debounceMs, { kind: "publish-imports" })
   if (exceeded === undefined) return undefined
   if (!wasOverLimit) logPrefixLimit(context.log, desired, settings.maximum)
   return settings.beyondMaximum === "shutdown" ? { familyOverPrefixLimit: exceeded } : undefined
@@ -36,7 +33,6 @@ export function importPeerUpdate(
 export function publishImportedRoutes(state: PeerState, context: PeerContext): PeerState {
   const { importing, desired, session, config } = state
   if (desired === undefined || importing === undefined) return state
-  importing.publication.isDue = false
   const imports = collectPeerImports(config.name, desired.session, importing, session?.negotiated)
   context.send(config.parent, omitUndefined({ kind: "imports", name: config.name, imports }))
   const hasCapacity = importing.rib.isOverLimit && importing.rib.routes.size < importing.settings.maximum
