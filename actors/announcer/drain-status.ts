@@ -2,7 +2,6 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ParsedService } from "../../config/objects.ts"
 import type { Announcement } from "../../decisions/announcement/transition.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { PeersStatus } from "../peers/messages.ts"
 import { decideBgp } from "../../decisions/announcement/bgp.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { isOnlyDrained, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
@@ -15,12 +14,9 @@ import type { AnnouncerState } from "./state.ts"
 import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 
 /** Computes the progress of a drain. On a node that is not drained, it predicts the effect of a drain. */
-export function computeDrainStatus(
-  state: AnnouncerState,
-  { sessions, sessionsUnknown }: PeersStatus,
-  nowMs: number,
-): DrainStatus {
+export function computeDrainStatus(state: AnnouncerState, nowMs: number): DrainStatus {
   const { config, drain, view, cache } = state
+  const { sessions, sessionsUnknown } = state.bgp
   const node = config.nodeName
   // Count this node as drained even if it is not, to predict where its Services would move.
   const drains = findDrainedNodes({ ...drain, isDrained: true }, state.members, node)

@@ -5,7 +5,7 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import type { ServiceDetails, ProbedService } from "../announcer/service-details.ts"
 import type { AnnouncerCommand } from "../announcer/messages.ts"
 import type { Layer2Command } from "../layer2/messages.ts"
-import type { PeersCommand, PeersStatus } from "../peers/messages.ts"
+import { type PeersReport, type PeersStatus, noPeersReport, peersReportTopic } from "../peers/messages.ts"
 import { readArrivedRequests } from "./arrivals.ts"
 import { failAllProbes } from "./context.ts"
 import type { ArrivalProbeName, ObserverRequest, ObserverProbeName, ProbeCommand, ObserverReply } from "./messages.ts"
@@ -16,16 +16,16 @@ import { buildProbeSubject } from "./subject.ts"
 export interface ProbeConfig {
   readonly nodeName: string
   readonly announcer: ActorRef<AnnouncerCommand>
-  readonly peers: ActorRef<PeersCommand>
   readonly layer2: ActorRef<Layer2Command>
   /** The entry point of the thread that sends the probes of `troupe diagnose`. The thread is started on demand. */
   readonly observer: ThreadEntry<ObserverRequest>
 }
 
-type Message = ProbeCommand | { readonly kind: "unneeded" }
+type Message = ProbeCommand | PeersReport | { readonly kind: "unneeded" }
 
 interface ProbeState {
   readonly config: ProbeConfig
+  readonly bgp: PeersStatus
   readonly observer: ActorRef<ObserverRequest> | undefined
 }
 
@@ -49,8 +49,12 @@ export const probeActor: Actor<ProbeConfig, ProbeState, Message> = {
     intensity: { restarts: Number.POSITIVE_INFINITY, withinMs: 5_000 },
     backoff: { minMs: 20, maxMs: 5_000, jitter: 0.2 },
   },
-  start: (config) => ({ config, observer: undefined }),
+  start(config, context) {
+    context.subscribe(peersReportTopic, noPeersReport)
+    return { config, bgp: noPeersReport.status, observer: undefined }
+  },
   receive(state, message, context) {
+    if (message.kind === "peers-report") return { ...state, bgp: message.status }
     if (message.kind === "unneeded") {
       if (state.observer !== undefined) context.stop(state.observer)
       return { ...state, observer: undefined }
@@ -61,11 +65,11 @@ export const probeActor: Actor<ProbeConfig, ProbeState, Message> = {
       state.observer ?? (needsObserver ? context.spawnThread({ id: "observer", entry: config.observer }) : undefined)
     if (needsObserver) context.timers.set("unneeded", idleTimeoutMs, { kind: "unneeded" })
     // Do not await the result, so that this actor can probe several Services at the same time.
-    handleRequest({ config, observer }, message, context).catch((error: unknown) => {
+    handleRequest({ ...state, observer }, message, context).catch((error: unknown) => {
       // Log the error and do not rethrow it. An unhandled rejection would terminate the speaker.
       context.log.error("failed to probe a Service", { op: "probe", error: describeThrown(error) })
     })
-    return { config, observer }
+    return { ...state, observer }
   },
 }
 
@@ -96,14 +100,15 @@ async function handleRequest(
 const isArrivalProbe = (name: ProbeName): name is ArrivalProbeName => name === "receivedRequests" || name === "clients"
 
 async function runProbes(
-  { config, observer }: ProbeState,
+  state: ProbeState,
   probeNames: readonly ProbeName[],
   details: KnownServiceDetails,
   context: ActorContext<Message>,
 ): Promise<Observations["answers"]> {
+  const { config, observer } = state
   const others = probeNames.filter((name): name is ObserverProbeName => !isArrivalProbe(name))
   const [observed, arrived] = await Promise.all([
-    observer && others.length > 0 ? observe(config, observer, others, details, context) : undefined,
+    observer && others.length > 0 ? observe(state, observer, others, details, context) : undefined,
     readArrivedRequests(config.layer2, probeNames.filter(isArrivalProbe), details.known, details, context),
   ])
   const answers = { ...observed, ...arrived }
@@ -114,19 +119,14 @@ async function runProbes(
 }
 
 async function observe(
-  { peers, nodeName }: ProbeConfig,
+  { config, bgp }: ProbeState,
   observer: ActorRef<ObserverRequest>,
   probeNames: readonly ObserverProbeName[],
   details: KnownServiceDetails,
   context: ActorContext<Message>,
 ): Promise<Observations["answers"]> {
-  const buildStatusRequest = (to: ActorRef<PeersStatus>): PeersCommand => ({
-    kind: "status",
-    replyTo: to,
-  })
-  const peersReply = await context.ask<PeersCommand, PeersStatus>(peers, buildStatusRequest, queryTimeoutMs)
-  if (!peersReply.ok) return failAllProbes(probeNames, "the state of the BGP sessions is not available")
-  const subject = buildProbeSubject(details.known, details, peersReply.value.sessions, nodeName, details.targets)
+  if (bgp.sessionsUnknown) return failAllProbes(probeNames, "the state of the BGP sessions is not available")
+  const subject = buildProbeSubject(details.known, details, bgp.sessions, config.nodeName, details.targets)
   const buildRequest = (to: ActorRef<ObserverReply>): ObserverRequest => ({
     kind: "observe",
     probeNames,
