@@ -1,7 +1,7 @@
 import { Actor as NactActor } from "nact/lib/actor.js"
 import type { CancelFunction } from "../common/host-network.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { Actor, Exit, MailboxLimits, RestartType } from "./actor.ts"
+import type { Actor, Exit, MailboxLimits } from "./actor.ts"
 import { CellContext } from "./context.ts"
 import { describeThrown } from "./describe.ts"
 import type { ChildSupervisor } from "./child-supervisor.ts"
@@ -19,14 +19,14 @@ export interface ResolvedChildSpec {
   readonly id: string
   readonly actor: AnyActor
   readonly config: unknown
-  readonly restart: RestartType
   readonly isUrgent?: boolean | undefined
   readonly shutdownMs: number
   readonly mailbox?: MailboxLimits
   readonly started?: (child: ActorRef<unknown>) => unknown
   /** Called synchronously when `start` has succeeded. */
   readonly ready?: () => void
-  readonly create: (kernel: ActorRuntime, parent: ActorInstance, spec: ResolvedChildSpec) => ActorInstance
+  /** Creates each instance, if it is not a plain `ActorInstance`. */
+  readonly create?: (kernel: ActorRuntime, parent: ActorInstance, spec: ResolvedChildSpec) => ActorInstance
 }
 
 type Watcher = (exit: Exit) => void
@@ -57,7 +57,6 @@ export class ActorInstance extends NactActor implements Runnable {
   /** True while the actor's asynchronous `start` or `receive` function has not finished. */
   #isInFlight = false
   #isQueued = false
-  #isStopRequested = false
   #isDetached = false
   #cancelTimeout: CancelFunction | undefined
   #watchers: Set<Watcher> | undefined
@@ -127,12 +126,6 @@ export class ActorInstance extends NactActor implements Runnable {
       if (!this.kernel.queue.mayContinue()) break
     }
     this.#schedule()
-  }
-
-  /** Stops the actor after the current message. */
-  requestStop(): void {
-    this.#isStopRequested = true
-    this.kernel.queue.pushFirst(() => this.#stopIfRequested())
   }
 
   /** Begins to stop the actor, unless it is already stopping. */
@@ -236,7 +229,6 @@ export class ActorInstance extends NactActor implements Runnable {
         return
       }
       this.#state = next
-      if (this.#isStopRequested) this.end("normal")
     } catch (error) {
       this.crash(error)
     }
@@ -251,8 +243,7 @@ export class ActorInstance extends NactActor implements Runnable {
     this.phase = "running"
     this.spec.ready?.()
     this.parentCell?.family?.onChildStarted(this)
-    if (this.#isStopRequested) this.end("normal")
-    else this.#schedule()
+    this.#schedule()
   }
 
   /**
@@ -270,7 +261,6 @@ export class ActorInstance extends NactActor implements Runnable {
     this.#isInFlight = false
     this.#state = state
     if (this.phase === "stopping") this.#unwind()
-    else if (this.#isStopRequested) this.end("normal")
     else this.#schedule()
   }
 
@@ -285,10 +275,6 @@ export class ActorInstance extends NactActor implements Runnable {
     this.#isInFlight = false
     if (!isLate) this.crash(error)
     else if (wasInFlight) this.#unwind()
-  }
-
-  #stopIfRequested(): void {
-    if (this.phase === "running" && !this.#isInFlight) this.end("normal")
   }
 
   /** Stops the actor's children, calls the actor's `stop` function, and exits. No message handler is running at this point. */

@@ -35,8 +35,6 @@ export interface ActorRuntimeOptions {
   readonly log: Log
   readonly deadLetter?: ((letter: DeadLetter) => void) | undefined
   readonly crashed?: ((path: string, error: string) => void) | undefined
-  /** The prefix of all actor paths in this worker thread, such as `/speaker`. The main thread has no prefix. */
-  readonly base: string
   /** The first unique actor ID (`uid`) that this thread assigns. Each thread uses a different range of IDs. */
   readonly uidBase: number
 }
@@ -93,11 +91,9 @@ export class ActorRuntime {
       id: "root",
       actor: { kind: "system", start: () => undefined, receive: (state) => state },
       config: undefined,
-      restart: "temporary",
       shutdownMs: defaultShutdownMs,
-      create: (kernel) => new ActorInstance(kernel, undefined, guardian, options.base),
     }
-    this.guardian = new ActorInstance(this, undefined, guardian, options.base)
+    this.guardian = new ActorInstance(this, undefined, guardian, "")
     this.guardian.begin()
   }
 
@@ -110,27 +106,16 @@ export class ActorRuntime {
   }
 
   spawn<C, S, M>(parent: ActorInstance, child: ChildSpec<C, S, M, unknown>): ActorRef<M> {
-    const {
-      id,
-      actor,
-      config,
-      restart = "permanent",
-      shutdownMs = defaultShutdownMs,
-      isUrgent,
-      mailbox,
-      started,
-    } = child
-    const create: ResolvedChildSpec["create"] = (kernel, parent, spec) =>
-      kernel.register(new ActorInstance(kernel, parent, spec, `${parent.location}/${spec.id}`))
+    const { id, actor, config, shutdownMs = defaultShutdownMs, isUrgent, mailbox, started } = child
     const cell = this.#getSupervisor(parent).add(
-      omitUndefined({ id, actor, config, restart, isUrgent, shutdownMs, mailbox, started, create }),
+      omitUndefined({ id, actor, config, isUrgent, shutdownMs, mailbox, started }),
     )
     return { thread: this.thread, path: cell.location, uid: 0 }
   }
 
   spawnThread<M>(parent: ActorInstance, thread: ThreadSpec<M, unknown>): ActorRef<M> {
-    const { id, entry, restart = "permanent", shutdownMs = defaultShutdownMs, isUrgent, started } = thread
-    const common = { id, config: entry.config, restart, isUrgent, shutdownMs, started }
+    const { id, entry, shutdownMs = defaultShutdownMs, isUrgent, started } = thread
+    const common = { id, config: entry.config, isUrgent, shutdownMs, started }
     if (entry.kind === "inline")
       return this.spawn<unknown, unknown, M>(parent, omitUndefined({ ...common, actor: entry.actor }))
     const liveness = thread.liveness ?? defaultWatchdog

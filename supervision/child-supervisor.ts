@@ -1,5 +1,5 @@
 import type { CancelFunction } from "../common/host-network.ts"
-import type { ActorInstance, ResolvedChildSpec } from "./actor-instance.ts"
+import { ActorInstance, type ResolvedChildSpec } from "./actor-instance.ts"
 import { Fifo } from "./fifo.ts"
 import { defaultPolicy, type SupervisorEffect, onExit, type SupervisedChild, type Supervisor } from "./policy.ts"
 
@@ -66,7 +66,6 @@ export class ChildSupervisor {
     cell.predecessor = this.#leavingById.get(spec.id)
     this.#children.set(spec.id, {
       spec,
-      restart: spec.restart,
       isUrgent: spec.isUrgent,
       failures: 0,
       readySinceMs: undefined,
@@ -154,9 +153,6 @@ export class ChildSupervisor {
     switch (effect.kind) {
       case "stop":
         return
-      case "forget":
-        for (const id of effect.ids) this.remove(id)
-        return
       case "give-up":
         return this.#owner.end("crash", effect.error)
       case "start": {
@@ -212,7 +208,11 @@ export class ChildSupervisor {
   }
 
   #create(spec: ResolvedChildSpec): ActorInstance {
-    return spec.create(this.#owner.kernel, this.#owner, spec)
+    const { kernel, location } = this.#owner
+    return kernel.register(
+      spec.create?.(kernel, this.#owner, spec) ??
+        new ActorInstance(kernel, this.#owner, spec, `${location}/${spec.id}`),
+    )
   }
 
   #enqueue(cell: ActorInstance): void {

@@ -1,5 +1,5 @@
 import { computeBackoffMs } from "../common/backoff.ts"
-import type { Exit, RestartType, SupervisionPolicy } from "./actor.ts"
+import type { Exit, SupervisionPolicy } from "./actor.ts"
 import type { Random } from "./environment.ts"
 
 /** The default supervision policy. After ten restarts within a minute, the next failure escalates to the parent. */
@@ -14,7 +14,6 @@ const maxUrgentFailures = 4
 
 /** The information about a child actor that its supervisor needs to decide whether and when to restart it. */
 export interface SupervisedChild {
-  readonly restart: RestartType
   readonly isUrgent?: boolean | undefined
   /** The number of consecutive restarts, which determines the backoff. It is reset once the child has run long enough. */
   readonly failures: number
@@ -33,7 +32,6 @@ export interface Supervisor {
 export type SupervisorEffect =
   /** Stops the children one after another. */
   | { readonly kind: "stop"; readonly ids: readonly string[] }
-  | { readonly kind: "forget"; readonly ids: readonly string[] }
   /** Starts the child actors `ids` in order, once the children being stopped have exited and the delay `afterMs` has passed. */
   | { readonly kind: "start"; readonly ids: readonly string[]; readonly afterMs: number; readonly failures: number }
   /** The restart limit is exceeded. The supervisor crashes, which passes the failure to its own supervisor. */
@@ -49,7 +47,6 @@ export function onExit(
 ): [Supervisor, SupervisorEffect[]] {
   const child = supervisor.children.get(id)
   if (child === undefined) return [supervisor, []]
-  if (!shouldRestart(child.restart, exit)) return [supervisor, [{ kind: "forget", ids: [id] }]]
 
   const { policy } = supervisor
   const { intensity } = policy
@@ -64,14 +61,11 @@ export function onExit(
 
   const affected = listAffected(supervisor, id)
   const siblings = affected.filter((other) => other !== id)
-  const leaving = siblings.filter((other) => supervisor.children.get(other)?.restart === "temporary")
-  const starting = affected.filter((other) => !leaving.includes(other))
   const effects: SupervisorEffect[] = []
   if (siblings.length > 0) effects.push({ kind: "stop", ids: siblings.toReversed() })
-  if (leaving.length > 0) effects.push({ kind: "forget", ids: leaving })
   effects.push({
     kind: "start",
-    ids: starting,
+    ids: affected,
     afterMs: computeBackoffMs(policy.backoff, failures, random.u32() / 2 ** 32),
     // The caller must store this count in the child's `failures`, so that the back-off grows with each restart.
     failures: failures + 1,
@@ -79,14 +73,11 @@ export function onExit(
   return [{ ...supervisor, recentMs: counted }, effects]
 }
 
-const shouldRestart = (restart: RestartType, { reason }: Pick<Exit, "reason">): boolean =>
-  restart === "permanent" || (restart === "transient" && reason === "crash")
-
 /** Returns the IDs of the child actors that the strategy affects when child `id` exits. The list includes `id`. */
 function listAffected({ policy: { strategy }, children }: Supervisor, id: string): readonly string[] {
   if (strategy === "one_for_one") return [id]
   const ids = [...children.keys()]
-  return strategy === "one_for_all" ? ids : ids.slice(ids.indexOf(id))
+  return ids.slice(ids.indexOf(id))
 }
 
 /** Returns true if the child ran long enough for its backoff to be reset. */

@@ -44,7 +44,7 @@ export interface ActorSystem {
 /** Starts an empty actor system in the current thread. */
 export function startActorSystem(options: SystemOptions): ActorSystem {
   const { environment, log, deadLetter, crashed } = options
-  const kernel = new ActorRuntime({ thread: "main", environment, log, deadLetter, crashed, base: "", uidBase: 0 })
+  const kernel = new ActorRuntime({ thread: "main", environment, log, deadLetter, crashed, uidBase: 0 })
   const nact = new NactAdapter(kernel)
   const exited = new Promise<Exit>((resolve) => kernel.onEnd(resolve))
   return {

@@ -1,7 +1,7 @@
 import { Worker } from "node:worker_threads"
 import type { CancelFunction } from "../common/host-network.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { Exit, RestartType, ThreadSpec } from "./actor.ts"
+import type { Exit, ThreadSpec } from "./actor.ts"
 import { ActorInstance, isPromise, type ResolvedChildSpec } from "./actor-instance.ts"
 import { describeThrown } from "./describe.ts"
 import type { ActorTreeNode } from "./introspection.ts"
@@ -27,7 +27,6 @@ export interface WorkerThreadSpec {
   readonly url: string
   /** The actor's configuration, or a promise of it. */
   readonly config: unknown
-  readonly restart: RestartType
   readonly isUrgent?: boolean | undefined
   readonly shutdownMs: number
   readonly liveness: NonNullable<ThreadSpec<never>["liveness"]>
@@ -53,12 +52,11 @@ const hungWorkers = new Map<string, Set<Promise<void>>>()
 
 /** Creates the child spec of an actor that runs in a worker thread. */
 export function createThreadSpec(thread: WorkerThreadSpec): ResolvedChildSpec {
-  const { id, config, restart, isUrgent, shutdownMs, started } = thread
+  const { id, config, isUrgent, shutdownMs, started } = thread
   return omitUndefined({
     id,
     actor: { kind: "thread", start: () => undefined, receive: (state) => state },
     config,
-    restart,
     isUrgent,
     shutdownMs,
     started,
@@ -66,7 +64,7 @@ export function createThreadSpec(thread: WorkerThreadSpec): ResolvedChildSpec {
       const host = new ThreadHost(kernel, thread)
       const actor = { ...spec.actor, start: () => host.start(cell), stop: () => host.stop() }
       const cell = new ThreadCell(kernel, parent, { ...spec, actor }, host)
-      return kernel.register(cell)
+      return cell
     },
   })
 }

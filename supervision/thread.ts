@@ -1,8 +1,7 @@
 import { isMainThread, parentPort, workerData } from "node:worker_threads"
 import type { Log } from "../common/log.ts"
 import type { Actor } from "./actor.ts"
-import { ActorInstance, type ResolvedChildSpec } from "./actor-instance.ts"
-import { ChildSupervisor } from "./child-supervisor.ts"
+import { ActorInstance } from "./actor-instance.ts"
 import { ActorRuntime } from "./actor-runtime.ts"
 import type { ThreadStartData } from "./thread-host.ts"
 import { type ThreadControl, ThreadPort, type ThreadEnvelope } from "./thread-port.ts"
@@ -36,17 +35,8 @@ export function serveThread<Config, State, Message>(
     thread,
     environment: options.environment(config),
     log: options.log(thread, config),
-    base: path.slice(0, -thread.length - 1),
     uidBase,
   })
-  const spec: ResolvedChildSpec = {
-    id: thread,
-    actor,
-    config,
-    restart: "temporary",
-    shutdownMs,
-    create: (kernel, parent, spec) => kernel.register(new ActorInstance(kernel, parent, spec, path, uid)),
-  }
   const link = new ThreadPort({
     kernel,
     post: (batch) => port.postMessage(batch),
@@ -59,9 +49,10 @@ export function serveThread<Config, State, Message>(
   kernel.uplink = { link, rootPath: path }
   port.on("message", (batch: readonly ThreadEnvelope[]) => link.receiveBatch(batch))
   link.control({ kind: "hello", threadId: readThreadId() })
-  const family = new ChildSupervisor(kernel.guardian)
-  kernel.guardian.family = family
-  const root = family.add({ ...spec, ready: () => link.control({ kind: "ready" }) })
+  // The root has no parent here: its supervisor is in the parent thread, and restarts the whole worker.
+  const spec = { id: thread, actor, config, shutdownMs, ready: () => link.control({ kind: "ready" }) }
+  const root = kernel.register(new ActorInstance(kernel, undefined, spec, path, uid))
+  kernel.queue.pushFirst(() => root.begin())
   root.watch((exit) => {
     link.flush()
     link.control({ kind: "ended", exit, counted: kernel.sumCounters() })

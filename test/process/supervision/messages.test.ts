@@ -239,7 +239,7 @@ test("a watch reports one exit, `gone` for a missing actor, and nothing after un
   system.send(watcher, watch(target))
   system.send(watcher, (context) => context.unwatch(target))
   await sim.runFor(1)
-  system.send(target, (context) => context.stop())
+  system.send(target, boom)
   await sim.runFor(1_000)
   t.is(exits.length, 3)
 

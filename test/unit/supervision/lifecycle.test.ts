@@ -79,7 +79,6 @@ test("a child that never starts does not block independent siblings forever", as
 for (const [strategy, affected] of [
   ["one_for_one", ["b"]],
   ["rest_for_one", ["b", "c"]],
-  ["one_for_all", ["a", "b", "c"]],
 ] as const) {
   test(`${strategy}: when b crashes, ${affected.join(", ")} restart`, async (t) => {
     const { sim, system } = simulated()
@@ -223,7 +222,7 @@ test("an actor runs one handler at a time, even across restarts", async (t) => {
         if (fail) throw new Error("chance")
       }
     const parent = scripted({
-      supervision: { ...patient, strategy: "one_for_all" },
+      supervision: { ...patient, strategy: "rest_for_one" },
       start(context) {
         for (const id of ["a", "b", "c"]) context.spawn({ id, actor: scripted({}), config: undefined })
       },
@@ -284,26 +283,11 @@ test("too many restarts crash the parent, and at the top they end the system", a
   t.is(system.counters().restarts, 10 + 2 * 11)
 })
 
-test("a permanent child restarts after a normal stop, a transient one does not, and a temporary one never restarts", async (t) => {
+test("an id that is in use is refused", async (t) => {
   const { sim, system } = simulated()
-  const { events, member } = recorder()
-  const all = (["permanent", "transient", "temporary"] as const).map((restart) =>
-    system.spawn({ id: restart, actor: member(restart), config: undefined, restart }),
-  )
-  await sim.runFor(10)
-  const round = async (what: Inside) => {
-    events.length = 0
-    for (const ref of all) system.send(ref, what)
-    await sim.runFor(1_000)
-    return events.filter((event) => event.endsWith("starts")).sort()
-  }
-  t.deepEqual(await round(boom), ["permanent starts", "transient starts"])
-  t.deepEqual(await round((context) => context.stop()), ["permanent starts"])
-  t.throws(() => system.spawn({ id: "permanent", actor: member("again"), config: undefined }), {
-    message: "internal error: the actor /permanent already exists",
-  })
-  // The name of a removed child can be reused.
-  t.notThrows(() => system.spawn({ id: "temporary", actor: member("again"), config: undefined }))
+  const spawn = () => system.spawn({ id: "a", actor: scripted({}), config: undefined })
+  spawn()
+  t.throws(spawn, { message: "internal error: the actor /a already exists" })
   await sim.settle(system.stop(), { withinMs })
 })
 

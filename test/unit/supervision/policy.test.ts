@@ -1,6 +1,6 @@
 import test from "ava"
 import fc from "fast-check"
-import type { RestartType, SupervisionPolicy } from "../../../supervision/actor.ts"
+import type { SupervisionPolicy } from "../../../supervision/actor.ts"
 import {
   defaultPolicy,
   type SupervisorEffect,
@@ -10,7 +10,6 @@ import {
 } from "../../../supervision/policy.ts"
 
 const crash = { reason: "crash", error: "boom" } as const
-const normal = { reason: "normal" } as const
 /** The middle of the range: no jitter. */
 const middle = { u32: () => 2 ** 31 }
 
@@ -20,7 +19,7 @@ function supervisor(
 ): Supervisor {
   const all = Object.entries(children).map(([id, child]): [string, SupervisedChild] => [
     id,
-    { restart: "permanent", failures: 0, readySinceMs: 0, ...child },
+    { failures: 0, readySinceMs: 0, ...child },
   ])
   return { policy: { ...defaultPolicy, ...policy }, children: new Map(all), recentMs: [] }
 }
@@ -38,39 +37,12 @@ const strategies: [SupervisionPolicy["strategy"], string, SupervisorEffect[]][] 
   ["rest_for_one", "a", [{ kind: "stop", ids: ["c", "b"] }, started(["a", "b", "c"])]],
   ["rest_for_one", "b", [{ kind: "stop", ids: ["c"] }, started(["b", "c"])]],
   ["rest_for_one", "c", [started(["c"])]],
-  ["one_for_all", "a", [{ kind: "stop", ids: ["c", "b"] }, started(["a", "b", "c"])]],
-  ["one_for_all", "b", [{ kind: "stop", ids: ["c", "a"] }, started(["a", "b", "c"])]],
 ]
 for (const [strategy, id, expected] of strategies) {
   test(`${strategy}: ${id} of a, b, c crashes`, (t) => {
     t.deepEqual(onExit(supervisor({ strategy }, abc), id, crash, 10, middle)[1], expected)
   })
 }
-
-const types: [RestartType, "crash" | "normal", boolean][] = [
-  ["permanent", "crash", true],
-  ["permanent", "normal", true],
-  ["transient", "crash", true],
-  ["transient", "normal", false],
-  ["temporary", "crash", false],
-  ["temporary", "normal", false],
-]
-for (const [restart, reason, again] of types) {
-  test(`a ${restart} child that ends by ${reason} is ${again ? "started again" : "forgotten"}`, (t) => {
-    const before = supervisor({ strategy: "one_for_all" }, { a: { restart }, b: {} })
-    const [, effects] = onExit(before, "a", reason === "crash" ? crash : normal, 10, middle)
-    t.deepEqual(effects, again ? [{ kind: "stop", ids: ["b"] }, started(["a", "b"])] : [{ kind: "forget", ids: ["a"] }])
-  })
-}
-
-test("a temporary sibling that is stopped with the others does not come back", (t) => {
-  const before = supervisor({ strategy: "one_for_all" }, { a: {}, b: { restart: "temporary" }, c: {} })
-  t.deepEqual(onExit(before, "a", crash, 10, middle)[1], [
-    { kind: "stop", ids: ["c", "b"] },
-    { kind: "forget", ids: ["b"] },
-    started(["a", "c"]),
-  ])
-})
 
 test("the exit of an unknown child changes nothing", (t) => {
   const before = supervisor({}, abc)

@@ -249,7 +249,7 @@ test("broadcast, unicast and multicast frames are delivered, but not to the send
 
 interface Plan {
   readonly id: string
-  readonly strategy: "one_for_one" | "one_for_all" | "rest_for_one"
+  readonly strategy: "one_for_one" | "rest_for_one"
   readonly failStarts: number
   readonly slowMs: number
   readonly children: readonly Plan[]
@@ -258,7 +258,7 @@ const plans = fc.letrec<{ plan: Plan; children: readonly Plan[] }>((tie) => ({
   children: fc.uniqueArray(tie("plan"), { maxLength: 3, selector: (plan) => plan.id }),
   plan: fc.record({
     id: fc.constantFrom("a", "b", "c", "d"),
-    strategy: fc.constantFrom("one_for_one", "one_for_all", "rest_for_one"),
+    strategy: fc.constantFrom("one_for_one", "rest_for_one"),
     failStarts: fc.nat(2),
     slowMs: fc.constantFrom(0, 0, 30),
     children: fc.oneof({ depthSize: "small", withCrossShrink: true }, fc.constant([]), tie("children")),
@@ -316,7 +316,7 @@ function running(node: ActorTreeNode): string[] {
   return [...(node.status === "running" ? [node.path] : []), ...node.children.flatMap(running)]
 }
 
-test("after any crashes, each permanent child runs exactly once, and stop leaves no actor", async (t) => {
+test("after any crashes, each child runs exactly once, and stop leaves no actor", async (t) => {
   await fc.assert(
     fc.asyncProperty(
       plans,

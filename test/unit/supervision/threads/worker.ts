@@ -12,7 +12,7 @@ export type WorkerMessage =
   | { readonly kind: "add"; readonly by: number }
   | { readonly kind: "get"; readonly replyTo: ActorRef<number> }
   | { readonly kind: "never"; readonly replyTo: ActorRef<number> }
-  | { readonly kind: "throw" | "exit" | "hang" | "late-throw" | "late-reject" | "stop" | "child-throw" }
+  | { readonly kind: "throw" | "exit" | "hang" | "late-throw" | "late-reject" | "child-throw" }
   | { readonly kind: "block" | "compute"; readonly ms: number }
   | { readonly kind: "relay"; readonly to: ActorRef<string>; readonly text: string }
   | { readonly kind: "ask"; readonly to: ActorRef<WorkerMessage>; readonly replyTo: ActorRef<string> }
@@ -74,9 +74,6 @@ const root: Actor<WorkerConfig, { sum: number; slow: boolean }, WorkerMessage> =
         return state
       case "late-reject":
         void Promise.reject(new Error("rejected later"))
-        return state
-      case "stop":
-        context.stop()
         return state
       case "relay":
         context.send(message.to, message.text)
