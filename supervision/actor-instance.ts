@@ -1,4 +1,4 @@
-import { Actor as NactActor } from "nact/lib/actor.js"
+import type { Envelope } from "nact/lib/actor.js"
 import type { CancelFunction } from "../common/host-network.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { Actor, Exit, MailboxLimits } from "./actor.ts"
@@ -7,9 +7,8 @@ import { describeThrown } from "./describe.ts"
 import type { ChildSupervisor } from "./child-supervisor.ts"
 import type { ActorTreeNode } from "./introspection.ts"
 import type { ActorRuntime } from "./actor-runtime.ts"
-import { type SystemMessage, Mailbox, canceledMessage } from "./mailbox.ts"
 import type { ActorRef } from "./reference.ts"
-import type { Runnable } from "./run-queue.ts"
+import { ScheduledActor, type Sender, type SystemMessage } from "./scheduled-actor.ts"
 import { snapshotActor } from "./tree-node.ts"
 
 type AnyActor = Actor<unknown, unknown, unknown>
@@ -31,20 +30,16 @@ export interface ResolvedChildSpec {
 
 type Watcher = (exit: Exit) => void
 
-/** The number of messages after which an actor yields, so that one full mailbox does not starve other actors. */
-const maxMessagesPerRun = 32
-
 /**
  * One run of an actor, from start to exit. Its phases are waiting → starting → running → stopping → dead. When it stops or
  * crashes, it waits for the current message handler, stops its children, and then calls the actor's `stop` function.
  */
-export class ActorInstance extends NactActor implements Runnable {
+export class ActorInstance extends ScheduledActor {
   readonly kernel: ActorRuntime
   readonly spec: ResolvedChildSpec
   readonly parentCell: ActorInstance | undefined
   readonly location: string
   readonly uid: number
-  readonly mailbox: Mailbox
   phase: "waiting" | "starting" | "running" | "stopping" | "dead" = "waiting"
   handled = 0
   /** An earlier actor with the same path that was removed but is still stopping. This actor starts once that actor has exited. */
@@ -56,8 +51,6 @@ export class ActorInstance extends NactActor implements Runnable {
   #hasStarted = false
   /** True while the actor's asynchronous `start` or `receive` function has not finished. */
   #isInFlight = false
-  #isQueued = false
-  #isDetached = false
   #cancelTimeout: CancelFunction | undefined
   #watchers: Set<Watcher> | undefined
   #crashWatchers: Set<Watcher> | undefined
@@ -69,13 +62,12 @@ export class ActorInstance extends NactActor implements Runnable {
     location: string,
     uid = kernel.nextUid(),
   ) {
-    super(parent ?? kernel.tree, toNactName(spec.id), kernel.tree, undefined, {})
+    super(kernel.nact, String(uid), kernel.queue, spec.mailbox)
     this.kernel = kernel
     this.parentCell = parent
     this.spec = spec
     this.location = location
     this.uid = uid
-    this.mailbox = new Mailbox(spec.mailbox)
     this.context = new CellContext(this)
   }
 
@@ -85,17 +77,9 @@ export class ActorInstance extends NactActor implements Runnable {
   }
 
   /** Enqueues a message. It becomes a dead letter if the actor has stopped or the mailbox is full. */
-  accept(message: unknown, isUrgent: boolean): void {
-    if (this.isEnding) return this.kernel.deadLetter(this.ref(), message, "stopped")
-    const overflow = this.mailbox.push(message, isUrgent)
-    if (overflow !== undefined) this.kernel.deadLetter(this.ref(), overflow.dropped, "mailbox-full")
-    this.#schedule()
-  }
-
-  post(letter: SystemMessage): void {
-    if (this.isEnding) return
-    this.mailbox.post(letter)
-    this.#schedule()
+  accept(message: unknown): void {
+    if (this.isEnding) this.kernel.countDeadLetter("stopped")
+    else if (!this.offer(message)) this.kernel.countDeadLetter("mailbox-full")
   }
 
   ref(): ActorRef<unknown> {
@@ -118,16 +102,6 @@ export class ActorInstance extends NactActor implements Runnable {
     }
   }
 
-  run(): void {
-    this.#isQueued = false
-    for (let left = maxMessagesPerRun; left > 0; left--) {
-      if (this.phase !== "running" || this.#isInFlight || this.mailbox.length === 0) return
-      this.#handleNext()
-      if (!this.kernel.queue.mayContinue()) break
-    }
-    this.#schedule()
-  }
-
   /** Begins to stop the actor, unless it is already stopping. */
   end(reason: "normal" | "crash", error?: string, stack?: string): void {
     if (this.isEnding) return
@@ -138,7 +112,7 @@ export class ActorInstance extends NactActor implements Runnable {
     this.context.cancelTimersAndWatches()
     // A durable value that makes `start` fail must not do so again.
     this.kernel.topics.retract(this.location, reason === "crash" && before !== "starting")
-    this.mailbox.drain((message) => this.kernel.deadLetter(this.ref(), message, "stopped"))
+    for (const _ of this.takeUnread()) this.kernel.countDeadLetter("stopped")
     if (reason === "crash") {
       this.kernel.log.error("actor crashed", { actor: this.location, kind: this.spec.actor.kind, error, stack })
       this.kernel.crashed?.(this.location, error ?? reason)
@@ -172,14 +146,6 @@ export class ActorInstance extends NactActor implements Runnable {
     }
   }
 
-  /** Removes the actor from its parent in nact's actor tree, so that a new actor can use the same name. */
-  detach(): void {
-    if (this.#isDetached) return
-    this.#isDetached = true
-    if (this.parentCell === undefined) this.kernel.tree.childStopped(this)
-    else this.parentCell.childStopped(this)
-  }
-
   kill(reason: string): void {
     this.end("crash", reason)
   }
@@ -201,25 +167,13 @@ export class ActorInstance extends NactActor implements Runnable {
     this.end("crash", describeThrown(error), error instanceof Error ? error.stack : undefined)
   }
 
-  // nact calls these two. They are overridden so that this class controls the actor's lifecycle.
-  override initializeState(): void {}
-  override stop(): void {
-    this.end("normal")
-  }
-
-  #schedule(): void {
-    if (this.#isQueued || this.phase !== "running" || this.#isInFlight || this.mailbox.length === 0) return
-    this.#isQueued = true
-    this.kernel.queue.push(this)
-  }
-
-  #handleNext(): void {
+  protected override receive(envelope: Envelope<Sender>): void {
     try {
-      const message = this.mailbox.take()
-      if (message === canceledMessage) return
+      const opened = envelope.sender === "runtime" ? (envelope.message as SystemMessage).open() : envelope
+      if (opened === undefined) return this.processNext()
       this.handled++
       this.kernel.messages++
-      const next = this.spec.actor.receive(this.#state, message, this.context)
+      const next = this.spec.actor.receive(this.#state, opened.message, this.context)
       if (isPromise(next)) {
         this.#isInFlight = true
         next.then(
@@ -229,6 +183,7 @@ export class ActorInstance extends NactActor implements Runnable {
         return
       }
       this.#state = next
+      this.processNext()
     } catch (error) {
       this.crash(error)
     }
@@ -243,7 +198,7 @@ export class ActorInstance extends NactActor implements Runnable {
     this.phase = "running"
     this.spec.ready?.()
     this.parentCell?.family?.onChildStarted(this)
-    this.#schedule()
+    this.processNext()
   }
 
   /**
@@ -261,7 +216,7 @@ export class ActorInstance extends NactActor implements Runnable {
     this.#isInFlight = false
     this.#state = state
     if (this.phase === "stopping") this.#unwind()
-    else this.#schedule()
+    else this.processNext()
   }
 
   #onFailed(error: unknown): void {
@@ -318,7 +273,6 @@ export class ActorInstance extends NactActor implements Runnable {
     this.#cancelTimeout?.()
     this.#state = undefined
     this.context.abandonAsks()
-    this.detach()
     this.kernel.unregister(this)
     if (this.exit !== undefined) for (const watcher of this.#watchers ?? []) watcher(this.exit)
     this.#watchers = undefined
@@ -329,9 +283,4 @@ export class ActorInstance extends NactActor implements Runnable {
 
 export function isPromise(value: unknown): value is PromiseLike<unknown> {
   return typeof value === "object" && value !== null && "then" in value && typeof value.then === "function"
-}
-
-/** Escapes an ID, such as `default/web`, to a name that the actor library nact accepts. Distinct IDs stay distinct. */
-function toNactName(id: string): string {
-  return id.replace(/[^a-z0-9\-$_.+*'(),]/gi, (char) => `!${char.codePointAt(0)?.toString(16)}!`)
 }

@@ -1,4 +1,3 @@
-import type { System as NactSystem } from "nact/lib/actor.js"
 import { find as findNact } from "nact/lib/system-map.js"
 import { start as startNact } from "nact/lib/system.js"
 import type { Log } from "../common/log.ts"
@@ -15,16 +14,9 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 import { err, ok } from "../common/result.ts"
 import { Topics } from "./topics.ts"
 
-/** A message that could not be delivered. */
-export interface DeadLetter {
-  readonly to: ActorRef<never>
-  readonly message: unknown
-  readonly reason: DeadLetterReason
-}
-
 /** The channel to another thread. */
 export interface ThreadLink {
-  send(to: ActorRef<never>, message: unknown, isUrgent: boolean): void
+  send(to: ActorRef<never>, message: unknown): void
   watch(target: ActorRef<never>, onExit: (exit: Exit) => void, isEarly: boolean): CancelFunction
   kill(path: string, reason: string): Promise<boolean>
 }
@@ -33,7 +25,6 @@ export interface ActorRuntimeOptions {
   readonly thread: string
   readonly environment: Environment
   readonly log: Log
-  readonly deadLetter?: ((letter: DeadLetter) => void) | undefined
   readonly crashed?: ((path: string, error: string) => void) | undefined
   /** The first unique actor ID (`uid`) that this thread assigns. Each thread uses a different range of IDs. */
   readonly uidBase: number
@@ -41,7 +32,6 @@ export interface ActorRuntimeOptions {
 
 const defaultShutdownMs = 5_000
 const replySuffix = "#ask"
-let systems = 0
 
 /** The actor runtime of one thread. It registers actors, routes messages and counts dead letters. */
 export class ActorRuntime {
@@ -50,7 +40,8 @@ export class ActorRuntime {
   readonly log: Log
   readonly queue: RunQueue
   readonly topics = new Topics()
-  readonly tree: NactSystem
+  /** To nact, all actors of the thread are children of this system, named by `uid`. `ChildSupervisor` has the tree. */
+  readonly nact = findNact(startNact().name)
   /** The root supervisor, which is the parent of all top-level actors. If it crashes, the actor system stops. */
   readonly guardian: ActorInstance
   readonly deadLetters = new Map<DeadLetterReason, number>()
@@ -64,7 +55,6 @@ export class ActorRuntime {
   readonly threadCounters = new Map<number, ThreadCounters>()
   #retired: ThreadCounters = zeroCounters
   readonly crashed: ActorRuntimeOptions["crashed"]
-  readonly #sink: ((letter: DeadLetter) => void) | undefined
   readonly #cells = new Map<string, ActorInstance>()
   readonly #asks = new Map<number, (reply: unknown) => void>()
   #uid: number
@@ -74,19 +64,9 @@ export class ActorRuntime {
     this.thread = options.thread
     this.environment = options.environment
     this.log = options.log
-    this.#sink = options.deadLetter
     this.crashed = options.crashed
     this.#uid = options.uidBase
     this.queue = new RunQueue(options.environment)
-    // The nact library silently replaces an actor system that has the same name, so append a unique number.
-    const name = `${options.thread.replace(/[^a-z0-9-]/gi, "-")}-${++systems}`
-    startNact({ name })
-    const tree = findNact(name)
-    if (tree === undefined)
-      throw new Error(
-        `internal error: thread ${options.thread} cannot start because its messaging library (nact) failed to initialize`,
-      )
-    this.tree = tree
     const guardian: ResolvedChildSpec = {
       id: "root",
       actor: { kind: "system", start: () => undefined, receive: (state) => state },
@@ -130,20 +110,20 @@ export class ActorRuntime {
   }
 
   unregister(cell: ActorInstance): void {
+    this.nact.childStopped(cell)
     if (this.#cells.get(cell.location) === cell) this.#cells.delete(cell.location)
     if (cell !== this.guardian) this.#actors--
   }
 
-  deliver(to: ActorRef<never>, message: unknown, isUrgent: boolean): void {
+  deliver(to: ActorRef<never>, message: unknown): void {
     const cell = this.#cells.get(to.path)
-    if (cell === undefined) return this.#deliverReplyOrForward(to, message, isUrgent)
-    if (to.uid !== 0 && to.uid !== cell.uid) return this.deadLetter(to, message, "stale")
-    cell.accept(message, isUrgent)
+    if (cell === undefined) return this.#deliverReplyOrForward(to, message)
+    if (to.uid !== 0 && to.uid !== cell.uid) return this.countDeadLetter("stale")
+    cell.accept(message)
   }
 
-  deadLetter(to: ActorRef<never>, message: unknown, reason: DeadLetterReason): void {
+  countDeadLetter(reason: DeadLetterReason): void {
     this.deadLetters.set(reason, (this.deadLetters.get(reason) ?? 0) + 1)
-    this.#sink?.({ to, message, reason })
   }
 
   /**
@@ -195,7 +175,7 @@ export class ActorRuntime {
       const cancelWatch = this.watch(to, fail, true)
       if (!this.#asks.has(uid)) return
       cleanups = [cancelWatch, this.environment.timers.after(timeoutMs, () => settle(err({ kind: "timeout" })))]
-      this.deliver(to, message, false)
+      this.deliver(to, message)
     })
   }
 
@@ -228,7 +208,7 @@ export class ActorRuntime {
     const { exit } = this.guardian
     if (this.guardian.phase === "dead" && exit !== undefined) return onEnded(exit)
     this.guardian.watch((exit) => {
-      this.tree.stop()
+      this.nact.stop()
       onEnded(exit)
     })
   }
@@ -237,15 +217,15 @@ export class ActorRuntime {
     return (parent.family ??= new ChildSupervisor(parent))
   }
 
-  #deliverReplyOrForward(to: ActorRef<never>, message: unknown, isUrgent: boolean): void {
+  #deliverReplyOrForward(to: ActorRef<never>, message: unknown): void {
     const isReply = to.path.endsWith(replySuffix)
     if (isReply) {
       const reply = this.#asks.get(to.uid)
       if (reply !== undefined) return reply(message)
     }
     const link = this.#findLink(isReply ? to.path.slice(0, -replySuffix.length) : to.path)
-    if (link !== undefined) link.send(to, message, isUrgent)
-    else this.deadLetter(to, message, isReply ? "late-reply" : "no-such-actor")
+    if (link !== undefined) link.send(to, message)
+    else this.countDeadLetter(isReply ? "late-reply" : "no-such-actor")
   }
 
   /** Returns the channel to the child or parent thread that is the next hop to the actor at `path`, or undefined if none is. */

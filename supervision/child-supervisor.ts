@@ -88,7 +88,6 @@ export class ChildSupervisor {
     if (cell === undefined) return
     this.#leaving.add(cell)
     this.#leavingById.set(id, cell)
-    cell.detach()
     cell.end("normal")
   }
 

@@ -1,4 +1,4 @@
-/** A FIFO queue in a growing ring buffer. An empty queue uses almost no memory, because most mailboxes are empty. */
+/** A FIFO queue in a growing ring buffer. An empty queue uses almost no memory. */
 export class Fifo<T> {
   #ring: (T | undefined)[] = []
   #head = 0

@@ -1,48 +1,40 @@
 // Type declarations for internal modules of the actor library nact, which ships none. They match the pinned version 7.6.2.
 
 declare module "nact/lib/actor.js" {
-  interface Parent {
-    readonly children: Map<string, Actor>
-    readonly system: System
-    childSpawned(child: Actor): void
-    childStopped(child: Actor): void
-  }
-  /** What nact's `dispatch` and `query` call on the actor that a reference resolves to. */
-  interface Target {
-    dispatch(message: unknown): void
-    query(createRequest: (replyTo: unknown) => unknown, timeoutMs: number): Promise<unknown>
-  }
-  interface System extends Parent {
-    readonly name: string
-    readonly stopped: boolean
-    find(reference: object): Target | undefined
+  interface System {
+    /** Forgets an actor. */
+    childStopped(child: object): void
     stop(): void
   }
-  export class Actor implements Parent {
-    constructor(parent: Parent, name: string, system: System, behavior: unknown, properties: object)
-    readonly system: System
-    readonly children: Map<string, Actor>
-    readonly reference: object
-    stopped: boolean
-    childSpawned(child: Actor): void
-    childStopped(child: Actor): void
-    initializeState(): void
-    stop(): void
+  interface Envelope<Sender> {
+    readonly message: unknown
+    readonly sender: Sender
   }
-}
-
-declare module "nact/lib/functions.js" {
-  export function dispatch(reference: object, message: unknown): void
-  /** @throws {Error} if `timeoutMs` is 0. */
-  export function query(reference: object, createRequest: unknown, timeoutMs: number): Promise<unknown>
-  export function stop(reference: object): void
+  export class Actor<Sender> {
+    constructor(parent: System, name: string, system: System)
+    protected busy: boolean
+    protected stopped: boolean
+    protected readonly mailbox: {
+      readonly length: number
+      shift(): Envelope<Sender> | undefined
+      peekAt(index: number): Envelope<Sender> | undefined
+      removeOne(index: number): void
+    }
+    /** Calls `handleMessage`, or queues the message if the actor is `busy`. Throws if it is `stopped`. */
+    protected dispatch(message: unknown, sender: Sender): void
+    /** Calls `handleMessage` with the oldest message, or clears `busy` if there is none. Does nothing once `stopped`. */
+    protected processNext(): void
+    protected handleMessage(message: unknown, sender: Sender): void
+  }
 }
 
 declare module "nact/lib/system.js" {
-  export function start(options: { readonly name: string }): object
+  /** Starts a system under a random name. */
+  export function start(): { readonly name: string }
 }
 
 declare module "nact/lib/system-map.js" {
   import type { System } from "nact/lib/actor.js"
-  export function find(name: string): System | undefined
+  /** Returns the system of that name, which must be running. */
+  export function find(name: string): System
 }

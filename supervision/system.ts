@@ -2,25 +2,20 @@ import type { Log } from "../common/log.ts"
 import type { ChildSpec, Exit, AskResult } from "./actor.ts"
 import type { SystemCounters, ActorTreeNode } from "./introspection.ts"
 import type { DeadLetterReason } from "./counters.ts"
-import { type DeadLetter, ActorRuntime } from "./actor-runtime.ts"
-import { NactAdapter } from "./nact-adapter.ts"
+import { ActorRuntime } from "./actor-runtime.ts"
 import type { ActorRef } from "./reference.ts"
 import type { Environment } from "./environment.ts"
-
-export type { DeadLetter } from "./actor-runtime.ts"
 
 export interface SystemOptions {
   /** A descriptive name of the actor system. It is not part of actor paths. */
   readonly name: string
   readonly environment: Environment
   readonly log: Log
-  /** Called for each undeliverable message. Must not throw. */
-  readonly deadLetter?: (letter: DeadLetter) => void
   /** Called when an actor of this thread or a child thread crashes. Must not throw. */
   readonly crashed?: (path: string, error: string) => void
 }
 
-/** A running actor system, as seen by code outside of actors. `send`, `ask` and `stop` go through nact. */
+/** A running actor system, as seen by code outside of actors. */
 export interface ActorSystem {
   /**
    * Starts a top-level actor at `/<id>`.
@@ -43,20 +38,21 @@ export interface ActorSystem {
 
 /** Starts an empty actor system in the current thread. */
 export function startActorSystem(options: SystemOptions): ActorSystem {
-  const { environment, log, deadLetter, crashed } = options
-  const kernel = new ActorRuntime({ thread: "main", environment, log, deadLetter, crashed, uidBase: 0 })
-  const nact = new NactAdapter(kernel)
+  const { environment, log, crashed } = options
+  const kernel = new ActorRuntime({ thread: "main", environment, log, crashed, uidBase: 0 })
+  // Code outside of actors acts as the root supervisor, so its pending requests fail when the system ends.
+  const { context } = kernel.guardian
   const exited = new Promise<Exit>((resolve) => kernel.onEnd(resolve))
   return {
     spawn: (child) => kernel.spawn(kernel.guardian, child),
-    send: (to, message) => nact.dispatch(to, message),
-    ask: (to, createRequest, timeoutMs) => nact.query(to, createRequest, timeoutMs),
+    send: (to, message) => context.send(to, message),
+    ask: (to, createRequest, timeoutMs) => context.ask(to, createRequest, timeoutMs),
     snapshot: () => kernel.guardian.snapshotTree(0, undefined),
     kill: (path, reason = "killed") => kernel.kill(path, reason),
     counters: () => kernel.sumCounters().counters,
     deadLetters: () => kernel.sumCounters().deadLetters,
     async stop() {
-      nact.stop()
+      kernel.guardian.end("normal")
       await exited
     },
     exited,

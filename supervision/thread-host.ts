@@ -82,10 +82,10 @@ class ThreadCell extends ActorInstance {
     return { thread: this.spec.id, path: this.location, uid: this.uid }
   }
 
-  override accept(message: unknown, isUrgent: boolean): void {
+  override accept(message: unknown): void {
     const { link } = this.#host
-    if (link === undefined || this.isEnding) super.accept(message, isUrgent)
-    else link.send(this.ref(), message, isUrgent)
+    if (link === undefined || this.isEnding) super.accept(message)
+    else link.send(this.ref(), message)
   }
 
   override kill(reason: string): void {
@@ -185,7 +185,7 @@ class ThreadHost {
     })
     this.link = link
     this.#kernel.threads.set(cell.location, link)
-    cell.mailbox.drain((message) => link.send(cell.ref(), message, false))
+    for (const message of cell.takeUnread()) link.send(cell.ref(), message)
     worker.on("message", (batch: readonly ThreadEnvelope[]) => {
       this.#silentMs = this.#starvedMs = 0
       this.#cpuMs = undefined

@@ -1,7 +1,7 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { ActorInstance, ResolvedChildSpec } from "./actor-instance.ts"
 import type { ActorTreeNode } from "./introspection.ts"
-import { defaultMailboxLimits } from "./mailbox.ts"
+import { defaultMailboxLimits } from "./scheduled-actor.ts"
 
 /** Returns a snapshot of an actor and its descendants. */
 export async function snapshotActor(
@@ -15,14 +15,13 @@ export async function snapshotActor(
     if (child.cell !== undefined) children.push(child.cell.snapshotTree(restarts, lastError))
     else children.push(Promise.resolve(snapshotRestartingChild(actor, spec, restarts, lastError)))
   }
-  const { mailbox } = actor
   return omitUndefined({
     path: actor.location === "" ? "/" : actor.location,
     kind: actor.spec.actor.kind,
     thread: actor.kernel.thread,
     uid: actor.uid,
     status: statusByPhase[actor.phase],
-    mailbox: { length: mailbox.length, capacity: mailbox.capacity, refused: mailbox.refused },
+    mailbox: actor.snapshotMailbox(),
     handled: actor.handled,
     restarts,
     lastError,

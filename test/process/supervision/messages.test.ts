@@ -40,46 +40,46 @@ function listening(mailbox?: MailboxLimits) {
   return { ...environment, received, ref, stop }
 }
 
-test("messages arrive in order, urgent ones first, and one at a time", async (t) => {
+test("messages arrive in order and one at a time", async (t) => {
   const { sim, system, ref, received, stop } = listening()
   await sim.runFor(1)
   system.send(ref, async (context) => {
     for (const message of ["a", "b"]) context.send(context.self, message)
-    for (const message of ["c", "d"]) context.sendUrgent(context.self, message)
     await new Promise<void>((resolve) => void context.environment.timers.after(10, resolve))
     received.push("done")
   })
   await sim.runFor(100)
-  t.deepEqual(received, ["done", "c", "d", "a", "b"])
+  t.deepEqual(received, ["done", "a", "b"])
   await stop()
 })
 
-for (const [overflow, kept, dropped] of [
-  ["drop-newest", ["1", "2", "3"], ["4", "5"]],
-  ["drop-oldest", ["3", "4", "5"], ["1", "2"]],
+for (const [overflow, kept] of [
+  ["drop-newest", ["1", "2", "3"]],
+  ["drop-oldest", ["3", "4", "5"]],
 ] as const) {
   test(`a full mailbox with ${overflow} counts each dropped message as a dead letter`, async (t) => {
     const environment = listening({ capacity: 3, overflow })
-    const { sim, system, ref, received, dead, stop } = environment
+    const { sim, system, ref, received, stop } = environment
     await sim.runFor(1)
     system.send(ref, (context) => {
       for (const message of ["1", "2", "3", "4", "5"]) context.send(context.self, message)
-      context.sendUrgent(context.self, "urgent has a lane of its own")
     })
     await sim.runFor(1)
-    t.deepEqual(received, ["urgent has a lane of its own", ...kept])
-    t.deepEqual(
-      dead.map(({ message, reason }) => [message, reason]),
-      dropped.map((message) => [message, "mailbox-full"]),
-    )
+    t.deepEqual(received, kept)
     t.deepEqual((await nodeAt(environment, "/listener"))?.mailbox, { length: 0, capacity: 3, refused: 2 })
     t.deepEqual(system.deadLetters(), { "mailbox-full": 2 })
     t.is(system.counters().deadLetters, 2)
+
+    // An idle actor has the same limit as a busy one.
+    for (const message of ["1", "2", "3", "4", "5"]) system.send(ref, message)
+    t.deepEqual((await nodeAt(environment, "/listener"))?.mailbox, { length: 3, capacity: 3, refused: 4 })
+    await sim.runFor(1)
+    t.deepEqual(received, [...kept, ...kept])
     await stop()
   })
 }
 
-test("a timer is not lost to a full mailbox", async (t) => {
+test("a timer keeps its place in a full mailbox", async (t) => {
   const { sim, system, ref, received, stop } = listening({ capacity: 1, overflow: "drop-oldest" })
   await sim.runFor(1)
   system.send(ref, async (context) => {
@@ -88,7 +88,7 @@ test("a timer is not lost to a full mailbox", async (t) => {
     for (const message of ["1", "2", "3"]) context.send(context.self, message)
   })
   await sim.runFor(100)
-  t.deepEqual(received.sort(), ["3", "timer"])
+  t.deepEqual(received, ["timer", "3"])
   await stop()
 })
 
@@ -111,7 +111,7 @@ test("falsy messages are delivered", async (t) => {
 })
 
 test("messages to unknown, stopped and stale actors are dead letters; uid 0 survives a restart", async (t) => {
-  const { sim, system, ref, received, dead, stop } = listening()
+  const { sim, system, ref, received, stop } = listening()
   await sim.runFor(1)
   let before: ActorRef<TestMessage> = ref
   system.send(ref, (context) => {
@@ -126,14 +126,7 @@ test("messages to unknown, stopped and stale actors are dead letters; uid 0 surv
   system.send(createActorRef<TestMessage>("/missing"), "for a missing actor")
   await sim.runFor(1)
   t.deepEqual(received, ["for the current incarnation"])
-  t.deepEqual(
-    dead.map(({ message, reason }) => [message, reason]),
-    [
-      ["queued behind the crash", "stopped"],
-      ["for the dead", "stale"],
-      ["for a missing actor", "no-such-actor"],
-    ],
-  )
+  t.deepEqual(system.deadLetters(), { stopped: 1, stale: 1, "no-such-actor": 1 })
   await stop()
 })
 
@@ -260,7 +253,7 @@ function answering(how: (request: Request, context: ActorContext<Request>) => vo
 const request = (replyTo: ActorRef<string>): Request => ({ replyTo })
 
 test("ask returns a reply or times out, and a late reply is a dead letter", async (t) => {
-  const { sim, system, dead } = simulated()
+  const { sim, system } = simulated()
   let delayMs = 10
   const ref = system.spawn(
     answering(async ({ replyTo }, context) => {
@@ -273,7 +266,7 @@ test("ask returns a reply or times out, and a late reply is a dead letter", asyn
   const late = await sim.settle(system.ask(ref, request, 50), { withinMs })
   t.deepEqual(late, { ok: false, error: { kind: "timeout" } })
   await sim.runFor(100)
-  t.is(dead.at(-1)?.reason, "late-reply")
+  t.deepEqual(system.deadLetters(), { "late-reply": 1 })
   await sim.settle(system.stop(), { withinMs })
 })
 

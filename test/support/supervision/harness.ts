@@ -4,7 +4,7 @@ import type { Actor, ActorContext, SupervisionPolicy } from "../../../supervisio
 import type { ActorTreeNode } from "../../../supervision/introspection.ts"
 import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import { type Simulator, simulate } from "../../../supervision/simulator/environment.ts"
-import { type DeadLetter, startActorSystem, type ActorSystem } from "../../../supervision/system.ts"
+import { startActorSystem, type ActorSystem } from "../../../supervision/system.ts"
 
 interface Line {
   readonly level: string
@@ -25,19 +25,16 @@ export function recordingLog(): Log & { readonly lines: Line[] } {
 export interface Running {
   readonly system: ActorSystem
   readonly log: ReturnType<typeof recordingLog>
-  readonly dead: DeadLetter[]
 }
 
 export function start(): Running {
   const log = recordingLog()
-  const dead: DeadLetter[] = []
   const system = startActorSystem({
     name: "test",
     environment: createRealEnvironment(),
     log,
-    deadLetter: (letter) => void dead.push(letter),
   })
-  return { system, log, dead }
+  return { system, log }
 }
 
 /** Resolves after all ready callbacks have run. */
@@ -73,10 +70,9 @@ export interface Simulated extends Running {
 export function simulated(seed = 1): Simulated {
   const sim = simulate(seed)
   const log = recordingLog()
-  const dead: DeadLetter[] = []
   const environment = sim.environment("host")
-  const system = startActorSystem({ name: "test", environment, log, deadLetter: (letter) => void dead.push(letter) })
-  return { sim, system, log, dead }
+  const system = startActorSystem({ name: "test", environment, log })
+  return { sim, system, log }
 }
 
 /** Returns the tree node at a path. */

@@ -240,7 +240,7 @@ test("an actor runs one handler at a time, even across restarts", async (t) => {
 })
 
 test("stopping a parent stops its grandchildren first; their queued messages are dead letters", async (t) => {
-  const { sim, system, dead } = simulated()
+  const { sim, system } = simulated()
   const { events, member } = recorder()
   const child = member("child", {
     start: (context) => void context.spawn({ id: "grandchild", actor: member("grandchild"), config: undefined }),
@@ -261,7 +261,7 @@ test("stopping a parent stops its grandchildren first; their queued messages are
     events.filter((event) => event !== "handled"),
     ["grandchild stops", "child stops"],
   )
-  t.is(dead.length + events.filter((event) => event === "handled").length, 3)
+  t.is(system.counters().deadLetters + events.filter((event) => event === "handled").length, 3)
   t.is(system.counters().actors, 1)
   await sim.settle(system.stop(), { withinMs })
 })

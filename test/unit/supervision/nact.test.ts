@@ -1,10 +1,8 @@
 import test from "ava"
+import { Actor as NactActor } from "nact/lib/actor.js"
 import type { Actor } from "../../../supervision/actor.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
-import { createActorRef } from "../../../supervision/system.ts"
-import { scripted, start } from "../../support/supervision/harness.ts"
-import { until } from "../../support/until.ts"
-import type { WorkerMessage } from "./threads/worker.ts"
+import { simulated, start } from "../../support/supervision/harness.ts"
 
 type CounterMessage =
   | { readonly kind: "add"; readonly by: number }
@@ -22,7 +20,7 @@ const counter: Actor<undefined, number, CounterMessage> = {
 
 const get = (replyTo: ActorRef<number>): CounterMessage => ({ kind: "get", replyTo })
 
-test("nact reaches the actors of each system, and no longer after its stop", async (t) => {
+test("two systems with the same paths are independent", async (t) => {
   const [one, other] = [start().system, start().system]
   const ref = one.spawn({ id: "counter", actor: counter, config: undefined })
   other.spawn({ id: "counter", actor: counter, config: undefined })
@@ -37,22 +35,18 @@ test("nact reaches the actors of each system, and no longer after its stop", asy
   await other.stop()
 })
 
-test("nact reaches an actor in another thread, also after its restart", async (t) => {
-  const { system } = start()
-  const url = new URL("./threads/worker.ts", import.meta.url).href
-  const parent = scripted({
-    start: (context) => void context.spawnThread({ id: "worker", entry: { kind: "module", url, config: {} } }),
+for (const method of ["dispatch", "processNext"] as const) {
+  test.serial(`without nact's ${method}, a second message does not arrive`, async (t) => {
+    const { sim, system } = simulated()
+    const ref = system.spawn({ id: "counter", actor: counter, config: undefined })
+    const increment = () => {
+      system.send(ref, { kind: "add", by: 1 })
+      return sim.settle(system.ask(ref, get, 100), { withinMs: 1_000 })
+    }
+    t.deepEqual(await increment(), { ok: true, value: 1 })
+    const original = NactActor.prototype[method]
+    t.teardown(() => void Object.assign(NactActor.prototype, { [method]: original }))
+    Object.assign(NactActor.prototype, { [method]: () => {} })
+    t.deepEqual(await increment(), { ok: false, error: { kind: "timeout" } })
   })
-  system.spawn({ id: "parent", actor: parent, config: undefined })
-  const child = createActorRef<WorkerMessage>("/parent/worker/child")
-  const read = async () => {
-    const reply = await system.ask<WorkerMessage, number>(child, (replyTo) => ({ kind: "get", replyTo }), 10_000)
-    return reply.ok ? reply.value : undefined
-  }
-  await until(async () => (await read()) === 100)
-  system.send(child, { kind: "add", by: 1 })
-  t.is(await read(), 101)
-  await system.kill(child.path)
-  await until(async () => (await read()) === 100)
-  await system.stop()
-})
+}

@@ -225,7 +225,7 @@ test.serial("killing a thread actor terminates its worker", async (t) => {
   t.is(after?.lastError, "chaos")
   t.not(after?.uid, before?.uid)
   running.system.send({ ...worker, uid: before?.uid ?? 0 }, { kind: "add", by: 1 })
-  t.is(running.dead.at(-1)?.reason, "stale")
+  t.is(running.system.deadLetters().stale, 1)
   await running.system.stop()
 })
 
@@ -235,7 +235,7 @@ test.serial("a busy thread rejects excess messages, and the flow resumes afterwa
   const { system } = running
   system.send(worker, { kind: "block", ms: 300 })
   for (let n = 0; n < 20_000; n++) system.send(worker, { kind: "add", by: 1 })
-  const refused = running.dead.filter((letter) => letter.reason === "thread-busy").length
+  const refused = system.deadLetters()["thread-busy"] ?? 0
   t.true(refused > 10_000 && refused < 20_000, `${refused} refused`)
   await until(async () => {
     const response = await system.ask(worker, get, 1_000)
@@ -252,10 +252,7 @@ test.serial("a message that cannot be cloned is one dead letter and affects no o
   system.send(worker, { kind: "add", by: 1, extra: () => {} } as WorkerMessage)
   system.send(worker, { kind: "add", by: 1 })
   t.deepEqual(await system.ask(worker, get, 10_000), { ok: true, value: 2 })
-  t.deepEqual(
-    running.dead.map(({ reason }) => reason),
-    ["not-cloneable"],
-  )
+  t.deepEqual(system.deadLetters(), { "not-cloneable": 1 })
   await system.stop()
 })
 
