@@ -25,8 +25,15 @@ export async function snapshotActor(
     handled: actor.handled,
     restarts,
     lastError,
+    publishes: listPublished(actor, actor.location),
+    subscribes: actor.context.listSubscribed(),
     children: await Promise.all(children),
   })
+}
+
+function listPublished({ kernel }: ActorInstance, path: string): readonly string[] | undefined {
+  const names = kernel.topics.listPublished(path)
+  return names.length > 0 ? names : undefined
 }
 
 const statusByPhase = {
@@ -54,6 +61,7 @@ function snapshotRestartingChild(
     handled: 0,
     restarts,
     lastError,
+    publishes: listPublished(parent, `${parent.location}/${spec.id}`),
     children: [],
   })
 }

@@ -4,9 +4,11 @@ import { addClusterScopedOptions, addDaemonOptions, outputOption, daemonSelectio
 /** Adds `troupe actors`. */
 export function addActorsCommand(program: TroupeCommand, exit: (code: number) => void): void {
   const actors = addClusterScopedOptions(addDaemonOptions(program.command("actors")))
-    .description("Show the actor tree of each daemon")
+    .description("Show the actors and topics of each daemon")
     .addOption(outputOption())
     .notes(`${daemonSelectionHelp}
+
+A topic is state that one actor publishes and others follow. Its publisher is shown while the topic has a value.
 
 Exit code: 0 every daemon responded; 1 a daemon did not.`)
     .action(async (options) => exit(await (await import("./actors.ts")).runActorsCommand(options)))

@@ -1,6 +1,7 @@
-import type { ActorTreeNode } from "../../supervision/introspection.ts"
+import { type ActorTreeNode, type TopicUse, listTopics } from "../../supervision/introspection.ts"
 import { UserError } from "../../common/user-error.ts"
 import { type ActorsResponse, fetchActorTree, killActor } from "../../admin/connect/debug-client.ts"
+import { formatTable } from "../../admin/table.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { printError, print } from "../../common/output.ts"
 import { type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
@@ -18,11 +19,12 @@ export interface ActorsOptions extends DaemonOptions {
  */
 export const runActorsCommand = (options: ActorsOptions): Promise<number> =>
   withDaemons(options, async ({ daemons, missing }) => {
-    const answers: Record<string, ActorsResponse> = {}
+    const answers: Record<string, ActorsResponse & { readonly topics: readonly TopicUse[] }> = {}
     const silent = [...missing]
     for (const { name, at } of daemons) {
       try {
-        answers[name] = await fetchActorTree(at)
+        const answer = await fetchActorTree(at)
+        answers[name] = { ...answer, topics: listTopics(answer.tree) }
       } catch (thrown) {
         if (!(thrown instanceof UserError)) throw thrown
         silent.push(thrown.message)
@@ -30,11 +32,12 @@ export const runActorsCommand = (options: ActorsOptions): Promise<number> =>
     }
     if (isStructuredOutput(options.output)) printStructured(options.output, answers)
     else
-      for (const [name, { tree, counters }] of Object.entries(answers)) {
+      for (const [name, { tree, counters, topics }] of Object.entries(answers)) {
         const { actors, messages, restarts, deadLetters } = counters
         if (name !== "") print(`${name}:`)
         print(renderActorTree(tree))
         print(`${actors} actors, ${restarts} restarts, ${messages} messages, ${deadLetters} undeliverable messages\n`)
+        if (topics.length > 0) print(`${renderTopics(topics)}\n`)
       }
     for (const error of silent) printError(`troupe: ${error}`)
     return silent.length > 0 ? exitCode.unknown : exitCode.ok
@@ -58,6 +61,12 @@ export const runKillCommand = (target: string, options: DaemonOptions): Promise<
     print(`killed ${target}`)
     return exitCode.ok
   })
+
+const renderTopics = (topics: readonly TopicUse[]): string =>
+  formatTable([
+    ["TOPIC", "PUBLISHER", "SUBSCRIBERS"],
+    ...topics.map(({ name, publisher = "-", subscribers }) => [name, publisher, subscribers.join(", ") || "-"]),
+  ])
 
 /** Formats an actor tree with its restarts, queued messages and last errors. */
 function renderActorTree(node: ActorTreeNode, parent = "", depth = 0): string {

@@ -71,6 +71,8 @@ export interface Options {
   readonly interfaces?: readonly string[]
   /** Returns further settings of the host's speaker. */
   readonly speakerOf?: (host: string) => Partial<SpeakerConfig>
+  /** Further threads of each speaker. */
+  readonly threads?: Partial<SpeakerConfig["threads"]>
   /** Returns the host's gossip key. Hosts with different keys form separate rings. */
   readonly keyOf?: (host: string) => string
   /** Returns each speaker's witness, which uses the simulation's clock. */
@@ -165,6 +167,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
           ...(options.gossip === false ? {} : { gossip }),
           layer2,
           bgp: { kind: "inline", actor: idle, config: undefined },
+          ...options.threads,
         },
         ...(options.plainHosts?.includes(host) === true
           ? {}
@@ -233,6 +236,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     },
     nodeOf,
     shutDown,
+    snapshot: (host: string) => systems.get(host)?.snapshot(),
     killActor: async (host: string, path: string) => (await systems.get(host)?.kill(path)) === true,
     api,
     hosts,

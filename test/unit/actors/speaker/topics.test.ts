@@ -1,0 +1,50 @@
+import fs from "node:fs"
+import test from "ava"
+import { bfdActor } from "../../../../actors/bfd/bfd.ts"
+import { observerActor } from "../../../../actors/probe/observer.ts"
+import { bgpActor } from "../../../../actors/session/bgp.ts"
+import { listTopics } from "../../../../supervision/introspection.ts"
+import { peerNamed } from "../../../support/configuration.ts"
+import { cluster } from "../../../support/liveness/cluster.ts"
+import { plain } from "../../../support/speaker/harness.ts"
+import { MemoryWitness } from "../../../support/witness/memory-store.ts"
+
+/** The names in a row of the table are the topic, its publisher and its subscribers. */
+function readDocumentedTopics() {
+  const text = fs.readFileSync(new URL("../../../../ARCHITECTURE.md", import.meta.url), "utf8")
+  const section = text.split(/^## /m).find((part) => part.startsWith("Topics\n")) ?? ""
+  const rows = section.match(/^\| `[^|]+\|[^|]+\|[^|]+/gm) ?? []
+  const topics = rows.map((row) => {
+    const [name = "", ...actors] = row.match(/[\w/-]+/g) ?? []
+    const [publisher, ...subscribers] = actors.map((actor) => (actor.startsWith("/") ? actor : `/speaker/${actor}`))
+    return { name, publisher, subscribers: subscribers.sort() }
+  })
+  return topics.sort((a, b) => (a.name < b.name ? -1 : 1))
+}
+
+test("ARCHITECTURE.md lists the topics of a speaker that uses every feature", async (t) => {
+  const it = cluster(1, {
+    nodeWatch: true,
+    keyOf: () => "0123456789abcdef",
+    witness: (nowMs) => new MemoryWitness(nowMs).store(),
+    threads: {
+      bgp: { kind: "inline", actor: bgpActor, config: {} },
+      bfd: { kind: "inline", actor: bfdActor, config: {} },
+      observer: { kind: "inline", actor: observerActor, config: {} },
+    },
+  })
+  const router = peerNamed("router", { myASN: 64500, peerASN: 64501, peerAddress: "10.0.0.254", bfdProfile: "bfd" })
+  it.api.configure({ ...plain, peers: [router], bfdProfiles: [{ name: "bfd", labels: {}, spec: {} }] })
+  await it.settled()
+  // Three topics get a value only after a pause, a drain and a key rotation.
+  it.sim.network.pause("charlie")
+  await it.sim.runFor(3_000)
+  it.sim.network.resume("charlie")
+  await it.sim.runFor(3_000)
+  it.drain("charlie", true)
+  it.rotateKey("charlie", "fedcba9876543210")
+  await it.sim.runFor(100)
+
+  const tree = await it.snapshot("charlie")
+  t.deepEqual(tree && listTopics(tree), readDocumentedTopics())
+})
