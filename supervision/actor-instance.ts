@@ -2,7 +2,7 @@ import type { Envelope } from "nact/lib/actor.js"
 import type { CancelFunction } from "../common/host-network.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { Actor, Exit, MailboxLimits } from "./actor.ts"
-import { CellContext } from "./context.ts"
+import { InstanceContext } from "./context.ts"
 import { describeThrown } from "./describe.ts"
 import type { ChildSupervisor } from "./child-supervisor.ts"
 import type { ActorTreeNode } from "./introspection.ts"
@@ -25,7 +25,7 @@ export interface ResolvedChildSpec {
   /** Called synchronously when `start` has succeeded. */
   readonly ready?: () => void
   /** Creates each instance, if it is not a plain `ActorInstance`. */
-  readonly create?: (kernel: ActorRuntime, parent: ActorInstance, spec: ResolvedChildSpec) => ActorInstance
+  readonly create?: (runtime: ActorRuntime, parent: ActorInstance, spec: ResolvedChildSpec) => ActorInstance
 }
 
 type Watcher = (exit: Exit) => void
@@ -35,9 +35,9 @@ type Watcher = (exit: Exit) => void
  * crashes, it waits for the current message handler, stops its children, and then calls the actor's `stop` function.
  */
 export class ActorInstance extends ScheduledActor {
-  readonly kernel: ActorRuntime
+  readonly runtime: ActorRuntime
   readonly spec: ResolvedChildSpec
-  readonly parentCell: ActorInstance | undefined
+  readonly parentInstance: ActorInstance | undefined
   readonly location: string
   readonly uid: number
   phase: "waiting" | "starting" | "running" | "stopping" | "dead" = "waiting"
@@ -45,8 +45,8 @@ export class ActorInstance extends ScheduledActor {
   /** An earlier actor with the same path that was removed but is still stopping. This actor starts once that actor has exited. */
   predecessor: ActorInstance | undefined
   exit: Exit | undefined
-  family: ChildSupervisor | undefined
-  readonly context: CellContext
+  supervisor: ChildSupervisor | undefined
+  readonly context: InstanceContext
   #state: unknown
   #hasStarted = false
   /** True while the actor's asynchronous `start` or `receive` function has not finished. */
@@ -56,19 +56,19 @@ export class ActorInstance extends ScheduledActor {
   #crashWatchers: Set<Watcher> | undefined
 
   constructor(
-    kernel: ActorRuntime,
+    runtime: ActorRuntime,
     parent: ActorInstance | undefined,
     spec: ResolvedChildSpec,
     location: string,
-    uid = kernel.nextUid(),
+    uid = runtime.nextUid(),
   ) {
-    super(kernel.nact, String(uid), kernel.queue, spec.mailbox)
-    this.kernel = kernel
-    this.parentCell = parent
+    super(runtime.nact, String(uid), runtime.queue, spec.mailbox)
+    this.runtime = runtime
+    this.parentInstance = parent
     this.spec = spec
     this.location = location
     this.uid = uid
-    this.context = new CellContext(this)
+    this.context = new InstanceContext(this)
   }
 
   /** True once the actor has begun to stop. It then accepts no more messages. */
@@ -78,12 +78,12 @@ export class ActorInstance extends ScheduledActor {
 
   /** Enqueues a message. It becomes a dead letter if the actor has stopped or the mailbox is full. */
   accept(message: unknown): void {
-    if (this.isEnding) this.kernel.countDeadLetter("stopped")
-    else if (!this.offer(message)) this.kernel.countDeadLetter("mailbox-full")
+    if (this.isEnding) this.runtime.countDeadLetter("stopped")
+    else if (!this.offer(message)) this.runtime.countDeadLetter("mailbox-full")
   }
 
   ref(): ActorRef<unknown> {
-    return { thread: this.kernel.thread, path: this.location, uid: this.uid }
+    return { thread: this.runtime.thread, path: this.location, uid: this.uid }
   }
 
   begin(): void {
@@ -111,11 +111,11 @@ export class ActorInstance extends ScheduledActor {
     this.exit = omitUndefined({ path: this.location || "/", uid: this.uid, reason, error })
     this.context.cancelTimersAndWatches()
     // A durable value that makes `start` fail must not do so again.
-    this.kernel.topics.retract(this.location, reason === "crash" && before !== "starting")
-    for (const _ of this.takeUnread()) this.kernel.countDeadLetter("stopped")
+    this.runtime.topics.retract(this.location, reason === "crash" && before !== "starting")
+    for (const _ of this.takeUnread()) this.runtime.countDeadLetter("stopped")
     if (reason === "crash") {
-      this.kernel.log.error("actor crashed", { actor: this.location, kind: this.spec.actor.kind, error, stack })
-      this.kernel.crashed?.(this.location, error ?? reason)
+      this.runtime.log.error("actor crashed", { actor: this.location, kind: this.spec.actor.kind, error, stack })
+      this.runtime.crashed?.(this.location, error ?? reason)
       const crashWatchers = this.#crashWatchers
       this.#crashWatchers = undefined
       for (const watcher of crashWatchers ?? []) this.#watchers?.delete(watcher)
@@ -124,8 +124,8 @@ export class ActorInstance extends ScheduledActor {
     }
     if (!this.#isInFlight) return this.#unwind()
     if (before === "starting") this.abortStart()
-    this.#cancelTimeout = this.kernel.environment.timers.after(this.spec.shutdownMs, () => {
-      this.kernel.log.warn("an actor was stopped by force because it was still busy after its shutdown timeout", {
+    this.#cancelTimeout = this.runtime.environment.timers.after(this.spec.shutdownMs, () => {
+      this.runtime.log.warn("an actor was stopped by force because it was still busy after its shutdown timeout", {
         actor: this.location,
       })
       this.#isInFlight = false
@@ -172,7 +172,7 @@ export class ActorInstance extends ScheduledActor {
       const opened = envelope.sender === "runtime" ? (envelope.message as SystemMessage).open() : envelope
       if (opened === undefined) return this.processNext()
       this.handled++
-      this.kernel.messages++
+      this.runtime.messages++
       const next = this.spec.actor.receive(this.#state, opened.message, this.context)
       if (isPromise(next)) {
         this.#isInFlight = true
@@ -197,7 +197,7 @@ export class ActorInstance extends ScheduledActor {
     if (this.phase !== "starting") return
     this.phase = "running"
     this.spec.ready?.()
-    this.parentCell?.family?.onChildStarted(this)
+    this.parentInstance?.supervisor?.onChildStarted(this)
     this.processNext()
   }
 
@@ -222,7 +222,7 @@ export class ActorInstance extends ScheduledActor {
   #onFailed(error: unknown): void {
     const isLate = this.isEnding
     if (isLate)
-      this.kernel.log.warn("an actor failed while it was stopping", {
+      this.runtime.log.warn("an actor failed while it was stopping", {
         actor: this.location,
         error: describeThrown(error),
       })
@@ -237,8 +237,8 @@ export class ActorInstance extends ScheduledActor {
     if (this.phase !== "stopping") return
     this.#cancelTimeout?.()
     this.#cancelTimeout = undefined
-    if (this.family === undefined) this.#release()
-    else this.family.stopAll(() => this.#release())
+    if (this.supervisor === undefined) this.#release()
+    else this.supervisor.stopAll(() => this.#release())
   }
 
   #release(): void {
@@ -247,8 +247,8 @@ export class ActorInstance extends ScheduledActor {
     try {
       const done: unknown = actor.stop(this.#state, this.context)
       if (!isPromise(done)) return this.#finishExit()
-      this.#cancelTimeout = this.kernel.environment.timers.after(this.getStopTimeoutMs(), () => {
-        this.kernel.log.warn("an actor did not finish its cleanup in time and is treated as stopped", {
+      this.#cancelTimeout = this.runtime.environment.timers.after(this.getStopTimeoutMs(), () => {
+        this.runtime.log.warn("an actor did not finish its cleanup in time and is treated as stopped", {
           actor: this.location,
         })
         this.#finishExit()
@@ -263,7 +263,7 @@ export class ActorInstance extends ScheduledActor {
   }
 
   #onStopFailed(error: unknown): void {
-    this.kernel.log.error("stop failed", { actor: this.location, error: describeThrown(error) })
+    this.runtime.log.error("stop failed", { actor: this.location, error: describeThrown(error) })
     this.#finishExit()
   }
 
@@ -273,11 +273,11 @@ export class ActorInstance extends ScheduledActor {
     this.#cancelTimeout?.()
     this.#state = undefined
     this.context.abandonAsks()
-    this.kernel.unregister(this)
+    this.runtime.unregister(this)
     if (this.exit !== undefined) for (const watcher of this.#watchers ?? []) watcher(this.exit)
     this.#watchers = undefined
-    const { parentCell } = this
-    if (parentCell !== undefined) this.kernel.queue.pushFirst(() => parentCell.family?.onChildExited(this))
+    const { parentInstance } = this
+    if (parentInstance !== undefined) this.runtime.queue.pushFirst(() => parentInstance.supervisor?.onChildExited(this))
   }
 }
 

@@ -55,7 +55,7 @@ export class ActorRuntime {
   readonly threadCounters = new Map<number, ThreadCounters>()
   #retired: ThreadCounters = zeroCounters
   readonly crashed: ActorRuntimeOptions["crashed"]
-  readonly #cells = new Map<string, ActorInstance>()
+  readonly #instances = new Map<string, ActorInstance>()
   readonly #asks = new Map<number, (reply: unknown) => void>()
   #uid: number
   #actors = 0
@@ -82,15 +82,15 @@ export class ActorRuntime {
   }
 
   isTaken(path: string): boolean {
-    return this.#cells.get(path)?.isEnding === false
+    return this.#instances.get(path)?.isEnding === false
   }
 
   spawn<C, S, M>(parent: ActorInstance, child: ChildSpec<C, S, M, unknown>): ActorRef<M> {
     const { id, actor, config, shutdownMs = defaultShutdownMs, isUrgent, mailbox, started } = child
-    const cell = this.#getSupervisor(parent).add(
+    const instance = this.#getSupervisor(parent).add(
       omitUndefined({ id, actor, config, isUrgent, shutdownMs, mailbox, started }),
     )
-    return { thread: this.thread, path: cell.location, uid: 0 }
+    return { thread: this.thread, path: instance.location, uid: 0 }
   }
 
   spawnThread<M>(parent: ActorInstance, thread: ThreadSpec<M, unknown>): ActorRef<M> {
@@ -99,27 +99,27 @@ export class ActorRuntime {
     if (entry.kind === "inline")
       return this.spawn<unknown, unknown, M>(parent, omitUndefined({ ...common, actor: entry.actor }))
     const liveness = thread.liveness ?? defaultWatchdog
-    const cell = this.#getSupervisor(parent).add(createThreadSpec({ ...common, url: entry.url, liveness }))
-    return { thread: id, path: cell.location, uid: 0 }
+    const instance = this.#getSupervisor(parent).add(createThreadSpec({ ...common, url: entry.url, liveness }))
+    return { thread: id, path: instance.location, uid: 0 }
   }
 
-  register(cell: ActorInstance): ActorInstance {
-    this.#cells.set(cell.location, cell)
+  register(instance: ActorInstance): ActorInstance {
+    this.#instances.set(instance.location, instance)
     this.#actors++
-    return cell
+    return instance
   }
 
-  unregister(cell: ActorInstance): void {
-    this.nact.childStopped(cell)
-    if (this.#cells.get(cell.location) === cell) this.#cells.delete(cell.location)
-    if (cell !== this.guardian) this.#actors--
+  unregister(instance: ActorInstance): void {
+    this.nact.childStopped(instance)
+    if (this.#instances.get(instance.location) === instance) this.#instances.delete(instance.location)
+    if (instance !== this.guardian) this.#actors--
   }
 
   deliver(to: ActorRef<never>, message: unknown): void {
-    const cell = this.#cells.get(to.path)
-    if (cell === undefined) return this.#deliverReplyOrForward(to, message)
-    if (to.uid !== 0 && to.uid !== cell.uid) return this.countDeadLetter("stale")
-    cell.accept(message)
+    const instance = this.#instances.get(to.path)
+    if (instance === undefined) return this.#deliverReplyOrForward(to, message)
+    if (to.uid !== 0 && to.uid !== instance.uid) return this.countDeadLetter("stale")
+    instance.accept(message)
   }
 
   countDeadLetter(reason: DeadLetterReason): void {
@@ -131,13 +131,13 @@ export class ActorRuntime {
    * @param isEarly Report a crash immediately, without waiting for the actor to clean up.
    */
   watch(target: ActorRef<never>, onExit: (exit: Exit) => void, isEarly = false): CancelFunction {
-    const cell = this.#cells.get(target.path)
-    if (cell !== undefined && (target.uid === 0 || target.uid === cell.uid)) {
-      if (!(isEarly && cell.exit?.reason === "crash")) return cell.watch(onExit, isEarly)
-      onExit(cell.exit)
+    const instance = this.#instances.get(target.path)
+    if (instance !== undefined && (target.uid === 0 || target.uid === instance.uid)) {
+      if (!(isEarly && instance.exit?.reason === "crash")) return instance.watch(onExit, isEarly)
+      onExit(instance.exit)
       return () => {}
     }
-    const link = cell === undefined ? this.#findLink(target.path) : undefined
+    const link = instance === undefined ? this.#findLink(target.path) : undefined
     if (link !== undefined) return link.watch(target, onExit, isEarly)
     onExit({ path: target.path, uid: target.uid, reason: "gone" })
     return () => {}
@@ -180,10 +180,10 @@ export class ActorRuntime {
   }
 
   async kill(path: string, reason: string): Promise<boolean> {
-    const cell = this.#cells.get(path)
-    if (cell === undefined) return (await this.#findLink(path)?.kill(path, reason)) ?? false
-    if (cell.phase === "stopping") return false
-    cell.kill(reason)
+    const instance = this.#instances.get(path)
+    if (instance === undefined) return (await this.#findLink(path)?.kill(path, reason)) ?? false
+    if (instance.phase === "stopping") return false
+    instance.kill(reason)
     return true
   }
 
@@ -214,7 +214,7 @@ export class ActorRuntime {
   }
 
   #getSupervisor(parent: ActorInstance): ChildSupervisor {
-    return (parent.family ??= new ChildSupervisor(parent))
+    return (parent.supervisor ??= new ChildSupervisor(parent))
   }
 
   #deliverReplyOrForward(to: ActorRef<never>, message: unknown): void {

@@ -13,7 +13,7 @@ interface Child extends SupervisedChild {
   restarts: number
   lastError: string | undefined
   /** The child's running actor. Undefined between an exit and the restart. */
-  cell: ActorInstance | undefined
+  instance: ActorInstance | undefined
   /** The supervisor's pending restart of this child actor, which may restart its siblings too. Undefined if there is none. */
   plan: RestartPlan | undefined
 }
@@ -54,16 +54,16 @@ export class ChildSupervisor {
    * @throws {Error} if the ID is empty or in use, or if the parent is stopping.
    */
   add(spec: ResolvedChildSpec): ActorInstance {
-    const { location, kernel } = this.#owner
+    const { location, runtime } = this.#owner
     const path = `${location}/${spec.id}`
     if (spec.id === "")
       throw new Error(`internal error: the actor ${location} cannot start another actor with an empty ID`)
     if (this.#onStopped !== undefined || this.#owner.phase === "dead")
       throw new Error(`internal error: cannot start the actor ${path}, because ${location} is stopping`)
-    if (this.#children.has(spec.id) || kernel.isTaken(path))
+    if (this.#children.has(spec.id) || runtime.isTaken(path))
       throw new Error(`internal error: the actor ${path} already exists`)
-    const cell = this.#create(spec)
-    cell.predecessor = this.#leavingById.get(spec.id)
+    const instance = this.#create(spec)
+    instance.predecessor = this.#leavingById.get(spec.id)
     this.#children.set(spec.id, {
       spec,
       isUrgent: spec.isUrgent,
@@ -71,55 +71,55 @@ export class ChildSupervisor {
       readySinceMs: undefined,
       restarts: 0,
       lastError: undefined,
-      cell,
+      instance,
       plan: undefined,
     })
-    this.#enqueue(cell)
-    return cell
+    this.#enqueue(instance)
+    return instance
   }
 
   /** Stops a child actor without restarting it. A new child can use the same ID immediately. */
   remove(id: string, uid = 0): void {
     const child = this.#children.get(id)
-    if (child === undefined || (uid !== 0 && uid !== child.cell?.uid)) return
+    if (child === undefined || (uid !== 0 && uid !== child.instance?.uid)) return
     this.#children.delete(id)
-    const { cell } = child
-    this.#owner.kernel.topics.retract(`${this.#owner.location}/${id}`, false)
-    if (cell === undefined) return
-    this.#leaving.add(cell)
-    this.#leavingById.set(id, cell)
-    cell.end("normal")
+    const { instance } = child
+    this.#owner.runtime.topics.retract(`${this.#owner.location}/${id}`, false)
+    if (instance === undefined) return
+    this.#leaving.add(instance)
+    this.#leavingById.set(id, instance)
+    instance.end("normal")
   }
 
   /** Handles a child whose `start` has succeeded: notifies the parent, and starts the next child. */
-  onChildStarted(cell: ActorInstance): void {
-    const child = this.#children.get(cell.spec.id)
-    if (child?.cell === cell) {
+  onChildStarted(instance: ActorInstance): void {
+    const child = this.#children.get(instance.spec.id)
+    if (child?.instance === instance) {
       child.readySinceMs = this.#nowMs()
-      const { started } = cell.spec
+      const { started } = instance.spec
       if (started !== undefined) {
-        const ref = { thread: cell.context.self.thread, path: cell.location, uid: 0 }
+        const ref = { thread: instance.context.self.thread, path: instance.location, uid: 0 }
         this.#owner.post({ open: () => ({ message: started(ref) }) })
       }
     }
-    this.#startNext(cell)
+    this.#startNext(instance)
   }
 
   /** Handles the exit of a child, and applies the supervision policy to it. */
-  onChildExited(cell: ActorInstance): void {
-    if (this.#leaving.delete(cell) && this.#leavingById.get(cell.spec.id) === cell) {
-      const predecessor = findLivePredecessor(cell.predecessor)
-      if (predecessor === undefined) this.#leavingById.delete(cell.spec.id)
-      else this.#leavingById.set(cell.spec.id, predecessor)
+  onChildExited(instance: ActorInstance): void {
+    if (this.#leaving.delete(instance) && this.#leavingById.get(instance.spec.id) === instance) {
+      const predecessor = findLivePredecessor(instance.predecessor)
+      if (predecessor === undefined) this.#leavingById.delete(instance.spec.id)
+      else this.#leavingById.set(instance.spec.id, predecessor)
     }
-    const child = this.#children.get(cell.spec.id)
-    if (child?.cell === cell) {
-      child.cell = undefined
-      if (cell.exit?.error !== undefined) child.lastError = cell.exit.error
-      if (this.#onStopped === undefined && child.plan === undefined) this.#decide(child, cell)
+    const child = this.#children.get(instance.spec.id)
+    if (child?.instance === instance) {
+      child.instance = undefined
+      if (instance.exit?.error !== undefined) child.lastError = instance.exit.error
+      if (this.#onStopped === undefined && child.plan === undefined) this.#decide(child, instance)
       child.readySinceMs = undefined
     }
-    this.#startNext(cell)
+    this.#startNext(instance)
     if (this.#onStopped !== undefined) this.#stopNext()
   }
 
@@ -133,16 +133,16 @@ export class ChildSupervisor {
   }
 
   /** Yields all children, including those that await a restart or are still stopping. */
-  *listChildren(): Iterable<Pick<Child, "spec" | "cell" | "restarts" | "lastError">> {
+  *listChildren(): Iterable<Pick<Child, "spec" | "instance" | "restarts" | "lastError">> {
     for (const child of this.#children.values()) yield child
-    for (const cell of this.#leaving) yield { spec: cell.spec, cell, restarts: 0, lastError: undefined }
+    for (const instance of this.#leaving) yield { spec: instance.spec, instance, restarts: 0, lastError: undefined }
   }
 
-  #decide(child: Child, cell: ActorInstance): void {
-    const { kernel } = this.#owner
-    const exit = cell.exit ?? { reason: "normal" }
+  #decide(child: Child, instance: ActorInstance): void {
+    const { runtime } = this.#owner
+    const exit = instance.exit ?? { reason: "normal" }
     const { id } = child.spec
-    const [next, effects] = onExit(this.#supervisor, id, exit, this.#nowMs(), kernel.environment.random)
+    const [next, effects] = onExit(this.#supervisor, id, exit, this.#nowMs(), runtime.environment.random)
     this.#supervisor = next
     const stop = effects.find((effect) => effect.kind === "stop")?.ids ?? []
     for (const effect of effects) this.#perform(effect, child, stop)
@@ -161,7 +161,7 @@ export class ChildSupervisor {
           const member = this.#children.get(id)
           if (member !== undefined) member.plan = plan
         }
-        this.#owner.kernel.log.warn("restarting", {
+        this.#owner.runtime.log.warn("restarting", {
           actor: `${this.#owner.location}/${child.spec.id}`,
           afterMs: Math.round(effect.afterMs),
           error: child.lastError,
@@ -176,12 +176,12 @@ export class ChildSupervisor {
     if (this.#onStopped !== undefined) return
     for (let id = stop.shift(); id !== undefined; id = stop.shift()) {
       const child = this.#children.get(id)
-      if (child?.plan !== plan || child.cell === undefined || child.cell.phase === "dead") continue
-      child.cell.watch(() => this.#defer(() => this.#stopSiblings(plan, stop)))
-      child.cell.end("normal")
+      if (child?.plan !== plan || child.instance === undefined || child.instance.phase === "dead") continue
+      child.instance.watch(() => this.#defer(() => this.#stopSiblings(plan, stop)))
+      child.instance.end("normal")
       return
     }
-    const cancel = this.#owner.kernel.environment.timers.after(plan.afterMs, () => {
+    const cancel = this.#owner.runtime.environment.timers.after(plan.afterMs, () => {
       this.#delays.delete(cancel)
       this.#launch(plan)
     })
@@ -197,25 +197,25 @@ export class ChildSupervisor {
         if (child?.plan !== plan) continue
         child.plan = undefined
         child.restarts++
-        this.#owner.kernel.restarts++
-        const cell = this.#create(child.spec)
-        child.cell = cell
-        if (child.isUrgent === true) cell.begin()
-        else this.#enqueue(cell)
+        this.#owner.runtime.restarts++
+        const instance = this.#create(child.spec)
+        child.instance = instance
+        if (child.isUrgent === true) instance.begin()
+        else this.#enqueue(instance)
       }
     })
   }
 
   #create(spec: ResolvedChildSpec): ActorInstance {
-    const { kernel, location } = this.#owner
-    return kernel.register(
-      spec.create?.(kernel, this.#owner, spec) ??
-        new ActorInstance(kernel, this.#owner, spec, `${location}/${spec.id}`),
+    const { runtime, location } = this.#owner
+    return runtime.register(
+      spec.create?.(runtime, this.#owner, spec) ??
+        new ActorInstance(runtime, this.#owner, spec, `${location}/${spec.id}`),
     )
   }
 
-  #enqueue(cell: ActorInstance): void {
-    this.#toStart.push(cell)
+  #enqueue(instance: ActorInstance): void {
+    this.#toStart.push(instance)
     this.#scheduleNextStart()
   }
 
@@ -225,22 +225,22 @@ export class ChildSupervisor {
     this.#isStartScheduled = true
     this.#defer(() => {
       this.#isStartScheduled = false
-      const cell = this.#toStart.shift()
-      if (cell === undefined) return
-      const isRestartPlanned = this.#children.get(cell.spec.id)?.plan !== undefined
-      if (cell.phase !== "waiting" || isRestartPlanned) return this.#scheduleNextStart()
-      this.#starting = cell
-      const predecessor = findLivePredecessor(cell.predecessor)
-      cell.predecessor = undefined
-      if (predecessor === undefined) cell.begin()
-      else predecessor.watch(() => this.#defer(() => cell.begin()))
-      if (this.#starting === cell && this.#supervisor.policy.strategy === "one_for_one")
-        this.#siblingWait = this.#owner.kernel.environment.timers.after(siblingWaitMs, () => this.#startNext(cell))
+      const instance = this.#toStart.shift()
+      if (instance === undefined) return
+      const isRestartPlanned = this.#children.get(instance.spec.id)?.plan !== undefined
+      if (instance.phase !== "waiting" || isRestartPlanned) return this.#scheduleNextStart()
+      this.#starting = instance
+      const predecessor = findLivePredecessor(instance.predecessor)
+      instance.predecessor = undefined
+      if (predecessor === undefined) instance.begin()
+      else predecessor.watch(() => this.#defer(() => instance.begin()))
+      if (this.#starting === instance && this.#supervisor.policy.strategy === "one_for_one")
+        this.#siblingWait = this.#owner.runtime.environment.timers.after(siblingWaitMs, () => this.#startNext(instance))
     })
   }
 
-  #startNext(cell: ActorInstance): void {
-    if (this.#starting !== cell) return
+  #startNext(instance: ActorInstance): void {
+    if (this.#starting !== instance) return
     this.#siblingWait?.()
     this.#siblingWait = undefined
     this.#starting = undefined
@@ -249,7 +249,7 @@ export class ChildSupervisor {
 
   #stopNext(): void {
     for (let last = this.#toStop.at(-1); last !== undefined; last = this.#toStop.at(-1)) {
-      if (last.cell !== undefined) return last.cell.end("normal")
+      if (last.instance !== undefined) return last.instance.end("normal")
       this.#toStop.pop()
     }
     if (this.#leaving.size > 0) return
@@ -261,19 +261,19 @@ export class ChildSupervisor {
   }
 
   #defer(run: () => void): void {
-    this.#owner.kernel.queue.pushFirst(run)
+    this.#owner.runtime.queue.pushFirst(run)
   }
 
   #nowMs(): number {
-    return this.#owner.kernel.environment.clock.monotonicMs()
+    return this.#owner.runtime.environment.clock.monotonicMs()
   }
 }
 
 /**
- * Returns the newest instance of an actor that has not exited, searching from `cell` back through its predecessors.
+ * Returns the newest instance of an actor that has not exited, searching from `instance` back through its predecessors.
  * An actor has several instances if it is removed and added again while the old instance is still stopping.
  */
-function findLivePredecessor(cell: ActorInstance | undefined): ActorInstance | undefined {
-  while (cell?.phase === "dead") cell = cell.predecessor
-  return cell
+function findLivePredecessor(instance: ActorInstance | undefined): ActorInstance | undefined {
+  while (instance?.phase === "dead") instance = instance.predecessor
+  return instance
 }

@@ -17,13 +17,13 @@ interface Timer {
  * actors never see stale timers.
  */
 export class NamedTimers {
-  readonly #cell: ActorInstance
+  readonly #instance: ActorInstance
   readonly #timers = new Map<string, Timer>()
   /** When each throttle last returned true. */
   #passedMs: Map<string, number> | undefined
 
-  constructor(cell: ActorInstance) {
-    this.#cell = cell
+  constructor(instance: ActorInstance) {
+    this.#instance = instance
   }
 
   set(name: string, delayMs: number, message: unknown): void {
@@ -70,7 +70,7 @@ export class NamedTimers {
 
   #start(name: string, delayMs: number, periodMs: number | undefined, message: unknown, deadlineMs?: number): void {
     this.cancel(name)
-    if (this.#cell.isEnding) return
+    if (this.#instance.isEnding) return
     const dueMs = this.#nowMs() + delayMs
     const timer: Timer = { message, periodMs, deadlineMs, dueMs, cancel: () => {}, isQueued: false }
     this.#timers.set(name, timer)
@@ -78,10 +78,10 @@ export class NamedTimers {
   }
 
   #arm(name: string, timer: Timer): void {
-    timer.cancel = this.#cell.kernel.environment.timers.after(Math.max(0, timer.dueMs - this.#nowMs()), () => {
+    timer.cancel = this.#instance.runtime.environment.timers.after(Math.max(0, timer.dueMs - this.#nowMs()), () => {
       if (!timer.isQueued) {
         timer.isQueued = true
-        this.#cell.post({ open: () => this.#open(name, timer) })
+        this.#instance.post({ open: () => this.#open(name, timer) })
       }
       if (timer.periodMs === undefined) return
       const missed = Math.max(0, Math.floor((this.#nowMs() - timer.dueMs) / timer.periodMs))
@@ -98,6 +98,6 @@ export class NamedTimers {
   }
 
   #nowMs(): number {
-    return this.#cell.kernel.environment.clock.monotonicMs()
+    return this.#instance.runtime.environment.clock.monotonicMs()
   }
 }

@@ -39,20 +39,20 @@ export interface ActorSystem {
 /** Starts an empty actor system in the current thread. */
 export function startActorSystem(options: SystemOptions): ActorSystem {
   const { environment, log, crashed } = options
-  const kernel = new ActorRuntime({ thread: "main", environment, log, crashed, uidBase: 0 })
+  const runtime = new ActorRuntime({ thread: "main", environment, log, crashed, uidBase: 0 })
   // Code outside of actors acts as the root supervisor, so its pending requests fail when the system ends.
-  const { context } = kernel.guardian
-  const exited = new Promise<Exit>((resolve) => kernel.onEnd(resolve))
+  const { context } = runtime.guardian
+  const exited = new Promise<Exit>((resolve) => runtime.onEnd(resolve))
   return {
-    spawn: (child) => kernel.spawn(kernel.guardian, child),
+    spawn: (child) => runtime.spawn(runtime.guardian, child),
     send: (to, message) => context.send(to, message),
     ask: (to, createRequest, timeoutMs) => context.ask(to, createRequest, timeoutMs),
-    snapshot: () => kernel.guardian.snapshotTree(0, undefined),
-    kill: (path, reason = "killed") => kernel.kill(path, reason),
-    counters: () => kernel.sumCounters().counters,
-    deadLetters: () => kernel.sumCounters().deadLetters,
+    snapshot: () => runtime.guardian.snapshotTree(0, undefined),
+    kill: (path, reason = "killed") => runtime.kill(path, reason),
+    counters: () => runtime.sumCounters().counters,
+    deadLetters: () => runtime.sumCounters().deadLetters,
     async stop() {
-      kernel.guardian.end("normal")
+      runtime.guardian.end("normal")
       await exited
     },
     exited,

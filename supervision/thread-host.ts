@@ -60,21 +60,21 @@ export function createThreadSpec(thread: WorkerThreadSpec): ResolvedChildSpec {
     isUrgent,
     shutdownMs,
     started,
-    create: (kernel, parent, spec) => {
-      const host = new ThreadHost(kernel, thread)
-      const actor = { ...spec.actor, start: () => host.start(cell), stop: () => host.stop() }
-      const cell = new ThreadCell(kernel, parent, { ...spec, actor }, host)
-      return cell
+    create: (runtime, parent, spec) => {
+      const host = new ThreadHost(runtime, thread)
+      const actor = { ...spec.actor, start: () => host.start(instance), stop: () => host.stop() }
+      const instance = new ThreadProxy(runtime, parent, { ...spec, actor }, host)
+      return instance
     },
   })
 }
 
 /** A proxy in the parent thread that forwards messages to the worker. */
-class ThreadCell extends ActorInstance {
+class ThreadProxy extends ActorInstance {
   readonly #host: ThreadHost
 
-  constructor(kernel: ActorRuntime, parent: ActorInstance, spec: ResolvedChildSpec, host: ThreadHost) {
-    super(kernel, parent, spec, `${parent.location}/${spec.id}`)
+  constructor(runtime: ActorRuntime, parent: ActorInstance, spec: ResolvedChildSpec, host: ThreadHost) {
+    super(runtime, parent, spec, `${parent.location}/${spec.id}`)
     this.#host = host
   }
 
@@ -111,13 +111,13 @@ class ThreadCell extends ActorInstance {
 /** Manages one worker thread from its creation to its exit. */
 class ThreadHost {
   link: ThreadPort | undefined
-  readonly #kernel: ActorRuntime
+  readonly #runtime: ActorRuntime
   readonly #thread: WorkerThreadSpec
   readonly #terminated = new Int32Array(new SharedArrayBuffer(4))
   #worker: Worker | undefined
   /** Cancels a thread startup that is still waiting for the configuration, or for a hung previous worker to exit. */
   #cancelStart: ((reason: Error) => void) | undefined
-  #cell: ThreadCell | undefined
+  #instance: ThreadProxy | undefined
   #resolveStart: (() => void) | undefined
   #onStopped: (() => void) | undefined
   #exit: Exit | undefined
@@ -136,20 +136,20 @@ class ThreadHost {
   #cancelTimer: CancelFunction | undefined
   #cancelTerminateTimeout: CancelFunction | undefined
 
-  constructor(kernel: ActorRuntime, thread: WorkerThreadSpec) {
-    this.#kernel = kernel
+  constructor(runtime: ActorRuntime, thread: WorkerThreadSpec) {
+    this.#runtime = runtime
     this.#thread = thread
   }
 
-  async start(cell: ThreadCell): Promise<void> {
-    this.#cell = cell
+  async start(instance: ThreadProxy): Promise<void> {
+    this.#instance = instance
     const { id, url, shutdownMs } = this.#thread
     const config = isPromise(this.#thread.config)
       ? await this.#awaitUnlessCancelled(this.#thread.config)
       : this.#thread.config
     const hung = hungWorkers.get(url)
     if (hung !== undefined && hung.size >= maxHungWorkers) {
-      this.#kernel.log.error(
+      this.#runtime.log.error(
         "too many hung worker threads; this worker thread is not restarted until a hung one exits",
         {
           thread: id,
@@ -159,11 +159,11 @@ class ThreadHost {
       await this.#awaitUnlessCancelled(Promise.race(hung))
     }
     // Give the worker a random range of actor `uid`s, so that two workers are unlikely to use the same `uid`.
-    const uidBase = (1 + (this.#kernel.environment.random.u32() >>> 12)) * 2 ** 32
+    const uidBase = (1 + (this.#runtime.environment.random.u32() >>> 12)) * 2 ** 32
     const startData: ThreadStartData = {
       thread: id,
-      path: cell.location,
-      uid: cell.uid,
+      path: instance.location,
+      uid: instance.uid,
       uidBase,
       shutdownMs,
       config,
@@ -173,7 +173,7 @@ class ThreadHost {
     const worker = new Worker(new URL(url), { name: id, workerData: startData, trackUnmanagedFds: false })
     this.#worker = worker
     const link = new ThreadPort({
-      kernel: this.#kernel,
+      runtime: this.#runtime,
       post: (batch) => worker.postMessage(batch, []),
       control: (message) => this.#onControl(message),
       snapshot: () =>
@@ -184,8 +184,8 @@ class ThreadHost {
         ),
     })
     this.link = link
-    this.#kernel.threads.set(cell.location, link)
-    for (const message of cell.takeUnread()) link.send(cell.ref(), message)
+    this.#runtime.threads.set(instance.location, link)
+    for (const message of instance.takeUnread()) link.send(instance.ref(), message)
     worker.on("message", (batch: readonly ThreadEnvelope[]) => {
       this.#silentMs = this.#starvedMs = 0
       this.#cpuMs = undefined
@@ -225,7 +225,7 @@ class ThreadHost {
       this.#cancelTimer?.()
       this.link?.flush()
       this.link?.control({ kind: "stop" })
-      this.#cancelTimer = this.#kernel.environment.timers.after(this.#thread.shutdownMs, () =>
+      this.#cancelTimer = this.#runtime.environment.timers.after(this.#thread.shutdownMs, () =>
         this.terminate(`the worker thread "${this.#thread.id}" did not stop within ${this.#thread.shutdownMs} ms`),
       )
     })
@@ -244,7 +244,7 @@ class ThreadHost {
     if (worker === undefined || this.#exit !== undefined) return false
     this.#reason ??= reason
     Atomics.store(this.#terminated, 0, 1)
-    this.#cancelTerminateTimeout ??= this.#kernel.environment.timers.after(terminateMs, () => {
+    this.#cancelTerminateTimeout ??= this.#runtime.environment.timers.after(terminateMs, () => {
       // A hung worker must not keep the process alive.
       worker.unref()
       const hung = hungWorkers.get(this.#thread.url) ?? new Set()
@@ -263,7 +263,7 @@ class ThreadHost {
     const { link } = this
     if (link === undefined || this.#exit !== undefined) return undefined
     return new Promise((resolve) => {
-      const { environment } = this.#kernel
+      const { environment } = this.#runtime
       // After the timeout, let the event loop run once more before giving up.
       // The worker's reply may have arrived while this thread was blocked.
       const cancel = environment.timers.after(snapshotMs, () => void environment.immediate(() => resolve(undefined)))
@@ -299,10 +299,10 @@ class ThreadHost {
   }
 
   #count({ counted }: Extract<ThreadControl, { counted: unknown }>): void {
-    if (this.#cell === undefined || this.#exit !== undefined) return
+    if (this.#instance === undefined || this.#exit !== undefined) return
     // Both the worker thread and its parent thread count the worker's root actor. Subtract one to avoid counting it twice.
     const actors = Math.max(0, counted.counters.actors - 1)
-    this.#kernel.threadCounters.set(this.#cell.uid, { ...counted, counters: { ...counted.counters, actors } })
+    this.#runtime.threadCounters.set(this.#instance.uid, { ...counted, counters: { ...counted.counters, actors } })
   }
 
   /**
@@ -311,7 +311,7 @@ class ThreadHost {
    */
   #ping(): void {
     const { everyMs } = this.#thread.liveness
-    const { clock, timers } = this.#kernel.environment
+    const { clock, timers } = this.#runtime.environment
     const nowMs = clock.monotonicMs()
     const nextMs = Math.round(nowMs / everyMs + 1) * everyMs
     this.link?.control({ kind: "ping" })
@@ -336,22 +336,22 @@ class ThreadHost {
   }
 
   #finish(fallback: string): void {
-    const cell = this.#cell
-    if (this.#exit !== undefined || cell === undefined) return
+    const instance = this.#instance
+    if (this.#exit !== undefined || instance === undefined) return
     this.#cancelTimer?.()
     this.#cancelTerminateTimeout?.()
     const error = this.#ended === undefined ? (this.#reason ?? fallback) : this.#ended.error
     const exit: Exit = omitUndefined({
-      path: cell.location,
-      uid: cell.uid,
+      path: instance.location,
+      uid: instance.uid,
       reason: this.#ended?.reason ?? "crash",
       error,
     })
     this.#exit = exit
-    if (this.#kernel.threads.get(cell.location) === this.link) this.#kernel.threads.delete(cell.location)
-    this.#kernel.retire(cell.uid)
+    if (this.#runtime.threads.get(instance.location) === this.link) this.#runtime.threads.delete(instance.location)
+    this.#runtime.retire(instance.uid)
     if (this.#onStopped !== undefined) this.#onStopped()
-    else if (cell.phase !== "starting") cell.end(exit.reason === "normal" ? "normal" : "crash", exit.error)
+    else if (instance.phase !== "starting") instance.end(exit.reason === "normal" ? "normal" : "crash", exit.error)
     this.#resolveStart?.()
     this.link?.close(exit)
   }

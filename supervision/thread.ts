@@ -31,30 +31,30 @@ export function serveThread<Config, State, Message>(
   // This thread has loaded too slowly, and may have a replacement already. Its environment would close that one's sockets.
   if (Atomics.load(startData.terminated, 0) === 1) return port.postMessage([{ kind: "hello" }])
   const config = startData.config as Config
-  const kernel = new ActorRuntime({
+  const runtime = new ActorRuntime({
     thread,
     environment: options.environment(config),
     log: options.log(thread, config),
     uidBase,
   })
   const link = new ThreadPort({
-    kernel,
+    runtime,
     post: (batch) => port.postMessage(batch),
     snapshot: () => root.snapshotTree(0, undefined),
     control(message: ThreadControl) {
-      if (message.kind === "ping") link.control({ kind: "pong", counted: kernel.sumCounters() })
+      if (message.kind === "ping") link.control({ kind: "pong", counted: runtime.sumCounters() })
       else if (message.kind === "stop") root.end("normal")
     },
   })
-  kernel.uplink = { link, rootPath: path }
+  runtime.uplink = { link, rootPath: path }
   port.on("message", (batch: readonly ThreadEnvelope[]) => link.receiveBatch(batch))
   link.control({ kind: "hello", threadId: readThreadId() })
   // The root has no parent here: its supervisor is in the parent thread, and restarts the whole worker.
   const spec = { id: thread, actor, config, shutdownMs, ready: () => link.control({ kind: "ready" }) }
-  const root = kernel.register(new ActorInstance(kernel, undefined, spec, path, uid))
-  kernel.queue.pushFirst(() => root.begin())
+  const root = runtime.register(new ActorInstance(runtime, undefined, spec, path, uid))
+  runtime.queue.pushFirst(() => root.begin())
   root.watch((exit) => {
     link.flush()
-    link.control({ kind: "ended", exit, counted: kernel.sumCounters() })
+    link.control({ kind: "ended", exit, counted: runtime.sumCounters() })
   })
 }

@@ -10,15 +10,15 @@ export async function snapshotActor(
   lastError: string | undefined,
 ): Promise<ActorTreeNode> {
   const children: Promise<ActorTreeNode>[] = []
-  for (const child of actor.family?.listChildren() ?? []) {
+  for (const child of actor.supervisor?.listChildren() ?? []) {
     const { spec, restarts, lastError } = child
-    if (child.cell !== undefined) children.push(child.cell.snapshotTree(restarts, lastError))
+    if (child.instance !== undefined) children.push(child.instance.snapshotTree(restarts, lastError))
     else children.push(Promise.resolve(snapshotRestartingChild(actor, spec, restarts, lastError)))
   }
   return omitUndefined({
     path: actor.location === "" ? "/" : actor.location,
     kind: actor.spec.actor.kind,
-    thread: actor.kernel.thread,
+    thread: actor.runtime.thread,
     uid: actor.uid,
     status: statusByPhase[actor.phase],
     mailbox: actor.snapshotMailbox(),
@@ -54,7 +54,7 @@ function snapshotRestartingChild(
   return omitUndefined({
     path: `${parent.location}/${spec.id}`,
     kind: spec.actor.kind,
-    thread: parent.kernel.thread,
+    thread: parent.runtime.thread,
     uid: 0,
     status: "restarting",
     mailbox: { length: 0, capacity: (spec.mailbox ?? defaultMailboxLimits).capacity, refused: 0 },
