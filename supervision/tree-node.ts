@@ -31,8 +31,8 @@ export async function snapshotActor(
   })
 }
 
-function listPublished({ kernel }: ActorInstance, path: string): readonly string[] | undefined {
-  const names = kernel.topics.listPublished(path)
+function listPublished({ runtime }: ActorInstance, path: string): readonly string[] | undefined {
+  const names = runtime.topics.listPublished(path)
   return names.length > 0 ? names : undefined
 }
 
