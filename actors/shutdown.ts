@@ -3,7 +3,7 @@ import type { GossipCommand } from "../cluster/messages.ts"
 import type { ActorContext } from "../supervision/actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import type { ShutdownPlan } from "./announcer/drain-messages.ts"
-import type { AnnouncerCommand } from "./announcer/messages.ts"
+import { type AnnouncerCommand, leaveTopic } from "./announcer/messages.ts"
 import type { BfdCommand } from "./bfd/messages.ts"
 import { type CoverReply, type HandoverReply, type Layer2Command, tableTopic } from "./layer2/messages.ts"
 import type { BgpCommand } from "./session/messages.ts"
@@ -24,7 +24,7 @@ interface ShutdownOptions {
   /** False if the speaker has no settings for heartbeats and address conflicts, without which it cannot hand over. */
   readonly hasLiveness: boolean
 }
-type Context = Pick<ActorContext<never>, "ask" | "send" | "stop" | "read" | "log" | "environment">
+type Context = Pick<ActorContext<never>, "ask" | "send" | "stop" | "publish" | "read" | "log" | "environment">
 
 /**
  * How long a stopping speaker keeps answering ARP and NDP after leaving gossip, so that other nodes can take over. Used
@@ -100,6 +100,8 @@ async function requestShutdownPlan(
       replyTo,
     })
     const plan = await context.ask<AnnouncerCommand, ShutdownPlan>(announcer, createRequest, planTimeoutMs)
+    // An announcer that restarts from now on must not take the addresses back.
+    context.publish(leaveTopic, { kind: "leave" })
     if (plan.ok) return plan.value
   }
   // Stop the announcer, so that it cannot send an update that reopens BGP sessions.

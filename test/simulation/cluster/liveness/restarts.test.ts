@@ -24,3 +24,13 @@ for (const others of [[], ["announcer"]])
     await it.sim.runFor(40)
     t.deepEqual(await it.client.resolve(web, it.sim), ["bravo"])
   })
+
+test("an announcer that crashes during the shutdown does not take its address back", async (t) => {
+  const it = quickCluster(1)
+  await it.settled()
+  void it.leave("charlie")
+  await it.sim.runFor(1)
+  t.true(await it.killActor("charlie", "/speaker/announcer"))
+  await it.answeredBy("bravo", 100)
+  for (let i = 0; i < 50; i++) t.deepEqual(await it.client.resolve(web, it.sim), ["bravo"])
+})

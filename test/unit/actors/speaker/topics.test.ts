@@ -45,6 +45,12 @@ test("ARCHITECTURE.md lists the topics of a speaker that uses every feature", as
   it.rotateKey("charlie", "fedcba9876543210")
   await it.sim.runFor(100)
 
-  const tree = await it.snapshot("charlie")
-  t.deepEqual(tree && listTopics(tree), readDocumentedTopics())
+  const read = async () => (await it.snapshot("charlie")?.then(listTopics)) ?? []
+  const running = await read()
+  // A shutdown gives the last topic its value, but ends others.
+  void it.leave("charlie")
+  await it.sim.runFor(1)
+  const leave = (await read()).find(({ name }) => name === "leave")
+  const topics = running.map((topic) => (topic.name === "leave" ? leave : topic))
+  t.deepEqual(topics, readDocumentedTopics())
 })
