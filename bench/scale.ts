@@ -1,11 +1,12 @@
 // Measures the resource usage of a speaker and a controller in small and large clusters, against a real kube-apiserver. Needs
 // root, etcd, Go and BIRD.
 //
-//   node bin/with-node.mjs bench/scale.ts [--only services,bgp,start,links,cpu-limit,memory] [--runs 5]
+//   node bin/with-node.mjs bench/scale.ts [--only services,bfd,bgp,start,links,cpu-limit,memory] [--runs 5]
 //     --metallb DIRECTORY    also runs MetalLB's programs `speaker` and `controller` from there
 //     --baseline DIRECTORY   also runs another checkout of Troupe
 //     --bundles DIRECTORY    keeps the bundles of Troupe there, and reuses them in later runs
 //     --services 100,5000,10000 --nodes 100 --max-nodes 1000   the sizes of the parts `services` and `bgp`
+//     --routes 2000          the size of the part `bfd`
 //
 // The programs run side by side as different nodes. bench/README.md explains the rows.
 import { execFile, spawnSync } from "node:child_process"
@@ -16,17 +17,18 @@ import https from "node:https"
 import path from "node:path"
 import { setTimeout } from "node:timers/promises"
 import { promisify } from "node:util"
+import { systemNamespace } from "../lab/objects.ts"
 import { pollUntil } from "../lab/wait.ts"
 import { get } from "../test/support/cli/get.ts"
 import { describeMachine, printTable, formatMedianAndRange } from "./bgp/statistics.ts"
-import { buildPeering, startRouter } from "../test/support/bundled/router.ts"
+import { buildPeering, signalRouter, startRouter } from "../test/support/bundled/router.ts"
 import { apiAddress, ip, nodeAddress, serviceAddress } from "../test/support/bundled/network.ts"
 import { type BenchCluster, readToken, startBenchCluster } from "./scale/cluster.ts"
 import { bundledTroupe, type Program } from "../test/support/bundled/program.ts"
 import { type Daemon, startDaemon } from "./scale/daemon.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 
-const parts = { services, bgp, start, links, "cpu-limit": cpuLimit, memory }
+const parts = { services, bfd, bgp, start, links, "cpu-limit": cpuLimit, memory }
 const options = parseBenchOptions({
   only: Object.keys(parts),
   runs: 5,
@@ -34,6 +36,7 @@ const options = parseBenchOptions({
   baseline: "",
   bundles: "",
   services: [100, 5000, 10_000],
+  routes: 2000,
   nodes: 100,
   "max-nodes": 1000,
   isolated: false,
@@ -97,6 +100,55 @@ async function recordAdding(cluster: BenchCluster, size: string, daemon: Daemon,
     }
   }
   await repeat(() => recordCpu(`${size}: one more Service`, [daemon], addSome, servicesPerRun))
+}
+
+/** Pauses the router, and records the time from BFD down to BGP down. Each thread logs its own event, in whole milliseconds. */
+async function recordPathLoss(row: string, daemons: readonly Daemon[], change?: (count: number) => Promise<void>) {
+  const eventMs = ({ seen }: Daemon, event: string) => seen.eventMs.get(event) ?? 0
+  const isUp = (daemon: Daemon, what: string) => eventMs(daemon, `${what}Up`) > eventMs(daemon, `${what}Down`)
+  const waitForAll = (what: string, condition: (daemon: Daemon) => boolean) =>
+    pollUntil(`waiting for ${what}`, 120_000, async () => daemons.every(condition))
+  // BFD needs a moment to agree on its short interval.
+  const isSettled = (daemon: Daemon) =>
+    isUp(daemon, "session") && isUp(daemon, "bfd") && Date.now() - eventMs(daemon, "bfdUp") > 500
+  let count = 0
+  await repeat(async () => {
+    await waitForAll("the sessions", isSettled)
+    signalRouter("SIGSTOP")
+    // The changes pause between runs, so that a slow machine builds up no backlog.
+    while (change !== undefined && daemons.some((daemon) => isUp(daemon, "bfd"))) await change(count++)
+    await waitForAll("the sessions to end", (daemon) => !isUp(daemon, "bfd") && !isUp(daemon, "session"))
+    signalRouter("SIGCONT")
+    for (const daemon of daemons)
+      record(`BFD down → BGP down, ${row}, ms`, daemon, eventMs(daemon, "sessionDown") - eventMs(daemon, "bfdDown"))
+  })
+}
+
+/** The speakers lose the same router under the same load. MetalLB's speaker has no BFD of its own. */
+async function bfd(cluster: BenchCluster): Promise<void> {
+  const { routes } = options
+  const speakers = programs.filter(({ isTroupe }) => isTroupe)
+  await cluster.addNodes(0, speakers.length)
+  const router = startRouter([...speakers.keys()], 100)
+  for (const object of buildPeering(100)) await cluster.create(object)
+  const startAll = () => Promise.all(speakers.map((program, node) => startDaemon(cluster, program, node)))
+  const idle = await startAll()
+  await recordPathLoss("idle", idle)
+  // Many of the Services share a revision in etcd, so a watch that resumes would miss some.
+  await each(idle, (daemon) => daemon.stop())
+  await cluster.addServices(0, routes, "LoadBalancer")
+  const daemons = await startAll()
+  await pollUntil("waiting for the routes", 300_000, async () => router().routes === routes * daemons.length, 1000)
+  await recordPathLoss(`one of ${routes} routes flaps`, daemons, (count) =>
+    count % 2 === 0 ? cluster.removeEndpoints(0) : cluster.moveEndpoints(0, 0),
+  )
+  const advertisement = `/apis/metallb.io/v1beta1/namespaces/${systemNamespace}/bgpadvertisements/router`
+  await recordPathLoss(`all ${routes} routes change`, daemons, async (count) => {
+    await cluster.patch(advertisement, { spec: { communities: [`65000:${count}`] } })
+    await setTimeout(350)
+  })
+  await each(daemons, (daemon) => daemon.stop())
+  signalRouter("SIGKILL")
 }
 
 /** One speaker announces all Services, by layer 2 and to BIRD. The programs take turns, because they are the same node. */

@@ -106,6 +106,7 @@ export async function startBenchCluster() {
     /** Moves the endpoints of a Service to one node. */
     moveEndpoints: (index: number, node: number) =>
       patch(pathOf(sliceObject(index)), { endpoints: sliceObject(index, node)["endpoints"] }),
+    removeEndpoints: (index: number) => patch(pathOf(sliceObject(index)), { endpoints: [] }),
     async addNodes(from: number, to: number): Promise<void> {
       await create(nodeObject(from))
       await storeCopies("minions", range(from, to).map(nodeObject))

@@ -69,9 +69,11 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
   const closed = once(child, "close")
   const kill = () => void child.kill("SIGKILL")
   process.setMaxListeners(0).once("exit", kill)
-  const seen = { announcements: 0, firstAnnouncementMs: 0, lastLine: "" }
+  const seen = { announcements: 0, firstAnnouncementMs: 0, lastLine: "", eventMs: new Map<string, number>() }
   createInterface(child.stdout).on("line", (line) => {
     seen.lastLine = line
+    const [, time = "", event] = /"ts":"([^"]+)".*"event":"(\w+)"/.exec(line) ?? []
+    if (event !== undefined) seen.eventMs.set(event, Date.parse(time))
     if (line.includes("serviceAnnounced") && seen.announcements++ === 0)
       seen.firstAnnouncementMs = performance.now() - startedMs
   })

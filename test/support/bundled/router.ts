@@ -23,16 +23,20 @@ export function startRouter(nodes: readonly number[], bfdMs?: number): () => { b
     (
       node,
     ) => `protocol bgp { local as ${routerAsn}; neighbor ${nodeAddress(node)} as ${nodeAsn}; passive; bfd ${bfdMs ? "on" : "off"};
-  ipv4 { import all; export none; }; }`,
+  error wait time 0, 0; ipv4 { import all; export none; }; }`,
   )
   const bfd = `protocol bfd { interface "lan" { interval ${bfdMs ?? 300} ms; multiplier ${getMultiplier(bfdMs)}; }; }`
   fs.writeFileSync("/run/bird.conf", [`router id ${apiAddress};`, "protocol device {}", bfd, ...sessions].join("\n"))
-  startProgram("bird", "-f", "-c", "/run/bird.conf", "-s", "/run/bird.ctl")
+  startProgram("bird", "-f", "-c", "/run/bird.conf", "-s", "/run/bird.ctl", "-P", "/run/bird.pid")
   const show = (what: string) => execFileSync("birdc", ["-s", "/run/bird.ctl", `show ${what}`], { encoding: "utf8" })
   return () => ({
     bfd: show("bfd sessions").match(/ Up /g)?.length ?? 0,
     routes: Number(/^(\d+) of/m.exec(show("route count"))?.[1]),
   })
+}
+
+export function signalRouter(signal: NodeJS.Signals): void {
+  process.kill(Number.parseInt(fs.readFileSync("/run/bird.pid", "utf8"), 10), signal)
 }
 
 /** Returns the resources that make each speaker advertise all Services to the router, with BFD if `bfdMs` is given. */
