@@ -1,7 +1,7 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { LabObject } from "./kube.ts"
 import { type Host, type LabLayout, nodeAsn, routerAsn } from "./layout.ts"
-import type { EndpointSlice, ObjectOf, Pod, Service } from "../kubernetes/objects.ts"
+import type { EndpointSlice, ObjectOf, Pod, Service, ContainerStatus } from "../kubernetes/objects.ts"
 
 /** The namespace in which the lab runs Troupe. */
 export const systemNamespace = "metallb-system"
@@ -46,11 +46,7 @@ export function buildNode(host: Host): LabObject {
 const listIps = (host: Host) => [{ ip: host.address }, { ip: host.address6 }]
 
 /** How a process last ended, as in a container's `lastState.terminated`. */
-export interface Termination {
-  readonly exitCode: number
-  readonly startedAt: string
-  readonly finishedAt: string
-}
+export type Termination = NonNullable<ContainerStatus["lastState"]>["terminated"]
 
 /** Returns the speaker Pod of a node, which is Ready if `isRunning`. */
 export function buildSpeakerPod(

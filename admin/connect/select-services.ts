@@ -1,7 +1,7 @@
 import { UsageError, UserError } from "../../common/user-error.ts"
 import { matchesSelector, parseKubectlSelector } from "../../config/selector.ts"
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
-import { serviceCollection } from "../../kubernetes/client/connection/collections.ts"
+import { defineCollection } from "../../kubernetes/client/connection/collections.ts"
 import { type JsonObject, asString, asStringArray, asStringMap, asObjectArray } from "../../common/json.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { requireCollection } from "../manifests/cluster.ts"
@@ -85,9 +85,8 @@ export async function fetchServices(
   const namespace =
     (name === undefined ? undefined : resolveServiceKey(name, scope, defaultNamespace)?.split("/")[0]) ??
     scope.namespace
-  const path =
-    namespace === undefined ? serviceCollection.path : `/api/v1/namespaces/${encodeURIComponent(namespace)}/services`
-  const services = await requireCollection(cluster, { ...serviceCollection, path })
+  const collection = defineCollection("v1", "services", "Service", namespace && encodeURIComponent(namespace))
+  const services = await requireCollection(cluster, collection)
   return selectServices(services, name, scope, defaultNamespace)
 }
 

@@ -5,6 +5,8 @@ import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts
 import { defineCollection, metallbCollection, eventCollection } from "../../kubernetes/client/connection/collections.ts"
 import type { JsonObject } from "../../common/json.ts"
 import { listCollection } from "../manifests/cluster.ts"
+import type { ApiObject } from "../../kubernetes/objects.ts"
+import { requestObject } from "../../kubernetes/client/connection/requests.ts"
 
 /** Reads the objects that explain missing Pods. What the user may not list is left out. */
 export async function readWorkloads(cluster: ApiClient, namespace: string): Promise<readonly JsonObject[]> {
@@ -21,9 +23,10 @@ export async function checkWebhook(
   cluster: Pick<ApiClient, "request">,
   namespace: string,
 ): Promise<readonly HealthFinding[]> {
-  const { path, resource, apiVersion, kind } = metallbCollection(namespace, "communities", "Community")
-  const body = { apiVersion, kind, metadata: { name: `dry-run-${randomUUID()}`, namespace }, spec: {} }
-  const answer = await cluster.request({ verb: "create", path, resource, query: { dryRun: "All" }, body })
+  const communities = metallbCollection(namespace, "communities", "Community")
+  const { apiVersion, kind } = communities
+  const body: ApiObject = { apiVersion, kind, metadata: { name: `dry-run-${randomUUID()}`, namespace }, spec: {} }
+  const answer = await requestObject(cluster, communities, { verb: "create", query: { dryRun: "All" }, body })
   if (answer.ok) return []
   const { message } = answer.error
   const status = answer.error.kind === "refused" ? answer.error.status : undefined

@@ -1,5 +1,5 @@
 import { apiGroup } from "../../common/api-group.ts"
-import type { Collection } from "../../kubernetes/client/connection/collections.ts"
+import { type Collection, defineCollection } from "../../kubernetes/client/connection/collections.ts"
 
 export interface ArchivedCollection extends Collection {
   /** File name in the archive. */
@@ -14,11 +14,11 @@ export function listArchivedCollections(namespace: string): readonly ArchivedCol
     kind: string,
     isNamespaced: boolean,
     rest: Partial<ArchivedCollection> = {},
-  ): ArchivedCollection => {
-    const root = apiVersion.includes("/") ? `/apis/${apiVersion}` : `/api/${apiVersion}`
-    const path = `${root}${isNamespaced ? `/namespaces/${namespace}` : ""}/${resource}`
-    return { path, resource, kind, apiVersion, file: resource, ...rest }
-  }
+  ): ArchivedCollection => ({
+    ...defineCollection(apiVersion, resource, kind, isNamespaced ? namespace : undefined),
+    file: resource,
+    ...rest,
+  })
   const createMetallbCollection = (resource: string, kind: string, version = "v1beta1") =>
     createCollection(`metallb.io/${version}`, resource, kind, true)
   return [

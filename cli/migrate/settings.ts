@@ -1,7 +1,8 @@
 import { controllerFlags, speakerFlags } from "../../daemon/flags/daemon.ts"
 import type { Flag } from "../../daemon/flags/parse.ts"
-import { isObject, type JsonObject, asArray, getObjectAt, asString, asStringArray } from "../../common/json.ts"
+import { isObject, type JsonObject, getObjectAt, asString, asStringArray, asObjectArray } from "../../common/json.ts"
 import type { MetallbComponent } from "./installed.ts"
+import type { Container } from "../../kubernetes/objects.ts"
 
 /**
  * The flags (`--log-level`) and environment variables (`GOGC`) of a daemon, with their values. An environment variable that is
@@ -16,20 +17,18 @@ export const findFlag = (component: MetallbComponent, settingName: string): Flag
   flags[component].find(({ name, alias, env }) => [`--${name}`, `--${alias}`, env].includes(settingName))
 
 /** Reads the settings from a container's `command`, `args` and `env`. */
-export function readSettings(component: MetallbComponent, container: JsonObject): WorkloadSettings {
+export function readSettings(component: MetallbComponent, container: Container): WorkloadSettings {
   const settings = new Map<string, string>()
   function set(setting: string, value: string): void {
     const flag = findFlag(component, setting)
     settings.set(flag === undefined ? setting : `--${flag.name}`, value)
   }
-  for (const { name, value, valueFrom } of asArray(container["env"]).filter(isObject))
+  for (const { name, value, valueFrom } of asObjectArray(container.env))
     set(
       asString(name),
-      isObject(valueFrom)
-        ? asString(getObjectAt(valueFrom, "fieldRef")["fieldPath"]) || JSON.stringify(valueFrom)
-        : asString(value),
+      isObject(valueFrom) ? asString(valueFrom.fieldRef?.fieldPath) || JSON.stringify(valueFrom) : asString(value),
     )
-  const words = [...asStringArray(container["command"]), ...asStringArray(container["args"])]
+  const words = [...asStringArray(container.command), ...asStringArray(container.args)]
   for (const [index, word] of words.entries()) {
     const [, name, value] = /^--?([^=]+)(?:=(.*))?$/s.exec(word) ?? []
     const next = words[index + 1]
@@ -111,9 +110,10 @@ export function predictSettings(
     setting === "--bgp-debounce-timeout"
       ? defaults.METALLB_BGP_TYPE === "frr"
       : hasGossip || !/^--(ml-(?!wan)|deployment)/.test(setting)
+  const extra: JsonObject = { args: own["extraArgs"], env: component === "speaker" ? own["extraEnv"] : [] }
   return new Map([
     ...[...Object.entries(defaults), ...fromValues].filter(([setting, text]) => text !== "" && isRendered(setting)),
-    ...readSettings(component, { args: own["extraArgs"], env: component === "speaker" ? own["extraEnv"] : [] }),
+    ...readSettings(component, extra),
   ])
 }
 

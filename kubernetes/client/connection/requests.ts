@@ -11,7 +11,7 @@ export interface ObjectRequest<Kind extends string = string> extends Omit<ApiReq
   readonly verb: "get" | "create" | "update" | "patch"
   /** Absent for a new object, whose name is in the body. */
   readonly name?: string | undefined
-  readonly subresource?: "status" | "token"
+  readonly subresource?: "status" | "token" | undefined
   readonly body?: ObjectOf<Kind> | undefined
 }
 

@@ -14,7 +14,8 @@ import { asStringArray, asStringMap, getObjectAt, type JsonObject } from "../../
 import { getName, getResourceVersion, getUid } from "../connection/metadata.ts"
 import { systemTime } from "../connection/time.ts"
 import { startInformer } from "../watch/informer.ts"
-import { requestList } from "../connection/requests.ts"
+import { requestList, requestObject } from "../connection/requests.ts"
+import type { ApiObject } from "../../objects.ts"
 
 export const parseSourceObject = (object: JsonObject): SourceObject => ({
   name: getName(object),
@@ -46,13 +47,13 @@ export function openSourceStore(
     return response.ok ? ok(response.value.items) : err(response.error.message)
   }
 
-  async function apply(collection: Collection, name: string, subresource: string, fields: JsonObject) {
+  async function apply(collection: Collection, name: string, fields: ApiObject, subresource?: "status") {
     if (!(await isLeader())) return err("this controller is not the leader")
     const { apiVersion, kind } = collection
-    const response = await cluster.request({
+    const response = await requestObject(cluster, collection, {
       verb: "patch",
-      path: `${collection.path}/${name}${subresource}`,
-      resource: collection.resource + subresource,
+      name,
+      subresource,
       query: { fieldManager: "troupe-address-source", force: true },
       contentType: "application/apply-patch+yaml",
       body: { apiVersion, kind, metadata: { name }, ...fields },
@@ -84,7 +85,7 @@ export function openSourceStore(
         namespace,
       })
     },
-    writePool: ({ spec, ...metadata }) => apply(pools, metadata.name, "", { metadata, spec }),
-    writeStatus: (name, status) => apply(sources, name, "/status", { status }),
+    writePool: ({ spec, ...metadata }) => apply(pools, metadata.name, { metadata, spec }),
+    writeStatus: (name, status) => apply(sources, name, { status }, "status"),
   }
 }
