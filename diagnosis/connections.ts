@@ -71,18 +71,17 @@ export function listSightings(input: DiagnosisInput, connection: ClientConnectio
   )
   const exact = all.filter((seen) => seen.source === source.address && seen.sourcePort === source.port)
   if (exact.length > 0) return exact
-  const others = all.filter(({ fromProbePort }) => !fromProbePort)
+  // A client that hears nothing repeats its SYN.
+  const others = all.filter(({ fromProbePort, syns }) => !fromProbePort && (outcome !== "silent" || syns > 1))
   const samePort = others.filter(({ sourcePort }) => sourcePort === source.port)
   // No router translates between neighbors, so the rest is from other clients.
   if (samePort.length > 0 || isOnLink(input, connection)) return samePort
-  return others.filter(({ reply, syns }) =>
-    outcome === "silent" ? syns > 1 : (reply?.accepted === true) === (outcome === "accepted"),
-  )
+  return others.filter(({ reply }) => outcome === "silent" || (reply?.accepted === true) === (outcome === "accepted"))
 }
 
-/** Returns the connection as a node saw it. Returns undefined if none did, or if it could be any of several clients. */
+/** Returns the connection as a node saw it. Returns undefined if none did, or if it could be any of several handshakes. */
 export function findSighting(input: DiagnosisInput, connection: ClientConnection): Sighting | undefined {
   const all = listSightings(input, connection)
-  if (deduplicate(all.map(({ source }) => source)).length > 1) return undefined
+  if (deduplicate(all.map(({ source, sourcePort }) => `${source} ${sourcePort}`)).length > 1) return undefined
   return all.find(({ reply }) => reply !== undefined) ?? all[0]
 }

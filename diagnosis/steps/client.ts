@@ -96,10 +96,11 @@ function checkFailed(
   const machine = describeMachine(input)
   if (source === undefined) return reportUntried(input, subject, `${machine} cannot send to ${address} (${error})`)
   const seen = findSighting(input, connection)
-  // Behind a NAT, only a node knows the source that counts.
+  // Behind a NAT, only a node knows the source that counts. With another port, it may be another client's.
+  const certainty = seen?.sourcePort === source.port ? "certain" : "probable"
   if (seen !== undefined && !isSourceAllowed(input, seen.source))
     return input.isFromHere
-      ? buildFailedCheck(subject, { ...explainExcludedClient(input, seen.source), explainedBy: [] })
+      ? buildFailedCheck(subject, { ...explainExcludedClient(input, seen.source), certainty, explainedBy: [] })
       : reportUntried(input, subject, `loadBalancerSourceRanges excludes ${machine}`)
   const symptom = `TCP port ${port} ${outcome === "silent" ? "times out" : `fails with ${error}`}`
   const fail = (detail: string, cause: CauseExplanation) =>

@@ -806,6 +806,14 @@ test("other clients' handshakes are not taken for a connection through a NAT", (
   t.is(diagnose({ ...connected(1), ...remote }).state, "works")
   t.is(diagnose({ ...connected(2), ...remote }).state, "unknown")
   t.is(diagnose(connected(1)).state, "unknown")
+
+  const judge = (attempt: ConnectionAttempt, ports: number[], syns = 1, sourceRanges: string[] = []) => {
+    const seen = ports.map((sourcePort) => ({ ...answered, source: "203.0.113.1", sourcePort, syns }))
+    return diagnose({ ...withClient(knownOf(layer2), segment(), attempt, seen), ...remote, sourceRanges })
+  }
+  t.is(judge(accepted, [2_000, 2_001]).state, "unknown", "one busy client")
+  t.is(judge(silent, [clientSource.port]).cause, "client-requests-lost", "a served client with the same port")
+  t.like(judge(silent, [2_000], 2, ["192.0.2.0/24"]), { cause: "client-not-in-source-ranges", certainty: "probable" })
 })
 
 test("a connection from the ARP cache does not prove that ARP works", (t) => {
