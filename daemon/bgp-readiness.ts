@@ -1,5 +1,6 @@
 import type { BgpSessionReport } from "../actors/session/messages.ts"
 import type { Clock } from "../common/clock.ts"
+import type { HandOver } from "./frr/hand-over.ts"
 
 /** After this time, the speaker is ready even without BGP sessions, so an unreachable router cannot block a rolling update. */
 const maxWaitMs = 30_000
@@ -11,9 +12,9 @@ const maxWaitMs = 30_000
  * `takenOver` gives the addresses of the peers whose sessions this speaker took from frr-k8s. They are awaited without a limit:
  * they worked a moment ago, and the next speaker would lose its sessions in the same way.
  */
-export function createBgpReadiness(clock: Pick<Clock, "monotonicMs">, takenOver?: Promise<readonly string[]>) {
-  let inherited: readonly string[] | undefined = takenOver === undefined ? [] : undefined
-  void takenOver?.then((addresses) => (inherited = addresses))
+export function createBgpReadiness(clock: Pick<Clock, "monotonicMs">, takenOver?: Promise<HandOver>) {
+  let inherited: HandOver | undefined
+  void takenOver?.then((handOver) => (inherited = handOver))
   let fromMs: number | undefined
   let isReady = false
   return {
@@ -21,16 +22,19 @@ export function createBgpReadiness(clock: Pick<Clock, "monotonicMs">, takenOver?
     /** Returns the reason to wait. `awaitedPeers` is undefined while the node's peers are not known. */
     getWaitReason(
       awaitedPeers: readonly string[] | undefined,
-      sessions: readonly Pick<BgpSessionReport, "address" | "name">[] = [],
+      sessions: readonly Pick<BgpSessionReport, "address" | "name" | "state">[] = [],
     ): string | undefined {
-      if (inherited === undefined) return "waiting for frr-k8s to close its BGP sessions"
+      if (takenOver && !inherited) return "waiting for frr-k8s to close its BGP sessions"
       const served = sessions.filter(({ name }) => awaitedPeers?.includes(name) === false)
-      const missing = inherited.filter((peer) => !served.some(({ address }) => address === peer))
-      if (!isReady && missing.length > 0 && awaitedPeers?.length !== 0)
+      const missing = inherited?.peers.filter((peer) => !served.some(({ address }) => address === peer)) ?? []
+      // A mended BGPPeer may have another address. An unresolved one is not awaited, but it is not up either.
+      const isAllUp =
+        awaitedPeers?.length === 0 && served.length > 0 && served.every(({ state }) => state === "established")
+      if (!isReady && missing.length > 0 && !isAllUp)
         return `waiting for the BGP sessions that frr-k8s had: ${missing.join(", ")}`
       fromMs ??= clock.monotonicMs()
       isReady ||= awaitedPeers?.length === 0 || clock.monotonicMs() - fromMs >= maxWaitMs
-      if (isReady) return undefined
+      if (isReady) return void inherited?.finish()
       return awaitedPeers === undefined
         ? "the state of the BGP sessions is not known yet"
         : `waiting up to ${maxWaitMs / 1000} s for these BGP peers to get this node's routes: ${awaitedPeers.join(", ")}`

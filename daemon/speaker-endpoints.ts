@@ -11,6 +11,7 @@ import { systemTime } from "../kubernetes/client/connection/time.ts"
 import { createBgpReadiness } from "./bgp-readiness.ts"
 import { readStepDowns } from "./threads/real-time.ts"
 import { createDrainHandler, createDrainStatusHandler } from "./drain.ts"
+import type { HandOver } from "./frr/hand-over.ts"
 import { ProbeEndpoint } from "./probe.ts"
 import type { Daemon, Endpoints } from "./run.ts"
 import { type HttpHandler, jsonResponse, textResponse } from "./http/serve.ts"
@@ -25,7 +26,7 @@ interface SpeakerParts {
   readonly hasGossip: boolean
   readonly secret: GossipSecret | undefined
   /** The peers whose sessions this speaker takes from frr-k8s. */
-  readonly takenOver: Promise<readonly string[]> | undefined
+  readonly takenOver: Promise<HandOver> | undefined
   readonly stepDowns: Readonly<Record<string, SharedArrayBuffer>>
   readonly captureHandler: HttpHandler
 }

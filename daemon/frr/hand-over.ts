@@ -1,5 +1,6 @@
 import { readFile } from "node:fs/promises"
 import { setTimeout as sleep } from "node:timers/promises"
+import { apiGroup } from "../../common/api-group.ts"
 import type { Log } from "../../common/log.ts"
 import type { FrrHost } from "../../config/frr-host.ts"
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
@@ -11,34 +12,50 @@ import { requestObject } from "../../kubernetes/client/connection/requests.ts"
 /** frr-k8s reloads FRR three seconds after a change. */
 const maxWaitMs = 20_000
 const pollMs = 200
+const peersAnnotation = `${apiGroup}/awaited-peers`
+
+export interface HandOver {
+  /** The addresses of the peers with which FRR had a session. Unnumbered peers have none. */
+  readonly peers: readonly string[]
+  /** Deletes the FRRConfiguration. Until then it names the peers, for a speaker that replaces this one. */
+  readonly finish: () => void
+}
 
 /**
- * Deletes the FRRConfiguration that the frr-k8s backend left behind, and resolves when FRR has closed its sessions. Until then,
+ * Empties the FRRConfiguration that the frr-k8s backend left behind, and resolves when FRR has closed its sessions. Until then,
  * a router with graceful restart would take each connection of one backend for a restart of the other, and the session would
  * flap. frr-k8s reports its sessions only every two minutes, so this watches the node's connections.
- * Returns the addresses of the peers with which FRR had a session. Unnumbered peers have none.
  */
 export async function takeOverFromFrrK8s(
   cluster: Pick<ApiClient, "request">,
   host: FrrHost,
   { namespace, nodeName }: { readonly namespace: string; readonly nodeName: string },
   log: Log,
-): Promise<readonly Ip[]> {
+): Promise<HandOver> {
   const configurations = frrK8sCollections.configurations(namespace)
-  const read = () => requestObject(cluster, configurations, { verb: "get", name: `metallb-${nodeName}` })
+  const name = `metallb-${nodeName}`
+  const read = () => requestObject(cluster, configurations, { verb: "get", name })
   let found = await read()
   while (!found.ok && !(found.error.kind === "refused" && [403, 404].includes(found.error.status)))
     found = await sleep(1_000, undefined, { ref: false }).then(read)
-  if (!found.ok) return []
-  const peers = asObjectArray(getObjectAt(found.value, "spec", "bgp")["routers"])
-    .flatMap(({ neighbors }) => asObjectArray(neighbors))
+  if (!found.ok) return { peers: [], finish: () => undefined }
+  const finish = () => host.desire(undefined)
+  const neighbors = asObjectArray(getObjectAt(found.value, "spec", "bgp")["routers"])
+    .flatMap((router) => asObjectArray(router["neighbors"]))
     .map(({ address, port }) => ({ address: parseIp(asString(address)), port: asNumber(port) || 179 }))
-  const ports = peers.map(({ port }) => port)
+  const { metadata } = found.value
+  const recorded = metadata?.annotations?.[peersAnnotation]
+  // After a rollback, MetalLB fills the object again and leaves the annotation.
+  if (recorded && neighbors.length === 0) return { peers: recorded.split(","), finish }
+  const ports = neighbors.map(({ port }) => port)
   const before = await listConnections(ports)
-  host.desire(undefined)
-  if (before.size > 0) await waitForClose(new Set(before.keys()), ports, log)
   const connected = new Set(before.values())
-  return peers.flatMap(({ address }) => (address !== undefined && connected.has(address) ? [address] : []))
+  const peers = neighbors.flatMap(({ address }) => (address !== undefined && connected.has(address) ? [address] : []))
+  const body = { ...found.value, metadata: { ...metadata, annotations: { [peersAnnotation]: peers.join() } }, spec: {} }
+  // An update needs the webhook of frr-k8s, and a deletion does not.
+  if (peers.length === 0 || !(await requestObject(cluster, configurations, { verb: "update", name, body })).ok) finish()
+  if (before.size > 0) await waitForClose(new Set(before.keys()), ports, log)
+  return { peers, finish }
 }
 
 async function waitForClose(before: ReadonlySet<string>, ports: readonly number[], log: Log): Promise<void> {

@@ -115,7 +115,17 @@ const scenarios: Record<string, () => Promise<void>> = {
     await apply(manifest)
     await configure()
     await expectCheck(0)
-    await step("kubectl apply", () => apply(renderManifests(project)))
+    await step("kubectl apply, which halts until the peer is mended", async () => {
+      // MetalLB ignores the annotation, and no node has the label.
+      await kubectl("annotate", "bgppeers", "--all", "troupe.dev/peer-address-from=label:router")
+      await apply(renderManifests(project))
+      await waitForRoutes(address, 1)
+      const pods = await kubectl("get", "pods", "--selector=component=speaker", "--sort-by=.status.startTime", "-oname")
+      await kubectl("delete", pods.trim().split("\n").at(-1) ?? "")
+      await assert.rejects(kubectl("rollout", "status", "daemonset/speaker", "--timeout=60s"))
+      assert.equal(await kubectl("get", "daemonset/speaker", "--output=jsonpath={.status.updatedNumberScheduled}"), "1")
+      await kubectl("annotate", "bgppeers", "--all", "troupe.dev/peer-address-from-")
+    })
     assert.equal(await kubectl("get", "frrconfigurations", "--output=name"), "")
     const frrK8s = "--selector=app.kubernetes.io/part-of=frr-k8s"
     await step("frr-k8s is removed", () => kubectl("delete", "daemonsets,deployments", frrK8s, "--cascade=foreground"))

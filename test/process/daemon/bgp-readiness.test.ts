@@ -27,13 +27,19 @@ test("a router that is down delays readiness by 30 s", (t) => {
 
 test("a speaker that cannot restore a session of frr-k8s halts the rollout", async (t) => {
   let nowMs = 0
-  const takenOver = Promise.resolve(["192.0.2.1"])
-  const readiness = createBgpReadiness({ monotonicMs: () => (nowMs += 60_000) }, takenOver)
+  let isFinished = false
+  const takenOver = Promise.resolve({ peers: ["192.0.2.1"], finish: () => (isFinished = true) })
+  const start = () => createBgpReadiness({ monotonicMs: () => (nowMs += 60_000) }, takenOver)
+  const [readiness, mended] = [start(), start()]
   t.is(readiness.getWaitReason([]), "waiting for frr-k8s to close its BGP sessions")
   await takenOver
-  t.is(
-    readiness.getWaitReason(["router", "dead"], [{ address: "192.0.2.1", name: "router" }]),
-    "waiting for the BGP sessions that frr-k8s had: 192.0.2.1",
-  )
-  t.is(readiness.getWaitReason(["dead"], [{ address: "192.0.2.1", name: "router" }]), undefined)
+  const halted = "waiting for the BGP sessions that frr-k8s had: 192.0.2.1"
+  const router = { address: "192.0.2.1", name: "router", state: "established" } as const
+  t.is(readiness.getWaitReason(["router", "dead"], [router]), halted)
+  t.is(readiness.getWaitReason([], []), halted, "no session is reported")
+  t.is(readiness.getWaitReason([], [{ ...router, address: "", state: "idle" }]), halted, "the peer is unresolved")
+  t.false(isFinished)
+  t.is(readiness.getWaitReason(["dead"], [router]), undefined)
+  t.true(isFinished)
+  t.is(mended.getWaitReason([], [{ ...router, address: "192.0.2.2" }]), undefined)
 })
