@@ -3,7 +3,8 @@ import { setTimeout as sleep } from "node:timers/promises"
 /**
  * Polls until `check` returns neither undefined nor false, and returns that value.
  * @param details For the error: what is awaited, or a function that describes the last state.
- * @throws {Error} after `limitMs`. The default is generous, for slow machines.
+ * @throws {Error} after `limitMs`. The default is generous, for slow machines. Pass less if a fallback timer would also
+ * meet the condition within a minute.
  */
 export async function until<T>(
   check: () => T | Promise<T>,

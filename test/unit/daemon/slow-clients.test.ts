@@ -64,7 +64,7 @@ requires(linux).serial("idle connections do not block active clients, and one ad
 test("a connection that sends no headers is closed after a few seconds", async (t) => {
   const server = await opened(t)
   const [socket] = await openIdleClients(t, server.port, 1, "GET / HTTP/1.1\r\n")
-  await until(() => socket?.closed === true)
+  await until(() => socket?.closed === true, "closed before Node's default of a minute", 30_000)
   t.pass()
 })
 

@@ -230,6 +230,10 @@ live("the thread answers while the main thread is busy for seconds", async (t) =
   t.false((speaker.lines as Line[]).some(({ kind }) => kind === "unblocked"))
 })
 
+/** Gives up before the interface cache expires after a minute, which would hide a missed link event. */
+const answersWith = (mac: string) =>
+  until(async () => (await arping(vip, "-c", "1")).join() === mac, `an ARP reply with ${mac}`, 30_000)
+
 live("a bridge answers with its own MAC, its ports do not", async (t) => {
   const speaker = await start()
   const bridgeMac = "02:00:00:00:00:0c"
@@ -239,10 +243,10 @@ live("a bridge answers with its own MAC, its ports do not", async (t) => {
   const on = (name: string, msg: string) => speaker.line<Line>((line) => line.interface === name && line.msg === msg)
   await on("eth0", "deleted ARP responder for interface")
   await on("br0", "created NDP responder for interface")
-  t.true(await until(async () => (await arping(vip, "-c", "1")).join() === bridgeMac))
+  await answersWith(bridgeMac)
   t.true(await until(async () => (await ndisc6(vip6)) === bridgeMac))
   await wire.onHost("ip", "link", "del", "br0")
-  t.true(await until(async () => (await arping(vip, "-c", "1")).join() === Wire.hostMac))
+  await answersWith(Wire.hostMac)
 })
 
 live("a changed interface MAC is announced and used in replies", async (t) => {
@@ -251,7 +255,7 @@ live("a changed interface MAC is announced and used in replies", async (t) => {
   speaker.lines.length = 0
   const changed = "02:00:00:00:00:0d"
   await wire.onHost("ip", "link", "set", "eth0", "address", changed)
-  t.true(await until(async () => (await arping(vip, "-c", "1")).join() === changed))
+  await answersWith(changed)
   t.is(await until(() => ndisc6(vip6)), changed)
   await reported(speaker, ({ macs }) => macs?.join() === changed)
 })

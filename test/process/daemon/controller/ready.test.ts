@@ -48,7 +48,8 @@ requires(linux).serial(
     t.teardown(() => speaker.child.kill("SIGKILL"))
     await until(async () => /the configuration is invalid/.test((await speaker.debugGet("/readyz")) ?? ""))
     at.api.objects.put(pool("p", "10.0.0.0/24"))
-    await until(async () => (await speaker.debugGet("/readyz")) === "ok\n")
+    // After 30 s, a speaker is ready even if it has never learned that it has no BGP peers.
+    await until(async () => (await speaker.debugGet("/readyz")) === "ok\n", "ready", 29_000)
     at.api.objects.put(invalid)
     await until(() => speaker.lines().some(({ level }) => level === "error"))
     t.is(await speaker.debugGet("/readyz"), "ok\n", "it goes on with the valid one")
