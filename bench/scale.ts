@@ -103,7 +103,7 @@ async function recordAdding(cluster: BenchCluster, size: string, daemon: Daemon,
 }
 
 /** Pauses the router, and records the time from BFD down to BGP down. Each thread logs its own event, in whole milliseconds. */
-async function recordPathLoss(row: string, daemons: readonly Daemon[], change?: (count: number) => Promise<void>) {
+async function recordPathLoss(row: string, daemons: readonly Daemon[], change: (count: number) => Promise<void>) {
   const eventMs = ({ seen }: Daemon, event: string) => seen.eventMs.get(event) ?? 0
   const isUp = (daemon: Daemon, what: string) => eventMs(daemon, `${what}Up`) > eventMs(daemon, `${what}Down`)
   const waitForAll = (what: string, condition: (daemon: Daemon) => boolean) =>
@@ -116,7 +116,7 @@ async function recordPathLoss(row: string, daemons: readonly Daemon[], change?: 
     await waitForAll("the sessions", isSettled)
     signalRouter("SIGSTOP")
     // The changes pause between runs, so that a slow machine builds up no backlog.
-    while (change !== undefined && daemons.some((daemon) => isUp(daemon, "bfd"))) await change(count++)
+    while (daemons.some((daemon) => isUp(daemon, "bfd"))) await change(count++)
     await waitForAll("the sessions to end", (daemon) => !isUp(daemon, "bfd") && !isUp(daemon, "session"))
     signalRouter("SIGCONT")
     for (const daemon of daemons)
@@ -133,7 +133,7 @@ async function bfd(cluster: BenchCluster): Promise<void> {
   for (const object of buildPeering(100)) await cluster.create(object)
   const startAll = () => Promise.all(speakers.map((program, node) => startDaemon(cluster, program, node)))
   const idle = await startAll()
-  await recordPathLoss("idle", idle)
+  await recordPathLoss("idle", idle, () => setTimeout(100))
   // Many of the Services share a revision in etcd, so a watch that resumes would miss some.
   await each(idle, (daemon) => daemon.stop())
   await cluster.addServices(0, routes, "LoadBalancer")
