@@ -2,6 +2,7 @@
 import fs from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
 import test, { type ExecutionContext } from "ava"
+import { defaultDetectionMs } from "../../cluster/liveness/settings.ts"
 import { addDualStackService, waitForConvergence } from "../../lab/actions.ts"
 import { getTestLabNode, type TestLab, startTestLab } from "../../lab/lab.ts"
 import { type Host, createLabLayout as layoutOf } from "../../lab/layout.ts"
@@ -12,8 +13,10 @@ import { measureOutageMs, servingNodes } from "./client.ts"
 import { addVlan, bondNodes, cards, raiseVlan, setCables, shell, vlanPool } from "./wiring.ts"
 
 const layout = layoutOf("kernel", 3)
-/** The limit for every failover here. Gossip alone needs more than five seconds. */
-const maxOutageMs = 1_000
+/** What docs/reference/layer2.md promises. Gossip alone needs more than five seconds. */
+const maxFailoverMs = defaultDetectionMs + 250
+/** A node that was replaced for silence stays the last resort for this long. */
+const holdDownMs = 20 * defaultDetectionMs
 /** A node repeats its gratuitous announcements for five seconds. These repeats would hide a missing announcement. */
 const announcementsMs = 6_000
 
@@ -70,6 +73,8 @@ async function awaitSteadyState(service: Service): Promise<void> {
 
 async function useBonds(options: string): Promise<void> {
   await bondNodes(layout, `miimon 100 ${options}`)
+  // Until LACP has settled on all ports, the bonds lose frames for seconds.
+  if (options.includes("802.3ad")) await sleep(10_000)
   // The new cards have new MAC addresses.
   for (const host of [...layout.nodes, layout.client]) await shell(host, "ip neigh flush all")
   await awaitSteadyState(web)
@@ -80,6 +85,7 @@ async function assertShortOutage(
   { ips }: Service,
   label: string,
   disturb: () => Promise<unknown>,
+  maxOutageMs = maxFailoverMs,
 ) {
   const outageMs = await measureOutageMs(layout, ips, disturb)
   t.log(`${label}: ${outageMs} ms`)
@@ -165,7 +171,7 @@ test.serial("VLAN on a bond, without node addresses: fails over when the leader 
   await assertShortOutage(t, service, "removed from the trunk", () => shell(layout.switch, `nft '${rules.join(";")}'`))
   await awaitLeader(web, 0)
   await shell(layout.switch, "nft delete table bridge trunk")
-  await awaitLeader(service, 15_000)
+  await awaitLeader(service, holdDownMs + 15_000)
 })
 
 for (const options of [
@@ -180,7 +186,7 @@ for (const options of [
       await useBonds(options)
       const { leader } = web
       const active = (await shell(leader, "cat /sys/class/net/eth0/bonding/active_slave")) || cards[0]
-      await assertShortOutage(t, web, "one cable", () => setCables(layout, leader, [active], "down"))
+      await assertShortOutage(t, web, "one cable", () => setCables(layout, leader, [active], "down"), 1_000)
       await awaitLeader(web, 3_000)
       await sleep(announcementsMs)
       await assertShortOutage(t, web, "both cables", () => setCables(layout, leader, cards, "down"))
