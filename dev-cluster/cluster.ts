@@ -63,12 +63,12 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
   const undo: (() => Promise<void> | void)[] = [
     async () => {
       await unlockLab(layout)
-      removeNodeCgroups(layout)
+      await removeNodeCgroups(layout)
     },
   ]
   const stop = createCleanup(undo)
   try {
-    removeNodeCgroups(layout)
+    await removeNodeCgroups(layout)
     await buildClusterNetwork(layout)
     await installFirewalls(layout, stacked ? layout.nodes.slice(0, 3) : [layout.controlPlane])
     onProgress("created the virtual network with a switch, a client and a router")

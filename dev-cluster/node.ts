@@ -2,6 +2,7 @@ import fs from "node:fs"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
 import type { Program } from "../lab/processes.ts"
+import { pollUntil } from "../lab/wait.ts"
 import type { ClusterLayout, NodeHost } from "./layout.ts"
 import { withParentDeathSignal } from "./process.ts"
 
@@ -72,19 +73,23 @@ const buildCniConfig = ({ podCidrs }: NodeHost) => ({
   ],
 })
 
-/** Removes the cgroups of all nodes, also of a cluster that was killed. They must be empty of processes. */
-export function removeNodeCgroups(cluster: ClusterLayout): void {
+/** Removes the cgroups of all nodes, also of a cluster that was killed. It waits for killed processes to exit. */
+export async function removeNodeCgroups(cluster: ClusterLayout): Promise<void> {
   const prefix = getCgroupPath(cluster, "node-")
-  const search = (directory: string, isNodeCgroup: boolean): void => {
+  const search = (directory: string, isNodeCgroup: boolean): boolean => {
     try {
-      for (const entry of fs.readdirSync(directory, { withFileTypes: true })) {
-        if (entry.isDirectory()) search(path.join(directory, entry.name), isNodeCgroup || entry.name.startsWith(prefix))
-      }
+      const isEmpty = fs
+        .readdirSync(directory, { withFileTypes: true })
+        .filter((entry) => entry.isDirectory())
+        .every(({ name }) => search(path.join(directory, name), isNodeCgroup || name.startsWith(prefix)))
       if (isNodeCgroup) fs.rmdirSync(directory)
+      return isEmpty
     } catch (error) {
+      const { code } = error as NodeJS.ErrnoException
+      if (code !== "ENOENT" && code !== "EBUSY") throw error
       // Other programs on this machine remove their own cgroups at any time, also during this search.
-      if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error
+      return code === "ENOENT"
     }
   }
-  search("/sys/fs/cgroup", false)
+  await pollUntil(`waiting for the cgroups ${prefix}* to empty`, 30_000, async () => search("/sys/fs/cgroup", false))
 }
