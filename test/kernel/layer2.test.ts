@@ -73,8 +73,8 @@ async function awaitSteadyState(service: Service): Promise<void> {
 
 async function useBonds(options: string): Promise<void> {
   await bondNodes(layout, `miimon 100 ${options}`)
-  // Until LACP has settled on all ports, the bonds lose frames for seconds.
-  if (options.includes("802.3ad")) await sleep(10_000)
+  // A new LACP bond passes frames at first, and then none until its aggregator selection ends after 8 s.
+  if (options.includes("802.3ad")) await sleep(12_000)
   // The new cards have new MAC addresses.
   for (const host of [...layout.nodes, layout.client]) await shell(host, "ip neigh flush all")
   await awaitSteadyState(web)
