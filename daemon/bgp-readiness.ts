@@ -34,7 +34,10 @@ export function createBgpReadiness(clock: Pick<Clock, "monotonicMs">, takenOver?
         return `waiting for the BGP sessions that frr-k8s had: ${missing.join(", ")}`
       fromMs ??= clock.monotonicMs()
       isReady ||= awaitedPeers?.length === 0 || clock.monotonicMs() - fromMs >= maxWaitMs
-      if (isReady) return void inherited?.finish()
+      if (isReady) {
+        inherited?.finish()
+        return undefined
+      }
       return awaitedPeers === undefined
         ? "the state of the BGP sessions is not known yet"
         : `waiting up to ${maxWaitMs / 1000} s for these BGP peers to get this node's routes: ${awaitedPeers.join(", ")}`
