@@ -57,14 +57,14 @@ test("iBGP with BIRD on a custom port carries LOCAL_PREF, an empty AS path and t
   const bird = new Bird(addLink(), { asn: 64512, peerAsn: 64512, port: 1790 })
   await bird.start()
   const speaker = startSpeaker()
+  t.teardown(() => speaker.system.stop())
   const settings = { peerASN: 64512, port: 1790, routerId: "10.9.8.7" }
   speaker.want(peer("bird", bird.link, [route("198.51.100.0/24", 250), route("203.0.113.0/24")], settings))
   await until(() => bird.count() === 2, "both routes")
   t.regex(bird.route("198.51.100.0/24"), /BGP\.local_pref: 250\n/)
-  t.regex(bird.route("203.0.113.0/24"), /BGP\.local_pref: 0\n/)
+  t.regex(bird.route("203.0.113.0/24"), /BGP\.local_pref: 100\n/)
   t.regex(bird.route("203.0.113.0/24"), /BGP\.as_path: \n/)
   t.regex(bird.query("show", "protocols", "all", "speaker"), /Neighbor ID:\s+10\.9\.8\.7/)
-  await speaker.system.stop()
   await bird.stop()
 })
 
