@@ -38,13 +38,13 @@ live("the history records the node and time of three failovers, and survives kil
     )
     await waitForSteadyState(lab)
   }
-  agrees(t, client, ip, leader, await history(lab, ip))
+  agrees(t, client, ip, await history(lab, ip))
 
   // Kill all speakers at once. Otherwise a standby could take over the address, and die before it records the failover.
   await Promise.all(lab.layout.nodes.map(({ name }) => lab.processes.kill(name)))
   for (const { name } of lab.layout.nodes) lab.startSpeaker(name)
   await waitForSteadyState(lab)
-  agrees(t, client, ip, leader, await history(lab, ip))
+  agrees(t, client, ip, await history(lab, ip))
   const { code, out } = await troupe(["history", ip, "--lab", lab.layout.name]).ended
   t.is(code, 0, out)
   t.regex(out, new RegExp(` takes over ${ip} from ${leader}: .*the speaker that announced the address has died`))
@@ -68,13 +68,7 @@ async function history(lab: TestLab, ip: string): Promise<readonly SourcedHistor
 }
 
 /** Asserts that the history dates each change that the client saw after the one before it, and before the next. */
-function agrees(
-  t: ExecutionContext,
-  client: Prober,
-  ip: string,
-  leader: string,
-  entries: readonly SourcedHistoryEntry[],
-): void {
+function agrees(t: ExecutionContext, client: Prober, ip: string, entries: readonly SourcedHistoryEntry[]): void {
   const wallMs = Date.now() - monotonicMs()
   const answers = (atMs: number) => reconstructState(entries, atMs).addresses.get(ip)?.layer2
   const moves = entries.filter(({ atMs }) => answers(atMs) !== answers(atMs - 1))
