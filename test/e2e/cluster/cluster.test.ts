@@ -254,11 +254,12 @@ test(
   3,
   async (t) => {
     const leader = await actions.waitForArpReply(cluster, web.ipv4)
-    const expectCountedOnce = await watchFailover(t, prometheus, leader)
+    const expectCountedOnce = await watchFailover(t, cluster, prometheus, leader)
     let offMs = 0
     const [client] = await underLoad([web.ipv4], async ([client]) => {
       offMs = performance.now()
       await cluster.powerOff(leader)
+      t.teardown(() => cluster.powerOn(leader))
       await actions.waitForArpReply(cluster, web.ipv4, { not: leader })
       // A third of the requests fail while the dead Pod gets its share.
       await pollUntil("waiting for 50 answers in a row", 60_000, async () => {
@@ -276,7 +277,6 @@ test(
     const ips = await addClusterService(cluster, "late")
     t.log(`a new Service had ${ips.ipv4} after ${((performance.now() - began) / 1000).toFixed(1)} s`)
     await assertExitCode(t, cluster, 0, "diagnose", "web")
-    await cluster.powerOn(leader)
   },
 )
 

@@ -142,11 +142,18 @@ export async function expectAlerts(
 /** Call this before `node` fails. The result checks that the dashboard counts each of its layer 2 addresses once. */
 export async function watchFailover(
   t: ExecutionContext,
+  cluster: DevCluster,
   prometheus: Prometheus,
   node: string,
 ): Promise<() => Promise<void>> {
   // A counter shows an increase only if it was scraped before, and the speakers have just been replaced.
-  await expectSoon(t, async () => (await prometheus.query(scrapedTwice)).length, 5)
+  // `up` does not tell: a new speaker has its predecessor's address, and is scraped under that Pod's name at first.
+  const list = ["get", "pods", `--namespace=${systemNamespace}`, "--selector=component=speaker", "--output=name"]
+  const listScraped = async () =>
+    (await prometheus.query("group by (pod) (troupe_layer2_takeovers_total offset 2s)"))
+      .map(({ labels }) => `pod/${labels["pod"]}`)
+      .sort()
+  await expectSoon(t, listScraped, (await cluster.kubectl(list)).trim().split("\n").sort())
   const held = await prometheus.query(`group by (ip) (metallb_speaker_announced{protocol="layer2", node="${node}"})`)
   const beganMs = Date.now()
   t.true(held.length > 0)
