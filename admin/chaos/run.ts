@@ -7,22 +7,18 @@ import type { ActorTreeNode } from "../../supervision/introspection.ts"
 import type { Daemon } from "../connect/daemons.ts"
 import { fetchActorTree, fetchSpeakerStatus, killActor, NotFoundError } from "../connect/debug-client.ts"
 import { fetchServices, getIngressAddresses, getServiceKey } from "../connect/select-services.ts"
-import { type Kill, type KillScope, scheduleKills } from "./schedule.ts"
+import { type Kill, type ScheduleOptions, scheduleKills } from "./schedule.ts"
 import type { Target, TrafficStarter } from "./traffic.ts"
 import type { ChaosRun, KillRecord } from "./verdict.ts"
 import type { Service } from "../../kubernetes/objects.ts"
 import { getUid } from "../../kubernetes/client/connection/metadata.ts"
 
-export interface ChaosOptions {
+export interface ChaosOptions extends ScheduleOptions {
   readonly cluster: ApiClient
   /** The daemons whose actors are killed, and whose sessions and recovery are checked. */
   readonly daemons: readonly Daemon[]
   readonly targets: readonly Target[]
   readonly startTraffic: TrafficStarter
-  readonly seed: number
-  readonly durationMs: number
-  readonly intervalMs: number
-  readonly scope: KillScope
   readonly onKill: (kill: KillRecord, startMs: number) => void
   /** Ends the kills early. The run still waits for the recovery. */
   readonly stopped: AbortSignal
@@ -55,7 +51,7 @@ export function listTargets(service: Service, port?: number): readonly Target[] 
  * @throws {UserError} before the first kill, if a daemon refuses kills or a target does not answer.
  */
 export async function runChaos(options: ChaosOptions): Promise<ChaosRun> {
-  const { daemons, seed, scope, intervalMs, stopped } = options
+  const { daemons, seed, intervalMs, stopped } = options
   const trees = new Map<string, ActorTreeNode>()
   const before: Session[] = []
   for (const daemon of daemons) {
@@ -65,7 +61,7 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosRun> {
     trees.set(daemon.name, (await fetchActorTree(daemon.at)).tree)
     before.push(...(await readSessions(daemon)))
   }
-  const schedule = scheduleKills(trees, { seed, scope, count: Math.ceil(options.durationMs / intervalMs) })
+  const schedule = scheduleKills(trees, options)
   const addresses = await followAddresses(options.cluster)
   const traffic = await options.startTraffic(options.targets)
 

@@ -25,7 +25,7 @@ const layer2 = actor("/layer2", "layer2", "layer2", [actor("/layer2/eth0", "inte
 const treeOf = (...children: ActorTreeNode[]) => new Map([["node-1", actor("/", "root", "main", children)]])
 
 test("a seed fixes the kills, whatever the order of the tree, and many Services do not crowd out a thread", (t) => {
-  const options = { seed: 7, count: 90, scope: "all" } as const
+  const options = { seed: 7, durationMs: 90 * 60_000, intervalMs: 60_000, scope: "all" } as const
   const kills = scheduleKills(treeOf(layer2, ...services), options)
   t.deepEqual(scheduleKills(treeOf(...services.toReversed(), layer2), options), kills)
   t.notDeepEqual(scheduleKills(treeOf(layer2, ...services), { ...options, seed: 8 }), kills)
@@ -35,10 +35,17 @@ test("a seed fixes the kills, whatever the order of the tree, and many Services 
 })
 
 test("the scope threads selects only the actors that own a thread", (t) => {
-  const options = { seed: 1, count: 20, scope: "threads" } as const
+  const options = { seed: 1, durationMs: 20_000, intervalMs: 1_000, scope: "threads" } as const
   const paths = scheduleKills(treeOf(layer2, ...services), options).map(({ path }) => path)
   t.deepEqual([...new Set(paths)], ["/layer2"])
   t.deepEqual(scheduleKills(treeOf(...services), options), [])
+})
+
+test("fast kills stay within half the restart limit of a daemon's root", (t) => {
+  const options = { seed: 1, durationMs: 60_000, intervalMs: 100, scope: "all" } as const
+  const kills = scheduleKills(treeOf(layer2, ...services), options)
+  t.is(kills.length, 600)
+  t.is(kills.filter(({ path }) => path !== "/layer2/eth0").length, 5)
 })
 
 test("a Service without a TCP port or an address is refused by name", (t) => {
