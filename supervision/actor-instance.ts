@@ -62,7 +62,7 @@ export class ActorInstance extends ScheduledActor {
     location: string,
     uid = runtime.nextUid(),
   ) {
-    super(runtime.nact, String(uid), runtime.queue, spec.mailbox)
+    super(runtime.nact, String(uid), runtime.queue, spec.mailbox, spec.isUrgent)
     this.runtime = runtime
     this.parentInstance = parent
     this.spec = spec

@@ -15,6 +15,9 @@ const slowMs = 0.1
 export class RunQueue {
   readonly #environment: Environment
   readonly #ready = new Fifo<Runnable>()
+  /** Urgent actors take every other turn, so that they neither wait for thousands of others nor starve them. */
+  readonly #urgent = new Fifo<Runnable>()
+  #wasUrgent = false
   /** The queued tasks that start or stop actors. They run before messages are handled, so that shutdown is fast under load. */
   readonly #lifecycle = new Fifo<Runnable>()
   #afterSlice: (() => void)[] = []
@@ -28,8 +31,8 @@ export class RunQueue {
     this.#environment = environment
   }
 
-  push(actor: Runnable): void {
-    this.#add(actor, this.#ready)
+  push(actor: Runnable, isUrgent: boolean): void {
+    this.#add(actor, isUrgent ? this.#urgent : this.#ready)
   }
 
   pushFirst(run: () => void): void {
@@ -78,15 +81,20 @@ export class RunQueue {
     this.#sliceEndsMs = this.#checkedMs + sliceMs
     this.#isSliceOver = false
     this.#untilCheck = 1
-    do (this.#lifecycle.shift() ?? this.#ready.shift())?.run()
+    do (this.#lifecycle.shift() ?? this.#nextActor())?.run()
     while (this.#hasWork() && this.mayContinue())
     this.#flush()
     this.#isArmed = false
     if (this.#hasWork() || this.#afterSlice.length > 0) this.#arm()
   }
 
+  #nextActor(): Runnable | undefined {
+    this.#wasUrgent = this.#urgent.length > 0 && (!this.#wasUrgent || this.#ready.length === 0)
+    return (this.#wasUrgent ? this.#urgent : this.#ready).shift()
+  }
+
   #hasWork(): boolean {
-    return this.#lifecycle.length > 0 || this.#ready.length > 0
+    return this.#lifecycle.length > 0 || this.#urgent.length > 0 || this.#ready.length > 0
   }
 
   #flush(): void {

@@ -27,6 +27,7 @@ export type Sender = "actor" | "runtime"
 export abstract class ScheduledActor extends NactActor<Sender> implements Runnable {
   readonly #queue: RunQueue
   readonly #limits: MailboxLimits
+  readonly #isUrgent: boolean
   /** The message that nact has handed over, while it waits for the actor's turn. */
   #next: Envelope<Sender> | undefined
   #isScheduled = false
@@ -34,10 +35,11 @@ export abstract class ScheduledActor extends NactActor<Sender> implements Runnab
   #backlog = 0
   #refused = 0
 
-  constructor(system: System, name: string, queue: RunQueue, limits = defaultMailboxLimits) {
+  constructor(system: System, name: string, queue: RunQueue, limits = defaultMailboxLimits, isUrgent = false) {
     super(system, name, system)
     this.#queue = queue
     this.#limits = limits
+    this.#isUrgent = isUrgent
     // nact holds all messages back until the actor has started and calls `processNext`.
     this.busy = true
   }
@@ -100,7 +102,7 @@ export abstract class ScheduledActor extends NactActor<Sender> implements Runnab
   #schedule(): void {
     if (this.#isScheduled || this.#next === undefined) return
     this.#isScheduled = true
-    this.#queue.push(this)
+    this.#queue.push(this, this.#isUrgent)
   }
 
   #dropOldest(): void {

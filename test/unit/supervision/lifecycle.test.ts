@@ -144,6 +144,36 @@ test("in real time, a start that always fails does not starve the thread's timer
   t.is(system.counters().actors, 0)
 })
 
+test("an urgent actor does not wait for a thousand others, and does not starve them", async (t) => {
+  const { system } = start()
+  t.teardown(() => system.stop())
+  let started = 0
+  let handled = 0
+  let handledBeforeUrgent: number | undefined
+  const ordinary: Actor<undefined, number, "go"> = {
+    kind: "ordinary",
+    start: () => started++,
+    receive: () => handled++,
+  }
+  const restless: Actor<undefined, number, "go"> = {
+    kind: "restless",
+    start: () => started++,
+    receive(state, message, context) {
+      handledBeforeUrgent ??= handled
+      context.send(context.self, message)
+      return state
+    },
+  }
+  const refs = Array.from({ length: 1_000 }, (_, i) =>
+    system.spawn({ id: `a${i}`, actor: ordinary, config: undefined }),
+  )
+  refs.push(system.spawn({ id: "urgent", actor: restless, config: undefined, isUrgent: true }))
+  await until(() => started === refs.length)
+  for (const ref of refs) system.send(ref, "go")
+  await until(() => handled === 1_000)
+  t.is(handledBeforeUrgent, 0)
+})
+
 test("`stop` is called after a crash, with the last good state", async (t) => {
   const { sim, system } = simulated()
   const stopped: number[] = []
