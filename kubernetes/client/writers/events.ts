@@ -72,7 +72,8 @@ const refillMs = 300_000
 // The maximum number of queued Events. It is enough for a controller's initial sync of a large cluster.
 const queueLimit = 20_000
 const laneCount = 4
-const rememberedEvents = 4096
+/** How many distinct Events a recorder keeps, so that it can count their repetitions. */
+export const rememberedEvents = 4096
 /** By default, the API server deletes an Event an hour after its last change. */
 const seriesTtlMs = 3_600_000
 const messageLimit = 1024

@@ -13,6 +13,8 @@ import { startEmbeddedApi } from "../../../api-server/server.ts"
 import { buildPeering, startRouter } from "../../support/bundled/router.ts"
 import { apiAddress, ip, nodeAddress } from "../../support/bundled/network.ts"
 import { bundledTroupe } from "../../support/bundled/program.ts"
+import { retentionConfigMap } from "../../../config/address-records.ts"
+import { rememberedEvents } from "../../../kubernetes/client/writers/events.ts"
 import { crds } from "../../../kubernetes/resources/definitions.ts"
 import type { LabObject } from "../../../lab/kube.ts"
 import { buildNamespace, systemNamespace } from "../../../lab/objects.ts"
@@ -125,12 +127,28 @@ async function disturb(): Promise<void> {
     assert.match(await killed.request(`/debug/actors/kill?path=/speaker/${thread}`, "POST"), /^killed/)
 }
 
+const readMetric = (metrics: string, series: string) =>
+  Number(
+    metrics
+      .split("\n")
+      .find((line) => line.startsWith(`${series} `))
+      ?.split(" ")[1],
+  )
+
+/** A speaker records about ten Events a second, so a fast machine needs more batches to fill its store. */
+async function areEventStoresFull(): Promise<boolean> {
+  const all = await Promise.all([steady, killed].map(({ request }) => request("/metrics")))
+  const written = Math.min(...all.map((metrics) => readMetric(metrics, 'troupe_events_total{outcome="written"}')))
+  assert(written > 0, "a speaker counts no Events")
+  return written >= rememberedEvents
+}
+
 /** Returns the figures that must not grow, by name. */
 async function measure(): Promise<Map<string, number>> {
   const figures = new Map([["API objects", api.counts().objects - api.objects.list("v1", "Event").length]])
   for (const { name, request, readHeaps } of [controller, steady, killed]) {
     const metrics = await request("/metrics")
-    const read = (metric: string) => Number(new RegExp(`^${metric} (\\S+)`, "m").exec(metrics)?.[1])
+    const read = (metric: string) => readMetric(metrics, metric)
     figures.set(`${name}: descriptors`, read("process_open_fds")).set(`${name}: actors`, read("troupe_actors"))
     if (name !== killed.name) assert.equal(read("troupe_actor_restarts_total"), 0, `an actor of ${name} crashed`)
     for (const [thread, bytes] of Object.entries(await readHeaps()))
@@ -139,10 +157,21 @@ async function measure(): Promise<Map<string, number>> {
   return figures
 }
 
+/** The controller saves retained addresses up to 31 s after a change, and an idle connection stays open for another 30 s. */
+async function waitForRest(): Promise<void> {
+  const readVersion = () =>
+    api.objects.get("v1", "ConfigMap", retentionConfigMap, systemNamespace)?.metadata?.resourceVersion
+  let [version, writtenMs] = [readVersion(), performance.now()]
+  const isAtRest = async () => {
+    if (readVersion() !== version) [version, writtenMs] = [readVersion(), performance.now()]
+    return performance.now() - writtenMs > 32_000
+  }
+  await pollUntil("waiting for the controller's last write", 180_000, isAtRest, 1_000)
+}
+
 /** Takes the least of several samples, because connections and timers come and go. */
 async function measureAtRest(): Promise<Map<string, number>> {
-  // The daemons keep idle connections to the API server for 30 s.
-  await setTimeout(30_000)
+  await waitForRest()
   const least = new Map<string, number>()
   for (let sample = 0; sample < 4; sample++) {
     await setTimeout(3_000)
@@ -155,17 +184,18 @@ await pollUntil("waiting for BIRD", 60_000, async () => fs.existsSync("/run/bird
 await waitForAnnouncements(0)
 const rounds: Map<string, number>[] = []
 for (let round = 1; round <= Number(values.rounds); round++) {
+  // The earlier rounds fill the stores. A measurement would free their garbage, and so flatter the memory that is printed.
+  const isMeasured = round > Number(values.rounds) - 3
   await disturb()
   // Long names fill the store of retained addresses in three rounds.
-  for (let batch = 0; batch < Number(values.batches); batch++)
+  for (let batch = 0; batch < Number(values.batches) || (isMeasured && !(await areEventStoresFull())); batch++)
     await runBatch(`preview-${round}-${batch}-`.padEnd(60, "x"))
   await wrapped
   const memory = [controller, steady].map(
     ({ name, readAnonymousMib }) => `${name} ${readAnonymousMib().toFixed(0)} MiB`,
   )
   console.log(`round ${round}: ${memory.join(", ")}`)
-  // The earlier rounds fill the stores. A measurement would free their garbage, and so flatter the memory above.
-  if (round > Number(values.rounds) - 3) rounds.push(await measureAtRest())
+  if (isMeasured) rounds.push(await measureAtRest())
 }
 
 const [last, ...earlier] = rounds.toReversed()
