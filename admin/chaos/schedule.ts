@@ -20,8 +20,8 @@ export interface ScheduleOptions {
   readonly scope: KillScope
 }
 
-/** A daemon exits when the children of its root exceed their restart limit. Kills use half of it, because failures also escalate. */
-const topLevelGapMs = (2 * defaultPolicy.intensity.withinMs) / defaultPolicy.intensity.restarts
+/** A daemon exits when the children of its root exceed their restart limit. Kills use a quarter of it, because others escalate. */
+const topLevelGapMs = (4 * defaultPolicy.intensity.withinMs) / defaultPolicy.intensity.restarts
 
 /**
  * Draws one kill for each interval from the actor trees, by daemon name. The same options and trees give the same kills. It draws a

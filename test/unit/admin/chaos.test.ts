@@ -41,11 +41,11 @@ test("the scope threads selects only the actors that own a thread", (t) => {
   t.deepEqual(scheduleKills(treeOf(...services), options), [])
 })
 
-test("fast kills stay within half the restart limit of a daemon's root", (t) => {
+test("fast kills leave most of the restart limit of a daemon's root", (t) => {
   const options = { seed: 1, durationMs: 60_000, intervalMs: 100, scope: "all" } as const
   const kills = scheduleKills(treeOf(layer2, ...services), options)
   t.is(kills.length, 600)
-  t.is(kills.filter(({ path }) => path !== "/layer2/eth0").length, 5)
+  t.is(kills.filter(({ path }) => path !== "/layer2/eth0").length, 3)
 })
 
 test("a Service without a TCP port or an address is refused by name", (t) => {
