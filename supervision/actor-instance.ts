@@ -19,6 +19,7 @@ export interface ResolvedChildSpec {
   readonly actor: AnyActor
   readonly config: unknown
   readonly isUrgent?: boolean | undefined
+  readonly hasPriority?: boolean
   readonly shutdownMs: number
   readonly mailbox?: MailboxLimits
   readonly started?: (child: ActorRef<unknown>) => unknown
@@ -62,7 +63,7 @@ export class ActorInstance extends ScheduledActor {
     location: string,
     uid = runtime.nextUid(),
   ) {
-    super(runtime.nact, String(uid), runtime.queue, spec.mailbox, spec.isUrgent)
+    super(runtime.nact, String(uid), runtime.queue, spec.mailbox, spec.hasPriority)
     this.runtime = runtime
     this.parentInstance = parent
     this.spec = spec

@@ -86,9 +86,9 @@ export class ActorRuntime {
   }
 
   spawn<C, S, M>(parent: ActorInstance, child: ChildSpec<C, S, M, unknown>): ActorRef<M> {
-    const { id, actor, config, shutdownMs = defaultShutdownMs, isUrgent, mailbox, started } = child
+    const { id, actor, config, shutdownMs = defaultShutdownMs, isUrgent, hasPriority, mailbox, started } = child
     const instance = this.#getSupervisor(parent).add(
-      omitUndefined({ id, actor, config, isUrgent, shutdownMs, mailbox, started }),
+      omitUndefined({ id, actor, config, isUrgent, hasPriority, shutdownMs, mailbox, started }),
     )
     return { thread: this.thread, path: instance.location, uid: 0 }
   }

@@ -15,9 +15,9 @@ const slowMs = 0.1
 export class RunQueue {
   readonly #environment: Environment
   readonly #ready = new Fifo<Runnable>()
-  /** Urgent actors take every other turn, so that they neither wait for thousands of others nor starve them. */
-  readonly #urgent = new Fifo<Runnable>()
-  #wasUrgent = false
+  /** Actors with priority take every other turn, so that they neither wait for thousands of others nor starve them. */
+  readonly #priority = new Fifo<Runnable>()
+  #wasPriority = false
   /** The queued tasks that start or stop actors. They run before messages are handled, so that shutdown is fast under load. */
   readonly #lifecycle = new Fifo<Runnable>()
   #afterSlice: (() => void)[] = []
@@ -31,8 +31,8 @@ export class RunQueue {
     this.#environment = environment
   }
 
-  push(actor: Runnable, isUrgent: boolean): void {
-    this.#add(actor, isUrgent ? this.#urgent : this.#ready)
+  push(actor: Runnable, hasPriority: boolean): void {
+    this.#add(actor, hasPriority ? this.#priority : this.#ready)
   }
 
   pushFirst(run: () => void): void {
@@ -89,12 +89,12 @@ export class RunQueue {
   }
 
   #nextActor(): Runnable | undefined {
-    this.#wasUrgent = this.#urgent.length > 0 && (!this.#wasUrgent || this.#ready.length === 0)
-    return (this.#wasUrgent ? this.#urgent : this.#ready).shift()
+    this.#wasPriority = this.#priority.length > 0 && (!this.#wasPriority || this.#ready.length === 0)
+    return (this.#wasPriority ? this.#priority : this.#ready).shift()
   }
 
   #hasWork(): boolean {
-    return this.#lifecycle.length > 0 || this.#urgent.length > 0 || this.#ready.length > 0
+    return this.#lifecycle.length > 0 || this.#priority.length > 0 || this.#ready.length > 0
   }
 
   #flush(): void {

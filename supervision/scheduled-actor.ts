@@ -27,7 +27,7 @@ export type Sender = "actor" | "runtime"
 export abstract class ScheduledActor extends NactActor<Sender> implements Runnable {
   readonly #queue: RunQueue
   readonly #limits: MailboxLimits
-  readonly #isUrgent: boolean
+  readonly #hasPriority: boolean
   /** The message that nact has handed over, while it waits for the actor's turn. */
   #next: Envelope<Sender> | undefined
   #isScheduled = false
@@ -35,11 +35,11 @@ export abstract class ScheduledActor extends NactActor<Sender> implements Runnab
   #backlog = 0
   #refused = 0
 
-  constructor(system: System, name: string, queue: RunQueue, limits = defaultMailboxLimits, isUrgent = false) {
+  constructor(system: System, name: string, queue: RunQueue, limits = defaultMailboxLimits, hasPriority = false) {
     super(system, name, system)
     this.#queue = queue
     this.#limits = limits
-    this.#isUrgent = isUrgent
+    this.#hasPriority = hasPriority
     // nact holds all messages back until the actor has started and calls `processNext`.
     this.busy = true
   }
@@ -102,7 +102,7 @@ export abstract class ScheduledActor extends NactActor<Sender> implements Runnab
   #schedule(): void {
     if (this.#isScheduled || this.#next === undefined) return
     this.#isScheduled = true
-    this.#queue.push(this, this.#isUrgent)
+    this.#queue.push(this, this.#hasPriority)
   }
 
   #dropOldest(): void {

@@ -144,12 +144,12 @@ test("in real time, a start that always fails does not starve the thread's timer
   t.is(system.counters().actors, 0)
 })
 
-test("an urgent actor does not wait for a thousand others, and does not starve them", async (t) => {
+test("an actor with priority does not wait for a thousand others, and does not starve them", async (t) => {
   const { system } = start()
   t.teardown(() => system.stop())
   let started = 0
   let handled = 0
-  let handledBeforeUrgent: number | undefined
+  let handledBefore: number | undefined
   const ordinary: Actor<undefined, number, "go"> = {
     kind: "ordinary",
     start: () => started++,
@@ -159,7 +159,7 @@ test("an urgent actor does not wait for a thousand others, and does not starve t
     kind: "restless",
     start: () => started++,
     receive(state, message, context) {
-      handledBeforeUrgent ??= handled
+      handledBefore ??= handled
       context.send(context.self, message)
       return state
     },
@@ -167,11 +167,11 @@ test("an urgent actor does not wait for a thousand others, and does not starve t
   const refs = Array.from({ length: 1_000 }, (_, i) =>
     system.spawn({ id: `a${i}`, actor: ordinary, config: undefined }),
   )
-  refs.push(system.spawn({ id: "urgent", actor: restless, config: undefined, isUrgent: true }))
+  refs.push(system.spawn({ id: "first", actor: restless, config: undefined, hasPriority: true }))
   await until(() => started === refs.length)
   for (const ref of refs) system.send(ref, "go")
   await until(() => handled === 1_000)
-  t.is(handledBeforeUrgent, 0)
+  t.is(handledBefore, 0)
 })
 
 test("`stop` is called after a crash, with the last good state", async (t) => {
