@@ -34,11 +34,16 @@ function read<Value>(
   const normalized = normalize(schema, value)
   const problems = findViolations(schema, normalized, path)
     .filter(({ rule }) => shouldCheckLimits || rule === "type" || rule === "required")
+    .filter((violation) => !isImplied(violation))
     .take(maxProblems)
     .map((violation) => ({ path: violation.path, message: `${violation.path} ${describeViolation(violation)}` }))
     .toArray()
   return problems.length > 0 ? err(problems) : ok(normalized as Value)
 }
+
+/** A field's own bound says more than that of int32. */
+const isImplied = ({ rule, value, schema: { minimum = -Infinity, maximum = Infinity } }: Violation): boolean =>
+  rule === "int32" && (Number(value) < minimum || Number(value) > maximum)
 
 /** Returns the value without null fields. It goes no deeper than the schema. */
 function normalize(schema: Schema | undefined, value: unknown): unknown {

@@ -61,6 +61,7 @@ for (const [schema, good, bad, rule] of [
   [integerSchema({ minimum: 1 }), 1, 0, "must be at least 1"],
   [integerSchema({ maximum: 4_294_967_295 }), 4_294_967_295, 4_294_967_296, "must be at most 4294967295"],
   [integerSchema({ format: "int32" }), 2 ** 31 - 1, 2 ** 31, "must be at most 2147483647"],
+  [integerSchema({ format: "int32", maximum: 255 }), 255, 2 ** 32, "must be at most 255"],
   [stringSchema({ minLength: 2 }), "ab", "a", "must have at least 2 characters"],
   [stringSchema({ maxLength: 1 }), "😀", "ab", "must have at most 1 characters"],
   [stringSchema({ pattern: "^a+$" }), "aa", "ab", "must match ^a+$"],
