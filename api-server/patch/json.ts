@@ -31,17 +31,24 @@ export function applyJsonPatch(target: unknown, patch: unknown): unknown {
 function applyOperation(document: unknown, operation: Operation): unknown {
   const apply = (step: Operation) => jsonPatch.applyOperation(document, step, true).newDocument
   const read = (pointer: string): unknown => jsonPatch.getValueByPointer(document, pointer)
+  const readParent = (pointer: string) => read(pointer.slice(0, pointer.lastIndexOf("/")))
   const { path } = operation
+  // The library takes an empty or huge index for 0, and reads an array's `length`.
+  for (const pointer of "from" in operation ? [path, operation.from] : [path])
+    if (pointer !== "" && Array.isArray(readParent(pointer)) && !/\/(-|\d{1,9})$/.test(pointer))
+      throw new Error("invalid index")
   // kube-apiserver departs from the RFC: an object's missing field can be replaced, and equals null.
-  const isMissing = () => isJsonObject(read(path.slice(0, path.lastIndexOf("/")))) && read(path) === undefined
+  const isMissing = () => isJsonObject(readParent(path)) && read(path) === undefined
   switch (operation.op) {
     case "add":
     case "remove":
       return apply(operation)
     case "replace":
       return apply(isMissing() ? { ...operation, op: "add" } : operation)
-    case "test":
-      return isMissing() && (operation.value ?? null) === null ? document : apply(operation)
+    case "test": {
+      const value: unknown = operation.value ?? null
+      return isMissing() && value === null ? document : apply({ ...operation, value })
+    }
     case "move":
     case "copy": {
       // The library's own move and copy accept an index past the end, and fail on a BigInt.
