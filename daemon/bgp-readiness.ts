@@ -31,7 +31,7 @@ export function createBgpReadiness(clock: Pick<Clock, "monotonicMs">, takenOver?
       const isAllUp =
         awaitedPeers?.length === 0 && served.length > 0 && served.every(({ state }) => state === "established")
       if (!isReady && missing.length > 0 && !isAllUp)
-        return `waiting for the BGP sessions that frr-k8s had: ${missing.join(", ")}`
+        return `waiting for the BGP sessions that frr-k8s had: ${missing.join(", ")}. To go on without them, delete this node's FRRConfiguration and then this Pod`
       fromMs ??= clock.monotonicMs()
       isReady ||= awaitedPeers?.length === 0 || clock.monotonicMs() - fromMs >= maxWaitMs
       if (isReady) {

@@ -33,7 +33,8 @@ test("a speaker that cannot restore a session of frr-k8s halts the rollout", asy
   const [readiness, mended] = [start(), start()]
   t.is(readiness.getWaitReason([]), "waiting for frr-k8s to close its BGP sessions")
   await takenOver
-  const halted = "waiting for the BGP sessions that frr-k8s had: 192.0.2.1"
+  const halted =
+    "waiting for the BGP sessions that frr-k8s had: 192.0.2.1. To go on without them, delete this node's FRRConfiguration and then this Pod"
   const router = { address: "192.0.2.1", name: "router", state: "established" } as const
   t.is(readiness.getWaitReason(["router", "dead"], [router]), halted)
   t.is(readiness.getWaitReason([], []), halted, "no session is reported")
