@@ -186,10 +186,11 @@ const rounds: Map<string, number>[] = []
 for (let round = 1; round <= Number(values.rounds); round++) {
   // The earlier rounds fill the stores. A measurement would free their garbage, and so flatter the memory that is printed.
   const isMeasured = round > Number(values.rounds) - 3
+  const needsMore = async (done: number) =>
+    done < Number(values.batches) || (isMeasured && !(await areEventStoresFull()))
   await disturb()
   // Long names fill the store of retained addresses in three rounds.
-  for (let batch = 0; batch < Number(values.batches) || (isMeasured && !(await areEventStoresFull())); batch++)
-    await runBatch(`preview-${round}-${batch}-`.padEnd(60, "x"))
+  for (let batch = 0; await needsMore(batch); batch++) await runBatch(`preview-${round}-${batch}-`.padEnd(60, "x"))
   await wrapped
   const memory = [controller, steady].map(
     ({ name, readAnonymousMib }) => `${name} ${readAnonymousMib().toFixed(0)} MiB`,
