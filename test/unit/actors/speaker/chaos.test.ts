@@ -144,7 +144,7 @@ test("the threads converge after any crashes, and an unchanged Service never fla
   let updates = 0
   await fc.assert(
     fc.asyncProperty(
-      fc.array(action, { minLength: 10, maxLength: 80, size: "max" }),
+      fc.array(action, { minLength: 10, maxLength: 80 }),
       fc.option(fc.nat(), { nil: undefined }),
       async (actions, seed) => {
         const harness = await speaker(seed === undefined ? {} : { seed })

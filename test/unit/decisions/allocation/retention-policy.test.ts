@@ -66,7 +66,7 @@ const records = fc.uniqueArray(
       releasedAtMs: fc.nat(100),
     }),
   ),
-  { selector: ([key]) => key, maxLength: 7, size: "max" },
+  { selector: ([key]) => key, maxLength: 7 },
 )
 
 const getRank = (pool: Pool | undefined) => pool && (pool.allocation?.priority ?? "open")

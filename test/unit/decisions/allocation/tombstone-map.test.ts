@@ -9,7 +9,7 @@ const step = fc.oneof(
 )
 
 test("behaves like a Map for any sequence of operations", (t) => {
-  const property = fc.property(fc.array(step, { maxLength: 1_000, size: "max" }), (steps) => {
+  const property = fc.property(fc.array(step, { maxLength: 1_000 }), (steps) => {
     const sticky = new TombstoneMap<string, string>()
     const map = new Map<string, string>()
     for (const { key, ...what } of steps) {

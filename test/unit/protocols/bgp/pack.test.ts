@@ -124,7 +124,8 @@ test("every IPv6 prefix is advertised and withdrawn once, in valid messages with
       fc.array(fc.tuple(fc.bigInt({ min: 0n, max: 2n ** 128n - 1n }), fc.integer({ min: 0, max: 128 })), {
         maxLength: 600,
       }),
-      fc.constantFrom(maxBgpMessageLength, maxExtendedMessageLength),
+      // A small limit fills many messages, so that some end at the limit exactly.
+      fc.oneof(fc.constantFrom(maxBgpMessageLength, maxExtendedMessageLength), fc.integer({ min: 200, max: 400 })),
       (raw, limit) => {
         const prefixes = raw
           .map(([number, length]) => toEnclosingPrefix(ipFromNumber(number, "ipv6"), length > 128 ? 128 : length))

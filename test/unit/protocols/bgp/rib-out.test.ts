@@ -138,13 +138,13 @@ test("an invalid route is rejected with a reason and withdrawn, and other routes
 })
 
 test("comparing whole groups gives the same result as comparing each prefix", (t) => {
+  // The hosts are many, because groups that share a prefix are never compared as a whole.
   const someGroup = (communities: readonly string[]) =>
-    fc.uniqueArray(fc.integer({ min: 1, max: 30 }), { maxLength: 12 }).map((hosts): RibOutGroup => {
+    fc.uniqueArray(fc.integer({ min: 1, max: 90 }), { maxLength: 12 }).map((hosts): RibOutGroup => {
       const prefixes = hosts.map((host) => (host % 5 === 0 ? `2001:db8::${host}/128` : `10.0.0.${host}/32`))
-      return { localPref: 0, communities, prefixes: host9(hosts) ? prefixes : prefixes.sort() }
+      return { localPref: 0, communities, prefixes: isUnsorted(hosts) ? prefixes : prefixes.sort() }
     })
-  // Sometimes leave them unsorted.
-  const host9 = (hosts: readonly number[]): boolean => hosts[0] === 9
+  const isUnsorted = ([first = 0]: readonly number[]): boolean => first % 30 === 9
   const someSet = fc.tuple(someGroup(["1:1"]), someGroup(["1:2"]), someGroup([]))
   let quick = 0
   fc.assert(

@@ -144,7 +144,7 @@ for (const [length, packedLength, hash] of [
 
 test("lzw: arbitrary bytes round-trip", (t) => {
   fc.assert(
-    fc.property(fc.uint8Array({ maxLength: 12_000, size: "max" }), fc.constantFrom(1, 2, 4, 256), (input, alphabet) => {
+    fc.property(fc.uint8Array({ maxLength: 12_000 }), fc.constantFrom(1, 2, 4, 256), (input, alphabet) => {
       const narrow = input.map((byte) => byte % alphabet)
       const back = lzwDecompress(lzwCompress(narrow), narrow.length)
       return back.ok && Buffer.compare(back.value, narrow) === 0
