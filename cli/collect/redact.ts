@@ -1,5 +1,7 @@
+import { apiGroup } from "../../common/api-group.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../common/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
+import { legacyAnnotationPrefix } from "../../decisions/allocation/request.ts"
 
 // This file redacts secrets in objects and texts. A secret is recognized by its context, such as a field named `password`.
 
@@ -31,12 +33,37 @@ export function redactObject(object: JsonObject, onSecret: RedactedSecretCallbac
   const kind = asString(object["kind"])
   if (kind !== "Secret" && kind !== "ConfigMap") {
     const walked = walk({ apiVersion, kind, metadata, ...rest }, onSecret)
-    return isObject(walked) ? walked : {}
+    if (!isObject(walked)) return {}
+    return tenantKinds.has(kind) ? omitForeignAnnotations(walked) : walked
   }
   const { annotations } = metadata
   const cleaned = isObject(annotations) && { annotations: redactAnnotations(annotations, onSecret) }
   const whole = { apiVersion, kind, metadata: { ...metadata, ...cleaned }, ...rest }
   return kind === "Secret" ? redactSecretData(whole, onSecret) : redactConfigMapData(whole, onSecret)
+}
+
+/** Any application may keep a credential in an annotation of these, under a name that reveals nothing. */
+const tenantKinds = new Set(["Service", "EndpointSlice", "Namespace", "Event"])
+/** The prefixes of annotations that Troupe, kube-proxy or a rival load balancer reads. */
+const loadBalancerDomains = new Set([
+  apiGroup,
+  "metallb.io",
+  legacyAnnotationPrefix,
+  "service.kubernetes.io",
+  "kube-vip.io",
+  "lbipam.cilium.io",
+  "service.cilium.io",
+])
+
+/** Keeps all keys, because a misspelled one explains why an annotation has no effect. */
+function omitForeignAnnotations(object: JsonObject): JsonObject {
+  const metadata = getObjectAt(object, "metadata")
+  if (!isObject(metadata["annotations"])) return object
+  const entries = Object.entries(metadata["annotations"]).map(([key, value]): [string, unknown] => [
+    key,
+    loadBalancerDomains.has(key.split("/")[0] ?? "") ? value : redactedPlaceholder,
+  ])
+  return { ...object, metadata: { ...metadata, annotations: Object.fromEntries(entries) } }
 }
 
 function redactAnnotations(annotations: JsonObject, onSecret: RedactedSecretCallback): JsonObject {

@@ -239,7 +239,15 @@ test.serial("the archive contains no secret", async (t) => {
   const annotation = plant("annotation")
   api.objects.put({
     ...service("web"),
-    metadata: { name: "web", namespace: "default", annotations: { "example.com/api-token": annotation } },
+    metadata: {
+      name: "web",
+      namespace: "default",
+      annotations: {
+        "example.com/api-token": annotation,
+        "example.com/dsn": plant("under-a-plain-name"),
+        "kubectl.kubernetes.io/last-applied-configuration": JSON.stringify({ note: plant("as-last-applied") }),
+      },
+    },
   })
   api.objects.put({
     apiVersion: "v1",

@@ -1,5 +1,5 @@
 import test from "ava"
-import { redactText } from "../../../cli/collect/redact.ts"
+import { redactObject, redactText } from "../../../cli/collect/redact.ts"
 
 // «…» marks the secret.
 for (const text of [
@@ -21,3 +21,18 @@ for (const text of [
       text.replaceAll(/«[^»]*»/g, "<redacted>"),
     )
   })
+
+test("only a Service's annotations for a load balancer keep their values", (t) => {
+  const kept = {
+    "metallb.io/address-pool": "a",
+    "metallb.universe.tf/allow-shared-ip": "b",
+    "troupe.dev/hostname": "c",
+  }
+  const annotations = { ...kept, "example.com/hook": "https://example.com/T0/B0/x", "metalb.io/address-pool": "a" }
+  t.like(
+    redactObject({ kind: "Service", metadata: { annotations } }, () => undefined),
+    {
+      metadata: { annotations: { ...kept, "example.com/hook": "<redacted>", "metalb.io/address-pool": "<redacted>" } },
+    },
+  )
+})
