@@ -1,3 +1,4 @@
+import { shell } from "../common/plain-text.ts"
 import { compileSource, type SourceCondition, type SourceObject } from "../config/address-source/source.ts"
 import { sourceLabel } from "../config/pools.ts"
 import type { ParsedService } from "../config/objects.ts"
@@ -67,7 +68,7 @@ export function checkSources(
         fix: [
           ...(adviceByReason[reason] ?? []),
           {
-            run: `kubectl -n ${namespace} ${editReasons.has(reason) ? "edit" : "describe"} addresssource ${object.name}`,
+            run: shell`kubectl -n ${namespace} ${editReasons.has(reason) ? "edit" : "describe"} addresssource ${object.name}`,
           },
         ],
       }

@@ -18,6 +18,19 @@ export const quoteText = (text: string): string => toSingleLine(JSON.stringify(t
 /** Quotes a name that a tenant has given, unless it is a plain word. */
 export const quoteName = (name: string): string => (/^[\w.,-]{1,253}$/.test(name) ? name : quoteText(name))
 
+const quoteArgument = (text: string): string =>
+  /^[\w@%+=:,./-]*$/.test(text) ? text : `'${toSingleLine(text).replaceAll("'", `'\\''`)}'`
+
+/**
+ * Builds a command that a user may paste into a shell. Each value is quoted if it needs to be, and a list becomes one argument
+ * for each item. The template must not put a value between quotes of its own.
+ */
+export const shell = (
+  parts: TemplateStringsArray,
+  ...values: readonly (string | number | readonly string[])[]
+): string =>
+  String.raw({ raw: parts }, ...values.map((value) => [value].flat().map(String).map(quoteArgument).join(" ")))
+
 /** Wraps text at `width` columns, and puts a prefix before each line. */
 export function wrapText(
   text: string,

@@ -1,3 +1,4 @@
+import { shell } from "../common/plain-text.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { Advice, DiagnosisFinding, ServiceCheck, CheckSubject } from "./diagnosis.ts"
 import type { DiagnosisInput } from "./input.ts"
@@ -85,14 +86,16 @@ export function buildClientOnlyCheck(
   candidates: readonly Advice[] = [],
 ): ServiceCheck {
   const isTcp = target.protocol !== "UDP" && service.ports.some(({ protocol }) => protocol === "TCP")
-  const commands = isTcp ? [{ text: "On a client", run: `troupe diagnose ${service.key} --from here` }] : []
+  const commands = isTcp ? [{ text: "On a client", run: shell`troupe diagnose ${service.key} --from here` }] : []
   return { ...buildUnknownCheck(target, message, { candidates, commands }), needsClient: true }
 }
 
 /** Returns the advice to try a TCP port of the Service from a client. */
 export const suggestClientTest = (address: string, port: number): Advice => ({
   text: "On a client, connect and send a request",
-  run: `curl -v -m 5 http://${address.includes(":") ? `[${address}]` : address}:${port}/`,
+  run: address.includes(":")
+    ? shell`curl -v -m 5 http://[${address}]:${port}/`
+    : shell`curl -v -m 5 http://${address}:${port}/`,
 })
 
 /** Builds a check with the result `unknown`, for a probe that `probingNode` did not complete. */

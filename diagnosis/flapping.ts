@@ -1,5 +1,5 @@
 import { formatElapsed } from "../common/elapsed.ts"
-import { quoteText } from "../common/plain-text.ts"
+import { quoteText, shell } from "../common/plain-text.ts"
 import type { DiagnosisFinding, ServiceCheck } from "./diagnosis.ts"
 import type { Disruption, DiagnosisInput } from "./input.ts"
 import { buildFailedCheck } from "./checks.ts"
@@ -69,7 +69,7 @@ export function findStatusConflict(input: DiagnosisInput): DiagnosisFinding | un
       },
     ],
     commands: [
-      { run: `kubectl -n ${service.namespace} get service ${service.name} --watch --show-managed-fields -o yaml` },
+      { run: shell`kubectl -n ${service.namespace} get service ${service.name} --watch --show-managed-fields -o yaml` },
     ],
   }
 }
@@ -91,15 +91,15 @@ export const checkFlapping = (input: DiagnosisInput): readonly ServiceCheck[] =>
           candidates: [
             {
               text: "The Service's Pods keep restarting or failing their readiness probe",
-              run: `kubectl -n ${input.service.namespace} get pods -o wide`,
+              run: shell`kubectl -n ${input.service.namespace} get pods -o wide`,
             },
             {
               text: "A speaker keeps restarting, or its node keeps losing its network connection",
-              run: `kubectl -n ${input.installNamespace} get pods -o wide`,
+              run: shell`kubectl -n ${input.installNamespace} get pods -o wide`,
             },
           ],
           fix: [],
-          commands: [{ run: `troupe history ${input.service.key}` }],
+          commands: [{ run: shell`troupe history ${input.service.key}` }],
         },
       ),
     )

@@ -1,3 +1,4 @@
+import { shell } from "../common/plain-text.ts"
 import { poolAnnotation } from "../decisions/allocation/request.ts"
 import { parseIp } from "../protocols/ip.ts"
 import { prefixContains } from "../protocols/prefix.ts"
@@ -58,7 +59,7 @@ function findExternalIps(input: DiagnosisInput): IgnoredRequest | undefined {
     fix: [
       {
         text: "Unless your network routes that address to the nodes, remove it from spec.externalIPs, and request it with the annotation metallb.io/loadBalancerIPs on a LoadBalancer Service",
-        run: `kubectl -n ${service.namespace} edit service ${service.name}`,
+        run: shell`kubectl -n ${service.namespace} edit service ${service.name}`,
       },
     ],
   }

@@ -109,11 +109,13 @@ const fields: Readonly<Record<HistoryEntry["type"], readonly string[]>> = {
 /** Validates parsed JSON from a file or another daemon. Returns undefined if it is not a known kind of entry. */
 export function parseHistoryEntry(value: unknown): HistoryEntry | undefined {
   if (typeof value !== "object" || value === null) return undefined
-  const { atMs, type, ips, ...others } = value as Readonly<Record<string, unknown>>
+  const { atMs, type, ips, routes = 0, deleted = true, ...others } = value as Readonly<Record<string, unknown>>
   if (typeof type !== "string" || !Object.hasOwn(fields, type) || !Number.isFinite(atMs)) return undefined
   const isValid =
     fields[type as HistoryEntry["type"]].every((field) => Object.hasOwn(value, field)) &&
-    Object.values(others).every((field) => typeof field === "string" || typeof field === "number") &&
+    typeof routes === "number" &&
+    deleted === true &&
+    Object.values(others).every((field) => typeof field === "string") &&
     (ips === undefined || (Array.isArray(ips) && ips.every((ip) => typeof ip === "string")))
   return isValid ? (value as HistoryEntry) : undefined
 }

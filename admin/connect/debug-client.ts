@@ -4,18 +4,26 @@ import type { DrainStatus } from "../../actors/announcer/drain-messages.ts"
 import type { ServiceStatus, SpeakerStatus, StatusQuery } from "../../actors/announcer/messages.ts"
 import type { CapturedFrames } from "../../actors/capture/messages.ts"
 import type { DeadNodesStatus } from "../../actors/dead-nodes/messages.ts"
+import { parseHistoryEntry } from "../../actors/history/entry.ts"
 import { estimateClockOffsetMs, type FetchedHistory } from "../../actors/history/merge.ts"
 import type { History } from "../../actors/history/messages.ts"
 import type { RoutesReport } from "../../actors/session/messages.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Observations, ProbeTargets, ProbeName } from "../../diagnosis/observations.ts"
-import type { SystemCounters, ActorTreeNode } from "../../supervision/introspection.ts"
 import { UserError } from "../../common/user-error.ts"
 import { describeSystemError } from "../../common/output.ts"
+import { parseJson } from "../../common/json.ts"
+import { toSingleLine, truncateText } from "../../common/plain-text.ts"
+import { type AnyShape, findMismatch, oneOf, union } from "../../common/shape.ts"
+import { type ActorsResponse, actorsResponse, capturedFrames, deadNodesStatus, history } from "./replies/daemon.ts"
+import { observations } from "./replies/observations.ts"
+import { routesReport } from "./replies/sessions.ts"
+import { drainStatus, speakerStatus } from "./replies/status.ts"
 
 /**
  * Where to send a daemon's debug requests: a Unix socket path, the host and port of its health server, or a port-forwarded
- * connection. All requests in this file throw a UserError if they fail.
+ * connection. All requests in this file throw a UserError if they fail. A node may be hostile, so each reply is checked
+ * against its shape in `replies/`, and limited in size and time.
  */
 export type DebugEndpoint =
   | string
@@ -34,47 +42,53 @@ export class RateLimitError extends UserError {}
 /** The daemon has nothing under the requested name (HTTP 404). */
 export class NotFoundError extends UserError {}
 
-/** The response of `GET /debug/actors`. */
-export interface ActorsResponse {
-  /** Troupe's version. */
-  readonly version?: string
-  readonly counters: SystemCounters
-  readonly tree: ActorTreeNode
-}
-
 /** Reads a daemon's version, actor tree and counters. */
 export const fetchActorTree = (endpoint: DebugEndpoint): Promise<ActorsResponse> =>
-  requestJson(endpoint, "GET", "/debug/actors")
+  requestJson(actorsResponse, endpoint, "GET", "/debug/actors")
 
 /**
  * Fetches a speaker's status. `query` selects which Services to include, and by default none are. Follows pagination. Returns
  * null if the speaker did not answer in time.
+ * @param node If not empty, the status must be that of this node.
  */
 export async function fetchSpeakerStatus(
   endpoint: DebugEndpoint,
   query: StatusQuery = { services: "none" },
+  node = "",
 ): Promise<SpeakerStatus | null> {
   const services: ServiceStatus[] = []
   const parameters = new URLSearchParams({ ...query })
-  for (;;) {
-    const page = await requestJson<SpeakerStatus | null>(endpoint, "GET", `/debug/status?${parameters.toString()}`)
+  const budget = createBudget(maxStatusMs)
+  const shape = orNull(node === "" ? speakerStatus : { ...speakerStatus, node: oneOf(node) })
+  const maxPages = query.services === "none" || query.service !== undefined ? 1 : maxStatusPages
+  for (let pages = 0; pages < maxPages; pages++) {
+    const path = `/debug/status?${parameters.toString()}`
+    const page = await requestJson<SpeakerStatus | null>(shape, endpoint, "GET", path, { budget })
     if (page === null) return null
     services.push(...page.services)
     if (page.continue === undefined) return { ...page, services }
+    if (page.services.length === 0 || page.continue <= (parameters.get("continue") ?? "")) break
     parameters.set("continue", page.continue)
   }
+  throw buildBadReply(endpoint, "its pages do not end")
 }
+
+/** A full page has 48 kB, so an honest speaker reaches `maxReplyBytes` first. */
+const maxStatusPages = 1_500
+const maxStatusMs = 120_000
+
+const orNull = (shape: AnyShape) => union((value) => (value === null ? oneOf(null) : shape))
 
 /** Reads the routes of one peer. Returns null if the speaker timed out. */
 export const fetchBgpRoutes = (endpoint: DebugEndpoint, peer: string): Promise<RoutesReport | null> =>
-  requestJson(endpoint, "GET", `/debug/bgp/routes?peer=${encodeURIComponent(peer)}`)
+  requestJson(orNull(routesReport), endpoint, "GET", `/debug/bgp/routes?peer=${encodeURIComponent(peer)}`)
 
 /**
  * Asks the controller which nodes it considers dead. The response covers `node` and all nodes that are dead or suspected. Returns
  * null if the controller timed out.
  */
 export const fetchDeadNodes = (endpoint: DebugEndpoint, node: string): Promise<DeadNodesStatus | null> =>
-  requestJson(endpoint, "GET", `/debug/dead-nodes?node=${encodeURIComponent(node)}`)
+  requestJson(orNull(deadNodesStatus), endpoint, "GET", `/debug/dead-nodes?node=${encodeURIComponent(node)}`)
 
 /**
  * Makes one actor of a daemon crash.
@@ -95,7 +109,7 @@ export async function requestDrain(
   isForced: boolean,
 ): Promise<DrainStatus> {
   const method = { status: "GET", drain: "POST", undo: "DELETE" }[operation]
-  return requestJson(endpoint, method, `/debug/drain${isForced ? "?force=true" : ""}`)
+  return requestJson(drainStatus, endpoint, method, `/debug/drain${isForced ? "?force=true" : ""}`)
 }
 
 /**
@@ -111,7 +125,10 @@ export async function requestProbe(
 ): Promise<Observations> {
   const query = new URLSearchParams({ service, probes: probeNames.join() })
   for (const [name, value] of Object.entries(targets)) query.set(name, String(value))
-  return requestJson(endpoint, "POST", `/debug/probe?${query.toString()}`, probeTimeoutMs, signal)
+  return requestJson(observations, endpoint, "POST", `/debug/probe?${query.toString()}`, {
+    timeoutMs: probeTimeoutMs,
+    signal,
+  })
 }
 
 /** The timeout of a probe request. It is long, because a probe may have to wait for the speaker's ARP rate limit. */
@@ -122,7 +139,7 @@ const probeTimeoutMs = 30_000
  */
 export async function fetchCapture(endpoint: DebugEndpoint, id: string, address: string): Promise<CapturedFrames> {
   const query = new URLSearchParams({ id, address })
-  return requestJson(endpoint, "POST", `/debug/capture?${query.toString()}`)
+  return requestJson(capturedFrames, endpoint, "POST", `/debug/capture?${query.toString()}`)
 }
 
 /** Selects entries of a daemon's history. */
@@ -162,23 +179,52 @@ async function requestHistory(
   if (waitSeconds > 0) query.set("wait", String(waitSeconds))
   const requestedAtMs = Date.now()
   const timeoutMs = defaultTimeoutMs + waitSeconds * 1000
-  const body = await sendRequest(endpoint, "GET", `/debug/history?${query.toString()}`, timeoutMs, signal)
-  return { requestedAtMs, receivedAtMs: Date.now(), history: JSON.parse(body) as History }
+  const path = `/debug/history?${query.toString()}`
+  const reply = await requestJson<History>(history, endpoint, "GET", path, { timeoutMs, signal })
+  // A newer daemon may record types of entries that this command does not know.
+  const entries = reply.entries.filter((entry) => parseHistoryEntry(entry) !== undefined)
+  return { requestedAtMs, receivedAtMs: Date.now(), history: { ...reply, entries } }
 }
 
 const defaultTimeoutMs = 5_000
+/** How long a reply may keep arriving after its timeout. */
+const maxTransferMs = 25_000
+const maxReplyBytes = 64 * 2 ** 20
 
-const requestJson = async <Body>(...request: Parameters<typeof sendRequest>): Promise<Body> =>
-  JSON.parse(await sendRequest(...request)) as Body
+/** What remains for a reply, over all its pages. */
+interface Budget {
+  bytes: number
+  readonly untilMs: number
+}
+
+const createBudget = (ms: number): Budget => ({ bytes: maxReplyBytes, untilMs: performance.now() + ms })
+
+interface RequestLimits {
+  /** The longest silence. */
+  readonly timeoutMs?: number
+  readonly signal?: AbortSignal | undefined
+  readonly budget?: Budget
+}
+
+const describeEndpoint = (at: DebugEndpoint): string =>
+  typeof at === "string" ? at : "name" in at ? at.name : `${at.host}:${at.port}`
+
+const buildBadReply = (at: DebugEndpoint, problem: string): UserError =>
+  new UserError(`cannot use the reply of ${describeEndpoint(at)}: ${problem}`)
+
+async function requestJson<Body>(shape: AnyShape, ...request: Parameters<typeof sendRequest>): Promise<Body> {
+  const body = parseJson(await sendRequest(...request))
+  const mismatch = body === undefined ? " is not JSON" : findMismatch(shape, body)
+  if (mismatch === undefined) return body as Body
+  throw buildBadReply(request[0], mismatch.startsWith(".") ? mismatch.slice(1) : `it${mismatch}`)
+}
 
 async function sendRequest(
   at: DebugEndpoint,
   method: string,
   path: string,
-  timeoutMs = defaultTimeoutMs,
-  signal?: AbortSignal,
+  { timeoutMs = defaultTimeoutMs, signal, budget = createBudget(Infinity) }: RequestLimits = {},
 ): Promise<string> {
-  const name = typeof at === "string" ? at : "name" in at ? at.name : `${at.host}:${at.port}`
   const token = method === "POST" && typeof at === "object" ? await at.token?.() : undefined
   const stream = typeof at === "object" && "connect" in at ? await at.connect() : undefined
   stream?.on("error", () => undefined)
@@ -193,13 +239,19 @@ async function sendRequest(
       connection: "close",
       authorization: token ? `Bearer ${token}` : undefined,
     })
-    return await readResponse(name, omitUndefined({ ...location, method, path, headers, timeout: timeoutMs, signal }))
+    return await readResponse(
+      at,
+      budget,
+      omitUndefined({ ...location, method, path, headers, timeout: timeoutMs, signal }),
+    )
   } finally {
     stream?.destroy()
   }
 }
 
-function readResponse(name: string, options: http.RequestOptions): Promise<string> {
+function readResponse(at: DebugEndpoint, budget: Budget, options: http.RequestOptions): Promise<string> {
+  const name = describeEndpoint(at)
+  const untilMs = Math.min(budget.untilMs, performance.now() + (options.timeout ?? 0) + maxTransferMs)
   return new Promise((resolve, reject) => {
     const fail = (error: Error) => reject(new UserError(`no response from ${name}: ${describeSystemError(error)}`))
     const request = http.request(options, (response) => {
@@ -207,12 +259,16 @@ function readResponse(name: string, options: http.RequestOptions): Promise<strin
       response.setEncoding("utf8")
       response.on("data", (chunk: string) => {
         body += chunk
+        budget.bytes -= chunk.length
         // A large response may take longer than the timeout, as long as data keeps arriving.
         timer.refresh()
+        if (budget.bytes >= 0 && performance.now() < untilMs) return
+        reject(buildBadReply(at, budget.bytes < 0 ? `it exceeds ${maxReplyBytes / 2 ** 20} MiB` : "it does not end"))
+        request.destroy()
       })
       response.on("error", fail).on("end", () => {
         if (response.statusCode === 200) return resolve(body)
-        const message = body.trim() || `HTTP ${response.statusCode}`
+        const message = toSingleLine(truncateText(body.trim(), 1_000)) || `HTTP ${response.statusCode}`
         if (response.statusCode === 404) return reject(new NotFoundError(message))
         reject(response.statusCode === 429 ? new RateLimitError(message) : new UserError(message))
       })

@@ -121,7 +121,8 @@ export class SpeakerProber {
     if (speaker === undefined || input.silentSpeakers.has(node)) return buildFailure("the speaker does not respond")
     for (let retries = 0; ; retries++) {
       try {
-        return await requestProbe(speaker.at, service, probeNames, targets, this.#signal)
+        // A speaker reports only for its own node.
+        return { ...(await requestProbe(speaker.at, service, probeNames, targets, this.#signal)), service, node }
       } catch (thrown) {
         if (!(thrown instanceof UserError)) throw thrown
         if (this.#signal.aborted) return buildFailure(timedOut)

@@ -2,7 +2,7 @@ import type { Advice, Diagnosis, DiagnosisStep } from "../../diagnosis/diagnosis
 import type { HealthFinding } from "../../diagnosis/health-finding.ts"
 import { summarizeChecks } from "../../diagnosis/summary.ts"
 import { formatList, pluralize, toSentence, deduplicate, inflect } from "../../diagnosis/text.ts"
-import { toSingleLine, wrapText } from "../../common/plain-text.ts"
+import { shell, toSingleLine, wrapText } from "../../common/plain-text.ts"
 
 const signs = { passed: "ok", failed: "FAIL", unknown: "?", "not-applicable": "-" } as const
 
@@ -89,7 +89,7 @@ export function describeDiagnoses(
     ? []
     : [...broken, ...unknown.filter(({ skippedReason }) => skippedReason === undefined)]
         .slice(0, 1)
-        .map(({ service }) => `For details, run: troupe diagnose service ${service}`)
+        .map(({ service }) => shell`For details, run: troupe diagnose service ${service}`)
   return [...details, ...summary, ...hint].join("\n")
 }
 

@@ -1,3 +1,4 @@
+import { shell } from "../../common/plain-text.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ParsedSilentNodeReport } from "../../config/cluster-api.ts"
 import type { ParsedNode } from "../../config/objects.ts"
@@ -31,7 +32,7 @@ export function checkNodes(installation: Installation): readonly HealthFinding[]
   const speakers = pods.filter(({ component }) => component === "speaker")
   const [daemonSet] = selectWorkloads(listKind("DaemonSet"), "speaker")
   const whyMissing = daemonSet && explainMissingPods(daemonSet, listKind("Event"))
-  const fix = [{ text: "Check the speaker Pods", run: `kubectl -n ${installNamespace} describe daemonsets,pods` }]
+  const fix = [{ text: "Check the speaker Pods", run: shell`kubectl -n ${installNamespace} describe daemonsets,pods` }]
   if (running?.size === 0) {
     const reason = speakers.length === 0 ? whyMissing : speakers.find((pod) => pod.reason !== undefined)?.reason
     return [{ kind: "no-speaker", result: "failed", message: `no speaker is ready${because(reason)}`, fix }]
@@ -96,7 +97,9 @@ export function checkController({
 }: Installation): readonly HealthFinding[] {
   const own = pods.filter(({ component }) => component === "controller")
   const bad = own.filter(({ isReady, isCrashing }) => !isReady || isCrashing)
-  const fix = [{ text: "Check the controller Pods", run: `kubectl -n ${installNamespace} describe deployments,pods` }]
+  const fix = [
+    { text: "Check the controller Pods", run: shell`kubectl -n ${installNamespace} describe deployments,pods` },
+  ]
   const [deployment] = selectWorkloads(listKind("Deployment"), "controller")
   const reason = own.length === 0 ? deployment && explainMissingPods(deployment, listKind("Event")) : bad[0]?.reason
   const fail = (kind: HealthFinding["kind"], message: string) => [

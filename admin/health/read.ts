@@ -1,4 +1,5 @@
 import { randomUUID } from "node:crypto"
+import { shell } from "../../common/plain-text.ts"
 import type { Advice } from "../../diagnosis/diagnosis.ts"
 import type { HealthFinding } from "../../diagnosis/health-finding.ts"
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
@@ -67,7 +68,7 @@ function suggestWebhookFix(error: string, namespace: string): readonly Advice[] 
   if (/no endpoints available|service "[^"]*" not found/.test(error))
     return [
       { text: "Check that the webhook's Service exists and selects a ready controller Pod" },
-      { run: `kubectl -n ${namespace} get services,endpointslices` },
+      { run: shell`kubectl -n ${namespace} get services,endpointslices` },
     ]
   return [
     {

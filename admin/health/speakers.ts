@@ -1,3 +1,4 @@
+import { shell } from "../../common/plain-text.ts"
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { describeIneligible } from "../../decisions/announcement/node-eligibility.ts"
@@ -72,7 +73,7 @@ export function checkSessions(sessions: readonly SessionHealth[]): readonly Heal
   return [...Map.groupBy(sessions, ({ peer }) => peer)].flatMap(([peer, all]) => {
     const down = all.filter(({ state }) => state !== "established")
     const unwatched = all.filter(({ state, isBfdDown }) => state === "established" && isBfdDown).map(({ node }) => node)
-    const fix = [{ text: "Show the sessions", run: `troupe status bgp ${peer}` }]
+    const fix = [{ text: "Show the sessions", run: shell`troupe status bgp ${peer}` }]
     const findings: HealthFinding[] = []
     const first = down.find((session) => classifyFailure(session).reason !== "") ?? down[0]
     if (first !== undefined) {
@@ -155,7 +156,7 @@ export function checkSpeakers(
       result: isForbidden ? "forbidden" : "unknown",
       message: isForbidden
         ? "gossip, the controllers' leader and the speakers' own view, because you may not create pods/portforward"
-        : `the ${inflect(nodes, "speaker", "speakers")} on ${formatList(nodes)} did not respond (${mute[0][1]})`,
+        : `the ${inflect(nodes, "speaker", "speakers")} on ${formatList(nodes)} did not respond properly (${mute[0][1]})`,
       nodes,
     })
   return findings

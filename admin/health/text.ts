@@ -1,4 +1,4 @@
-import { toSingleLine, wrapText } from "../../common/plain-text.ts"
+import { shell, toSingleLine, wrapText } from "../../common/plain-text.ts"
 import type { HealthFinding } from "../../diagnosis/health-finding.ts"
 import { judgeFindings } from "../../diagnosis/findings.ts"
 import { toSentence } from "../../diagnosis/text.ts"
@@ -23,7 +23,7 @@ export function describeFindings(findings: readonly HealthFinding[], width: numb
 
 function describe({ message, fix = [], services, result }: HealthFinding, width: number): readonly string[] {
   const [service] = result === "failed" ? (services ?? []) : []
-  const advice = service === undefined ? fix : [{ run: `troupe diagnose ${service}` }]
+  const advice = service === undefined ? fix : [{ run: shell`troupe diagnose ${service}` }]
   // The first line is not wrapped, so that it can be searched for.
   return [
     `  ${toSentence(toSingleLine(message))}`,

@@ -25,7 +25,7 @@ export async function readSpeakerStatuses(
   let isForbidden = false
   async function read(daemon: Daemon) {
     try {
-      const status = await fetchSpeakerStatus(daemon.at, getQuery?.(daemon))
+      const status = await fetchSpeakerStatus(daemon.at, getQuery?.(daemon), daemon.name)
       if (status !== null) return [{ daemon, status }]
       silent.set(daemon.name, `${daemon.name || "the speaker"} did not respond in time`)
     } catch (thrown) {

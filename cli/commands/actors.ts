@@ -1,6 +1,7 @@
 import { type ActorTreeNode, type TopicUse, listTopics } from "../../supervision/introspection.ts"
 import { UserError } from "../../common/user-error.ts"
-import { type ActorsResponse, fetchActorTree, killActor } from "../../admin/connect/debug-client.ts"
+import { fetchActorTree, killActor } from "../../admin/connect/debug-client.ts"
+import type { ActorsResponse } from "../../admin/connect/replies/daemon.ts"
 import { formatTable } from "../../admin/table.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { printError, print } from "../../common/output.ts"

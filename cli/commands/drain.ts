@@ -3,7 +3,7 @@ import type { DrainStatus } from "../../actors/announcer/drain-messages.ts"
 import { UserError } from "../../common/user-error.ts"
 import { requestDrain } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { printError, print } from "../../common/output.ts"
+import { describeSystemError, printError, print } from "../../common/output.ts"
 import { withCluster } from "../../admin/connect/cluster.ts"
 import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
 import type { OutputFormat } from "../connect-options.ts"
@@ -63,11 +63,14 @@ async function printAllStatuses(
   output: OutputFormat,
 ): Promise<number> {
   const speakers = daemons.filter(({ component }) => component !== "controller")
-  const all = await Promise.all(speakers.map(({ at }) => requestDrain(at, "status", false)))
-  if (isStructuredOutput(output)) printStructured(output, all.length === 1 ? all[0] : all)
+  const results = await Promise.allSettled(speakers.map(({ at }) => requestDrain(at, "status", false)))
+  const all = results.flatMap((result) => (result.status === "fulfilled" ? result.value : []))
+  const errors = results.flatMap((result) => (result.status === "rejected" ? describeSystemError(result.reason) : []))
+  if (all.length === 0 && errors[0] !== undefined) throw new UserError(errors[0])
+  if (isStructuredOutput(output)) printStructured(output, speakers.length === 1 ? all[0] : all)
   else print(all.map(describeDrain).join("\n"))
-  for (const error of missing) printError(`troupe: ${error}`)
-  return missing.length > 0 ? exitCode.unknown : exitCode.ok
+  for (const error of [...missing, ...errors]) printError(`troupe: ${error}`)
+  return missing.length + errors.length > 0 ? exitCode.unknown : exitCode.ok
 }
 
 /** Returns the speaker to drain or undrain. Throws unless exactly one speaker is selected, because a drain moves traffic. */

@@ -1,7 +1,7 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import { diagnose } from "../../diagnosis/diagnose.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { quoteName } from "../../common/plain-text.ts"
+import { quoteName, shell } from "../../common/plain-text.ts"
 import { UserError } from "../../common/user-error.ts"
 import { fetchSpeakerStatus } from "../../admin/connect/debug-client.ts"
 import type { ClusterState } from "../../admin/health/cluster-state.ts"
@@ -127,7 +127,7 @@ interface SpeakerError {
 /** Reads a speaker's status for one Service. Returns an error as `failure` instead of throwing it. */
 async function querySpeaker({ name, at }: Daemon, service: string): Promise<Answer> {
   try {
-    const status = await fetchSpeakerStatus(at, { service })
+    const status = await fetchSpeakerStatus(at, { service }, name)
     if (status?.sessionsUnknown && status.services.some(({ key, bgp }) => key === service && bgp.announced))
       return { speaker: name, failure: "the state of its BGP sessions is unknown" }
     return status === null ? { speaker: name, failure: "the request timed out" } : { status }
@@ -160,7 +160,7 @@ export function describeExplanation(explanation: FullExplanation): string {
   const { live = [] } = explanation
   const assignment = addresses.length === 0 ? "has no address" : `has ${addresses.join(", ")}`
   const lines = [
-    ...(problem === undefined ? [] : [problem, `For the fix, run: troupe diagnose service ${service}`, ""]),
+    ...(problem === undefined ? [] : [problem, shell`For the fix, run: troupe diagnose service ${service}`, ""]),
     `Service ${service} ${assignment}${pool === undefined ? "" : ` from pool ${quoteName(pool)}`}`,
     "",
     "Request",

@@ -1,3 +1,4 @@
+import { shell } from "../../common/plain-text.ts"
 import type { BgpMode } from "../../config/modes.ts"
 import { type JsonObject, getObjectAt, asString } from "../../common/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -185,7 +186,7 @@ function* checkCustomFrr(
       "first",
       `definitions of ${frrGroup}`,
       "The upgrade can delete these CRDs and all FRRConfigurations. To keep them, run:",
-      `kubectl annotate crd ${dropped.join(" ")} helm.sh/resource-policy=keep`,
+      shell`kubectl annotate crd ${dropped} helm.sh/resource-policy=keep`,
     )
 }
 
@@ -254,7 +255,7 @@ function describeNextStep(
   const { by } = installed
   const alias = release?.subchartPath.at(-1)
   if (release !== undefined && alias === undefined)
-    return `helm upgrade ${release.name} ${chart} -n ${installNamespace} --reset-then-reuse-values --wait`
+    return shell`helm upgrade ${release.name} ${chart} -n ${installNamespace} --reset-then-reuse-values --wait`
   if (release !== undefined)
     return [
       `In Chart.yaml of ${release.subchartPath.at(-2) ?? release.chart}, replace MetalLB's dependency with:`,
@@ -272,12 +273,12 @@ function describeNextStep(
 }
 
 function describeRollback({ name, revision, objects }: HelmRelease, namespace: string, usesFrr: boolean): string {
-  const rollback = `helm rollback ${name} ${revision} -n ${namespace}`
+  const rollback = shell`helm rollback ${name} ${revision} -n ${namespace}`
   const speaker = objects.find(({ object }) => findDaemonContainer(object, "speaker") !== undefined)
   if (!usesFrr || speaker === undefined) return rollback
   // MetalLB's speakers are ready before FRR has a session, so their rollout must be slowed.
   return [
-    `kubectl -n ${namespace} patch daemonset ${getObjectId(speaker.object, "").name} \\`,
+    shell`kubectl -n ${namespace} patch daemonset ${getObjectId(speaker.object, "").name} \\`,
     `  -p '{"spec": {"minReadySeconds": 30}}' && sleep 30`,
     rollback,
   ].join("\n")

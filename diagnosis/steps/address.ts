@@ -6,7 +6,7 @@ import {
   type AllocationRefusal,
 } from "../../decisions/allocation/reasons.ts"
 import { getRequestedPool } from "../../decisions/allocation/request.ts"
-import { quoteText } from "../../common/plain-text.ts"
+import { quoteText, shell } from "../../common/plain-text.ts"
 import type { CauseExplanation, DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
 import { findStatusConflict } from "../flapping.ts"
 import { findMisplacedResource } from "../misplaced.ts"
@@ -79,7 +79,7 @@ function checkNodeAddress(
       fix: [
         {
           text: "Remove the nodes' addresses from the pool",
-          run: `kubectl -n ${installNamespace} edit ipaddresspools`,
+          run: shell`kubectl -n ${installNamespace} edit ipaddresspools`,
         },
       ],
     },
@@ -98,7 +98,7 @@ function explainInvalidPools(
     reason: "the pool configuration is invalid",
     measured: "the controller has no valid pool configuration",
     evidence: errors.slice(0, 5),
-    fix: [{ text: "Show the errors", run: `troupe config check --troupe-namespace ${installNamespace}` }],
+    fix: [{ text: "Show the errors", run: shell`troupe config check --troupe-namespace ${installNamespace}` }],
   }
 }
 
@@ -120,7 +120,7 @@ function explainUnwrittenStatus(
     fix: [
       {
         text: "Check the controller's log",
-        run: `kubectl -n ${installNamespace} logs -l component=controller --tail=50`,
+        run: shell`kubectl -n ${installNamespace} logs -l component=controller --tail=50`,
       },
     ],
   }
@@ -175,7 +175,7 @@ function explainReason(
         reason: "the Service requires dual stack, but has only one cluster IP",
         fix: [
           {
-            run: `kubectl -n ${service.namespace} patch service ${service.name} -p '{"spec":{"ipFamilyPolicy":"PreferDualStack"}}'`,
+            run: shell`kubectl -n ${service.namespace} patch service ${service.name} -p '{"spec":{"ipFamilyPolicy":"PreferDualStack"}}'`,
           },
         ],
       }
@@ -210,13 +210,13 @@ function explainReason(
 const explainInvalidRequest = ({ service }: DiagnosisInput): CauseExplanation => ({
   cause: "request-invalid",
   reason: "the IP address or pool that the Service requests is invalid",
-  fix: [{ text: "Correct the request", run: `kubectl -n ${service.namespace} edit service ${service.name}` }],
+  fix: [{ text: "Correct the request", run: shell`kubectl -n ${service.namespace} edit service ${service.name}` }],
 })
 
 /** Explains why a requested address or pool was refused. */
 function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): CauseExplanation {
   const { installNamespace, service } = input
-  const edit = `kubectl -n ${service.namespace} edit service ${service.name}`
+  const edit = shell`kubectl -n ${service.namespace} edit service ${service.name}`
   switch (refusal.kind) {
     case "pool-exhausted":
       return explainExhaustedPools(input, [refusal])
@@ -228,7 +228,7 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Caus
           fix: [
             {
               text: "Set the annotation metallb.io/address-pool to an existing pool. To list the pools, run",
-              run: `kubectl -n ${installNamespace} get ipaddresspools`,
+              run: shell`kubectl -n ${installNamespace} get ipaddresspools`,
             },
           ],
         }
@@ -312,7 +312,7 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Caus
         fix: [
           {
             text: "Name one of them, for example",
-            run: `kubectl -n ${service.namespace} annotate --overwrite service ${service.name} metallb.io/address-pool=${refusal.pools[0]}`,
+            run: shell`kubectl -n ${service.namespace} annotate --overwrite service ${service.name} metallb.io/address-pool=${refusal.pools[0] ?? ""}`,
           },
         ],
       }
@@ -389,7 +389,7 @@ function explainNoPool(input: DiagnosisInput, reasons: readonly AllocationReason
       reason: `pool ${formatList(manual)} must be requested by name (autoAssign: false)`,
       fix: [
         {
-          run: `kubectl -n ${service.namespace} annotate service ${service.name} metallb.io/address-pool=${manual[0] ?? ""}`,
+          run: shell`kubectl -n ${service.namespace} annotate service ${service.name} metallb.io/address-pool=${manual[0] ?? ""}`,
         },
       ],
     }
@@ -411,7 +411,7 @@ const explainRouterAddress = ({ installNamespace }: DiagnosisInput): CauseExplan
   fix: [
     {
       text: "Remove the router's address from the pool, and give the Service another address",
-      run: `kubectl -n ${installNamespace} edit ipaddresspools`,
+      run: shell`kubectl -n ${installNamespace} edit ipaddresspools`,
     },
   ],
 })

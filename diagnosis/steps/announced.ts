@@ -1,3 +1,4 @@
+import { shell } from "../../common/plain-text.ts"
 import { selectorsAllow } from "../../config/selector.ts"
 import type { AnnouncementProtocol } from "../../decisions/announcement/transition.ts"
 import { reachableCondition } from "../../decisions/service-conditions.ts"
@@ -107,7 +108,7 @@ const reportAggregate = (
       fix: [
         {
           text: "Remove aggregationLength from the BGPAdvertisement, or add one with host routes for this pool",
-          run: `kubectl -n ${installNamespace} edit bgpadvertisements`,
+          run: shell`kubectl -n ${installNamespace} edit bgpadvertisements`,
         },
       ],
     },

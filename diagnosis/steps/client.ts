@@ -1,3 +1,4 @@
+import { shell } from "../../common/plain-text.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import {
   buildFailedCheck,
@@ -108,7 +109,7 @@ function checkFailed(
       effect: `${describeUnreachable(input.service.key, [address])} from ${machine}`,
       measured: `${symptom} from ${machine} (${source.address}), and ${detail}`,
       certainty: "probable",
-      commands: [{ text: `On ${seen?.node ?? "the announcing nodes"}`, run: `tcpdump -ni any host ${address}` }],
+      commands: [{ text: `On ${seen?.node ?? "the announcing nodes"}`, run: shell`tcpdump -ni any host ${address}` }],
       ...cause,
     })
   if (seen?.reply?.accepted)
@@ -164,9 +165,9 @@ function explainUnserved(
       },
       {
         text: "A NetworkPolicy blocks the client, or a Pod does not answer",
-        run: `kubectl -n ${service.namespace} get networkpolicies,pods`,
+        run: shell`kubectl -n ${service.namespace} get networkpolicies,pods`,
       },
-      { text: `${node} cannot reach its next hop to the client`, run: `ip route get ${source}; ip neighbor` },
+      { text: `${node} cannot reach its next hop to the client`, run: shell`ip route get ${source}; ip neighbor` },
     ],
     fix: [],
   }
@@ -178,7 +179,7 @@ function explainLostReply(
 ): CauseExplanation {
   const route = {
     text: `A route or rule on ${node}, such as a VPN's, sends the replies the wrong way`,
-    run: `ip rule; ip route get ${source}`,
+    run: shell`ip rule; ip route get ${source}`,
   }
   const filter = { text: `A firewall, or anti-spoofing in a switch or hypervisor, drops packets from ${address}` }
   const isSymmetric = arrival === departure

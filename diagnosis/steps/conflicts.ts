@@ -1,3 +1,4 @@
+import { shell } from "../../common/plain-text.ts"
 import type { CauseExplanation, DiagnosisFinding } from "../diagnosis.ts"
 import { getNeighborProtocol } from "../summary-line.ts"
 import type { DiagnosisInput } from "../input.ts"
@@ -72,7 +73,7 @@ function explainOtherNode(input: DiagnosisInput, address: string, other: string,
             }
           : { text: `Remove the address from ${owner.name} on ${other}` },
       ],
-      commands: [{ text: `On ${other}`, run: `ip address show to ${address}` }],
+      commands: [{ text: `On ${other}`, run: shell`ip address show to ${address}` }],
     }
   if (input.gossipPartitions.some((pair) => pair.includes(other) && pair.includes(leader)))
     return {
@@ -82,7 +83,7 @@ function explainOtherNode(input: DiagnosisInput, address: string, other: string,
         { text: "A firewall blocks TCP or UDP port 7946 between the nodes" },
         {
           text: "The speakers have different gossip keys",
-          run: `kubectl -n ${input.installNamespace} logs -l component=speaker --prefix`,
+          run: shell`kubectl -n ${input.installNamespace} logs -l component=speaker --prefix`,
         },
       ],
       fix: [],
@@ -96,7 +97,7 @@ function explainOtherNode(input: DiagnosisInput, address: string, other: string,
       fix: [
         {
           text: `Turn off proxy_arp on ${other}, for the interface and in net.ipv4.conf.all`,
-          run: `sysctl -w net.ipv4.conf.all.proxy_arp=0 ${formatSysctlName(proxy.name, "proxy_arp")}=0`,
+          run: shell`sysctl -w net.ipv4.conf.all.proxy_arp=0 ${formatSysctlName(proxy.name, "proxy_arp")}=0`,
         },
       ],
     }
@@ -108,11 +109,11 @@ function explainOtherNode(input: DiagnosisInput, address: string, other: string,
       { text: "The speakers disagree about which node should announce the address", run: "troupe status layer2" },
       {
         text: `The kernel of ${other} may treat the address as its own, for example because kube-proxy uses IPVS without strictARP. To confirm, check whether ${other} has a route of type "local" to the address`,
-        run: `ip route get ${address}`,
+        run: shell`ip route get ${address}`,
       },
       {
         text: `Another program on ${other} answers for the address, such as kube-vip, Cilium or a second speaker`,
-        run: `kubectl get pods -A --field-selector spec.nodeName=${other}`,
+        run: shell`kubectl get pods -A --field-selector spec.nodeName=${other}`,
       },
     ],
     fix: [],

@@ -1,3 +1,4 @@
+import { shell } from "../../common/plain-text.ts"
 import type { Advice, DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { ObservedEndpoint } from "../observations.ts"
@@ -61,14 +62,14 @@ function explainEndpointFailure(
     fix: [],
   }
   const nodes = deduplicate(bad.flatMap(({ node }) => node ?? []))
-  const policy = { text: "A NetworkPolicy blocks the traffic", run: `kubectl -n ${namespace} get networkpolicies` }
+  const policy = { text: "A NetworkPolicy blocks the traffic", run: shell`kubectl -n ${namespace} get networkpolicies` }
   const nodeDown = {
     text: "The node of an endpoint is down or cut off from the network",
     run: "troupe status; kubectl get nodes",
   }
   const podNetwork = {
     text: "The CNI or a firewall drops traffic between the nodes. Tunnels need UDP 4789 or 8472 (VXLAN), protocol 4 (IP-in-IP) or UDP 51820 (WireGuard). Capture packets on both nodes",
-    run: `tcpdump -ni any host ${bad[0]?.address ?? ""}`,
+    run: shell`tcpdump -ni any host ${bad[0]?.address ?? ""}`,
   }
   const lost = nodes.filter((node) => input.lostMembers.get(from)?.includes(node))
   if (lost.length > 0 && bad.every(({ outcome }) => outcome !== "refused"))
@@ -100,7 +101,7 @@ function explainEndpointFailure(
       candidates: [
         {
           text: "The application listens on a port other than targetPort, or only on localhost",
-          run: `kubectl -n ${namespace} logs ${pod}`,
+          run: shell`kubectl -n ${namespace} logs ${pod}`,
         },
         policy,
       ],
@@ -112,7 +113,7 @@ function explainEndpointFailure(
     certainty: "probable",
     reason: `${formatList(names)} ${inflect(names, "does", "do")} not answer on port ${port}`,
     candidates: [
-      { text: "The Pod is unresponsive or no longer exists", run: `kubectl -n ${namespace} describe pod ${pod}` },
+      { text: "The Pod is unresponsive or no longer exists", run: shell`kubectl -n ${namespace} describe pod ${pod}` },
       policy,
       podNetwork,
       nodeDown,
@@ -127,6 +128,6 @@ function suggestRefusalFix(input: DiagnosisInput, port: number): Advice {
     return { text: `Add a readiness probe for port ${port}, so that Pods that refuse connections get no traffic` }
   return {
     text: `If the application does not listen on port ${port}, correct the Service's targetPort`,
-    run: `kubectl -n ${input.service.namespace} edit service ${input.service.name}`,
+    run: shell`kubectl -n ${input.service.namespace} edit service ${input.service.name}`,
   }
 }

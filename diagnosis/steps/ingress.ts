@@ -1,3 +1,4 @@
+import { shell } from "../../common/plain-text.ts"
 import { icmpReasons } from "../../protocols/tcp/answer.ts"
 import type { CauseExplanation, DiagnosisFinding, ServiceCheck, CheckSubject } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
@@ -54,7 +55,7 @@ export const explainExcludedClient = ({ service, sourceRanges }: DiagnosisInput,
   fix: [
     {
       text: "Add the client's network to spec.loadBalancerSourceRanges of the Service",
-      run: `kubectl -n ${service.namespace} edit service ${service.name}`,
+      run: shell`kubectl -n ${service.namespace} edit service ${service.name}`,
     },
   ],
 })
@@ -199,7 +200,7 @@ function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): Di
     measured: `${symptom} (probed from ${from}${icmp})`,
     fix: [],
   }
-  const slices = `kubectl -n ${namespace} get endpointslices -l kubernetes.io/service-name=${service}`
+  const slices = shell`kubectl -n ${namespace} get endpointslices -l kubernetes.io/service-name=${service}`
   const isIpv6 = address.includes(":")
   const backedPorts = input.backedPorts.filter((backed) => backed.isIpv6 === isIpv6)
   if (!backedPorts.some((backed) => backed.protocol === protocol && backed.port === port))
@@ -222,8 +223,8 @@ function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): Di
       certainty: "probable",
       reason: `${path.name} is NotReady${notReady === "" ? "" : ` (${notReady})`}`,
       fix: [
-        { text: "Find out why the node is not Ready", run: `kubectl describe node ${path.name}` },
-        { text: "Move its addresses to other nodes meanwhile", run: `troupe drain ${path.name}` },
+        { text: "Find out why the node is not Ready", run: shell`kubectl describe node ${path.name}` },
+        { text: "Move its addresses to other nodes meanwhile", run: shell`troupe drain ${path.name}` },
       ],
     }
   const specific =
@@ -233,13 +234,13 @@ function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): Di
   const firewall = { text: `A firewall on ${node} blocks ${name}`, run: "nft list ruleset; iptables-save -c" }
   const proxy = {
     text: `kube-proxy or its replacement has no rule for the address on ${node}`,
-    run: `(nft list ruleset; iptables-save; ipvsadm -Ln) | grep -F ${address}`,
+    run: shell`(nft list ruleset; iptables-save; ipvsadm -Ln) | grep -F ${address}`,
   }
   const uncertain = {
     ...common,
     certainty: "probable",
     reason: symptom,
-    commands: [{ text: `On ${node}`, run: `tcpdump -ni any host ${address}` }],
+    commands: [{ text: `On ${node}`, run: shell`tcpdump -ni any host ${address}` }],
   } as const
   if (protocol === "UDP" && unreachable?.reason === icmpReasons.portClosed)
     return {
@@ -265,7 +266,7 @@ function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): Di
   }
   const forwarding = {
     text: `IP forwarding is off on the interface of ${node} that receives the traffic`,
-    run: `grep . /proc/sys/net/${isIpv6 ? "ipv6" : "ipv4"}/conf/*/forwarding`,
+    run: shell`grep . /proc/sys/net/${isIpv6 ? "ipv6" : "ipv4"}/conf/*/forwarding`,
   }
   return { ...uncertain, cause: "node-drops-traffic", candidates: [firewall, proxy, forwarding, network] }
 }
@@ -304,7 +305,7 @@ function findSegmentProblem(
       fix: [
         {
           text: `Set interfaces: [${working.join(", ")}] in the L2Advertisement`,
-          run: `kubectl -n ${input.installNamespace} edit l2advertisements`,
+          run: shell`kubectl -n ${input.installNamespace} edit l2advertisements`,
         },
       ],
     }

@@ -1,3 +1,4 @@
+import { shell } from "../../common/plain-text.ts"
 import { ipFromNumber } from "../../protocols/ip.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import type { CauseExplanation, DiagnosisFinding } from "../diagnosis.ts"
@@ -27,7 +28,7 @@ function explainBroadcastAddress(input: DiagnosisInput, node: string, address: s
     fix: [
       {
         text: "Remove the address from the pool",
-        run: `kubectl -n ${input.installNamespace} edit ipaddresspool ${input.pool?.name ?? ""}`,
+        run: shell`kubectl -n ${input.installNamespace} edit ipaddresspool ${input.pool?.name ?? ""}`,
       },
     ],
   }
@@ -44,7 +45,7 @@ function explainUnusableInterface(input: DiagnosisInput, node: string, address: 
   const [link] = needed
   if (link === undefined || needed.some(canAnswer)) return undefined
   const { name, restriction = "no-arp", master } = link
-  const commands = [{ text: `On ${node}`, run: `ip -d link show ${name}` }]
+  const commands = [{ text: `On ${node}`, run: shell`ip -d link show ${name}` }]
   if (restriction === "down")
     return {
       cause: "interface-down",
@@ -53,7 +54,7 @@ function explainUnusableInterface(input: DiagnosisInput, node: string, address: 
         { text: "Check the cable and the switch port" },
         {
           text: `Until interface ${name} is up again, drain ${node} so that other nodes announce its Service addresses`,
-          run: `troupe drain ${node}`,
+          run: shell`troupe drain ${node}`,
         },
       ],
       commands,
@@ -71,7 +72,7 @@ function explainUnusableInterface(input: DiagnosisInput, node: string, address: 
             master === undefined
               ? `Replace ${name} with its bridge, bond or VRF in spec.interfaces of the L2Advertisement`
               : `Replace ${name} with ${master} in spec.interfaces of the L2Advertisement`,
-          run: `kubectl -n ${input.installNamespace} edit l2advertisements`,
+          run: shell`kubectl -n ${input.installNamespace} edit l2advertisements`,
         },
       ],
       commands,
@@ -105,6 +106,6 @@ export const describeMissingInterface = (
   cause: "interface-missing",
   reason: `the elected node ${node} has no usable interface ${formatList(names)}`,
   evidence: ["The interface does not exist, or the speaker's configuration excludes it."],
-  fix: [{ text: "Correct spec.interfaces", run: `kubectl -n ${installNamespace} edit l2advertisements` }],
+  fix: [{ text: "Correct spec.interfaces", run: shell`kubectl -n ${installNamespace} edit l2advertisements` }],
   commands: [{ text: `On ${node}`, run: "ip -br link" }],
 })

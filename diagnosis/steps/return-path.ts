@@ -1,3 +1,4 @@
+import { shell } from "../../common/plain-text.ts"
 import { apiGroup } from "../../common/api-group.ts"
 import { type DiagnosedClient, selectClient } from "../client.ts"
 import type { DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
@@ -26,7 +27,7 @@ export function checkReturnPath(input: DiagnosisInput, { announcers, leader }: P
   )
     return [buildUnknownCheck({}, `the Service has no address in the IP family of ${input.client}`)]
   if (input.client?.includes(":")) {
-    const commands = [{ text: `On ${formatList(announcers)}`, run: `ip -6 route get ${input.client}` }]
+    const commands = [{ text: `On ${formatList(announcers)}`, run: shell`ip -6 route get ${input.client}` }]
     return [buildUnknownCheck({}, "the route back to an IPv6 client is not checked", { commands })]
   }
   const ipv4 = listServiceAddresses(input).filter((address) => !address.includes(":"))
@@ -108,7 +109,7 @@ const explainNoAddress = (
     { text: `Give each node an IPv4 address on ${name}, or a route to the clients through it` },
     {
       text: "Or turn the filter off on each node. The larger of the two values applies",
-      run: `sysctl -w net.ipv4.conf.all.rp_filter=0 ${formatSysctlName(name, "rp_filter")}=0`,
+      run: shell`sysctl -w net.ipv4.conf.all.rp_filter=0 ${formatSysctlName(name, "rp_filter")}=0`,
     },
   ],
 })
@@ -170,7 +171,7 @@ function checkClient(
   const departure = working?.route.returnInterface ?? ""
   if (working !== undefined && input.client !== undefined && !links.some((link) => link.interface === departure)) {
     const text = `The replies may be lost on ${departure}, as when a VPN's route covers the client. On ${node}`
-    const candidates = [{ text, run: `ip rule; ip route get ${address}` }]
+    const candidates = [{ text, run: shell`ip rule; ip route get ${address}` }]
     return buildClientOnlyCheck(input, { node }, describeAsymmetry(node, working.link.interface, departure), candidates)
   }
   if (working !== undefined)
@@ -190,9 +191,12 @@ function checkClient(
       reason: `${node} has no route back to the client`,
       measured: `${node} has no route to ${description}`,
       fix: [
-        { text: `On ${node}, add a route to the client or a default route`, run: `ip route add ${address} via ROUTER` },
+        {
+          text: `On ${node}, add a route to the client or a default route`,
+          run: shell`ip route add ${address} via ROUTER`,
+        },
       ],
-      commands: [{ text: `On ${node}`, run: `ip route get ${address}` }],
+      commands: [{ text: `On ${node}`, run: shell`ip route get ${address}` }],
     },
   )
 }
@@ -243,14 +247,14 @@ function explainReversePathFilter(
     fix: [
       {
         text: "On each node, route replies through the interface on which the requests arrive",
-        run: `ip route replace ${prefix} via ROUTER dev ${name}`,
+        run: shell`ip route replace ${prefix} via ROUTER dev ${name}`,
       },
       {
         text: `Instead of adding routes by hand, you can set the annotation ${apiGroup}/import-prefixes on the BGPPeer, so that the nodes learn the routes to clients by BGP`,
       },
       {
         text: "To allow asymmetric routes instead, set the reverse path filter to loose mode",
-        run: `sysctl -w ${formatSysctlName(name, "rp_filter")}=2`,
+        run: shell`sysctl -w ${formatSysctlName(name, "rp_filter")}=2`,
       },
     ],
   }

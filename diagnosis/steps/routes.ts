@@ -1,3 +1,4 @@
+import { shell } from "../../common/plain-text.ts"
 import { icmpReasons } from "../../protocols/tcp/answer.ts"
 import type { DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
@@ -90,7 +91,7 @@ function explainMissingRoute(
       {
         text: "The router rejects the route because of an import policy, a prefix limit or the next hop. Check its received routes",
       },
-      { text: "The speaker has not sent the route", run: `troupe status bgp ${peer} --routes` },
+      { text: "The speaker has not sent the route", run: shell`troupe status bgp ${peer} --routes` },
     ],
     fix: [],
   }

@@ -1,3 +1,4 @@
+import { shell } from "../../common/plain-text.ts"
 import { formatElapsed } from "../../common/elapsed.ts"
 import { ipFamilyNames } from "../../decisions/allocation/reasons.ts"
 import type { BlockedFamily } from "../../protocols/bgp/failure.ts"
@@ -24,13 +25,13 @@ export function explainSessionsDown(input: DiagnosisInput, firstSession: NodeSes
   )
   const session = { ...firstSession, ...probed }
   const { node, peer, lostMs, lastError, nowMs = input.nowMs } = session
-  const edit = `kubectl -n ${installNamespace} edit bgppeer ${peer}`
+  const edit = shell`kubectl -n ${installNamespace} edit bgppeer ${peer}`
   const { remedy, ...finding } = selectCause(session, edit)
   const since = lostMs === undefined ? "" : ` (lost ${formatElapsed(nowMs - lostMs)} ago)`
   return {
     fix: remedy === undefined ? [] : [{ text: remedy }],
     candidates: listCandidates(finding.cause, edit),
-    commands: [{ run: `troupe status bgp ${peer}` }, { run: edit }],
+    commands: [{ run: shell`troupe status bgp ${peer}` }, { run: edit }],
     ...finding,
     ...(input.gatewayPeers?.includes(peer) &&
       unanswered.has(finding.cause) && {
@@ -114,7 +115,7 @@ export function explainBlockedFamily(input: DiagnosisInput, address: string): Di
         `BGPPeer ${peer} does not enable it`,
         {
           text: `Add a BGPPeer with an ${family} peerAddress, or set dualStackAddressFamily and remove disableMP`,
-          run: `kubectl -n ${installNamespace} edit bgppeer ${peer}`,
+          run: shell`kubectl -n ${installNamespace} edit bgppeer ${peer}`,
         },
       ],
     } as const
@@ -135,7 +136,7 @@ export function explainBlockedFamily(input: DiagnosisInput, address: string): Di
     cause: "bgp-family-missing",
     reason: `no BGP session carries ${family}, because ${why}`,
     fix: [fix],
-    commands: [{ run: `troupe status bgp ${peer} --routes` }],
+    commands: [{ run: shell`troupe status bgp ${peer} --routes` }],
   }
 }
 
@@ -202,7 +203,7 @@ function explainAttempts(session: NodeSession, edit: string): SessionFinding | u
   ): SessionFinding => ({ cause, certainty: "probable", reason, evidence: [evidence], candidates })
   const firewall = {
     text: `A firewall blocks TCP port ${port}. To confirm, check on the router that no packets arrive`,
-    run: `tcpdump -ni any tcp port ${port}`,
+    run: shell`tcpdump -ni any tcp port ${port}`,
   }
   const password = {
     text: "The BGP passwords differ, perhaps by a trailing line break, or only one side has a password. On a Linux router, check for rejected TCP segments",
@@ -216,7 +217,9 @@ function explainAttempts(session: NodeSession, edit: string): SessionFinding | u
       fix: [
         { text: "Correct peerAddress or vrf in the BGPPeer, or add a route to the router on the nodes", run: edit },
       ],
-      commands: [{ text: `On ${node}`, run: `ip route get ${address}${vrf === undefined ? "" : ` vrf ${vrf}`}` }],
+      commands: [
+        { text: `On ${node}`, run: shell`ip route get ${vrf === undefined ? address : [address, "vrf", vrf]}` },
+      ],
     }
   if (icmp !== undefined) {
     const evidence = `${icmp.by} replies with an ICMP error (${icmp.reason}).`
@@ -241,7 +244,7 @@ function explainAttempts(session: NodeSession, edit: string): SessionFinding | u
   if (closed !== "refused" && closed !== "accepted" && other !== "accepted") {
     const down = {
       text: "The router or the link to it is down",
-      run: `ping ${vrf === undefined ? "" : `-I ${vrf} `}${address}`,
+      run: shell`ping ${vrf === undefined ? address : ["-I", vrf, address]}`,
     }
     const filters = plain === "silent" ? [firewall, password] : []
     return buildProbableFinding(

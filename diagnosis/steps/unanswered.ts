@@ -1,3 +1,4 @@
+import { shell } from "../../common/plain-text.ts"
 import type { Advice, DiagnosisFinding } from "../diagnosis.ts"
 import {
   summarizeSilentLeader,
@@ -72,7 +73,7 @@ export function explainUnanswered(
         },
       ],
       fix: [],
-      commands: [{ text: `On ${leader}`, run: `tcpdump -eni ${attempts[0]?.interface ?? "any"}` }],
+      commands: [{ text: `On ${leader}`, run: shell`tcpdump -eni ${attempts[0]?.interface ?? "any"}` }],
     }
   const evidence = [`Node ${leader} is reachable on layer 2: it answers ${protocol} requests for its own IP address.`]
   if (counts === undefined) return { ...describeLosses(input, leader, address).NoReply, measured, evidence }
@@ -93,7 +94,7 @@ function explainWrongSegment(
 ): Omit<Loss, "effect"> | undefined {
   const names = input.announced.layer2?.interfaces ?? "all"
   const attached = findAttachedInterfaces(input, leader, address).map(({ name }) => name)
-  const run = `kubectl -n ${input.installNamespace} edit l2advertisements`
+  const run = shell`kubectl -n ${input.installNamespace} edit l2advertisements`
   if (attached.length > 0 && names !== "all" && !attached.some((name) => names.includes(name)))
     return {
       cause: "interface-in-other-subnet",
@@ -127,7 +128,7 @@ export function explainReportedLoss(
 
 const suggestCapture = (node: string, address: string): Advice => ({
   text: `To find where packets are lost, compare captures on ${node} and on another node`,
-  run: `tcpdump -eni any ${address.includes(":") ? "icmp6" : `arp host ${address}`}`,
+  run: shell`tcpdump -eni any ${address.includes(":") ? "icmp6" : ["arp", "host", address]}`,
 })
 
 /** Returns possible causes of unanswered ARP or NDP requests, keyed by the `reason` of the Service's `Reachable` condition. */
@@ -139,7 +140,7 @@ function describeLosses({ service, installNamespace }: DiagnosisInput, leader: s
   }
   const speaker = {
     text: `The speaker on ${leader} does not announce the address`,
-    run: `troupe status layer2 --node ${leader}`,
+    run: shell`troupe status layer2 --node ${leader}`,
   }
   const common = { fix: [], commands: [suggestCapture(leader, address)] }
   return {
@@ -163,7 +164,7 @@ function describeLosses({ service, installNamespace }: DiagnosisInput, leader: s
       fix: [
         {
           text: "Look for send errors in the speaker's log",
-          run: `kubectl -n ${installNamespace} logs -l component=speaker --prefix`,
+          run: shell`kubectl -n ${installNamespace} logs -l component=speaker --prefix`,
         },
       ],
     },

@@ -1,3 +1,4 @@
+import { shell } from "../../../common/plain-text.ts"
 import { type BgpReason, describeBgpReason } from "../../../decisions/announcement/bgp.ts"
 import type { ExclusionReason } from "../../../decisions/announcement/candidates.ts"
 import type { ServiceVerdict } from "../../../decisions/announcement/service.ts"
@@ -16,7 +17,7 @@ export function explainNoBgp(
   const { installNamespace, pool, announced } = input
   const reasons = verdicts.flatMap(listBgpReasons)
   const advertisements = pool?.bgpAdvertisements.map(({ name }) => name) ?? []
-  const edit = `kubectl -n ${installNamespace} edit bgpadvertisement ${advertisements[0] ?? ""}`
+  const edit = shell`kubectl -n ${installNamespace} edit bgpadvertisement ${advertisements[0] ?? ""}`
   const find = (...rules: readonly BgpReason["rule"][]) => reasons.find(({ rule }) => rules.includes(rule))
   if (find("advertised") !== undefined)
     return { ...explainMissingPeer(input), measured: "no node has a BGP peer to advertise the route to" }
@@ -57,7 +58,7 @@ function explainMissingPeer(input: DiagnosisInput): CauseExplanation {
     return {
       cause: "no-bgp-peer",
       reason: "none of the BGPAdvertisement's BGPPeers is active on a node that announces the Service",
-      fix: [{ text: "Check nodeSelectors", run: `kubectl -n ${installNamespace} edit bgppeers` }],
+      fix: [{ text: "Check nodeSelectors", run: shell`kubectl -n ${installNamespace} edit bgppeers` }],
     }
   return (
     findMisplacedResource(input, ["BGPPeer"], dangling?.peer) ?? {

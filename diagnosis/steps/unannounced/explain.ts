@@ -1,3 +1,4 @@
+import { shell } from "../../../common/plain-text.ts"
 import { listServingEndpoints } from "../../../decisions/announcement/endpoints.ts"
 import { describeServiceReason, type ServiceVerdict } from "../../../decisions/announcement/service.ts"
 import type { DiagnosisFinding } from "../../diagnosis.ts"
@@ -19,7 +20,7 @@ export function explainUnannounced(input: DiagnosisInput): Omit<DiagnosisFinding
       reason: "no speaker is ready",
       measured: "no node announces the address",
       evidence: [...silentSpeakers.values()].slice(0, 5),
-      fix: [{ text: "Check the speaker Pods", run: `kubectl -n ${installNamespace} get pods -o wide` }],
+      fix: [{ text: "Check the speaker Pods", run: shell`kubectl -n ${installNamespace} get pods -o wide` }],
     }
   }
   const stopped = verdicts.find(({ decision }) => decision.kind === "stopped")
@@ -53,7 +54,7 @@ export function explainUnannounced(input: DiagnosisInput): Omit<DiagnosisFinding
         certainty: "probable",
         reason: "no speaker announces the address yet",
         measured: deduplicate(verdicts.flatMap(({ reasons }) => reasons.map(describeServiceReason))).join("; "),
-        fix: [{ run: `kubectl -n ${installNamespace} get pods -o wide` }],
+        fix: [{ run: shell`kubectl -n ${installNamespace} get pods -o wide` }],
       }
 }
 
@@ -65,7 +66,7 @@ const explainInvalidConfig = ({
   reason: "the configuration is invalid, and the last valid configuration does not advertise the address",
   measured: "the speakers still use the last valid configuration",
   evidence: configurationErrors.slice(0, 5),
-  fix: [{ text: "Show the errors", run: `troupe config check --troupe-namespace ${installNamespace}` }],
+  fix: [{ text: "Show the errors", run: shell`troupe config check --troupe-namespace ${installNamespace}` }],
 })
 
 function explainForeignAddress(input: DiagnosisInput, stopped: ServiceVerdict): Omit<DiagnosisFinding, "effect"> {
@@ -80,7 +81,7 @@ function explainForeignAddress(input: DiagnosisInput, stopped: ServiceVerdict): 
 
 function explainMissingEndpoints({ endpoints, service }: DiagnosisInput): Omit<DiagnosisFinding, "effect"> {
   const selector = Object.entries(service.selector).map(([key, value]) => `${key}=${value}`)
-  const pods = `kubectl -n ${service.namespace} get pods${selector.length === 0 ? "" : ` -l ${selector.join(",")}`}`
+  const pods = shell`kubectl -n ${service.namespace} get ${selector.length === 0 ? "pods" : ["pods", "-l", selector.join(",")]}`
   if (endpoints.length === 0)
     return {
       cause: "no-endpoint",

@@ -1,3 +1,4 @@
+import { shell } from "../../../common/plain-text.ts"
 import { describeLayer2Reason, type Layer2Reason } from "../../../decisions/announcement/layer2-reasons.ts"
 import type { ServiceVerdict } from "../../../decisions/announcement/service.ts"
 import type { DiagnosisFinding } from "../../diagnosis.ts"
@@ -31,7 +32,7 @@ export function explainNoLayer2(
   const reasons = verdicts.flatMap(listLayer2Reasons)
   const findReason = (rule: Layer2Reason["rule"]) => reasons.find((reason) => reason.rule === rule)
   const advertisements = pool?.l2Advertisements.map(({ name }) => name) ?? []
-  const edit = `kubectl -n ${installNamespace} edit l2advertisement ${advertisements[0] ?? ""}`
+  const edit = shell`kubectl -n ${installNamespace} edit l2advertisement ${advertisements[0] ?? ""}`
   const shared = findReason("shared-ip-with-service-selector")
   if (shared !== undefined)
     return {

@@ -1,3 +1,4 @@
+import { shell } from "../../../common/plain-text.ts"
 import { apiGroup } from "../../../common/api-group.ts"
 import { describeExclusion, type ExclusionReason } from "../../../decisions/announcement/candidates.ts"
 import { canServe, hasLocalTrafficPolicy, listEndpointNodes } from "../../../decisions/announcement/endpoints.ts"
@@ -88,19 +89,19 @@ function describeCause(
           { text: "Schedule a Pod on a node that the advertisement selects, or widen its nodeSelectors" },
           {
             text: "To let nodes without a Pod announce the address instead, set externalTrafficPolicy to Cluster",
-            run: `kubectl -n ${service.namespace} patch service ${service.name} -p '{"spec":{"externalTrafficPolicy":"Cluster"}}'`,
+            run: shell`kubectl -n ${service.namespace} patch service ${service.name} -p '{"spec":{"externalTrafficPolicy":"Cluster"}}'`,
           },
         ],
       }
     case "node-excluded":
       return {
         reason: `${formatList(nodes)} ${inflect(nodes, "has", "have")} the label exclude-from-external-load-balancers`,
-        fix: [{ run: `kubectl label node ${node} node.kubernetes.io/exclude-from-external-load-balancers-` }],
+        fix: [{ run: shell`kubectl label node ${node} node.kubernetes.io/exclude-from-external-load-balancers-` }],
       }
     case "node-network-unavailable":
       return {
         reason: `${formatList(nodes)} ${inflect(nodes, "has", "have")} the condition NetworkUnavailable`,
-        fix: [{ text: "Check the CNI, which sets NetworkUnavailable", run: `kubectl describe node ${node}` }],
+        fix: [{ text: "Check the CNI, which sets NetworkUnavailable", run: shell`kubectl describe node ${node}` }],
       }
     case "node-out-of-service":
       return {
@@ -108,14 +109,14 @@ function describeCause(
         fix: [
           {
             text: "Remove the out-of-service taint when the node has recovered",
-            run: `kubectl taint node ${node} node.kubernetes.io/out-of-service-`,
+            run: shell`kubectl taint node ${node} node.kubernetes.io/out-of-service-`,
           },
         ],
       }
     case "node-drained":
       return {
         reason: `${formatList(nodes)} ${inflect(nodes, "is", "are")} drained`,
-        fix: [{ run: `troupe drain ${node} --undo` }],
+        fix: [{ run: shell`troupe drain ${node} --undo` }],
       }
     case "node-in-other-subnet":
       return {
@@ -124,14 +125,14 @@ function describeCause(
           { text: "Give the Service an address from the nodes' subnet" },
           {
             text: `Alternatively, let nodes in other subnets announce the address. Remove "subnet-aware" from the L2Advertisement's annotation ${apiGroup}/election-policy`,
-            run: `kubectl -n ${installNamespace} edit l2advertisements`,
+            run: shell`kubectl -n ${installNamespace} edit l2advertisements`,
           },
         ],
       }
     case "advertisement-for-no-node":
       return {
         reason: "the Service's advertisement selects no node that has a speaker",
-        fix: [{ text: "Correct nodeSelectors", run: `kubectl -n ${installNamespace} edit ${advertisements}` }],
+        fix: [{ text: "Correct nodeSelectors", run: shell`kubectl -n ${installNamespace} edit ${advertisements}` }],
       }
     case "no-speaker":
       return {
@@ -139,7 +140,7 @@ function describeCause(
           service.externalTrafficPolicy === "Local"
             ? `the speaker on ${formatList(nodes)} is not running or not responding, and no other node that may announce the address has a local endpoint`
             : `the speaker on ${formatList(nodes)} is not running or not responding`,
-        fix: [{ text: "Check the speaker Pods", run: `kubectl -n ${installNamespace} get pods -o wide` }],
+        fix: [{ text: "Check the speaker Pods", run: shell`kubectl -n ${installNamespace} get pods -o wide` }],
       }
   }
 }

@@ -4,7 +4,13 @@ import os from "node:os"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
-import test from "ava"
+import test, { type ExecutionContext } from "ava"
+import { checkStatuses } from "../../../admin/health/speakers.ts"
+import { collectLiveState } from "../../../admin/planning/live-state.ts"
+import { describeSession, listSessionViews } from "../../../admin/status/bgp.ts"
+import { describeLayer2, describeSpeaker } from "../../../admin/status/layer2.ts"
+import { readSpeakerStatuses } from "../../../admin/status/read.ts"
+import { formatSpeakerTable } from "../../../admin/status/speakers.ts"
 import { createCease } from "../../../protocols/bgp/notification.ts"
 import { ceaseSubcode } from "../../../protocols/bgp/iana.ts"
 import { startEmbeddedApi } from "../../../api-server/index.ts"
@@ -16,6 +22,7 @@ import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { type FakePeer, startFakePeer } from "../../support/session/fake-peer.ts"
 import { until } from "../../support/until.ts"
+import { listDamaged, serve } from "../../support/cli/false-daemon.ts"
 import { get } from "../../support/cli/get.ts"
 
 const main = fileURLToPath(new URL("../../../cli/main.ts", import.meta.url))
@@ -120,6 +127,21 @@ async function scraped(): Promise<ReadonlyMap<string, number>> {
   return new Map(lines.map((line) => [line.slice(0, line.lastIndexOf(" ")), Number(line.slice(line.lastIndexOf(" ")))]))
 }
 
+/** Whichever field of a real status is damaged, the status is either refused or can be shown. */
+async function checkDamagedStatuses(t: ExecutionContext, real: unknown): Promise<void> {
+  let reply = real
+  const at = await serve(t, (response) => response.end(JSON.stringify(reply)))
+  for (reply of [real, ...listDamaged(real)]) {
+    const { answers } = await readSpeakerStatuses([{ name: "alpha", at }], () => ({ services: "all" }))
+    if (reply === real) t.is(answers.length, 1)
+    for (const { status } of answers) {
+      for (const show of [checkStatuses, formatSpeakerTable, describeLayer2, collectLiveState]) show([status])
+      for (const view of listSessionViews(status)) describeSession(view, 0)
+      describeSpeaker(status)
+    }
+  }
+}
+
 requires(linux)(
   "a speaker's sessions appear in troupe status bgp and in every metric of MetalLB's native and FRR modes",
   async (t) => {
@@ -191,6 +213,8 @@ requires(linux)(
     t.is(unknown.code, 1)
     t.is(unknown.error, "troupe: No BGP session to peer other found on alpha.\n")
     t.regex((await troupe("status", "bgp", "--routes")).error, /--routes needs a peer/)
+
+    await checkDamagedStatuses(t, JSON.parse((await get({ socketPath: socket }, "/debug/status")).body))
 
     const status = await troupeUntil(/1 of 2 sessions established/, "status")
     t.regex(status.out, /\nalpha\n[^]*BGP +1 Services announced, 1 of 2 sessions established\n/)

@@ -9,7 +9,8 @@ test("stopping aborts pending long polls", async (t) => {
   const waiting = Promise.withResolvers<http.IncomingMessage>()
   const speaker = http.createServer((request, response) => {
     if (request.url?.includes("wait=") === true) waiting.resolve(request)
-    else response.end(JSON.stringify({ name: "node-1", next: "a1", entries: [] }))
+    else
+      response.end(JSON.stringify({ component: "speaker", name: "node-1", nowMs: Date.now(), next: "a1", entries: [] }))
   })
   const at = path.join(temporaryDirectory(), "speaker.sock")
   await once(speaker.listen(at), "listening")
