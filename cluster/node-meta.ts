@@ -273,16 +273,7 @@ export interface NodeMetaClaim {
   readonly epoch: number
 }
 
-/**
- * The first version of the gossip metadata format whose speakers support the L2Advertisement annotation
- * `election-policy`.
- */
-export const minPoliciesMetaVersion = 2
-/** A speaker supports node drains if its gossip metadata has at least this version. */
-export const minDrainMetaVersion = 2
-/** The first version whose speakers rank last-resort nodes last. */
-export const minLastResortVersion = 3
-/** The version of node metadata that this speaker publishes. */
+/** The version of node metadata that this speaker publishes. It says which rules it knows (`decisions/announcement/ring-rules.ts`). */
 export const nodeMetaVersion = 3
 const prefix = [0x54, 0x72] as const
 const headerBytes = 3

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import {
   checkDuplicates,
@@ -102,12 +103,13 @@ function readScores(name: string, spec: L2AdvertisementSpec, nodes: readonly Par
 function isEquivalent(a: L2Advertisement, b: L2Advertisement): boolean {
   // Never treat an L2Advertisement as a duplicate if its `preferredNodeSelectors` give weights to nodes.
   // The layer 2 election adds up a node's weights from all L2Advertisements, so ignoring one could change the winner.
-  if (a.scores.size > 0 || b.scores.size > 0 || a.election?.join() !== b.election?.join()) return false
-  return (
-    a.nodes.symmetricDifference(b.nodes).size === 0 &&
-    (a.interfaces === "all" || b.interfaces === "all"
-      ? a.interfaces === b.interfaces
-      : new Set(a.interfaces).symmetricDifference(new Set(b.interfaces)).size === 0) &&
-    a.serviceSelectors.map(canonicalizeSelector).join("\n") === b.serviceSelectors.map(canonicalizeSelector).join("\n")
-  )
+  return a.scores.size === 0 && isDeepStrictEqual(toComparable(a), toComparable(b))
 }
+
+/** Leaves out `nodeAddresses` too, which follows from the pools and is added later. */
+const toComparable = ({ name: _name, nodeAddresses: _addresses, ...fields }: L2Advertisement) => ({
+  ...fields,
+  interfaces: fields.interfaces === "all" ? "all" : new Set(fields.interfaces),
+  // As text, an empty selector equals no selector. Both select every Service.
+  serviceSelectors: fields.serviceSelectors.map(canonicalizeSelector).join("\n"),
+})

@@ -1,4 +1,4 @@
-import { describeLastResort } from "../decisions/announcement/last-resort.ts"
+import { describeLastResort } from "../decisions/announcement/last-resort-reason.ts"
 import type { DiagnosisInput } from "./input.ts"
 import { findBgpLastResort, listLayer2Reasons } from "./steps/unannounced/reasons.ts"
 

@@ -9,6 +9,7 @@ import {
   listServingEndpoints,
 } from "../../decisions/announcement/endpoints.ts"
 import { findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import { isKnownToAll } from "../../decisions/announcement/ring-rules.ts"
 
 /** Counts the nodes that advertise a Service by BGP, including this node. */
 export type BgpNodeCounter = (
@@ -49,10 +50,9 @@ export function createBgpNodeCounter(clusterState: ClusterView): BgpNodeCounter 
       )
     cache.set(key, announcing)
     if (!hasLocalTrafficPolicy(service)) return announcing.size
-    const ready =
-      view.mixedRing === true
-        ? 0
-        : listEndpointNodes(listServingEndpoints(endpoints).filter(isEndpointReady)).intersection(announcing).size
+    const ready = isKnownToAll("local-endpoints", view)
+      ? listEndpointNodes(listServingEndpoints(endpoints).filter(isEndpointReady)).intersection(announcing).size
+      : 0
     return ready > 0 ? ready : listEndpointNodes(listServingEndpoints(endpoints)).intersection(announcing).size
   }
 }

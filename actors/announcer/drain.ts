@@ -1,13 +1,13 @@
-import { minDrainMetaVersion } from "../../cluster/node-meta.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { Layer2Address, Layer2Event } from "../layer2/messages.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import { findUnknownRules } from "../../decisions/announcement/ring-rules.ts"
 import type { ShutdownPlan } from "./drain-messages.ts"
 import type { CachedServices } from "./cache.ts"
 import type { Layer2TableState } from "./layer2-table.ts"
-import { type KnownMembers, isLiveMember } from "./members.ts"
+import { type KnownMembers, listOtherSpeakers } from "./members.ts"
 import type { DecisionResult } from "./service.ts"
 
 /**
@@ -113,18 +113,15 @@ export const isHandingOver = (
 /** Returns the nodes that `troupe drain` has drained, and the live speakers that do not support drains, such as MetalLB's. */
 export function findDrainedNodes(
   { isDrained }: DrainState,
-  { byName }: KnownMembers,
+  members: KnownMembers,
   nodeName: string,
 ): Pick<ClusterView, "drained" | "withoutDrainSupport"> {
   const drained = new Set<string>(isDrained ? [nodeName] : [])
-  const withoutDrainSupport = new Set<string>()
-  for (const { name, nodeMeta } of byName.values().filter(isLiveMember)) {
-    if (name === nodeName) continue
-    if (nodeMeta?.drained === true) drained.add(name)
-    if (nodeMeta === undefined || nodeMeta.version < minDrainMetaVersion) withoutDrainSupport.add(name)
-  }
+  const others = listOtherSpeakers(members, nodeName)
+  for (const { name, nodeMeta } of others) if (nodeMeta?.drained === true) drained.add(name)
+  const unaware = findUnknownRules(others).get("drain")
   return omitUndefined({
     drained: drained.size > 0 ? drained : undefined,
-    withoutDrainSupport: withoutDrainSupport.size > 0 ? withoutDrainSupport : undefined,
+    withoutDrainSupport: unaware && new Set(unaware),
   })
 }

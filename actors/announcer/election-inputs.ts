@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import { minPoliciesMetaVersion, type NodeMeta } from "../../cluster/node-meta.ts"
+import type { NodeMeta } from "../../cluster/node-meta.ts"
 import type { ServiceEndpoints, ParsedService } from "../../config/objects.ts"
 import type { ConfigSnapshot } from "../../config/snapshot.ts"
 import {
@@ -12,7 +12,9 @@ import {
   findMetallbExclusion,
 } from "../../decisions/announcement/candidates.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import { selectForSpread } from "../../decisions/announcement/criteria.ts"
 import { type ElectionMeta, buildElectionMeta } from "../../decisions/announcement/policies.ts"
+import { findUnknownRules } from "../../decisions/announcement/ring-rules.ts"
 import { resolveServiceAddresses } from "../../decisions/announcement/service.ts"
 import {
   emptySpreadAssignment,
@@ -21,7 +23,7 @@ import {
   distributeAddresses,
 } from "../../decisions/announcement/spread.ts"
 import type { AnnouncerCache } from "./cache.ts"
-import { type KnownMembers, decideLiveness, isLiveMember } from "./members.ts"
+import { type KnownMembers, decideLiveness, listOtherSpeakers } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The last input and result of `spread`. */
@@ -43,18 +45,16 @@ export function collectElectionMeta(
   ipDistribution: SpreadPolicyState,
 ): ElectionMeta | undefined {
   if (!usesPolicy(snapshot, () => true)) return undefined
-  // Election policies apply only if all live speakers support them. Otherwise the speakers would elect different nodes.
-  const metas = new Map<string, NodeMeta>()
-  for (const member of members.byName.values()) {
-    const { name, nodeMeta } = member
-    if (nodeMeta !== undefined) metas.set(name, nodeMeta)
-    if (!isLiveMember(member) || (nodeMeta !== undefined && nodeMeta.version >= minPoliciesMetaVersion)) continue
-    if (nodeMeta === undefined) return { kind: "off", reason: `node ${name} does not run a Troupe speaker` }
-    return {
-      kind: "off",
-      reason: `the speaker on node ${name} is too old to support the election-policy annotation`,
-    }
+  const [unaware] = findUnknownRules(listOtherSpeakers(members, config.nodeName)).get("election-policies") ?? []
+  if (unaware !== undefined) {
+    const reason =
+      members.byName.get(unaware)?.nodeMeta === undefined
+        ? `node ${unaware} does not run a Troupe speaker`
+        : `the speaker on node ${unaware} is too old to support the election-policy annotation`
+    return { kind: "off", reason }
   }
+  const metas = new Map<string, NodeMeta>()
+  for (const { name, nodeMeta } of members.byName.values()) if (nodeMeta !== undefined) metas.set(name, nodeMeta)
   const liveness = decideLiveness(config, members)
   if (liveness === "on") return buildElectionMeta(metas, ipDistribution.assignment)
   if (liveness === undefined) return { kind: "off", reason: "fast failover is not configured" }
@@ -108,16 +108,12 @@ function buildSpreadEntry(
   const context = buildElectionContext(service, ips, advertisements, endpoints, view, shared)
   if (context.policies?.isSpread !== true) return undefined
   const nodes = listConsideredNodes(view, speakers)
-  const selectPreferred = (among: readonly string[]): readonly string[] => {
-    const scores = among.map((node) => computePreferenceScore(node, advertisements))
-    const maxScore = Math.max(...scores)
-    return among.filter((_, i) => scores[i] === maxScore)
-  }
+  const getScore = (node: string) => computePreferenceScore(node, advertisements)
+  const allowed = nodes.filter((node) => findMetallbExclusion(node, context) === undefined)
   const eligible = nodes.filter((node) => findExclusion(node, context, speakers) === undefined)
-  const usual = eligible.filter((node) => context.preferred.getLastResort?.(node) === undefined)
   return {
     ip: context.ips[0],
-    allowed: selectPreferred(nodes.filter((node) => findMetallbExclusion(node, context) === undefined)),
-    candidates: selectPreferred(usual.length > 0 ? usual : eligible),
+    allowed: selectForSpread(allowed, getScore, context.preferred, ["always"]),
+    candidates: selectForSpread(eligible, getScore, context.preferred, ["always", "for-now"]),
   }
 }

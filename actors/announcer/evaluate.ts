@@ -1,7 +1,6 @@
 import { apiGroup } from "../../common/api-group.ts"
 import { isDeepStrictEqual } from "node:util"
 import { parseCurrentAddresses } from "../../decisions/allocation/request.ts"
-import type { Member } from "../../cluster/messages.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import { selectorsAllow } from "../../config/selector.ts"
 import type { ConfigSnapshot } from "../../config/snapshot.ts"
@@ -11,6 +10,7 @@ import type { ActorContext } from "../../supervision/actor.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { hasDrainingTaint } from "../../decisions/announcement/node-eligibility.ts"
 import type { ElectionMeta } from "../../decisions/announcement/policies.ts"
+import { findUnknownRules } from "../../decisions/announcement/ring-rules.ts"
 import { findSharingServices, buildSharedAddress } from "../../decisions/announcement/shared-address.ts"
 import { compareViews, isAffected } from "../../decisions/announcement/view-change.ts"
 import type { Ip } from "../../protocols/ip.ts"
@@ -18,7 +18,7 @@ import { findDrainedNodes } from "./drain.ts"
 import { collectElectionMeta, updateSpreadAssignment } from "./election-inputs.ts"
 import { buildDecisionInput, isManagedService, listAdvertisedPrefixes, updateCachedService } from "./cache.ts"
 import { collectLastResort } from "./last-resort.ts"
-import { collectDownLinks, decideLiveness, isLiveMember } from "./members.ts"
+import { collectDownLinks, decideLiveness, listOtherSpeakers } from "./members.ts"
 import { type DecisionResult, serviceAnnouncerActor } from "./service.ts"
 import type { AnnouncerState } from "./state.ts"
 import type { AnnouncerMessage } from "./wiring.ts"
@@ -31,8 +31,7 @@ function buildView(state: AnnouncerState): ClusterView | undefined {
   const { drained, withoutDrainSupport } = findDrainedNodes(drain, members, config.nodeName)
   // True if any node is being drained. Otherwise it does not matter which speakers support `troupe drain`.
   const isRelevant = drained !== undefined || cache.nodes.values().some(hasDrainingTaint)
-  const isMetallbSpeaker = (member: Member) =>
-    member.name !== config.nodeName && member.nodeMeta === undefined && isLiveMember(member)
+  const unknownRules = findUnknownRules(listOtherSpeakers(members, config.nodeName))
   const isLivenessOn = decideLiveness(config, members) === "on"
   return omitUndefined({
     nodeName: config.nodeName,
@@ -40,7 +39,7 @@ function buildView(state: AnnouncerState): ClusterView | undefined {
     nodes: cache.nodes,
     speakers: config.gossip === undefined ? "off" : members.membership.speakers,
     speakerNodes: config.gossip && new Set(members.byName.keys()),
-    mixedRing: members.byName.values().some(isMetallbSpeaker) || undefined,
+    unknownRules: unknownRules.size > 0 ? new Set(unknownRules.keys()) : undefined,
     nodesWithoutPeer: findNodesWithoutPeer(state),
     interfaces: layer2.report && listNamedInterfaces(snapshot).intersection(new Set(layer2.report.interfaces)),
     masters: findNamedPorts(snapshot, layer2.report?.masters),

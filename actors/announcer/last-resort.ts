@@ -1,16 +1,11 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import {
-  hashInterfaceName,
-  minLastResortVersion,
-  type NodeMeta,
-  type ReportedLastResort,
-} from "../../cluster/node-meta.ts"
+import { hashInterfaceName, type NodeMeta, type ReportedLastResort } from "../../cluster/node-meta.ts"
 import type { ConfigSnapshot } from "../../config/snapshot.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { Layer2Report } from "../layer2/messages.ts"
 import type { NodeHealth } from "../node-health/messages.ts"
 import type { Layer2TableState } from "./layer2-table.ts"
-import { isLiveMember, type KnownMembers } from "./members.ts"
+import type { KnownMembers } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
 interface LastResortInput {
@@ -21,7 +16,7 @@ interface LastResortInput {
   readonly isHeldDown: boolean
 }
 
-type LastResortView = Pick<ClusterView, "lastResort" | "lastResortTaints" | "missingInterfaces" | "ignoresLastResort">
+type LastResortView = Pick<ClusterView, "lastResort" | "lastResortTaints" | "missingInterfaces">
 
 /** Returns why this node reports itself as the last resort. */
 export function findOwnLastResort({ health, isHeldDown }: LastResortInput): ReportedLastResort | undefined {
@@ -49,9 +44,6 @@ export function collectLastResort(state: LastResortInput, snapshot: ConfigSnapsh
     lastResort: collect((meta) => meta.lastResort),
     lastResortTaints: config.lastResortTaints,
     missingInterfaces: collect((meta) => meta.missingInterfaces),
-    ignoresLastResort:
-      others.some((member) => isLiveMember(member) && (member.nodeMeta?.version ?? 0) < minLastResortVersion) ||
-      undefined,
   })
 }
 

@@ -104,6 +104,10 @@ export function endDiscovery(membership: GossipMembership): GossipMembership {
  */
 export const isLiveMember = ({ state }: Member): boolean => state === "alive" || state === "suspect"
 
+/** Lists the live speakers of the other nodes. */
+export const listOtherSpeakers = ({ byName }: KnownMembers, nodeName: string): readonly Member[] =>
+  [...byName.values()].filter((member) => member.name !== nodeName && isLiveMember(member))
+
 /** Returns true if gossip lists every expected speaker, alive or dead. */
 function listsAllSpeakers(
   received: readonly Member[],

@@ -1,6 +1,6 @@
 import type { HeartbeatStatus } from "../../cluster/liveness/segment.ts"
 import type { ElectionPoliciesStatus, SpeakerStatus, WitnessStatus } from "../../actors/announcer/messages.ts"
-import { describeLastResort } from "../../decisions/announcement/last-resort.ts"
+import { describeLastResort } from "../../decisions/announcement/last-resort-reason.ts"
 import { describeIneligible } from "../../decisions/announcement/node-eligibility.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import { listCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"

@@ -1,5 +1,5 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
-import { describeLastResort } from "../../decisions/announcement/last-resort.ts"
+import { describeLastResort } from "../../decisions/announcement/last-resort-reason.ts"
 import { describeIneligible } from "../../decisions/announcement/node-eligibility.ts"
 import { formatTable } from "../table.ts"
 

@@ -4,8 +4,9 @@ import { selectorsAllow } from "../../config/selector.ts"
 import type { BGPAdvertisement, Pool } from "../../config/snapshot.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { toEnclosingPrefix } from "../../protocols/prefix.ts"
-import type { LastResortReason } from "./last-resort-reason.ts"
-import { describeLastResort, findLastResort } from "./last-resort.ts"
+import { describeLastResort, type LastResortReason } from "./last-resort-reason.ts"
+import { findLastResort } from "./last-resort.ts"
+import { isKnownToAll } from "./ring-rules.ts"
 import { type AdvertisedRoute, toLastResortRoute } from "./route.ts"
 import type { Verdict } from "../verdict.ts"
 import type { ClusterView } from "./cluster-view.ts"
@@ -127,9 +128,9 @@ function findReplacementNode(
   advertisements: readonly BGPAdvertisement[],
   view: ClusterView,
 ): string | undefined {
-  const { nodeName, speakers, nodes, nodesWithoutPeer, mixedRing } = view
+  const { nodeName, speakers, nodes, nodesWithoutPeer } = view
   const ready = listEndpointNodes(serving.filter(isEndpointReady))
-  if (ready.has(nodeName) || mixedRing === true || speakers === "unknown") return undefined
+  if (ready.has(nodeName) || !isKnownToAll("local-endpoints", view) || speakers === "unknown") return undefined
   return [...ready]
     .sort()
     .find(

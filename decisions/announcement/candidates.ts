@@ -5,7 +5,7 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import { isLinkDown } from "./down-links.ts"
 import { mergeInterfaces } from "./interfaces.ts"
-import type { ElectionPrecedence } from "./election.ts"
+import type { ElectionPrecedence } from "./criteria.ts"
 import { countLocalEndpoints, hasLocalTrafficPolicy, type LocalEndpoints } from "./endpoints.ts"
 import { findLayer2LastResort } from "./last-resort.ts"
 import { describeIneligible, isDrainReason, type IneligibleReason, findIneligibleReason } from "./node-eligibility.ts"
@@ -16,6 +16,7 @@ import {
   type SubnetMismatch,
   findSubnetMismatch,
 } from "./policies.ts"
+import { isKnownToAll } from "./ring-rules.ts"
 
 export type ExclusionReason =
   | IneligibleReason
@@ -37,8 +38,8 @@ export interface ElectionContext {
   readonly advertisements: readonly L2Advertisement[]
   /** The endpoints per node. Undefined unless `externalTrafficPolicy` is Local. */
   readonly local: LocalEndpoints | undefined
-  /** The criteria that rank before the election policies: local endpoints, and last-resort nodes. */
-  readonly preferred: Pick<ElectionPrecedence, "local" | "getLastResort">
+  /** The inputs of the criteria, except those of the election policies. */
+  readonly preferred: Omit<ElectionPrecedence, "claims" | "spread">
   /** The node whose own IP address is also an address of the Service. No other node may announce the Service. */
   readonly owner: string | undefined
   readonly policies: ActivePolicies | undefined
@@ -72,19 +73,19 @@ export function buildElectionContext(
 ): ElectionContext {
   const local =
     shared?.local ?? (hasLocalTrafficPolicy(service) ? countLocalEndpoints([{ service, endpoints }]) : undefined)
-  // All speakers must elect the same node, and MetalLB does not rank nodes by their local endpoints.
-  // So skip that ranking while a MetalLB speaker runs.
-  const preferred = local === undefined || view.mixedRing === true ? {} : { local }
   const { policies } = resolvePolicies(advertisements, view.election)
   const all = shared?.ips ?? ips
   const owners = advertisements.flatMap(({ nodeAddresses }) => all.flatMap((ip) => nodeAddresses?.get(ip) ?? []))
   return {
     ips: all,
-    // MetalLB ignores whether a Service address is a node's own IP. Do the same while a MetalLB speaker runs.
-    owner: view.mixedRing === true ? undefined : owners[0],
+    owner: isKnownToAll("node-address", view) ? owners[0] : undefined,
     advertisements,
     local,
-    preferred: { ...preferred, getLastResort: (node) => findLayer2LastResort(view, node, advertisements) },
+    preferred: {
+      unknownRules: view.unknownRules,
+      local,
+      getLastResort: (node) => findLayer2LastResort(view, node, advertisements),
+    },
     policies,
     view,
   }

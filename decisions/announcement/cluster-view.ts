@@ -2,9 +2,10 @@ import type { DownLinks, ReportedLastResort } from "../../cluster/node-meta.ts"
 import type { ParsedNode } from "../../config/objects.ts"
 import type { ConfigSnapshot } from "../../config/snapshot.ts"
 import type { ElectionMeta } from "./policies.ts"
+import type { RingSupport } from "./ring-rules.ts"
 
 /** An immutable snapshot of the cluster state from which this speaker decides which Services to announce. */
-export interface ClusterView {
+export interface ClusterView extends RingSupport {
   readonly nodeName: string
   readonly snapshot: ConfigSnapshot
   readonly nodes: ReadonlyMap<string, ParsedNode>
@@ -16,8 +17,6 @@ export interface ClusterView {
   readonly speakers: ReadonlySet<string> | "off" | "unknown"
   /** The nodes with a speaker, alive or not, according to gossip or the speaker Pods. If absent, any Node may have a speaker. */
   readonly speakerNodes?: ReadonlySet<string>
-  /** True if the gossip member list includes a MetalLB speaker. Troupe then ranks nodes exactly as MetalLB does. */
-  readonly mixedRing?: boolean
   /**
    * The network links that are down, by node name.
    * Absent if all links are up, or while a MetalLB speaker runs: MetalLB elects nodes regardless of their links.
@@ -29,8 +28,6 @@ export interface ClusterView {
   readonly lastResortTaints?: readonly string[]
   /** `NodeMeta.missingInterfaces` by node. Absent if no node misses an interface. */
   readonly missingInterfaces?: ReadonlyMap<string, readonly number[]>
-  /** True if a live speaker, such as MetalLB's, does not rank last-resort nodes last. Then no speaker does. */
-  readonly ignoresLastResort?: boolean
   /** Nodes that no BGPPeer selects. Absent if there are none, or if there is no BGPPeer. */
   readonly nodesWithoutPeer?: ReadonlySet<string>
   /** The interfaces that exist on this node and appear in an L2Advertisement. Absent until the layer 2 thread first reports. */

@@ -12,7 +12,8 @@ import {
   filterBySubnet,
 } from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
-import { type ElectionPrecedence, rankCandidates } from "./election.ts"
+import type { ElectionPrecedence } from "./criteria.ts"
+import { rankCandidates } from "./election.ts"
 import { mergeInterfaces } from "./interfaces.ts"
 import { getElectionPrecedence } from "./policies.ts"
 import type { ProtocolDecisions } from "./service.ts"

@@ -27,8 +27,7 @@ export function findLayer2LastResort(
   node: string,
   advertisements: readonly L2Advertisement[],
 ): LastResortReason | undefined {
-  // All speakers must elect the same node, so a reason counts only if each of them knows it.
-  if (view.ignoresLastResort === true) return undefined
+  // Without gossip, no other speaker learns what this one reports about its node.
   if (view.speakers === "off") return findOnNode(view, node)
   const missing = view.missingInterfaces?.get(node)
   if (missing !== undefined) {
@@ -36,26 +35,4 @@ export function findLayer2LastResort(
     if (wanted !== "all" && wanted.every((name) => missing.includes(hashInterfaceName(name)))) return "no-interface"
   }
   return findLastResort(view, node)
-}
-
-/** Formats the reason as a clause about the node, such as "the node is shutting down". */
-export function describeLastResort(reason: LastResortReason): string {
-  switch (reason) {
-    case "shutting-down":
-      return "the node is shutting down"
-    case "maintenance":
-      return "a condition of the node reports a drain or maintenance"
-    case "deleting":
-      return "the node is being deleted"
-    case "tainted":
-      return "the node has a taint that is listed in --last-resort-taints"
-    case "not-ready":
-      return "the node has been NotReady since its speaker started"
-    case "warming-up":
-      return "the node has just booted and cannot reach Pods on other nodes yet"
-    case "hold-down":
-      return "the node was recently replaced because it was silent"
-    case "no-interface":
-      return "the node cannot answer on any interface that the L2Advertisements name"
-  }
 }

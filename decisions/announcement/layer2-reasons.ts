@@ -1,7 +1,7 @@
 import type { Ip } from "../../protocols/ip.ts"
 import { describeExclusion, type ExclusionReason } from "./candidates.ts"
+import { describeStanding } from "./criteria.ts"
 import type { RankedCandidate } from "./election.ts"
-import { describeLastResort } from "./last-resort.ts"
 import { describePolicy, type PolicyReason } from "./policies.ts"
 
 export type Layer2Reason =
@@ -67,18 +67,6 @@ export function describeLayer2Reason(reason: Layer2Reason): string {
 }
 
 function describeRanked(candidate: RankedCandidate): string {
-  const { node, unserved, terminating, lastResort, claim, place, score, digest } = candidate
-  const criteria = [
-    lastResort !== undefined && `last resort because ${describeLastResort(lastResort)}`,
-    unserved !== undefined &&
-      (unserved === 1
-        ? "one Service that uses this address has no endpoint on the node"
-        : `${unserved} Services that use this address have no endpoint on the node`),
-    terminating !== undefined && "a Service has only terminating endpoints on the node",
-    claim !== undefined && `claim ${claim}`,
-    place !== undefined && `place ${place + 1}`,
-    `score ${score}`,
-    `digest ${digest.slice(0, 16)}`,
-  ]
-  return `${node} (${criteria.filter(Boolean).join(", ")})`
+  const { node, digest } = candidate
+  return `${node} (${describeStanding(candidate).join(", ")}, digest ${digest.slice(0, 16)})`
 }

@@ -4,7 +4,8 @@ import type { ElectionPolicy } from "../../config/election-policy.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix.ts"
-import type { ElectionPrecedence, RankedCandidate } from "./election.ts"
+import type { ElectionPrecedence } from "./criteria.ts"
+import type { RankedCandidate } from "./election.ts"
 import type { SpreadAssignment } from "./spread.ts"
 
 /** What the election policies need from the node meta of all speakers. */

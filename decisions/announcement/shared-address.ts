@@ -3,6 +3,7 @@ import type { Ip } from "../../protocols/ip.ts"
 import { selectAdvertisements, type SharedAddress, findSharingConflict } from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import { countLocalEndpoints, hasLocalTrafficPolicy, listServingEndpoints } from "./endpoints.ts"
+import { isKnownToAll } from "./ring-rules.ts"
 import { resolveServiceAddresses } from "./service.ts"
 
 /** A Service with its endpoints, which are undefined if it has no EndpointSlice. */
@@ -21,8 +22,7 @@ export function buildSharedAddress(
   sharers: readonly ServiceWithEndpoints[],
   cluster: ClusterView,
 ): SharedAddress | undefined {
-  // MetalLB holds one election per Service. Do the same while a MetalLB speaker runs, so that all speakers agree.
-  if (sharers.length < 2 || cluster.mixedRing === true) return undefined
+  if (sharers.length < 2 || !isKnownToAll("shared-address", cluster)) return undefined
   const electing = sharers.flatMap(({ service, endpoints }) => {
     const found = resolveServiceAddresses(service, cluster)
     if (found === undefined || listServingEndpoints(endpoints).length === 0) return []
