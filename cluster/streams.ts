@@ -80,6 +80,8 @@ export class GossipStreams {
   #isClosed = false
   accepted = 0
   opened = 0
+  /** True once a peer's machine has accepted a connection. */
+  hasConnected = false
 
   constructor(options: StreamsOptions) {
     this.#options = options
@@ -173,7 +175,10 @@ export class GossipStreams {
       const key = peerKeys.getKey(to.address)
       let isReplaced = false
       return network.connectTcp(target, {
-        opened: () => stream.connection?.send(this.#encode(message, "request", to.address)),
+        opened: () => {
+          this.hasConnected = true
+          stream.connection?.send(this.#encode(message, "request", to.address))
+        },
         data: (bytes) => {
           const result = stream.hasReceived || isReplaced ? undefined : decoder.push(bytes)
           // The peer may have rejected the request because it uses a different encryption key.

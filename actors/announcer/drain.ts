@@ -74,10 +74,7 @@ export function planShutdown(records: CachedServices, { table }: Layer2TableStat
   return { kind: "prepared", handoverCount, withoutSuccessor: withoutSuccessor.sort() }
 }
 
-/**
- * How long a draining node waits for its ARP and NDP responder to confirm that an address has moved to another node.
- * The responder confirms within two seconds, unless it crashes.
- */
+/** How long a handover counts as running without word from the layer 2 thread. A longer one is in that thread's report. */
 const handoverWithinMs = 3000
 
 export function recordHandoverStart(

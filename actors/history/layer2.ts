@@ -32,6 +32,7 @@ export function buildLayer2Entry({ atMs, interface: name, event }: Layer2Event):
     case "standing-in":
       return { atMs, type: "stood-in", ips: event.ips, node: event.node, reason: `on interface ${name}` }
     case "contested":
+    case "stale-view":
     case "returned":
     case "stand-in-unheard":
     case "paused":

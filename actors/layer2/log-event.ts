@@ -10,7 +10,7 @@ export function logLivenessEvent(event: LivenessEvent, logFields: Readonly<Recor
       return log.warn("this node is taking over a Service address from a failed node", fields)
     }
     case "yielded":
-      return log.info("this node gives up a Service address to a node that ranks higher in the layer 2 election", {
+      return log.info("this node gives up a Service address to another node that announces it", {
         event: "yield",
         ip: event.ip,
         to: event.to,
@@ -41,6 +41,13 @@ export function logLivenessEvent(event: LivenessEvent, logFields: Readonly<Recor
         },
       )
     }
+    case "stale-view":
+      return log.warn("another speaker's view of the cluster is stale: it elects another node for a Service address", {
+        event: "staleView",
+        ip: event.ip,
+        node: event.node,
+        ...logFields,
+      })
     case "conflict": {
       const { ip, mac, answer } = event
       return log.error(

@@ -17,7 +17,7 @@ export function toRankedAddress(
 ): RankedAddress | undefined {
   if (address === undefined || !includesInterface(address.interfaces, link.name)) return undefined
   if (!(getIpFamily(ip) === "ipv4" ? arp : ndp)) return undefined
-  const { role, ahead = [], aheadWithStaleGossip, interfacesOf } = address
+  const { role, ahead = [], interfacesOf } = address
   // If gossip is off, skip address conflict detection.
   // Without the gossip member list, other speakers look like unrelated hosts.
   if (role === "own" && failureDetection.gossip === undefined) return undefined
@@ -27,6 +27,5 @@ export function toRankedAddress(
     role,
     ahead,
     elsewhere: elsewhere.length > 0 ? elsewhere : undefined,
-    aheadWithStaleGossip,
   })
 }

@@ -34,6 +34,11 @@ export function toAddressEvent(
       })
       return { ip, type: "Warning", reason: "splitBrain", message }
     }
+    case "stale-view": {
+      const { ip, node } = event
+      const message = `Node "${node}" has a stale view of the cluster, and elects another node for ${ip} than node "${nodeName}" does. Node "${nodeName}" answers for the address on ${name}. Check that the speaker on "${node}" reaches the API server and the other speakers.`
+      return { ip, type: "Warning", reason: "staleView", message }
+    }
     case "conflict": {
       const { ip, mac } = event
       const message = `A host that is not a speaker claims ${ip} on ${name} with MAC ${mac}. Node "${nodeName}" announces it with MAC ${own}.`

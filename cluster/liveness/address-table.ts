@@ -10,7 +10,7 @@ export type Entry =
   | Active
   | Handover
   | { readonly state: "standing-in"; readonly owner: string; readonly mac: string }
-  | { readonly state: "yielded"; readonly holder: string; readonly sinceMs: number; isReported?: true }
+  | Yielded
   | { readonly state: "ceased" }
 
 export interface Active {
@@ -18,8 +18,19 @@ export interface Active {
   announcedMs: number
   /** It answers, but does not announce yet. */
   isQuiet?: boolean
-  /** Another speaker that answers for the address, too. */
-  competitor?: { readonly name: string; readonly sinceMs: number }
+  /** Another speaker that answers for the address too, and wins unless the election changes. Announcements would fight it. */
+  readonly competitor?: { readonly name: string; readonly sinceMs: number } | undefined
+  /** A speaker that keeps asking for the address, because it has yielded it. */
+  asker?: { readonly name: string; readonly sinceMs: number; isReported?: true }
+}
+
+export interface Yielded {
+  readonly state: "yielded"
+  readonly holder: string
+  readonly sinceMs: number
+  /** This node gave way without comparing claims, so it takes the address back once it ranks higher. */
+  readonly isProvisional: boolean
+  isReported?: true
 }
 
 export interface Handover {
@@ -27,7 +38,10 @@ export interface Handover {
   readonly sinceMs: number
   /** The recovered node that gets the address back. */
   readonly returnsTo: string | undefined
+  /** The node that should take over, if one is known. */
+  readonly to: string | undefined
   endMs: number
+  isReported?: true
   successor?: { readonly to?: string; readonly mac: string; readonly afterMs: number }
 }
 
@@ -36,10 +50,8 @@ export type Precedence = HeartbeatAddressState["precedence"]
 export const isActive = (entry: Entry | undefined): entry is Active =>
   entry?.state === "own" || entry?.state === "taken"
 
-export function getRank({ role, ahead, aheadWithStaleGossip }: RankedAddress, peer: string): Precedence {
-  if (ahead.includes(peer)) return "ranks-below-peer"
-  return role !== "own" || aheadWithStaleGossip?.includes(peer) === true ? "may-rank-above-peer" : "ranks-above-peer"
-}
+export const isAnswering = (entry: Entry | undefined): entry is Active | Handover =>
+  isActive(entry) || entry?.state === "handing-over"
 
 /** The addresses of one segment: what the election says about each, and what this node does. */
 export class AddressTable {
@@ -52,6 +64,8 @@ export class AddressTable {
   quietUntilMs: number | undefined
   readonly #context: SegmentContext
   readonly #holders: Holders
+  /** The wall-clock time of each claim. A yield does not renew it, or three nodes could displace each other for ever. */
+  readonly #claimedMs = new Map<Ip, number>()
 
   constructor(context: SegmentContext, holders: Holders) {
     this.#holders = holders
@@ -62,7 +76,7 @@ export class AddressTable {
     const [taken, yielded, unannounced, handingOver] = [new Set<Ip>(), new Set<Ip>(), new Set<Ip>(), new Set<Ip>()]
     const standIns = new Map<Ip, string>()
     for (const [ip, entry] of this.entries) {
-      if (isActive(entry) && entry.isQuiet === true) unannounced.add(ip)
+      if (isMuted(entry)) unannounced.add(ip)
       if (entry.state === "taken") taken.add(ip)
       else if (entry.state === "handing-over") handingOver.add(ip)
       else if (entry.state === "standing-in") standIns.set(ip, entry.mac)
@@ -98,11 +112,18 @@ export class AddressTable {
     for (const [ip, entry] of this.entries) if (isActive(entry)) yield ip
   }
 
-  getPrecedence(ip: Ip, peer: string): Precedence {
-    const [watched, entry] = this.get(ip)
-    if (isActive(entry) && watched !== undefined) return getRank(watched, peer)
+  /** Returns what heartbeats tell the peer about the address. */
+  getClaim(ip: Ip, peer: string): HeartbeatAddressState {
+    const entry = this.entries.get(ip)
     const isReleased = entry?.state === "handing-over" || (entry?.state === "yielded" && entry.isReported !== true)
-    return isReleased ? "stopped-announcing" : "not-announcing"
+    const precedence = isActive(entry) ? this.getRank(ip, peer) : isReleased ? "stopped-announcing" : "not-announcing"
+    return omitUndefined({ ip, precedence, claimedMs: isAnswering(entry) ? this.#claimedMs.get(ip) : undefined })
+  }
+
+  /** Returns the precedence that this node has over the peer while it announces the address. */
+  getRank(ip: Ip, peer: string): Precedence {
+    if (this.ranks.get(ip)?.ahead.includes(peer) === true) return "ranks-below-peer"
+    return this.#context.config.isStale === true ? "may-rank-above-peer" : "ranks-above-peer"
   }
 
   /** @param wasAnswered True to keep answering for the address after a restart. */
@@ -117,18 +138,28 @@ export class AddressTable {
   }
 
   set(ip: Ip, entry: Entry | undefined): void {
-    const before = describeOverride(this.entries.get(ip))
+    const { host, clockOffsetMs } = this.#context
+    const previous = this.entries.get(ip)
+    const before = describeOverride(previous)
     setOrDelete(this.entries, ip, entry)
+    if (entry === undefined) this.#claimedMs.delete(ip)
+    else if (isClaiming(entry) && !isClaiming(previous))
+      this.#claimedMs.set(ip, Math.round(host.nowMs() + clockOffsetMs))
     if (isActive(entry)) entry.isQuiet = this.quietUntilMs !== undefined
-    if (isActive(entry) && !entry.isQuiet)
+    if (isActive(entry) && !isMuted(entry))
       this.announcers.set(ip, { name: this.#context.config.self, sinceMs: -Infinity })
-    if (entry?.state === "yielded" || describeOverride(entry) !== before) this.#context.host.onAnsweringChange()
+    if (entry?.state === "yielded" || describeOverride(entry) !== before) host.onAnsweringChange()
   }
 }
 
+const isMuted = (entry: Entry | undefined): boolean =>
+  isActive(entry) && (entry.isQuiet === true || entry.competitor !== undefined)
+
+const isClaiming = (entry: Entry | undefined): boolean => isActive(entry) || entry?.state === "yielded"
+
 /** Returns a text that differs if two entries override the election differently. */
 function describeOverride(entry: Entry | undefined): string {
-  if (isActive(entry) && entry.isQuiet === true) return `quiet ${entry.state}`
+  if (isMuted(entry)) return `quiet ${entry?.state}`
   if (entry === undefined || entry.state === "own") return ""
   return entry.state === "standing-in" ? entry.mac : entry.state
 }

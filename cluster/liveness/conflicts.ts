@@ -110,11 +110,10 @@ export class ConflictHandler {
     dispute.dueMs = nowMs + (this.#ownership.table.getState(ip) === "ceased" ? ceaseMs : defendIntervalMs)
   }
 
-  /** Defends the address against a lower-ranked speaker, unless that one may believe that it ranks higher. */
+  /** Defends the address against a speaker whose heartbeats do not arrive. Otherwise the acks decide, and a defense would start a fight. */
   #onContest(dispute: Dispute, { ip, mac }: AddressClaim, by: string, nowMs: number): void {
     const { host, counts, members } = this.#context
-    const isDisputed = this.#ownership.table.ranks.get(ip)?.aheadWithStaleGossip?.includes(by) === true
-    const defended = !isDisputed && dispute.defenses++ < maxDefenses
+    const defended = this.#detector.peers.get(by)?.isResponsive !== true && dispute.defenses++ < maxDefenses
     counts.contests++
     if (defended) {
       dispute.defendedMs = nowMs

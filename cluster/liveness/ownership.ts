@@ -1,31 +1,22 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import {
-  type HeartbeatAddressState,
-  type Heartbeat,
-  maxHeartbeatAddresses,
-  claimPrecedences,
-} from "../../protocols/heartbeat/message.ts"
+import { type HeartbeatAddressState, type Heartbeat, maxHeartbeatAddresses } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import {
   type Active,
   AddressTable,
   type Entry,
-  getRank,
   type Handover,
   isActive,
+  isAnswering,
   type Precedence,
+  type Yielded,
 } from "./address-table.ts"
 import { findCause } from "./causes.ts"
+import { isStronger } from "./claims.ts"
 import type { FailureDetector } from "./detector.ts"
 import { Holders } from "./holders.ts"
 import type { MonitoredPeer } from "./peer.ts"
-import {
-  defendIntervalMs,
-  discoveryMs,
-  gossipConvergenceMs,
-  handoverTimeoutMs,
-  ineligibleHandoverMs,
-} from "./settings.ts"
+import { discoveryMs, gossipConvergenceMs, handoverTimeoutMs, minPingIntervalMs } from "./settings.ts"
 import { StandIn } from "./stand-in.ts"
 import type { SegmentContext, RankedAddress } from "./state.ts"
 
@@ -96,41 +87,48 @@ export class AddressOwnership {
   evaluate(ip: Ip): void {
     const [watched, entry] = this.table.get(ip)
     if (watched === undefined) return
+    if (watched.role === "handing-over") {
+      // Gossip's verdict does not count here: a successor that gossip cannot reach still has to take over.
+      const successor = watched.ahead.find((name) => this.isPresent(name))
+      return this.#release(ip, entry, successor)
+    }
     const owner = this.standIn.findOwner(watched, this.#dependencies)
     if (owner?.mac !== undefined && entry?.state !== "ceased")
       return this.table.set(ip, { state: "standing-in", owner: owner.name, mac: owner.mac })
     if (watched.role === "own") return this.#acquire(watched, entry, undefined)
     const alive = watched.ahead.filter((name) => this.#context.members.get(name)?.state === "alive")
-    const isAnswering = isActive(entry) || entry?.state === "handing-over"
-    const leader = alive.find((name) => this.#isUp(name, watched, isAnswering))
+    const leader = alive.find((name) => this.#isUp(name, watched, isAnswering(entry)))
     if (leader === undefined && alive.length > 0) return this.#acquire(watched, entry, alive[0])
     // The election lags behind gossip, so a taken address stays in the meantime.
-    const isKept = watched.role === "standby" && entry?.state === "taken" && this.#context.config.liveness
-    if (leader !== undefined || !isKept) this.#release(ip, watched.role, entry, leader)
+    const isKept = entry?.state === "taken" && this.#context.config.liveness
+    if (leader !== undefined || !isKept) this.#release(ip, entry, leader)
   }
 
-  onPeerChange({ name, isSilent }: MonitoredPeer): void {
+  onPeerChange({ name, isSilent, hasBeenSilent }: MonitoredPeer): void {
     const wasHolder = !isSilent && this.holders.delete(name)
     if (wasHolder || this.dependsOn(name) || this.#dependencies.size === 0) this.evaluateAll()
     if (isSilent) return
-    // A peer that is back may answer for the same addresses.
+    // A peer that is back may answer for the same addresses. If all nodes asked each new peer, they would swamp it.
+    const wasAway = hasBeenSilent || this.#context.members.get(name)?.state !== "alive"
     for (const [ip, entry] of this.table.entries)
-      if (isActive(entry) && this.table.getPrecedence(ip, name) !== "ranks-above-peer") this.query(name, ip)
+      if (isAnswering(entry) && (wasAway || entry.state !== "own")) this.query(name, ip)
   }
 
-  /** Handles another speaker's announcement. If it ranks higher, this node yields. */
+  /** Handles another speaker's announcement. Its ack decides which node yields. Without heartbeats, the rank does. */
   onAnnouncement(ip: Ip, name: string, mac: string): void {
     const [watched, entry] = this.table.get(ip)
     this.table.announcers.set(ip, { name, sinceMs: -Infinity })
     if (watched === undefined || !this.#context.config.liveness) return
     if (entry?.state === "standing-in") this.evaluate(ip)
     if (this.holders.has(name)) this.holders.add(name, ip, mac)
+    const isResponsive = this.#detector.peers.get(name)?.isResponsive === true
+    // The holder is about to stop, and this node would then take the address from its successor.
+    if (entry?.state === "yielded" && entry.holder !== name && isResponsive) return this.#waitFor(name, ip)
     if (!isActive(entry)) return
     this.query(name, ip)
     this.#detector.probe(name)
-    if (!watched.ahead.includes(name)) return
-    this.#yield(ip, name, mac)
-    if (this.#detector.peers.get(name)?.isResponsive === true) return
+    if (isResponsive || !watched.ahead.includes(name)) return
+    this.#yield(ip, name, mac, true)
     const isNewHolder = this.holders.add(name, ip, mac)
     if (isNewHolder) this.evaluateAll()
   }
@@ -146,59 +144,94 @@ export class AddressOwnership {
     const next = ips.values().take(maxHeartbeatAddresses).toArray()
     // The queue rotates, so that every address gets a turn.
     for (const ip of next) if (ips.delete(ip)) ips.add(ip)
-    return next.map((ip) => ({ ip, precedence: this.table.getPrecedence(ip, name) }))
+    return next.map((ip) => this.table.getClaim(ip, name))
   }
 
   /** Handles the queries of a ping, and returns the answers. */
   buildAckPayload(ping: Heartbeat): readonly HeartbeatAddressState[] {
     return ping.addresses.map(({ ip, precedence }) => {
       this.#onQuery(ip, ping, precedence)
-      return { ip, precedence: this.table.getPrecedence(ip, ping.from) }
+      return this.table.getClaim(ip, ping.from)
     })
   }
 
   #onQuery(ip: Ip, { from, mac }: Sender, theirs: Precedence): void {
     const entry = this.table.entries.get(ip)
-    if (theirs === "not-announcing" || !isActive(entry)) return
-    if (this.#isHeld && entry.isQuiet === true) {
+    if (!isActive(entry)) return
+    if (theirs === "not-announcing") this.#onAsked(ip, entry, from)
+    else if (this.#isHeld && entry.isQuiet === true) {
       // The sender has replaced this node, and keeps the clients.
-      this.#yield(ip, from, mac)
+      this.#yield(ip, from, mac, true)
       this.#extendQuiet()
     } else if (theirs === "stopped-announcing") {
-      // Clients may still use the sender's MAC.
-      this.reannounce(ip)
-    } else if (this.table.getPrecedence(ip, from) !== "ranks-above-peer") {
+      // Clients may still use the sender's MAC. They do if it has announced last.
+      this.reannounce(ip, this.table.announcers.get(ip)?.name === from ? minPingIntervalMs : burstMs)
+    } else {
       // A ping can be replayed, so this node waits for an ack before it yields.
       this.query(from, ip)
     }
   }
 
+  /** A speaker asks again and again only if it considers the address its own. It may be unable to report that itself. */
+  #onAsked(ip: Ip, entry: Active, name: string): void {
+    const nowMs = this.#context.host.nowMs()
+    const asker = (entry.asker ??= { name, sinceMs: nowMs })
+    if (asker.name === name && nowMs - asker.sinceMs >= gossipConvergenceMs) this.#reportStale(ip, asker, name)
+  }
+
+  #reportStale(ip: Ip, once: { isReported?: true }, node: string): void {
+    const { host, members } = this.#context
+    // A node that gossip lists as dead shows a split brain instead.
+    if (once.isReported === true || members.get(node)?.state !== "alive") return
+    once.isReported = true
+    host.report({ kind: "stale-view", ip, node })
+  }
+
   onAck(ack: Heartbeat): void {
     const { from, addresses } = ack
-    for (const { ip, precedence } of addresses)
-      if (this.#onAnswer(ip, ack, precedence) === "settled") this.queries.get(from)?.delete(ip)
+    for (const theirs of addresses)
+      if (this.#onAnswer(ack, theirs) === "settled") this.queries.get(from)?.delete(theirs.ip)
     if (this.queries.get(from)?.size === 0) this.queries.delete(from)
   }
 
-  #onAnswer(ip: Ip, sender: Sender, theirs: Precedence): QueryOutcome {
-    const { from, mac } = sender
+  #onAnswer(sender: Sender, theirs: HeartbeatAddressState): QueryOutcome {
+    const [{ from, mac }, { ip, precedence }] = [sender, theirs]
     const [watched, entry] = this.table.get(ip)
-    const isAnswered = theirs !== "not-announcing" && theirs !== "stopped-announcing"
-    if (isActive(entry)) return isAnswered ? this.#contest(ip, entry, sender, theirs) : "settled"
+    if (watched === undefined) return "settled"
+    const isAnnounced = precedence !== "not-announcing" && precedence !== "stopped-announcing"
+    if (isActive(entry)) {
+      this.#contest(entry, sender, theirs)
+      // The winner asks again too, because a claim can change while an ack is under way.
+      return isAnnounced ? "ask-again" : "settled"
+    }
     if (entry?.state === "handing-over") {
-      if (!isAnswered) return "ask-again"
+      // Each of two nodes can be waiting for the other.
+      const isAnswered = isAnnounced || (theirs.claimedMs !== undefined && !this.#wins(from, theirs))
+      if (!isAnswered) return this.#awaitSuccessor(watched, entry, from)
       this.onSuccessor(ip, from, mac)
       return "settled"
     }
-    if (entry?.state !== "yielded" || entry.holder !== from || watched === undefined) return "settled"
-    if (isAnswered) {
+    if (entry?.state !== "yielded" || entry.holder !== from) return "settled"
+    // A holder that has lost the API server may have lost its Pod too, and would never stop.
+    const isOutdated = precedence === "may-rank-above-peer" && this.table.getRank(ip, from) === "ranks-above-peer"
+    // The holder has not yet heard of this node's hold-down.
+    if (this.#isHeld && precedence !== "not-announcing") return "ask-again"
+    if (isAnnounced && !isOutdated) {
       this.#reportSplit(watched, entry, mac)
       return "ask-again"
     }
-    // The holder has not yet heard of this node's hold-down.
-    if (this.#isHeld && theirs === "stopped-announcing") return "ask-again"
     this.#succeed(watched, from, watched.ahead.indexOf(from) + 1)
     return "settled"
+  }
+
+  /** Handles an ack of a node that has not taken over. The handover lasts while the successor says so, or nobody would answer. */
+  #awaitSuccessor({ ip, elsewhere }: RankedAddress, entry: Handover, from: string): QueryOutcome {
+    if (from !== entry.to || entry.successor !== undefined) return "settled"
+    if (elsewhere?.includes(from) === true) return "ask-again"
+    const nowMs = this.#context.host.nowMs()
+    entry.endMs = nowMs + handoverTimeoutMs
+    if (nowMs - entry.sinceMs >= handoverTimeoutMs) this.#reportStale(ip, entry, from)
+    return "ask-again"
   }
 
   /** Records that another host has taken an address that this node hands over. */
@@ -217,6 +250,7 @@ export class AddressOwnership {
     const entry = this.table.entries.get(ip)
     if (!isActive(entry) || host.nowMs() - entry.announcedMs < minAgeMs) return false
     entry.announcedMs = host.nowMs()
+    this.table.announcers.set(ip, { name: this.#context.config.self, sinceMs: -Infinity })
     host.announce(ip, "burst")
     return true
   }
@@ -283,7 +317,7 @@ export class AddressOwnership {
   }
 
   /** Watches a node that gossip lists as alive. Returns false if heartbeats overrule gossip. */
-  #isUp(name: string, { ip, elsewhere }: RankedAddress, isAnswering: boolean): boolean {
+  #isUp(name: string, { ip, elsewhere }: RankedAddress, answers: boolean): boolean {
     const { peers } = this.#detector
     if (peers.size === 0) return true
     const peer = peers.get(name)
@@ -295,7 +329,7 @@ export class AddressOwnership {
     if (isNew || peer === undefined) this.#detector.probe(name, "deferred")
     if (peer?.isSilent !== true || this.holders.has(name)) return true
     // An address does not return to a failed node just because its machine answers.
-    if (isAnswering && peer.phase === "failed") return false
+    if (answers && peer.phase === "failed") return false
     return !this.#mayReplace(peer)
   }
 
@@ -329,15 +363,17 @@ export class AddressOwnership {
     if (entry.state === "standing-in") return this.#succeed(watched, entry.owner)
     if (entry.state === "yielded") {
       const { holder } = entry
-      const mayKeep = this.#isHeld || getRank(watched, holder) !== "ranks-above-peer"
+      // A holder that has won a comparison would win it again, and the clients would move twice.
+      const mayKeep = this.#isHeld || !entry.isProvisional || watched.ahead.includes(holder)
       if (!mayKeep || !this.isPresent(holder)) return this.#succeed(watched, holder)
       // Its heartbeats may have returned only now. The query also makes its failure matter to this node.
       this.query(holder, ip)
       return this.table.set(ip, entry)
     }
     const state = role === "own" ? "own" : "taken"
-    if (entry.state === state) return
-    this.table.set(ip, { state, announcedMs: this.#context.host.nowMs() })
+    const competitor = this.#findCompetitor(ip)
+    if (entry.state === state && entry.competitor === competitor) return
+    this.table.set(ip, { state, announcedMs: this.#context.host.nowMs(), competitor })
     // MetalLB would announce now, and the first announcements may have been lost.
     if (entry.state === "taken") this.#context.host.announce(ip, "burst")
   }
@@ -350,11 +386,11 @@ export class AddressOwnership {
       (name, i) => i >= firstIndex && members.get(name)?.state === "dead" && this.isPresent(name),
     )
     if (holder !== undefined) {
-      this.table.set(ip, { state: "yielded", holder, sinceMs: host.nowMs() })
-      this.query(holder, ip)
+      this.#waitFor(holder, ip)
       return this.#detector.probe(holder)
     }
-    this.table.set(ip, { state: role === "own" ? "own" : "taken", announcedMs: host.nowMs() })
+    const state = role === "own" ? "own" : "taken"
+    this.table.set(ip, { state, announcedMs: host.nowMs(), competitor: this.#findCompetitor(ip) })
     if (from !== undefined) this.#onTakeover(watched, from)
   }
 
@@ -370,17 +406,15 @@ export class AddressOwnership {
   }
 
   /** Stops announcing the address, but answers until the new owner does. */
-  #release(ip: Ip, role: "standby" | "handing-over", entry: Entry | undefined, to: string | undefined): void {
+  #release(ip: Ip, entry: Entry | undefined, to: string | undefined): void {
     if (entry === undefined) return
-    const isAnswering = isActive(entry) || entry.state === "handing-over"
-    if (!isAnswering || (to !== undefined && !this.#needsHandover(ip, to))) return this.table.set(ip, undefined)
-    const returnsTo = entry.state === "taken" ? to : undefined
+    if (!isAnswering(entry) || (to !== undefined && !this.#needsHandover(ip, to))) return this.table.set(ip, undefined)
+    const sinceMs = this.#context.host.nowMs()
+    const returnsTo = entry.state === "taken" && this.table.ranks.get(ip)?.role === "standby" ? to : undefined
     const next: Handover =
       entry.state === "handing-over"
-        ? entry
-        : { state: "handing-over", sinceMs: this.#context.host.nowMs(), endMs: Infinity, returnsTo }
-    const timeoutMs = role === "standby" ? handoverTimeoutMs : ineligibleHandoverMs
-    next.endMs = Math.min(next.endMs, next.sinceMs + timeoutMs)
+        ? { ...entry, to }
+        : { state: "handing-over", sinceMs, to, endMs: sinceMs + handoverTimeoutMs, returnsTo }
     this.#dueMs = Math.min(this.#dueMs, next.endMs)
     this.table.set(ip, next)
     if (to !== undefined) this.query(to, ip)
@@ -393,30 +427,41 @@ export class AddressOwnership {
     return isSeenHere || this.table.ranks.get(ip)?.elsewhere?.includes(to) !== true
   }
 
-  /** Handles an ack that shows that both nodes answer. The weaker claim yields, and the name breaks a tie. */
-  #contest(ip: Ip, entry: Active, { from, mac }: Sender, theirs: Precedence): QueryOutcome {
-    const { host, config } = this.#context
-    const ours = this.table.getPrecedence(ip, from)
-    const lead = claimPrecedences.indexOf(ours) - claimPrecedences.indexOf(theirs)
-    const isStronger = lead === 0 ? config.self < from : lead > 0
-    if (ours === "ranks-above-peer" || isStronger) return "settled"
+  /** Handles an ack about an address that this node announces. If the peer does so too, the weaker claim yields. */
+  #contest(entry: Active, { from, mac }: Sender, theirs: HeartbeatAddressState): void {
+    const [{ host, members }, { ip }] = [this.#context, theirs]
     const nowMs = host.nowMs()
-    // The ranking depends on a claim or a drain, so gossip gets time to settle it.
-    if (ours === "may-rank-above-peer") {
-      if (entry.competitor?.name !== from || nowMs - entry.competitor.sinceMs > defendIntervalMs) {
-        entry.competitor = { name: from, sinceMs: nowMs }
-        host.report({ kind: "contested", ip, by: from, mac, defended: false })
-      }
-      if (nowMs - entry.competitor.sinceMs < gossipConvergenceMs) return "ask-again"
+    if (this.#wins(from, theirs)) {
+      if (entry.competitor?.name === from) this.table.set(ip, { ...entry, competitor: undefined })
+      return
     }
-    this.#yield(ip, from, mac)
-    return "ask-again"
+    const isTie = theirs.precedence === this.table.getRank(ip, from)
+    const { competitor = { name: from, sinceMs: nowMs } } = entry
+    if (isTie && entry.competitor === undefined) host.report({ kind: "contested", ip, by: from, mac, defended: false })
+    // In each ordinary move the views differ for a moment. It should end as a handover, which a drain waits for.
+    const mayBeMove = isTie && members.get(from)?.state === "alive" && nowMs - competitor.sinceMs < gossipConvergenceMs
+    if (mayBeMove) this.table.set(ip, { ...entry, competitor })
+    else this.#yield(ip, from, mac)
   }
 
-  #yield(ip: Ip, holder: string, mac: string): void {
-    this.table.set(ip, { state: "yielded", holder, sinceMs: this.#context.host.nowMs() })
-    this.query(holder, ip)
+  #findCompetitor(ip: Ip): Active["competitor"] {
+    const entry = this.table.entries.get(ip)
+    return isActive(entry) && this.isPresent(entry.competitor?.name ?? "") ? entry.competitor : undefined
+  }
+
+  #wins(peer: string, theirs: HeartbeatAddressState): boolean {
+    const ours = this.table.getClaim(theirs.ip, peer)
+    return isStronger({ ...ours, from: this.#context.config.self }, { ...theirs, from: peer })
+  }
+
+  #yield(ip: Ip, holder: string, mac: string, isProvisional = false): void {
+    this.#waitFor(holder, ip, isProvisional)
     this.#reportYield(ip, holder, mac)
+  }
+
+  #waitFor(holder: string, ip: Ip, isProvisional = false): void {
+    this.table.set(ip, { state: "yielded", holder, sinceMs: this.#context.host.nowMs(), isProvisional })
+    this.query(holder, ip)
   }
 
   #reportYield(ip: Ip, to: string, mac: string): void {
@@ -432,11 +477,11 @@ export class AddressOwnership {
       this.#reportSplit(watched, entry, mac)
   }
 
-  #reportSplit({ ip, role }: RankedAddress, entry: Entry & { state: "yielded" }, mac: string): void {
-    const { host, counts } = this.#context
+  #reportSplit({ ip, role }: RankedAddress, entry: Yielded, mac: string): void {
+    const { host, counts, members } = this.#context
     if (entry.isReported === true || this.#isHeld || host.nowMs() - entry.sinceMs < 1.5 * gossipConvergenceMs) return
     entry.isReported = true
-    if (role !== "own") return
+    if (role !== "own" || members.get(entry.holder)?.state === "alive") return
     counts.splits++
     host.report({ kind: "split-brain", ip, node: entry.holder, mac })
   }

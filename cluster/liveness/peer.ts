@@ -55,6 +55,7 @@ export class MonitoredPeer {
   replacedUntilMs = 0
   /** Its last ack said that this node was replaced. */
   reportsReplaced = false
+  hasBeenSilent = false
   #phase: PeerPhase = { kind: "unseen" }
   readonly #roundTripsMs: number[] = []
 
@@ -117,6 +118,7 @@ export class MonitoredPeer {
   markSilent(): void {
     if (this.#phase.kind !== "suspect") return
     const { suspicion } = this.#phase
+    this.hasBeenSilent = true
     this.#phase = { kind: "silent", sinceMs: suspicion.sinceMs, suspicion }
   }
 

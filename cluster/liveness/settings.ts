@@ -19,10 +19,8 @@ export const minAckTimeoutMs = 15
 export const discoveryMs = 600
 /** The interval between the announcements of a burst, as in MetalLB. */
 export const burstIntervalMs = 1100
-/** How long a candidate keeps answering for an address that it has lost. The successor may still be starting. */
+/** How long a node keeps answering for an address that it has lost, without a word from its successor. That one may be starting. */
 export const handoverTimeoutMs = 10_000
-/** The same for a node that is no longer a candidate. */
-export const ineligibleHandoverMs = 2000
 /** The time that gossip normally needs to reach all speakers. */
 export const gossipConvergenceMs = 1000
 /** DEFEND_INTERVAL of RFC 5227 §1.1. */

@@ -18,6 +18,8 @@ export interface SegmentConfig extends LivenessSettings {
   /** The MAC of this node's interface, and its address if it has one. */
   readonly mac: string
   readonly address?: Ip | undefined
+  /** This speaker has lost the API server, so its election may be out of date. */
+  readonly isStale?: true
   /** The other speakers. Reuse the array while they are unchanged, because a new one causes extra work. */
   readonly members: readonly SegmentMember[]
   readonly addresses: readonly RankedAddress[]
@@ -42,12 +44,10 @@ export interface RankedAddress {
   readonly ip: Ip
   /** `own`: it is the leader. `handing-over`: it is no longer a candidate, but answers until the new leader does. */
   readonly role: "own" | "standby" | "handing-over"
-  /** The nodes that rank higher, highest first, including failed ones. */
+  /** The nodes that rank higher, highest first, including failed ones. All candidates rank higher than a node that is none. */
   readonly ahead: readonly string[]
   /** Those that announce the address only on interfaces with other names, which may be on another segment. */
   readonly elsewhere?: readonly string[]
-  /** The nodes that believe they rank higher if they have missed a gossip update. */
-  readonly aheadWithStaleGossip?: readonly string[]
 }
 
 /** An ARP reply, an ARP announcement or a Neighbor Advertisement. Any host can send one. */
@@ -129,6 +129,8 @@ export interface LivenessCounts {
 /** The state that the parts of a `SegmentLiveness` share. */
 export interface SegmentContext {
   readonly host: SegmentEnvironment
+  /** The wall clock minus the monotonic clock. */
+  readonly clockOffsetMs: number
   readonly counts: { -readonly [Name in keyof LivenessCounts]: LivenessCounts[Name] }
   config: Omit<SegmentConfig, "members" | "addresses">
   members: ReadonlyMap<string, SegmentMember>
@@ -165,6 +167,8 @@ export type LivenessEvent =
     }
   /** Gossip lists `node` as dead, but it answers for the address. */
   | { readonly kind: "split-brain"; readonly ip: Ip; readonly node: string; readonly mac: string }
+  /** Gossip lists `node` as alive, but it has elected another node than this one has, and keeps to that. */
+  | { readonly kind: "stale-view"; readonly ip: Ip; readonly node: string }
   | { readonly kind: "conflict"; readonly ip: Ip; readonly mac: string; readonly answer: "defended" | "ceased" }
   /** Without `mac`, the handover has timed out. */
   | {

@@ -133,27 +133,29 @@ export const findLayer2Leader = (serviceDecision: Verdict<Layer2Decision, Layer2
  */
 export function findSuccessor(verdict: Verdict<Layer2Decision, Layer2Reason>, nodeName: string): string | undefined {
   const leader = findLayer2Leader(verdict)
-  if (leader === undefined || leader === nodeName) return undefined
-  const own = verdict.reasons.find((reason) => reason.rule === "candidate-excluded" && reason.node === nodeName)
-  if (own?.rule !== "candidate-excluded") return leader
-  return isIneligibleReason(own.reason) && allowsHandover(own.reason) ? leader : undefined
+  const isExcluded = findOwnExclusion(verdict, nodeName) !== undefined
+  return leader === nodeName || (isExcluded && !mayHandOver(verdict, nodeName)) ? undefined : leader
+}
+
+/** Returns true if the election excluded the node for a reason that lets it answer until another node does. */
+export function mayHandOver(verdict: Verdict<Layer2Decision, Layer2Reason>, nodeName: string): boolean {
+  const reason = findOwnExclusion(verdict, nodeName)
+  return isIneligibleReason(reason) && allowsHandover(reason)
 }
 
 /**
  * Returns true if a layer 2 election excluded the node only because the node is drained, out of service, or stopping
  * its speaker.
  */
-export function isOnlyDrained({ reasons }: Verdict<Layer2Decision, Layer2Reason>, nodeName: string): boolean {
-  return reasons.some(
-    (reason) =>
-      reason.rule === "candidate-excluded" &&
-      reason.node === nodeName &&
-      isIneligibleReason(reason.reason) &&
-      isDrainReason(reason.reason),
-  )
+export function isOnlyDrained(verdict: Verdict<Layer2Decision, Layer2Reason>, nodeName: string): boolean {
+  const reason = findOwnExclusion(verdict, nodeName)
+  return isIneligibleReason(reason) && isDrainReason(reason)
 }
 
-const isIneligibleReason = (reason: ExclusionReason): reason is IneligibleReason =>
+const findOwnExclusion = ({ reasons }: Verdict<Layer2Decision, Layer2Reason>, nodeName: string) =>
+  reasons.filter((reason) => reason.rule === "candidate-excluded").find(({ node }) => node === nodeName)?.reason
+
+const isIneligibleReason = (reason: ExclusionReason | undefined): reason is IneligibleReason =>
   typeof reason === "string" && Object.hasOwn(withdrawalReasons, reason)
 
 function withhold(

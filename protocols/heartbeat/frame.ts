@@ -38,6 +38,8 @@ const fields = {
   confirmedSuspect: 7,
   machine: 8,
   detection: 9,
+  /** Belongs to the next address. */
+  claimed: 10,
 } as const
 /** Each field of a heartbeat frame starts with three bytes: its type, a type-specific code, and its value's length. */
 const fieldHeaderBytes = 3
@@ -51,10 +53,12 @@ const maxTags = 5
  * the list of suspected nodes does not fit, it is shortened.
  */
 const maxBodyBytes = 1280 - maxTags * tagBytes
+const claimedBytes = 6
 const noCause = 255
 const scratch = Buffer.alloc(ethernetHeaderLength + maxBodyBytes + maxTags * tagBytes)
 const scratchBody = scratch.subarray(ethernetHeaderLength)
 const scratchMessage = Buffer.alloc(messageBytes)
+const scratchClaimed = Buffer.alloc(claimedBytes)
 
 /** Why a frame is not a valid heartbeat. `other-protocol` occurs because other protocols can use the same EtherType. */
 export type HeartbeatError = "other-protocol" | "malformed" | "unauthenticated"
@@ -84,7 +88,8 @@ export function countHeartbeatsPerFrame(messages: readonly Heartbeat[]): number 
   for (const [i, { to, sample, addresses, suspects }] of messages.entries()) {
     length += fieldHeaderBytes + messageBytes + countNameBytes(to)
     if (sample !== undefined) length += countAddressBytes(sample)
-    for (const { ip } of addresses) length += countAddressBytes(ip)
+    for (const { ip, claimedMs } of addresses)
+      length += countAddressBytes(ip) + (claimedMs === undefined ? 0 : fieldHeaderBytes + claimedBytes)
     for (const { name } of suspects) length += countNameBytes(name)
     if (length > maxBodyBytes) return Math.max(1, i)
   }
@@ -123,8 +128,11 @@ export function encodeHeartbeats(
     add(fields.message, heartbeatKinds.indexOf(message.kind), scratchMessage)
     add(fields.to, 0, message.to)
     if (message.sample !== undefined) add(fields.sample, 0, ipToBytes(message.sample))
-    for (const { ip, precedence } of message.addresses)
+    for (const { ip, precedence, claimedMs } of message.addresses) {
+      scratchClaimed.writeIntBE(claimedMs ?? 0, 0, claimedBytes)
+      if (claimedMs !== undefined) add(fields.claimed, 0, scratchClaimed)
       add(fields.address, claimPrecedences.indexOf(precedence), ipToBytes(ip))
+    }
     for (const { name, cause, isConfirmed } of message.suspects) {
       const type = isConfirmed === true ? fields.confirmedSuspect : fields.suspect
       add(type, cause === undefined ? noCause : failureCauses.indexOf(cause), name)
@@ -172,6 +180,7 @@ function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> 
   let from = ""
   let address: Ip | undefined
   let detectionMs: number | undefined
+  let claimedMs: number | undefined
   for (let at = fixedBytes; at < body.length; ) {
     const [type, code, start] = [body[at], body[at + 1] ?? 0, at + fieldHeaderBytes]
     at = start + (body[at + 2] ?? 0)
@@ -204,6 +213,7 @@ function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> 
       })
     } else if (message === undefined) continue
     else if (type === fields.to) message.to = body.toString("utf8", start, at)
+    else if (type === fields.claimed && at - start === claimedBytes) claimedMs = body.readIntBE(start, claimedBytes)
     else if (type === fields.sample) message.sample = ipFromBytes(body.subarray(start, at))
     else if (type === fields.suspect || type === fields.confirmedSuspect) {
       const isConfirmed = type === fields.confirmedSuspect || undefined
@@ -213,7 +223,8 @@ function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> 
     } else if (type === fields.address) {
       const [ip, precedence] = [ipFromBytes(body.subarray(start, at)), claimPrecedences[code]]
       if (ip === undefined || precedence === undefined) return err("malformed")
-      message.addresses.push({ ip, precedence })
+      message.addresses.push(omitUndefined({ ip, precedence, claimedMs }))
+      claimedMs = undefined
     }
   }
   return ok(messages)

@@ -15,11 +15,9 @@ export const claimPrecedences = [
   "stopped-announcing",
   // The sender announces the address, but the recipient ranks higher in the election.
   "ranks-below-peer",
-  // The heartbeat's sender announces the address and, by its own data, outranks the recipient in the election.
-  // But the recipient may have different gossip data, and may therefore consider itself the winner.
+  // The sender announces the address and ranks higher in its own election, but its view may be stale.
   "may-rank-above-peer",
-  // The heartbeat's sender announces the address and outranks the recipient in the election for that address.
-  // The recipient would compute the same order even if it had missed recent gossip, such as news of a drained node.
+  // The sender announces the address and ranks higher in its own election.
   "ranks-above-peer",
 ] as const
 
@@ -70,4 +68,9 @@ export interface HeartbeatAddressState {
   readonly ip: Ip
   /** How strong the speaker's right to the Service IP is. If two speakers announce the IP, the stronger one keeps it. */
   readonly precedence: (typeof claimPrecedences)[number]
+  /**
+   * When the sender laid claim to the address, in whole milliseconds of its wall clock. Present while it answers for the address.
+   * Older speakers do not tell.
+   */
+  readonly claimedMs?: number
 }

@@ -317,6 +317,16 @@ const regressions: readonly Regression[] = [
     unansweredMs: 1500,
   },
   {
+    about: "a speaker that starts while all other machines are off does not wait for their replies",
+    faults: [
+      { kind: "power-off", host: "charlie", atMs: 16_000, forMs: 20_000 },
+      { kind: "power-off", host: "bravo", atMs: 16_000, forMs: 20_000 },
+      { kind: "crash", host: "alpha", atMs: 16_000, forMs: 2000 },
+    ],
+    twoMs: 500,
+    unansweredMs: 2500,
+  },
+  {
     about: "a leader that returns during an API server outage leads nothing until it has synced",
     faults: [
       { kind: "api-gone", atMs: 15_500, forMs: 120_000 },
@@ -339,7 +349,6 @@ for (const {
 } of regressions) {
   test.serial(about, async (t) => {
     for (const seed of seeds) {
-      const endMs = Math.max(...faults.map(({ atMs, forMs }) => atMs + forMs))
       const scenario: Scenario = omitUndefined({
         seed,
         hosts,
@@ -349,7 +358,6 @@ for (const {
         isQuick: true,
         policy,
         faults,
-        endMs,
       })
       const { violation, observed, ...rest } = await runScenario(scenario)
       if (violation !== undefined) return t.fail(formatFailure({ ...rest, violation, observed }))

@@ -6,7 +6,7 @@ import type { SpeakerMetrics, SpeakerStatus } from "../../../actors/announcer/me
 import { type SpeakerConfig, type SpeakerMessage, speakerActor } from "../../../actors/speaker.ts"
 import { gossipActor } from "../../../cluster/gossip.ts"
 import { defaultDetectionMs, defaultRestartMs, minDetectionMs } from "../../../cluster/liveness/settings.ts"
-import type { GossipCommand } from "../../../cluster/messages.ts"
+import { type GossipCommand, type Member, type Members, membersTopic } from "../../../cluster/messages.ts"
 import { nodeMetaVersion } from "../../../cluster/node-meta.ts"
 import { buildArpRequestFrame, decodeArpClaim } from "../../../protocols/arp/claim.ts"
 import { buildGratuitousArpFrames } from "../../../protocols/arp/gratuitous.ts"
@@ -75,6 +75,8 @@ export interface Options {
   readonly threads?: Partial<SpeakerConfig["threads"]>
   /** Returns the host's gossip key. Hosts with different keys form separate rings. */
   readonly keyOf?: (host: string) => string
+  /** Receives each member list of a host's gossip. */
+  readonly onMembers?: (host: string, members: readonly Member[]) => void
   /** Returns each speaker's witness, which uses the simulation's clock. */
   readonly witness?: (nowMs: () => number) => SpeakerConfig["witness"]
 }
@@ -174,6 +176,9 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
           : { livenessConfig: { liveness, conflictPolicy: "defend", detectionMs, restartMs } }),
       }),
     })
+    const { onMembers } = options
+    if (onMembers !== undefined)
+      system.spawn({ id: "observer", actor: observer, config: ({ members }) => onMembers(host, members) })
   }
 
   const clientEnvironment = sim.environment("client", { addresses: ["10.0.0.100"] })
@@ -272,6 +277,20 @@ export const quick = { detectionMs: minDetectionMs, restartMs: 0 }
 export const quickCluster = (seed: number, options: Options = {}) => cluster(seed, { ...quick, ...options })
 
 export type Cluster = ReturnType<typeof cluster>
+
+type OnMembers = (message: Members) => void
+
+const observer: Actor<OnMembers, OnMembers, Members> = {
+  kind: "observer",
+  start(onMembers, context) {
+    context.subscribe(membersTopic)
+    return onMembers
+  },
+  receive(onMembers, message) {
+    onMembers(message)
+    return onMembers
+  },
+}
 
 const idle: Actor<unknown, unknown, { readonly kind: string }> = {
   kind: "idle",

@@ -211,6 +211,12 @@ export class ModelNode implements SegmentEnvironment {
   /** Indexes of the nodes that rank last in this node's election, because of their hold-down. */
   readonly held = new Set<number>()
   holdDown: HoldDown | undefined
+  /** The ranking of every address in this node's election, if it differs from the true one. Without itself, it is drained. */
+  view: readonly number[] | undefined
+  /** The speaker knows that it has lost the API server. */
+  isStale = false
+  /** How far its wall clock is ahead. It applies from the next `start`. */
+  skewMs = 0
   readonly #model: Model
   #own = new Set<Ip>()
   #answering: ElectionOverrides = { taken: new Set(), yielded: new Set() }
@@ -262,7 +268,7 @@ export class ModelNode implements SegmentEnvironment {
     const { random } = this.#model
     this.segment = new SegmentLiveness(this, {
       session: Math.floor(random() * 2 ** 32),
-      clockOffsetMs: Math.floor(random() * 5),
+      clockOffsetMs: this.skewMs + Math.floor(random() * 5),
     })
     this.elect()
   }
@@ -285,7 +291,11 @@ export class ModelNode implements SegmentEnvironment {
     const addresses: RankedAddress[] = []
     for (const [ip, order] of rankings) {
       if (!order.includes(this.index)) continue
-      const ranking = order.toSorted((a, b) => Number(this.held.has(a)) - Number(this.held.has(b)))
+      const ranking = (this.view ?? order).toSorted((a, b) => Number(this.held.has(a)) - Number(this.held.has(b)))
+      if (!ranking.includes(this.index)) {
+        addresses.push({ ip, role: "handing-over", ahead: ranking.map(nameOf) })
+        continue
+      }
       const ahead = ranking.slice(0, ranking.indexOf(this.index))
       const isOwn = ahead.every((index) => index >= nodes || this.dead.has(index))
       addresses.push({ ip, role: isOwn ? "own" : "standby", ahead: ahead.map(nameOf) })
@@ -308,6 +318,7 @@ export class ModelNode implements SegmentEnvironment {
         conflictPolicy,
         detectionMs,
         restartMs,
+        ...(this.isStale && { isStale: true }),
       })
     })
   }

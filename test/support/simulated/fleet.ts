@@ -1,8 +1,10 @@
 import type { PacketSocketApi, PacketSocketHandlers } from "../../../common/host-network.ts"
 import { rankCandidates } from "../../../decisions/announcement/election.ts"
+import { excludeLabel } from "../../../decisions/announcement/node-eligibility.ts"
 import { distributeAddresses } from "../../../decisions/announcement/spread.ts"
+import { isLiveMember } from "../../../actors/announcer/members.ts"
 import { portProbeTimeoutMs } from "../../../actors/layer2/liveness.ts"
-import type { ParsedNode } from "../../../config/objects.ts"
+import type { ParsedNode, ServiceKey } from "../../../config/objects.ts"
 import { buildArpRequestFrame, decodeArpClaim } from "../../../protocols/arp/claim.ts"
 import { areBytesEqual } from "../../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip } from "../../../protocols/ip.ts"
@@ -11,6 +13,7 @@ import type { Environment } from "../../../supervision/environment.ts"
 import { ip } from "../announcer/objects.ts"
 import { cluster, quick } from "../liveness/cluster.ts"
 import { put } from "../speaker/harness.ts"
+import { ApiView } from "./api-view.ts"
 import type { Scenario, TimedFault } from "./scenario.ts"
 
 /** The state of a machine that results from the injected faults. */
@@ -22,34 +25,20 @@ export interface Condition {
   readonly link: boolean
   /** False if the cable is pulled, which cuts both gossip and frames. */
   readonly cable: boolean
-  /** The node is eligible: Kubernetes reports it as available, and it is not drained. */
-  readonly available: boolean
-  /** The node is not eligible, but may answer until its successor announces. */
-  readonly handsOver: boolean
-  /** The speaker has synced the Services. It has not if it started during an API server outage. */
-  readonly isInformed: boolean
+  /** By `troupe drain`. */
+  readonly drained: boolean
 }
-const well: Condition = {
-  runs: true,
-  moves: true,
-  leaving: false,
-  link: true,
-  cable: true,
-  available: true,
-  handsOver: false,
-  isInformed: true,
-}
+const well: Condition = { runs: true, moves: true, leaving: false, link: true, cable: true, drained: false }
 
 const tainted = (key: string): Partial<ParsedNode> => ({ taints: [{ key, value: "", effect: "NoSchedule" }] })
 const nodeChanges = {
   unavailable: { networkUnavailable: true },
+  excluded: { labels: { [excludeLabel]: "" } },
   "drain-taint": tainted("troupe.dev/drain"),
   "out-of-service": tainted("node.kubernetes.io/out-of-service"),
 } as const
 
 type Reply = "none" | "own" | "stand-in"
-
-const clientMac = Uint8Array.of(2, 0xff, 0xff, 0xff, 0xff, 0xff)
 
 /** Speakers on simulated machines. Injects faults, and reports which node answers for which address. */
 export class Fleet {
@@ -57,16 +46,20 @@ export class Fleet {
   readonly it: ReturnType<typeof cluster>
   /** Incremented on each change of a machine or link. */
   version = 0
-  apiConnected = true
+  /** Called for each gratuitous ARP or NDP packet that leaves a host. */
+  onAnnouncement: (host: string, address: Ip) => void = () => undefined
+  readonly #views = new Map<string, ApiView>()
+  /** By host, the members that its gossip lists as alive or suspect. */
+  readonly #members = new Map<string, ReadonlySet<string>>()
+  readonly #pods: Set<string>
   readonly #conditions = new Map<string, Condition>()
   readonly #listeners = new Map<string, Set<PacketSocketHandlers>>()
   readonly #groups = { "tcp-udp": new Map<string, number>(), "raw-ethernet": new Map<string, number>() }
   readonly #losses = new Map<string, number>()
-  readonly #gone = new Set<Ip>()
-  /** Subjects whose latest change the speakers have missed, because the API server is unreachable. */
-  #unsyncedSubjects = new Set<string>()
-  readonly #requests = new Map<Ip, Uint8Array>()
+  #requests = 0
   readonly #orders = new Map<Ip, readonly string[]>()
+  readonly #exits = new Map<string, Promise<void>>()
+  #nextChatterMs = 0
   readonly #jumps = new Map<string, number>()
   /** By host, the addresses that it answers for. The fleet asks a host again only after one of its actors has run. */
   readonly #known = new Map<string, Map<Ip, Reply>>()
@@ -75,7 +68,7 @@ export class Fleet {
 
   constructor(scenario: Scenario) {
     this.scenario = scenario
-    const { seed, hosts, loss, addresses, plainHosts, policy } = scenario
+    const { seed, hosts, loss, addresses, plainHosts, policy, pods } = scenario
     this.it = cluster(seed, {
       hosts,
       loss,
@@ -85,7 +78,13 @@ export class Fleet {
       ...(policy && { policy }),
       ipv6: addresses.some((address) => getIpFamily(address) === "ipv6"),
       environmentOf: (host, environment) => this.#watched(host, environment),
+      speakerOf: (host) => ({ api: this.view(host).connect(this.it.api) }),
+      onMembers: (host, members) =>
+        this.#members.set(host, new Set(members.filter(isLiveMember).map(({ name }) => name))),
     })
+    this.#pods = new Set(pods)
+    for (const address of addresses) this.#putService(address)
+    this.#putEndpoints()
     for (const host of this.hosts) {
       this.#conditions.set(host, well)
       this.it.start(host)
@@ -95,7 +94,6 @@ export class Fleet {
       policy === "spread" ? addresses.map((address) => ({ ip: address, allowed: able, candidates: able })) : [],
     )
     for (const address of addresses) {
-      this.#requests.set(address, buildRequest(address))
       const ranked = rankCandidates(this.hosts, address, () => 0).map(({ node: name }) => name)
       this.#orders.set(address, [...new Set([...(orders.get(address) ?? []), ...ranked])])
     }
@@ -118,13 +116,19 @@ export class Fleet {
     return this.#orders.get(address) ?? []
   }
 
-  exists(address: Ip): boolean {
-    return !this.#gone.has(address)
+  getKey(address: Ip): ServiceKey {
+    return `default/web-${this.scenario.addresses.indexOf(address)}`
   }
 
-  /** Returns true if all speakers know whether the Service exists, or whether the host is available. */
-  isKnown(subject: string): boolean {
-    return !this.#unsyncedSubjects.has(subject)
+  view(host: string): ApiView {
+    const view = this.#views.get(host) ?? new ApiView(() => this.nowMs())
+    this.#views.set(host, view)
+    return view
+  }
+
+  /** Returns true if the gossip of `host` does not list `other` as dead. */
+  isMember(host: string, other: string): boolean {
+    return host === other || this.#members.get(host)?.has(other) === true
   }
 
   /** Returns true if the speaker runs, is not paused and has a link. */
@@ -140,10 +144,18 @@ export class Fleet {
 
   /** Returns true if the machines and links allow communication, regardless of the speakers' state. */
   reach(plane: "tcp-udp" | "raw-ethernet", a: string, b: string): boolean {
-    if (this.#groups[plane].get(a) !== this.#groups[plane].get(b)) return false
+    return this.isWired(plane, a, b) && this.lossBetween(a, b) === 0
+  }
+
+  /** The same, regardless of loss between just these two. */
+  isWired(plane: "tcp-udp" | "raw-ethernet", a: string, b: string): boolean {
     const [one, other] = [this.condition(a), this.condition(b)]
     const wired = plane === "raw-ethernet" ? one.link && other.link : one.cable && other.cable
-    return wired && this.lossBetween(a, b) === 0
+    return wired && this.isOnSameSide(plane, a, b)
+  }
+
+  isOnSameSide(plane: "tcp-udp" | "raw-ethernet", a: string, b: string): boolean {
+    return this.#groups[plane].get(a) === this.#groups[plane].get(b)
   }
 
   lossBetween(a: string, b: string): number {
@@ -170,8 +182,7 @@ export class Fleet {
   }
 
   #sendRequest(host: string, address: Ip): Reply {
-    const request = this.#requests.get(address)
-    if (request === undefined) throw new Error(`${address} is not an address of this scenario`)
+    const request = buildRequest(address, ++this.#requests)
     const pending: { reply: Reply } = { reply: "none" }
     this.#pendingRequest = pending
     for (const listener of this.#listeners.get(host) ?? []) listener.frame(request)
@@ -194,8 +205,9 @@ export class Fleet {
         sim.network.pause(fault.host, fault.kind === "suspend" ? "machine" : "process")
         return this.#set(fault.host, { moves: false })
       case "leave":
+      case "upgrade":
         this.#set(fault.host, { leaving: true })
-        return this.#leave(fault.host)
+        return this.#leave(fault.host, fault.kind === "upgrade")
       case "link-down":
       case "cable-out":
         sim.network.setLink(fault.host, "eth0", false)
@@ -203,26 +215,27 @@ export class Fleet {
         return this.#set(fault.host, { link: false, cable: fault.kind === "link-down" })
       case "unavailable":
       case "drain-taint":
+      case "excluded":
       case "out-of-service":
-        api.putNode(this.it.nodeOf(fault.host, nodeChanges[fault.kind]))
-        this.#changed(fault.host)
-        return this.#set(fault.host, { available: false, handsOver: fault.kind === "drain-taint" })
+        return api.putNode(this.it.nodeOf(fault.host, nodeChanges[fault.kind]))
+      case "pods-gone":
+        this.#pods.delete(fault.host)
+        return this.#putEndpoints()
       case "drain-command":
         this.it.drain(fault.host, true)
-        return this.#set(fault.host, { available: false, handsOver: true })
+        return this.#set(fault.host, { drained: true })
       case "split":
         return this.#split(fault)
       case "bad-cable":
         sim.network.setLoss(fault.from, fault.to, fault.share)
         return void this.#losses.set(`${fault.from}>${fault.to}`, fault.share)
       case "api-gone":
-        api.disconnect("connect ECONNREFUSED")
-        this.apiConnected = false
-        return
+        return api.disconnect("connect ECONNREFUSED")
+      case "api-cut":
+      case "api-lag":
+        return this.view(fault.host).setLag(fault.kind === "api-cut" ? Infinity : fault.byMs)
       case "service-gone":
-        api.deleteService(`default/web-${this.scenario.addresses.indexOf(fault.ip)}`)
-        this.#changed(fault.ip)
-        return void this.#gone.add(fault.ip)
+        return api.deleteService(this.getKey(fault.ip))
       case "kill-actor":
         return void (await this.it.killActor(fault.host, fault.path))
       case "clock-jump":
@@ -239,8 +252,9 @@ export class Fleet {
       case "crash":
       case "power-off":
       case "leave":
-        this.it.start(fault.host)
-        return this.#set(fault.host, { runs: true, leaving: false, isInformed: this.apiConnected })
+      case "upgrade":
+        // The kubelet starts the next speaker when the last one has exited.
+        return void (this.#exits.get(fault.host) ?? Promise.resolve()).then(() => this.#start(fault.host))
       case "hang":
       case "suspend":
       case "short-pause":
@@ -253,13 +267,15 @@ export class Fleet {
         return this.#set(fault.host, { link: true, cable: true })
       case "unavailable":
       case "drain-taint":
+      case "excluded":
       case "out-of-service":
-        api.putNode(this.it.nodeOf(fault.host))
-        this.#changed(fault.host)
-        return this.#set(fault.host, { available: true, handsOver: false })
+        return api.putNode(this.it.nodeOf(fault.host))
+      case "pods-gone":
+        this.#pods.add(fault.host)
+        return this.#putEndpoints()
       case "drain-command":
         this.it.drain(fault.host, false)
-        return this.#set(fault.host, { available: true, handsOver: false })
+        return this.#set(fault.host, { drained: false })
       case "split":
         for (const plane of fault.planes) this.#groups[plane].clear()
         return this.#healSplit(fault)
@@ -267,14 +283,12 @@ export class Fleet {
         sim.network.setLoss(fault.from, fault.to, 0)
         return void this.#losses.delete(`${fault.from}>${fault.to}`)
       case "api-gone":
-        this.apiConnected = true
-        this.#unsyncedSubjects = new Set()
-        for (const host of this.hosts) this.#set(host, { isInformed: true })
         return api.connect()
+      case "api-cut":
+      case "api-lag":
+        return this.view(fault.host).setLag(0)
       case "service-gone":
-        put(api, `web-${this.scenario.addresses.indexOf(fault.ip)}`, fault.ip)
-        this.#changed(fault.ip)
-        return void this.#gone.delete(fault.ip)
+        return this.#putService(fault.ip)
       case "kill-actor":
       case "clock-jump":
         return
@@ -283,8 +297,37 @@ export class Fleet {
     }
   }
 
-  #changed(subject: string): void {
-    if (!this.apiConnected) this.#unsyncedSubjects.add(subject)
+  /** Advances virtual time. */
+  async run(forMs: number): Promise<void> {
+    const { sim, client } = this.it
+    // The last speaker of two needs a packet from another host to know that its own link works.
+    if (this.hosts.length === 2 && sim.nowMs() >= this.#nextChatterMs) {
+      this.#nextChatterMs = sim.nowMs() + 200
+      void client.resolve(ip("10.0.0.251"), { runFor: () => Promise.resolve() })
+    }
+    await sim.runFor(forMs)
+    for (const view of this.#views.values()) view.deliver()
+  }
+
+  #putService(address: Ip): void {
+    const policy = this.scenario.pods === undefined ? "Cluster" : "Local"
+    put(this.it.api, this.getKey(address).slice("default/".length), address, { externalTrafficPolicy: policy })
+  }
+
+  #putEndpoints(): void {
+    if (this.scenario.pods === undefined) return
+    const endpoints = this.scenario.pods.map((nodeName, i) => {
+      const ready = this.#pods.has(nodeName)
+      return { addresses: [`10.244.0.${i + 1}`], nodeName, ready, serving: ready }
+    })
+    for (const address of this.scenario.addresses) this.it.api.putEndpoints({ key: this.getKey(address), endpoints })
+  }
+
+  #start(host: string): void {
+    this.version++
+    this.#members.delete(host)
+    this.it.start(host)
+    this.#set(host, { runs: true })
   }
 
   #set(host: string, change: Partial<Condition>): void {
@@ -292,11 +335,12 @@ export class Fleet {
   }
 
   /** Starts a graceful shutdown. The scenario runner advances the clock while it completes. */
-  #leave(host: string): void {
-    void this.it.leave(host).then(() => {
+  #leave(host: string, isRestart: boolean): void {
+    const exit = this.it.leave(host, isRestart).then(() => {
       this.version++
       this.#set(host, { runs: false, leaving: false })
     })
+    this.#exits.set(host, exit)
   }
 
   #split({ planes, groups }: Extract<TimedFault, { kind: "split" }>): void {
@@ -318,7 +362,7 @@ export class Fleet {
     network.heal(host)
     for (const other of this.hosts) {
       for (const plane of ["tcp-udp", "raw-ethernet"] as const)
-        if (this.#groups[plane].get(host) !== this.#groups[plane].get(other)) network.partition(host, other, plane)
+        if (!this.isOnSameSide(plane, host, other)) network.partition(host, other, plane)
     }
   }
 
@@ -346,8 +390,9 @@ export class Fleet {
         value: {
           ...value,
           send: (frame) => {
-            if (this.#pendingRequest === undefined) return value.send(frame)
             const claim = at.frames === "arp" ? decodeArpClaim(frame) : decodeNdpClaim(frame)
+            if (claim.ok && claim.value.gratuitous && this.isAlive(host)) this.onAnnouncement(host, claim.value.ip)
+            if (this.#pendingRequest === undefined) return value.send(frame)
             const isOwn = claim.ok && areBytesEqual(claim.value.mac, frame.subarray(6, 12))
             this.#pendingRequest.reply = isOwn ? "own" : "stand-in"
             return { ok: true, value: undefined }
@@ -376,8 +421,13 @@ export class Fleet {
   }
 }
 
-function buildRequest(address: Ip): Uint8Array {
-  const target = { mac: clientMac, target: address, to: undefined }
+/** Each request comes from a new client, because one that keeps asking would end a stand-in. */
+function buildRequest(address: Ip, client: number): Uint8Array {
+  const target = {
+    mac: Uint8Array.of(2, 0xff, 0xff, client >> 16, client >> 8, client),
+    target: address,
+    to: undefined,
+  }
   return getIpFamily(address) === "ipv4"
     ? buildArpRequestFrame({ ...target, senderIp: ip("10.0.0.250") })
     : buildSolicitationFrame({ ...target, senderIp: ip("fe80::ffff") })

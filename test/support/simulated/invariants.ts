@@ -1,345 +1,294 @@
+// Checks what `cluster/liveness/README.md` promises. No event restarts a clock, unless a comment here says so.
+import { handoverTimeoutMs } from "../../../cluster/liveness/settings.ts"
 import type { Ip } from "../../../protocols/ip.ts"
-import { settledMs, type TimedFault } from "./scenario.ts"
+import { type Cause, listCauses } from "./causes.ts"
+import { getStanding, isInformed, wouldMetallbAnswer } from "./eligibility.ts"
 import type { Fleet } from "./fleet.ts"
+import { settledMs } from "./scenario.ts"
 
-/**
- * Convergence bounds in milliseconds of virtual time. Within them, two nodes or none may answer. Beyond them it is a
- * violation.
- */
+/** How long each state may last, in milliseconds of virtual time. */
 export const bounds = {
-  /** Two connected nodes answer for one address, because the old leader answers until it receives the new one's announcement. */
+  /** Two nodes that can exchange heartbeats answer for one address. */
   twoMs: 2500,
   /** The same with frame loss. */
   twoWithLossMs: 6000,
   /** The same if gossip alone decides. */
   twoByGossipMs: 90_000,
-  /** No node answers although a candidate is alive, after a fault of one node. */
+  /** No node answers although MetalLB would, or after a fault of one node. */
   unansweredMs: 3500,
-  /** The same after faults of several nodes or of the network, which gossip has to detect. */
+  /** No node answers, and neither would MetalLB, because gossip has yet to detect the faults. */
   unansweredByGossipMs: 60_000,
-  /** After this time, a fault no longer affects any node. */
+  /** After this time, a fault no longer delays the detection of another. */
   calmMs: 20_000,
-  /** A node answers although it is no longer a candidate, or although no Service has the address. */
+  /** A node answers although it knows that it may not. */
   wrongMs: 2000,
-  /** A drained node answers until its successor announces, but no longer than this. */
+  /** A drained node answers although nothing hinders its successor. */
   handoverMs: 4000,
-  /** How long after a fault an address may still move away from its holder, or to a node that was isolated. */
-  causeMs: 45_000,
-  /** How long after its return a preferred node may still take its address back. */
-  returnMs: 90_000,
-  /** The time to converge after the last fault has ended. */
+  /** The time to converge after a fault has ended. It covers gossip's reunion and a hold-down. */
   healedMs: 90_000,
 }
 
 export interface Violation {
-  readonly invariant: "one" | "some" | "no-move-without-cause" | "only-candidates" | "heals" | "crashed"
+  readonly invariant: "heals" | "one" | "some" | "moves" | "only-candidates" | "crashed"
   readonly atMs: number
   readonly text: string
 }
 
-/** The duration of each period in which two connected nodes answered, and in which none did. */
 export interface Observed {
+  /** The duration of each period in which two connected nodes answered, and in which none did although one could. */
   readonly twoMs: number[]
   readonly unansweredMs: number[]
+  /** How often a client's cache has changed. Each side of a partition has a client, and the one with most changes counts. */
   moves: number
+  /** Each change of the nodes that answer with their own MAC. */
+  readonly answers: { readonly atMs: number; readonly address: Ip; readonly hosts: readonly string[] }[]
 }
 
-interface Span {
-  readonly fromMs: number
-  readonly version: number
+/** A state that must not last. */
+interface Finding {
+  readonly invariant: Violation["invariant"]
+  /** It also identifies the state from one sample to the next. */
+  readonly text: string
+  readonly boundMs: number
+  /** The clock starts no earlier. */
+  readonly fromMs?: number
+  /** The list that gets its duration. */
+  readonly into?: number[]
+}
+
+/** The neighbor cache of a client next to one host. */
+interface Client {
+  holder?: string
+  moves: number
+  /** The moves that each cause explains. */
+  readonly explained: Map<Cause, Move[]>
+}
+
+/** The causes that could explain one move. */
+type Move = readonly Cause[]
+
+/** Assigns the move to a cause that has fewer than two, and reassigns earlier moves if that makes room. */
+function explain(move: Move, explained: Client["explained"], tried = new Set<Cause>()): boolean {
+  return move.some((cause) => {
+    if (tried.has(cause)) return false
+    const moves = explained.get(cause) ?? []
+    tried.add(cause)
+    const index = moves.length < 2 ? moves.length : moves.findIndex((other) => explain(other, explained, tried))
+    if (index >= 0) explained.set(cause, moves.toSpliced(index, 1, move))
+    return index >= 0
+  })
 }
 
 /** Samples which nodes answer, and reports violations of the invariants. */
 export class Invariants {
-  readonly observed: Observed = { twoMs: [], unansweredMs: [], moves: 0 }
   readonly #fleet: Fleet
-  /** For each host, the periods of the faults that may move addresses. */
-  readonly #faultSpans = new Map<string, { readonly fromMs: number; readonly untilMs: number }[]>()
-  readonly #two = new Map<string, Span>()
-  readonly #unanswered = new Map<string, Span>()
-  readonly #wrong = new Map<string, number>()
-  readonly #holders = new Map<Ip, Map<string, number>>()
-  readonly #serviceChangedMs = new Map<Ip, number>()
-  #components: { readonly version: number; readonly groups: readonly (readonly string[])[] } | undefined
+  readonly #addresses: readonly AddressCheck[]
+  readonly observed: Observed = { twoMs: [], unansweredMs: [], moves: 0, answers: [] }
+  #lasting = new Map<string, { readonly sinceMs: number; readonly into: number[] | undefined }>()
+  #groups: { readonly version: number; readonly all: readonly (readonly string[])[] } | undefined
+  #excessMove: Violation | undefined
 
   constructor(fleet: Fleet) {
     this.#fleet = fleet
-  }
-
-  /** Registers all faults of the scenario in advance. */
-  recorded(faults: readonly TimedFault[]): void {
-    for (const fault of faults) this.#record(fault, faults)
-  }
-
-  #record(fault: TimedFault, faults: readonly TimedFault[]): void {
-    for (const host of this.#affectedBy(fault, faults)) {
-      const list = this.#faultSpans.get(host) ?? []
-      this.#faultSpans.set(host, list)
-      list.push({ fromMs: fault.atMs, untilMs: untilInformed(fault, faults) })
+    this.#addresses = fleet.scenario.addresses.map((address) => new AddressCheck(fleet, address, this.observed))
+    fleet.onAnnouncement = (host, address) => {
+      const violation = this.#addresses[fleet.scenario.addresses.indexOf(address)]?.onAnnouncement(host)
+      this.#excessMove ??= violation
     }
-    if (fault.kind === "service-gone") this.#serviceChangedMs.set(fault.ip, fault.atMs + fault.forMs)
-  }
-
-  /** Returns the hosts that a fault affects. It is empty for faults that must not move an address. */
-  #affectedBy(fault: TimedFault, faults: readonly TimedFault[]): readonly string[] {
-    if (fault.kind === "split") return fault.groups.flat()
-    if (fault.kind === "bad-cable") return [fault.from, fault.to]
-    if (fault.kind === "kill-actor") return looksDead(fault, faults) ? [fault.host] : []
-    const isAffected = "host" in fault && fault.kind !== "short-pause" && fault.kind !== "clock-jump"
-    return isAffected ? [fault.host] : []
   }
 
   /** Returns the first violation, or undefined if there is none. */
   check(): Violation | undefined {
-    const nowMs = this.#fleet.nowMs()
-    for (const address of this.#fleet.scenario.addresses) {
-      const answering = this.#fleet.hosts.filter((host) => this.#fleet.answers(host, address))
-      const found =
-        this.#oneAmong(address, answering, nowMs) ??
-        this.#someIn(address, answering, nowMs) ??
-        this.#rightful(address, answering, nowMs) ??
-        this.#moved(address, answering, nowMs)
-      if (found !== undefined) return found
-    }
-    return undefined
-  }
-
-  #oneAmong(address: Ip, answering: readonly string[], nowMs: number): Violation | undefined {
-    const fleet = this.#fleet
-    const seen = new Set<string>()
-    for (const [i, a] of answering.entries()) {
-      for (const b of answering.slice(i + 1)) {
-        if (!fleet.canCommunicate(a, b) || !this.#agree(a, b)) continue
-        const key = `${address} ${a} ${b}`
-        seen.add(key)
-        const { fromMs } = this.#span(this.#two, key, nowMs)
-        if (nowMs - fromMs > this.#twoBoundMs())
-          return {
-            invariant: "one",
-            atMs: nowMs,
-            text: `${a} and ${b} both answer for ${address} since ${secs(fromMs)}`,
-          }
+    const [nowMs, before] = [this.#fleet.nowMs(), this.#lasting]
+    if (nowMs < settledMs) return undefined
+    this.#lasting = new Map()
+    for (const address of this.#addresses)
+      for (const { invariant, text, boundMs, fromMs = 0, into } of address.sample(this.#listGroups())) {
+        const sinceMs = before.get(text)?.sinceMs ?? nowMs
+        this.#lasting.set(text, { sinceMs, into })
+        if (nowMs - Math.max(sinceMs, fromMs) > boundMs)
+          return { invariant, atMs: nowMs, text: `since ${(sinceMs / 1000).toFixed(2)} s, ${text}` }
       }
-    }
-    for (const [key, { fromMs }] of this.#two) {
-      if (!key.startsWith(`${address} `) || seen.has(key)) continue
-      this.#two.delete(key)
-      this.observed.twoMs.push(nowMs - fromMs)
-    }
-    return undefined
+    for (const [text, { sinceMs, into }] of before) if (!this.#lasting.has(text)) into?.push(nowMs - sinceMs)
+    return this.#excessMove
   }
 
-  #twoBoundMs(): number {
-    const { plainHosts, loss } = this.#fleet.scenario
-    return plainHosts.length > 0 ? bounds.twoByGossipMs : loss > 0 ? bounds.twoWithLossMs : bounds.twoMs
-  }
-
-  /** With a MetalLB-like speaker in the ring there are no heartbeats, so gossip must be connected too. */
-  #agree(a: string, b: string): boolean {
-    return this.#fleet.scenario.plainHosts.length === 0 || this.#fleet.reach("tcp-udp", a, b)
-  }
-
-  #someIn(address: Ip, answering: readonly string[], nowMs: number): Violation | undefined {
-    const seen = new Set<string>()
-    const boundMs = this.#isEasy(address, nowMs) ? bounds.unansweredMs : bounds.unansweredByGossipMs
-    for (const group of nowMs < settledMs ? [] : this.#groups()) {
-      const candidates = group.filter((host) => this.#isCandidate(host, address))
-      if (
-        candidates.length === 0 ||
-        group.some((host) => answering.includes(host) || this.#fleet.standsIn(host, address))
-      )
-        continue
-      const key = `${address} ${candidates.join()}`
-      seen.add(key)
-      const { fromMs } = this.#span(this.#unanswered, key, nowMs)
-      if (nowMs - fromMs > boundMs)
-        return {
-          invariant: "some",
-          atMs: nowMs,
-          text: `no node answers for ${address} since ${secs(fromMs)}, though ${candidates.join(", ")} could`,
-        }
-    }
-    for (const [key, { fromMs }] of this.#unanswered) {
-      if (!key.startsWith(`${address} `) || seen.has(key)) continue
-      this.#unanswered.delete(key)
-      this.observed.unansweredMs.push(nowMs - fromMs)
-    }
-    return undefined
-  }
-
-  /**
-   * Returns true if heartbeats alone can detect the failure: only one node had a recent fault, there is no partition, and the
-   * Service is not new as well. A speaker is not monitored for a new address that it never announced.
-   */
-  #isEasy(address: Ip, nowMs: number): boolean {
-    const changedMs = this.#serviceChangedMs.get(address) ?? Number.NEGATIVE_INFINITY
-    const isNew = nowMs >= changedMs && nowMs - changedMs < bounds.calmMs
-    if (this.#fleet.scenario.plainHosts.length > 0) return false
-    const affected = [...this.#faultSpans.values()].filter((list) =>
-      list.some(({ fromMs, untilMs }) => nowMs >= fromMs && nowMs - untilMs <= bounds.calmMs),
-    )
-    return affected.length + (isNew ? 1 : 0) <= 1
-  }
-
-  #isCandidate(host: string, address: Ip): boolean {
+  /** Returns a violation unless exactly one node answers for each address. Without `sticky`, it must be the first candidate. */
+  checkHealed(): Violation | undefined {
     const fleet = this.#fleet
-    const { available, leaving, isInformed } = fleet.condition(host)
-    if (!fleet.exists(address) || !fleet.isKnown(address) || !fleet.isKnown(host)) return false
-    return fleet.isAlive(host) && available && isInformed && !leaving
+    const { addresses, policy, pods } = fleet.scenario
+    const wrong = addresses.flatMap((address) => {
+      const answering = fleet.hosts.filter((host) => fleet.answers(host, address))
+      const candidates = fleet.order(address).filter((host) => pods?.includes(host) !== false)
+      const leaders = policy === "sticky" ? candidates : candidates.slice(0, 1)
+      if (answering.length === 1 && leaders.includes(answering.join())) return []
+      return `${address} should be on ${leaders.join(" or ")}, and ${answering.join(", ") || "no node"} answers`
+    })
+    return wrong.length === 0 ? undefined : { invariant: "heals", atMs: fleet.nowMs(), text: wrong.join("; ") }
   }
 
-  /** Returns the groups of nodes that are connected by gossip or by frames, directly or indirectly. */
-  #groups(): readonly (readonly string[])[] {
+  /** Returns the groups of running speakers that are connected by gossip or by frames, directly or indirectly. */
+  #listGroups(): readonly (readonly string[])[] {
     const fleet = this.#fleet
-    if (this.#components?.version === fleet.version) return this.#components.groups
+    if (this.#groups?.version === fleet.version) return this.#groups.all
     const left = new Set(fleet.hosts.filter((host) => fleet.condition(host).runs && fleet.condition(host).moves))
-    const groups: string[][] = []
+    const all: string[][] = []
     for (const first of left) {
       const group = [first]
       left.delete(first)
-      for (const one of group) {
-        for (const other of left) {
-          if (!fleet.reach("raw-ethernet", one, other) && !fleet.reach("tcp-udp", one, other)) continue
-          left.delete(other)
-          group.push(other)
-        }
-      }
-      groups.push(group)
+      for (const one of group)
+        for (const other of left)
+          if ((fleet.isWired("raw-ethernet", one, other) || fleet.isWired("tcp-udp", one, other)) && left.delete(other))
+            group.push(other)
+      all.push(group)
     }
-    this.#components = { version: fleet.version, groups }
-    return groups
+    this.#groups = { version: fleet.version, all }
+    return all
+  }
+}
+
+class AddressCheck {
+  readonly #fleet: Fleet
+  readonly #address: Ip
+  readonly #observed: Observed
+  readonly #causes: readonly Cause[]
+  readonly #clients: ReadonlyMap<string, Client>
+  #answering: readonly string[] = []
+  /** The nodes that answered last. A fault of its own takes a node out. */
+  #lastAnswering: readonly string[] = []
+  #moves = 0
+
+  constructor(fleet: Fleet, address: Ip, observed: Observed) {
+    this.#fleet = fleet
+    this.#address = address
+    this.#observed = observed
+    this.#causes = listCauses(fleet.scenario, address)
+    this.#clients = new Map(fleet.hosts.map((host) => [host, { moves: 0, explained: new Map() }]))
   }
 
-  #rightful(address: Ip, answering: readonly string[], nowMs: number): Violation | undefined {
-    const fleet = this.#fleet
-    for (const host of fleet.hosts) {
-      const key = `${address} ${host}`
-      const { available, handsOver } = fleet.condition(host)
-      const boundMs = handsOver && fleet.exists(address) ? bounds.handoverMs : bounds.wrongMs
-      const wrong = answering.includes(host) && fleet.apiConnected && (!available || !fleet.exists(address))
-      if (!wrong) this.#wrong.delete(key)
-      else {
-        const fromMs = this.#wrong.get(key) ?? nowMs
-        this.#wrong.set(key, fromMs)
-        const reason = fleet.exists(address) ? "though it is not a candidate" : "which no Service has"
-        if (nowMs - fromMs > boundMs)
-          return { invariant: "only-candidates", atMs: nowMs, text: `${host} answers for ${address} ${reason}` }
-      }
+  get #hasMetallb(): boolean {
+    return this.#fleet.scenario.plainHosts.length > 0
+  }
+
+  *sample(groups: readonly (readonly string[])[]): Generator<Finding> {
+    const [fleet, address] = [this.#fleet, this.#address]
+    const hosts = fleet.hosts.filter((host) => fleet.answers(host, address))
+    if (hosts.join() !== this.#answering.join()) this.#observed.answers.push({ atMs: fleet.nowMs(), address, hosts })
+    this.#answering = hosts
+    this.#lastAnswering = hosts.length > 0 ? hosts : this.#lastAnswering.filter((host) => this.#mayAnswer(host))
+    for (const [i, host] of hosts.entries()) {
+      for (const other of hosts.slice(i + 1)) yield* this.#findTwo(host, other)
+      if (getStanding(fleet, host, address) !== "eligible" || !this.#mayAnswer(host)) yield* this.#findWrong(host)
+    }
+    for (const group of groups)
+      if (!group.some((host) => hosts.includes(host) || fleet.standsIn(host, address))) yield* this.#findDark(group)
+  }
+
+  #mayAnswer(host: string): boolean {
+    return this.#fleet.isAlive(host) && getStanding(this.#fleet, host, this.#address, host) !== "barred"
+  }
+
+  /** Returns true if the node is eligible, and its speaker knows that. */
+  #isAble(host: string): boolean {
+    const [fleet, address] = [this.#fleet, this.#address]
+    if (!fleet.isAlive(host) || fleet.condition(host).leaving || !fleet.view(host).isSynced) return false
+    return getStanding(fleet, host, address) === "eligible" && getStanding(fleet, host, address, host) === "eligible"
+  }
+
+  #areInformed(hosts: readonly string[]): boolean {
+    return hosts.every((host) => !this.#fleet.isAlive(host) || isInformed(this.#fleet, host, this.#address))
+  }
+
+  *#findTwo(a: string, b: string): Generator<Finding> {
+    if (!this.#fleet.canCommunicate(a, b)) return
+    // Beside MetalLB there are no heartbeats, so the two need gossip and the same news.
+    if (this.#hasMetallb && !(this.#fleet.reach("tcp-udp", a, b) && this.#areInformed([a, b]))) return
+    const byHeartbeatsMs = this.#fleet.scenario.loss > 0 ? bounds.twoWithLossMs : bounds.twoMs
+    const boundMs = this.#hasMetallb ? bounds.twoByGossipMs : byHeartbeatsMs
+    yield { invariant: "one", text: `${a} and ${b} answer for ${this.#address}`, boundMs, into: this.#observed.twoMs }
+  }
+
+  *#findDark(group: readonly string[]): Generator<Finding> {
+    const [fleet, address, invariant] = [this.#fleet, this.#address, "some"] as const
+    const able = group.filter((host) => this.#isAble(host))
+    if (able.length === 0) return
+    const dark = `no node answers for ${address}`
+    for (const host of group.filter((each) => fleet.isAlive(each) && !fleet.condition(each).leaving)) {
+      if (wouldMetallbAnswer(fleet, host, address))
+        yield { invariant, text: `${dark}, where MetalLB on ${host} would`, boundMs: bounds.unansweredMs }
+      const hasSuccessor = !this.#hasMetallb && able.some((other) => fleet.canCommunicate(host, other))
+      if (hasSuccessor && this.#lastAnswering.includes(host) && getStanding(fleet, host, address, host) === "drained")
+        yield { invariant, text: `${dark}, because ${host} did not wait for its successor`, boundMs: bounds.wrongMs }
+    }
+    if (!this.#areInformed(group)) return
+    // A further fault can hit the node that was about to take over.
+    const fromMs = this.#causes.findLast(({ fault }) => fault.atMs <= fleet.nowMs())?.fault.atMs ?? 0
+    const boundMs = this.#isSimple() ? bounds.unansweredMs : bounds.unansweredByGossipMs
+    for (const host of able) {
+      const into = host === able[0] ? this.#observed.unansweredMs : []
+      yield { invariant, text: `${dark}, though ${host} could`, boundMs, fromMs, into }
+    }
+  }
+
+  /** Returns true if heartbeats alone can handle the recent faults, because they all concern one node or one Service. */
+  #isSimple(): boolean {
+    const nowMs = this.#fleet.nowMs()
+    const recent = this.#causes.filter(({ fault, untilMs }) => nowMs >= fault.atMs && nowMs - untilMs <= bounds.calmMs)
+    // A layer 2 actor that restarts has forgotten the other nodes, like a new speaker.
+    const restarted = this.#fleet.scenario.faults.flatMap((fault) =>
+      fault.kind === "kill-actor" &&
+      fault.path.includes("layer2") &&
+      nowMs >= fault.atMs &&
+      nowMs - fault.atMs <= bounds.calmMs
+        ? fault.host
+        : [],
+    )
+    return !this.#hasMetallb && new Set([...recent.flatMap(({ hosts }) => hosts ?? ""), ...restarted]).size <= 1
+  }
+
+  *#findWrong(host: string): Generator<Finding> {
+    const [fleet, address, invariant] = [this.#fleet, this.#address, "only-candidates"] as const
+    const standing = getStanding(fleet, host, address, host)
+    const answers = `${host} answers for ${address}`
+    if (standing === "barred")
+      return yield { invariant, text: `${answers}, though it may not`, boundMs: bounds.wrongMs }
+    const others = fleet.hosts.filter((other) => other !== host)
+    const isCandidate = (other: string) => getStanding(fleet, other, address, host) !== "barred"
+    const isHeard = (other: string) => fleet.isAlive(other) && fleet.isOnSameSide("raw-ethernet", host, other)
+    if (standing === "drained" && !others.some((other) => isCandidate(other) && isHeard(other)))
+      yield { invariant, text: `${answers} without a successor`, boundMs: handoverTimeoutMs + bounds.wrongMs }
+    if (!this.#isSimple() || !others.some((other) => this.#isAble(other)) || !this.#areInformed(others)) return
+    if (standing === "drained" || fleet.view(host).isLost)
+      yield { invariant, text: `${answers} in place of an eligible node`, boundMs: bounds.handoverMs }
+  }
+
+  /** Moves the clients that hear the host. Returns a violation if no cause has a move left. */
+  onAnnouncement(to: string): Violation | undefined {
+    const [fleet, nowMs] = [this.#fleet, this.#fleet.nowMs()]
+    for (const [host, client] of this.#clients) {
+      const from = client.holder
+      if (from === to || !fleet.isOnSameSide("raw-ethernet", host, to)) continue
+      client.holder = to
+      if (from === undefined || nowMs < settledMs) continue
+      if (++client.moves > this.#moves) [this.#moves, this.#observed.moves] = [client.moves, this.#observed.moves + 1]
+      const causes = this.#listCauses(from, to)
+      // MetalLB's speakers repeat their announcements regardless of each other.
+      if (this.#hasMetallb ? causes.length > 0 : explain(causes, client.explained)) continue
+      const reason = causes.length === 0 ? "without a cause" : "a third time for one cause"
+      const text = `${this.#address} moves from ${from} to ${to} ${reason}, for a client next to ${host}`
+      return { invariant: "moves", atMs: nowMs, text }
     }
     return undefined
   }
 
-  #moved(address: Ip, answering: readonly string[], nowMs: number): Violation | undefined {
-    const holders = this.#holders.get(address) ?? new Map<string, number>()
-    this.#holders.set(address, holders)
-    const before = [...holders.keys()]
-    for (const host of answering) {
-      const isNew = !holders.has(host)
-      holders.set(host, nowMs)
-      if (!isNew || nowMs < settledMs) continue
-      this.observed.moves++
-      const from = before.filter((name) => !answering.includes(name))
-      if (before.length > 0 && !this.#hasCause(address, host, before, nowMs))
-        return {
-          invariant: "no-move-without-cause",
-          atMs: nowMs,
-          text: `${host} answers for ${address} now, which was ${before.join(", ")}'s (${from.length > 0 ? "silent" : "still answering"}), and nothing had happened to either`,
-        }
-    }
-    // A live holder has lost the address if it has not answered for a while and another node does.
-    for (const [host, lastAnswerMs] of holders)
-      if (answering.length > 0 && nowMs - lastAnswerMs > 1000 && this.#fleet.isAlive(host)) holders.delete(host)
-    return undefined
-  }
-
-  #hasCause(address: Ip, to: string, from: readonly string[], nowMs: number): boolean {
-    const { policy, addresses } = this.#fleet.scenario
-    // With `spread`, a fault that affects one address may move another.
-    const involved = policy === "spread" ? addresses : [address]
-    if (involved.some((one) => nowMs - (this.#serviceChangedMs.get(one) ?? Number.NEGATIVE_INFINITY) < bounds.causeMs))
-      return true
-    const order = this.#fleet.order(address)
-    // An isolated node's own gossip may have made it the leader.
-    const suspects = policy === "spread" ? this.#fleet.hosts : [to, ...from]
-    if (suspects.some((host) => this.#wasAffected(host, nowMs, bounds.causeMs))) return true
-    if (policy === "sticky") return false
-    const comesFirst = from.every((host) => order.indexOf(to) < order.indexOf(host))
-    if (comesFirst && this.#wasAffected(to, nowMs, bounds.returnMs)) return true
-    // If two nodes fail at once, the next candidate may never have received the second one's heartbeats, and ignores its
-    // silence. A later candidate then answers until gossip detects the failure.
-    const ahead = order.slice(0, order.indexOf(to))
-    return comesFirst && ahead.length > 1 && ahead.every((host) => this.#wasAffected(host, nowMs, bounds.causeMs))
-  }
-
-  #wasAffected(host: string, nowMs: number, withinMs: number): boolean {
-    return (this.#faultSpans.get(host) ?? []).some(
-      ({ fromMs, untilMs }) => nowMs >= fromMs && nowMs - untilMs <= withinMs,
+  /** Lists the faults that can explain this move now. */
+  #listCauses(from: string, to: string): readonly Cause[] {
+    const nowMs = this.#fleet.nowMs()
+    // With `spread`, a fault of any node can change the layout.
+    const concerns = ({ hosts }: Cause) =>
+      this.#fleet.scenario.policy === "spread" || hosts?.some((host) => host === from || host === to) !== false
+    return this.#causes.filter(
+      (cause) => nowMs >= cause.fault.atMs && nowMs - cause.untilMs <= bounds.healedMs && concerns(cause),
     )
   }
-
-  #span(spans: Map<string, Span>, key: string, nowMs: number): Span {
-    const { version } = this.#fleet
-    const known = spans.get(key)
-    // A change restarts the convergence period.
-    const span = known?.version === version ? known : { fromMs: nowMs, version }
-    spans.set(key, span)
-    return span
-  }
-
-  /** Returns true if exactly one node answers for each address. Unless the policy is sticky, it must be the first candidate. */
-  healed(): boolean {
-    return this.#fleet.scenario.addresses.every((address) => this.#isHealed(address))
-  }
-
-  #isHealed(address: Ip): boolean {
-    const fleet = this.#fleet
-    const answering = fleet.hosts.filter((host) => fleet.answers(host, address))
-    if (answering.length !== 1) return false
-    return fleet.scenario.policy === "sticky" || answering[0] === fleet.order(address)[0]
-  }
-
-  notHealed(): Violation {
-    const fleet = this.#fleet
-    const wrong = fleet.scenario.addresses
-      .filter((address) => !this.#isHealed(address))
-      .map((address) => {
-        const answering = fleet.hosts.filter((host) => fleet.answers(host, address))
-        const leader = fleet.scenario.policy === "sticky" ? "any node" : fleet.order(address)[0]
-        return `${address} should be ${leader}'s and ${answering.join(", ") || "no node"} answers`
-      })
-    return { invariant: "heals", atMs: fleet.nowMs(), text: wrong.join("; ") }
-  }
 }
-
-/**
- * Returns the effective end of a fault. A speaker that restarts during an API server outage recovers only when the outage
- * ends.
- */
-function untilInformed({ atMs, forMs }: TimedFault, faults: readonly TimedFault[]): number {
-  const backMs = atMs + forMs
-  const away = faults.find((one) => one.kind === "api-gone" && one.atMs <= backMs && backMs <= one.atMs + one.forMs)
-  return away === undefined ? backMs : away.atMs + away.forMs
-}
-
-const secs = (ms: number): string => `${(ms / 1000).toFixed(2)} s`
-
-/**
- * Returns true if the process pauses before its killed gossip actor has restarted. It then answers no packet and its gossip
- * port refuses connections, just like a dead process.
- */
-function looksDead(killed: TimedFault & { readonly kind: "kill-actor" }, faults: readonly TimedFault[]): boolean {
-  const ends = killed.path === "/speaker" || killed.path === "/speaker/cluster"
-  return (
-    ends &&
-    faults.some(
-      (fault) =>
-        fault.kind === "short-pause" &&
-        fault.host === killed.host &&
-        fault.atMs - restartMs <= killed.atMs &&
-        killed.atMs <= fault.atMs + fault.forMs,
-    )
-  )
-}
-
-/** A crashed actor restarts within this time. */
-const restartMs = 100

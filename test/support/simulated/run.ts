@@ -1,3 +1,4 @@
+import type { ServiceEvent } from "../../../config/cluster-api.ts"
 import { Fleet } from "./fleet.ts"
 import { bounds, Invariants, type Observed, type Violation } from "./invariants.ts"
 import { settledMs, type Scenario, type TimedFault } from "./scenario.ts"
@@ -9,7 +10,7 @@ export interface Outcome {
   /** The time from the end of the last fault to convergence. */
   readonly healedMs: number
   readonly virtualMs: number
-  readonly steps: number
+  readonly events: readonly ServiceEvent[]
   /** The speakers' log lines. */
   readonly logLines: readonly string[]
 }
@@ -26,14 +27,13 @@ export async function runScenario(scenario: Scenario): Promise<Outcome> {
   const invariants = new Invariants(fleet)
   const { sim } = fleet.it
   const everyMs = scenario.hosts > 12 ? 20 : 10
-  invariants.recorded(scenario.faults)
   const ended = async (healedMs: number, violation: Violation | undefined): Promise<Outcome> => ({
     scenario,
     violation,
     observed: invariants.observed,
     healedMs,
     virtualMs: sim.nowMs(),
-    steps: sim.trace.length,
+    events: fleet.it.api.events,
     logLines: fleet.it.lines.map(
       ({ atMs, host, fields }) => `${(atMs / 1000).toFixed(3)} ${host} ${JSON.stringify(fields)}`,
     ),
@@ -41,7 +41,7 @@ export async function runScenario(scenario: Scenario): Promise<Outcome> {
   /** Advances virtual time while checking the invariants. */
   const until = async (endMs: number): Promise<Violation | undefined> => {
     while (sim.nowMs() < endMs) {
-      await sim.runFor(Math.min(everyMs, endMs - sim.nowMs()))
+      await fleet.run(Math.min(everyMs, endMs - sim.nowMs()))
       const violation = invariants.check()
       if (violation !== undefined) return violation
     }
@@ -56,10 +56,10 @@ export async function runScenario(scenario: Scenario): Promise<Outcome> {
     }
     const fromMs = Math.max(sim.nowMs(), settledMs)
     let violation = await until(fromMs)
-    while (violation === undefined && !invariants.healed() && sim.nowMs() - fromMs < bounds.healedMs)
+    while (violation === undefined && invariants.checkHealed() !== undefined && sim.nowMs() - fromMs < bounds.healedMs)
       violation = await until(sim.nowMs() + 250)
     const healedMs = sim.nowMs() - fromMs
-    if (violation === undefined && !invariants.healed()) violation = invariants.notHealed()
+    violation ??= invariants.checkHealed()
     violation ??= await until(sim.nowMs() + 2000)
     return await ended(healedMs, violation)
   } catch (error) {

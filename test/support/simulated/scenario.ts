@@ -1,3 +1,5 @@
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { rankCandidates } from "../../../decisions/announcement/election.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import type { TrafficKind } from "../../../supervision/simulator/environment.ts"
 import { ip } from "../announcer/objects.ts"
@@ -16,11 +18,11 @@ export interface Scenario {
   readonly plainHosts: readonly string[]
   /** The election policy. If absent, MetalLB's hash decides. */
   readonly policy?: "sticky" | "spread"
+  /** With `externalTrafficPolicy: Local`, the hosts that have a ready Pod of each Service. */
+  readonly pods?: readonly string[]
   /** The speakers have the shortest detection time and no restart time. */
   readonly isQuick?: true
   readonly faults: readonly TimedFault[]
-  /** The time at which the last fault ends. */
-  readonly endMs: number
 }
 
 export type TimedFault = Fault & { readonly atMs: number; readonly forMs: number }
@@ -36,6 +38,12 @@ export type Fault =
   /** Loss in one direction. */
   | { readonly kind: "bad-cable"; readonly from: string; readonly to: string; readonly share: number }
   | { readonly kind: "api-gone" }
+  /** One speaker gets no news from the API server. It notices that after 40 s. */
+  | { readonly kind: "api-cut"; readonly host: string }
+  /** One speaker gets its news late, and does not notice. */
+  | { readonly kind: "api-lag"; readonly host: string; readonly byMs: number }
+  /** The host's Pods are not ready. It needs `pods`. */
+  | { readonly kind: "pods-gone"; readonly host: string }
   /** The Service with this address is deleted and recreated. */
   | { readonly kind: "service-gone"; readonly ip: Ip }
   | { readonly kind: "kill-actor"; readonly host: string; readonly path: string }
@@ -56,12 +64,16 @@ const severe = [
   "suspend",
   /** The speaker shuts down gracefully. */
   "leave",
+  /** The speaker's Pod is replaced. */
+  "upgrade",
   /** The interface loses carrier, while gossip uses a separate network. */
   "link-down",
   /** The interface loses carrier, which also cuts gossip. */
   "cable-out",
   /** Kubernetes reports the node's network as unavailable. */
   "unavailable",
+  /** The node has the label that excludes it from load balancers. */
+  "excluded",
 ] as const
 
 /** Ways to drain a node. MetalLB's speakers support none of them. */
@@ -85,99 +97,107 @@ const actorPaths = [
 export const settledMs = 15_000
 
 /**
- * Generates a scenario from a seed. Most clusters are small, which is realistic and fast. Four in ten get only faults that
- * must move nothing: loss, short pauses, actor crashes, API server outages and clock jumps.
+ * Generates a scenario from a seed. Most clusters are small, which is realistic and fast. One in four gets only faults that
+ * must move nothing: loss, short pauses, actor crashes, a missing API server and clock jumps.
  */
-export function generateScenario(seed: number, largest = 50): Scenario {
+export function generateScenario(seed: number): Scenario {
   const random = new SeededRandom(seed)
-  const hosts = random.chance(0.7)
-    ? random.between(3, 5)
+  const hosts = random.chance(0.75)
+    ? random.between(2, 5)
     : random.chance(0.8)
       ? random.between(6, 12)
       : random.chance(0.8)
-        ? random.between(13, Math.min(25, largest))
-        : random.between(Math.min(26, largest), largest)
+        ? random.between(13, 25)
+        : random.between(26, 50)
   const names = hostNames(hosts)
   const addresses = Array.from({ length: random.between(1, 4) }, (_, i) =>
     random.chance(0.2) ? ip(`2001:db8::${(16 + i).toString(16)}`) : ip(`192.0.2.${10 + random.between(0, 60) * 4 + i}`),
   )
-  const mild = random.chance(0.4)
+  const isMild = random.chance(0.25)
   const plainHosts = random.chance(0.06) ? [random.pick(names)] : []
-  const sticky = plainHosts.length === 0 && random.chance(0.2)
-  const faults: TimedFault[] = []
-  const busyUntilMs = new Map<string, number>()
-  const gapMs = (random.chance(0.5) ? 9000 : 3000) / Math.max(1, hosts / 10)
-  let [atMs, splitUntilMs, endMs] = [settledMs, 0, settledMs]
-  const count = random.between(2, hosts > 12 ? 6 : 9)
-  for (let i = 0; i < count; i++) {
-    atMs += Math.round(random.between(0, gapMs))
-    const fault =
-      !mild && random.chance(0.75)
-        ? severeFault(random, names, addresses, plainHosts.length > 0)
-        : mildFault(random, names)
-    if ("host" in fault && fault.kind !== "kill-actor" && fault.kind !== "clock-jump") {
-      if ((busyUntilMs.get(fault.host) ?? 0) > atMs) continue
-      busyUntilMs.set(fault.host, atMs + fault.forMs + 1000)
-    }
-    if (fault.kind === "service-gone" || fault.kind === "api-gone") {
-      const subject = fault.kind === "api-gone" ? "api" : fault.ip
-      if ((busyUntilMs.get(subject) ?? 0) > atMs) continue
-      busyUntilMs.set(subject, atMs + fault.forMs)
-    }
-    if (fault.kind === "split") {
-      if (splitUntilMs > atMs) continue
-      splitUntilMs = atMs + fault.forMs
-    }
-    faults.push({ ...fault, atMs })
-    endMs = Math.max(endMs, atMs + fault.forMs)
-  }
+  const policy = plainHosts.length === 0 && random.chance(0.36) ? random.pick(policies) : undefined
+  const isLocal = policy !== "spread" && random.chance(0.35)
+  const pods = isLocal ? [...new Set([random.pick(names), ...names.filter(() => random.chance(0.6))])] : undefined
   const loss = random.chance(0.4) ? 0 : random.between(1, 50) / 1000
-  const spread = plainHosts.length === 0 && !sticky && random.chance(0.2)
-  return {
+  const cluster = omitUndefined<Omit<Scenario, "faults">>({
     seed,
     hosts,
     addresses: [...new Set(addresses)],
     loss,
     plainHosts,
-    ...((sticky || spread) && { policy: sticky ? "sticky" : "spread" }),
-    faults,
-    endMs,
+    policy,
+    pods,
+  })
+  // In a large cluster, most nodes have nothing to do with these addresses.
+  const involved = addresses.flatMap((address) =>
+    rankCandidates(pods ?? names, address, () => 0)
+      .slice(0, 3)
+      .map(({ node }) => node),
+  )
+  const faults: TimedFault[] = []
+  const busyUntilMs = new Map<string, number>()
+  const gapMs = random.pick([3000, 9000, 30_000]) / Math.max(1, hosts / 10)
+  let atMs = settledMs
+  for (let left = random.between(2, hosts > 12 ? 6 : 9); left > 0; left--) {
+    atMs += Math.round(random.between(0, gapMs))
+    const host = random.pick(random.chance(0.5) ? involved : names)
+    const fault = !isMild && random.chance(0.7) ? severeFault(random, cluster, host) : mildFault(random, host)
+    const subject = getSubject(fault)
+    if (subject !== undefined && (busyUntilMs.get(subject) ?? 0) > atMs) continue
+    busyUntilMs.set(subject ?? "", atMs + fault.forMs + 1000)
+    faults.push({ ...fault, atMs })
   }
+  return { ...cluster, faults }
+}
+
+const policies = ["sticky", "spread"] as const
+
+/** Faults with the same subject never overlap. */
+function getSubject(fault: Fault): string | undefined {
+  if (fault.kind === "kill-actor" || fault.kind === "clock-jump") return undefined
+  if (fault.kind === "bad-cable") return `${fault.from} ${fault.to}`
+  if (fault.kind === "api-cut" || fault.kind === "api-lag") return `api ${fault.host}`
+  if (fault.kind === "pods-gone") return `pods ${fault.host}`
+  return "host" in fault ? fault.host : "ip" in fault ? fault.ip : fault.kind
 }
 
 type FaultWithDuration = Fault & { readonly forMs: number }
 
-function severeFault(
-  random: SeededRandom,
-  names: readonly string[],
-  addresses: readonly Ip[],
-  plain: boolean,
-): FaultWithDuration {
-  const host = random.pick(names)
-  const forMs = random.chance(0.3) ? random.between(50, 2000) : random.between(2000, 40_000)
-  if (!plain && random.chance(0.2)) return { kind: random.pick(planned), host, forMs }
-  const what = random.between(0, 13)
-  if (what < severe.length) {
-    const kind = severe[what] ?? "crash"
+const pickDuration = (random: SeededRandom): number =>
+  random.chance(0.25)
+    ? random.between(50, 2000)
+    : random.chance(0.8)
+      ? random.between(2000, 40_000)
+      : random.between(60_000, 180_000)
+
+function severeFault(random: SeededRandom, cluster: Omit<Scenario, "faults">, host: string): FaultWithDuration {
+  const [names, forMs] = [hostNames(cluster.hosts), pickDuration(random)]
+  if (cluster.pods?.includes(host) === true && random.chance(0.3)) return { kind: "pods-gone", host, forMs }
+  if (cluster.plainHosts.length === 0 && random.chance(0.2)) return { kind: random.pick(planned), host, forMs }
+  if (random.chance(0.6)) {
+    const kind = random.pick(severe)
     // A severe pause must last longer than a short one.
     return { kind, host, forMs: kind === "hang" || kind === "suspend" ? Math.max(forMs, maxShortPauseMs + 1) : forMs }
   }
-  if (what < 12) {
+  if (random.chance(0.7)) {
     const planes = random.pick<readonly TrafficKind[]>([["tcp-udp"], ["raw-ethernet"], ["tcp-udp", "raw-ethernet"]])
     const groups: string[][] = random.chance(0.8) ? [[], []] : [[], [], []]
     for (const name of names) random.pick(groups).push(name)
     return { kind: "split", planes, groups: groups.filter((group) => group.length > 0), forMs }
   }
-  if (what === 12) return { kind: "service-gone", ip: random.pick(addresses), forMs }
-  return { kind: "bad-cable", from: host, to: random.pick(names), share: random.between(20, 100) / 100, forMs }
+  if (random.chance(0.5)) return { kind: "service-gone", ip: random.pick(cluster.addresses), forMs }
+  const to = random.pick(names.filter((name) => name !== host))
+  return { kind: "bad-cable", from: host, to, share: random.between(20, 100) / 100, forMs }
 }
 
-function mildFault(random: SeededRandom, names: readonly string[]): FaultWithDuration {
-  const host = random.pick(names)
-  const what = random.between(0, 9)
-  if (what < 4) return { kind: "short-pause", host, forMs: random.between(20, maxShortPauseMs) }
-  if (what < 8) return { kind: "kill-actor", host, path: random.pick(actorPaths), forMs: 0 }
-  if (what === 8) return { kind: "api-gone", forMs: random.between(1000, 20_000) }
+function mildFault(random: SeededRandom, host: string): FaultWithDuration {
+  const what = random.between(0, 13)
+  if (what < 3) return { kind: "short-pause", host, forMs: random.between(20, maxShortPauseMs) }
+  if (what < 7) return { kind: "kill-actor", host, path: random.pick(actorPaths), forMs: 0 }
+  if (what < 10) return { kind: "api-cut", host, forMs: random.between(5000, 120_000) }
+  if (what < 12)
+    return { kind: "api-lag", host, byMs: random.between(200, 20_000), forMs: random.between(5000, 60_000) }
+  if (what === 12) return { kind: "api-gone", forMs: pickDuration(random) }
   return { kind: "clock-jump", host, byMs: random.between(-86_400_000, 86_400_000), forMs: 0 }
 }
 
@@ -213,21 +233,10 @@ export function describeFault(fault: TimedFault): string {
 }
 
 function subject(fault: Fault): string {
-  if ("host" in fault && fault.kind !== "kill-actor" && fault.kind !== "clock-jump") return `of ${fault.host}`
-  switch (fault.kind) {
-    case "split":
-      return `of ${fault.planes.join(" and ")}: ${fault.groups.map((group) => group.join(" ")).join(" | ")}`
-    case "bad-cable":
-      return `${fault.from} to ${fault.to}, ${Math.round(fault.share * 100)} % lost`
-    case "api-gone":
-      return ""
-    case "service-gone":
-      return fault.ip
-    case "kill-actor":
-      return `${fault.path} of ${fault.host}`
-    case "clock-jump":
-      return `of ${fault.host} by ${fault.byMs} ms`
-    default:
-      return fault satisfies never
-  }
+  if (fault.kind === "split")
+    return `of ${fault.planes.join(" and ")}: ${fault.groups.map((group) => group.join(" ")).join(" | ")}`
+  if (fault.kind === "bad-cable") return `${fault.from} to ${fault.to}, ${Math.round(fault.share * 100)} % lost`
+  if (fault.kind === "kill-actor") return `${fault.path} of ${fault.host}`
+  if ("byMs" in fault) return `of ${fault.host} by ${fault.byMs} ms`
+  return "host" in fault ? `of ${fault.host}` : "ip" in fault ? fault.ip : ""
 }

@@ -25,7 +25,10 @@ const ack: Heartbeat = {
     { name: "delta" },
     { name: "echo", cause: "process-dead", isConfirmed: true },
   ],
-  addresses: [{ ip: ip("192.0.2.1"), precedence: "ranks-above-peer" }],
+  addresses: [
+    { ip: ip("192.0.2.1"), precedence: "ranks-above-peer", claimedMs: 1_800_000_000_123 },
+    { ip: ip("192.0.2.2"), precedence: "not-announcing" },
+  ],
   sample: ip("2001:db8::1"),
 }
 

@@ -63,17 +63,17 @@ for (const [name, after] of [
       t.false(it.handsOver() || it.takes())
     })
 
-test("a hand-over times out after two seconds, despite further updates", (t) => {
+test("a hand-over to a silent successor ends after ten seconds, despite further updates", (t) => {
   const it = setUp()
   it.publish(own)
   it.publish(handingOver)
-  it.pass(1500)
+  it.pass(9500)
   it.publish(handingOver)
   it.pass(499)
   t.true(it.handsOver())
   it.pass(2)
   t.false(it.handsOver())
-  t.deepEqual(it.handedOver(), [{ kind: "handed-over", ip: vip, afterMs: 2000 }])
+  t.deepEqual(it.handedOver(), [{ kind: "handed-over", ip: vip, afterMs: 10_000 }])
 })
 
 test("a candidate answers for up to ten seconds for a better node that is slow to start", (t) => {
@@ -165,6 +165,6 @@ test("a restarted watch continues a hand-over", (t) => {
   const it = setUp()
   it.adopt({ taken: new Set(), yielded: new Set(), handingOver: new Set([vip]) }, handingOver)
   t.true(it.handsOver())
-  it.pass(2001)
+  it.pass(10_001)
   t.false(it.handsOver())
 })

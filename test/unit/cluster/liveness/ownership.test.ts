@@ -1,39 +1,126 @@
+// Who answers when the nodes' elections differ. In truth node 0 leads, and the others follow in order.
 import test from "ava"
-import type { FailureDetector } from "../../../../cluster/liveness/detector.ts"
-import { AddressOwnership } from "../../../../cluster/liveness/ownership.ts"
-import type { RankedAddress, SegmentContext } from "../../../../cluster/liveness/state.ts"
-import type { Heartbeat } from "../../../../protocols/heartbeat/message.ts"
+import { type Claim, isStronger } from "../../../../cluster/liveness/claims.ts"
+import { claimPrecedences } from "../../../../protocols/heartbeat/message.ts"
 import { ip } from "../../../support/announcer/objects.ts"
+import { Model, type ModelNode } from "../../../support/liveness/model.ts"
 
-const address = ip("192.0.2.200")
-type Ranking = Pick<RankedAddress, "ahead" | "aheadWithStaleGossip">
+const address = ip("192.0.2.1")
 
-/** A node that leads in its own election, and answers for the address. */
-function startLeader(self: string, ranking: Ranking, nowMs: () => number) {
-  const host = { nowMs, report: () => undefined, onAnsweringChange: () => undefined }
-  const context = { host, counts: { yields: 0 }, config: { self, liveness: true }, members: new Map() }
-  const detector = { peers: new Map() } as unknown as FailureDetector
-  const ownership = new AddressOwnership(context as unknown as SegmentContext, detector)
-  ownership.table.upsert({ ip: address, role: "own", ...ranking }, true)
-  return { self, ownership }
-}
-
-const ties: Record<string, (peer: string) => Ranking> = {
-  "each ranks the other higher": (peer) => ({ ahead: [peer] }),
-  "each may have missed the other's claim": (peer) => ({ ahead: [], aheadWithStaleGossip: [peer] }),
-}
-
-for (const [title, rank] of Object.entries(ties))
-  test(`if two nodes answer and ${title}, only the lower name keeps the address`, (t) => {
-    let nowMs = 0
-    const a = startLeader("a", rank("b"), () => nowMs)
-    const b = startLeader("b", rank("a"), () => nowMs)
-    const ask = (asker: typeof a, peer: typeof a) => {
-      const ping = { from: asker.self, mac: "", addresses: [{ ip: address, precedence: "not-announcing" }] }
-      const addresses = peer.ownership.buildAckPayload(ping as unknown as Heartbeat)
-      return () => asker.ownership.onAck({ from: peer.self, mac: "", addresses } as Heartbeat)
-    }
-    // The acks cross on the wire, so neither node sees that the other has yielded.
-    for (; nowMs <= 1000; nowMs += 500) for (const deliver of [ask(a, b), ask(b, a)]) deliver()
-    t.deepEqual([a.ownership.table.isAnnounced(address), b.ownership.table.isAnnounced(address)], [true, false])
+function start(nodes = 3) {
+  const model = new Model({ seed: 1, nodes, rankings: new Map([[address, [...Array(nodes).keys()]]]) }).run(6000)
+  const tell = (index: number, news: Partial<Pick<ModelNode, "view" | "isStale">>) =>
+    Object.assign(model.node(index), news).elect()
+  const after = (ms: number) => ({
+    answering: model.run(ms).answering(address),
+    clientsOn: model.byMac.get(model.cache.get(address) ?? "")?.index,
+    moves: model.moves.get(address) ?? 0,
   })
+  const listStale = () => model.events.flatMap((event) => (event.kind === "stale-view" ? event.node : []))
+  return { model, tell, after, listStale }
+}
+
+test("of any two claims, exactly one keeps the address", (t) => {
+  const list = (from: string): Claim[] =>
+    claimPrecedences.flatMap((precedence) => [
+      { from, precedence },
+      ...[1, 2].map((claimedMs) => ({ from, precedence, claimedMs })),
+    ])
+  for (const a of list("a"))
+    for (const b of list("b")) t.not(isStronger(a, b), isStronger(b, a), JSON.stringify([a, b]))
+})
+
+test("during an upgrade, clients are not left with two nodes by an older speaker that never yields", (t) => {
+  const precedence = "ranks-above-peer"
+  t.false(isStronger({ from: "a", precedence, claimedMs: 2 }, { from: "b", precedence }))
+})
+
+test("clients move once if the leader has missed the news that moves them, and an Event names it", (t) => {
+  const { model, tell, after, listStale } = start()
+  tell(1, { view: [1, 2] })
+  t.deepEqual(after(1500), { answering: [1], clientsOn: 1, moves: 1 })
+  t.deepEqual(after(10_000), { answering: [1], clientsOn: 1, moves: 1 })
+  t.deepEqual(listStale(), [model.node(0).name])
+  t.false(model.events.some(({ kind }) => kind === "split-brain"))
+})
+
+test("a move in which the old leader hears the news half a second late is a handover, and no alarm", (t) => {
+  const { model, tell, after, listStale } = start()
+  tell(1, { view: [1, 2] })
+  model.run(500)
+  tell(0, { view: [1, 2] })
+  t.deepEqual(after(5000), { answering: [1], clientsOn: 1, moves: 1 })
+  t.true(model.events.some(({ kind }) => kind === "handed-over"))
+  t.deepEqual(listStale(), [])
+})
+
+test("clients end up with the node that answers, even if a wrong clock decides which", (t) => {
+  const { model, tell, after } = start()
+  model.node(1).skewMs = -3_600_000
+  model.node(1).start()
+  model.run(2000)
+  tell(1, { view: [1, 2] })
+  t.deepEqual(after(1500), { answering: [0], clientsOn: 0, moves: 2 })
+  t.like(after(10_000), { answering: [0], moves: 2 })
+})
+
+test("a node without the API server does not keep the clients by restarting", (t) => {
+  const { model, tell, after } = start()
+  tell(0, { isStale: true })
+  tell(1, { view: [1, 2] })
+  model.run(6000).node(0).start()
+  t.like(after(1500), { answering: [1], clientsOn: 1 })
+})
+
+test("clients leave a node that won by a newer claim, once it knows that it has lost the API server", (t) => {
+  const { model, tell, after } = start()
+  tell(1, { view: [1, 2] })
+  model.run(6000).node(0).start()
+  t.like(after(6000), { answering: [0], clientsOn: 0 })
+  tell(0, { isStale: true })
+  t.like(after(500), { answering: [1], clientsOn: 1 })
+})
+
+test("three nodes that each elect themselves move the clients once each", (t) => {
+  const { model, tell, after } = start()
+  tell(1, { view: [1, 2] })
+  model.run(6000)
+  tell(2, { view: [2] })
+  t.deepEqual(after(10_000), { answering: [2], clientsOn: 2, moves: 2 })
+})
+
+test("three such nodes come to rest even if they do not hear each other's announcements", (t) => {
+  const { model, tell, after } = start()
+  for (const node of model.nodes) node.drops.in.add("arp")
+  for (const index of [1, 2]) {
+    tell(index, { view: [index] })
+    for (const isOn of [false, true]) {
+      for (const node of model.nodes) node.side = isOn ? 0 : node.index
+      model.run(3000)
+    }
+  }
+  const { moves } = after(10_000)
+  t.like(after(10_000), { moves, answering: { length: 1 } })
+})
+
+for (const [title, view] of [
+  ["a drained node", [1, 2]],
+  ["a node that has lost its rank", [1, 2, 0]],
+] as const)
+  test(`${title} answers for as long as its successor has not heard of that`, (t) => {
+    const { model, tell, after, listStale } = start()
+    tell(0, { view })
+    t.deepEqual(after(25_000), { answering: [0], clientsOn: 0, moves: 0 })
+    t.deepEqual(listStale(), [model.node(1).name])
+    tell(1, { view })
+    t.deepEqual(after(200), { answering: [1], clientsOn: 1, moves: 1 })
+  })
+
+test("of two nodes that each wait for the other to take over, one answers", (t) => {
+  const { model, tell, after } = start(2)
+  tell(1, { view: [1, 0] })
+  model.run(100)
+  tell(0, { view: [1, 0] })
+  tell(1, { view: [0, 1] })
+  t.like(after(15_000), { answering: [1], clientsOn: 1 })
+})

@@ -262,34 +262,12 @@ test("the failover order is the election order", (t) => {
   t.like(standing(on({}), all, "charlie"), { ahead: [], sticky: { isDefaultLeader: true } })
 })
 
-test("a member that is dead in gossip outranks a claim that it cannot have seen", (t) => {
-  const claimed = on({ charlie: claims(1), alpha: claims(2) })
-  t.deepEqual(standing(claimed, ["alpha", "bravo"], "alpha")?.ahead, ["charlie"])
-  t.deepEqual(standing(claimed, ["alpha", "bravo", "charlie"], "alpha")?.ahead, [])
+test("a node that gossip cuts off leaves an address with the node that has claimed it, or that spread has chosen", (t) => {
+  t.deepEqual(standing(on({ bravo: claims(1) }), ["alpha"], "alpha")?.ahead, ["bravo", "charlie"])
+  t.deepEqual(standing(on({}, spread("bravo", "alpha")), ["alpha"], "alpha", {}, "spread")?.ahead, ["bravo"])
 })
 
-test("the rank lists members that come first without gossip's metadata", (t) => {
-  const all = ["alpha", "bravo", "charlie"]
-  const claimed = on({ charlie: claims(1), alpha: claims(2) })
-  t.deepEqual(standing(claimed, all, "alpha")?.aheadWithStaleGossip, ["charlie", "bravo"])
-  t.deepEqual(
-    standing(claimed, ["alpha", "bravo"], "alpha")?.aheadWithStaleGossip,
-    ["bravo"],
-    "the dead come first anyway",
-  )
-  t.is(standing(claimed, all, "charlie")?.aheadWithStaleGossip, undefined)
+test("a drained node knows all its successors, even those that gossip lists as dead", (t) => {
   const drained = { drained: new Set(["charlie"]) }
-  t.like(standing(on({}), all, "bravo", drained), { ahead: [], aheadWithStaleGossip: ["charlie"] })
-  t.is(standing(on({}), all, "bravo")?.aheadWithStaleGossip, undefined)
-})
-
-test("a member that is dead in gossip is ranked by the full spread, then by the hash", (t) => {
-  const seenBy = (me: string, speakers: readonly string[], ...order: readonly string[]) =>
-    standing(on({}, spread(...order)), speakers, me, {}, "spread")
-  t.deepEqual(seenBy("alpha", ["alpha"], "charlie", "alpha")?.ahead, ["charlie", "bravo"])
-  t.deepEqual(seenBy("bravo", ["bravo"], "charlie", "bravo")?.ahead, ["charlie"])
-  const both = ["alpha", "bravo"]
-  t.like(seenBy("alpha", both, "charlie", "alpha", "bravo"), { ahead: ["charlie"], aheadWithStaleGossip: ["bravo"] })
-  t.deepEqual(seenBy("bravo", both, "charlie", "alpha", "bravo")?.ahead, ["charlie", "alpha"])
-  t.is(seenBy("bravo", both, "charlie", "alpha", "bravo")?.aheadWithStaleGossip, undefined)
+  t.like(standing(on({}), ["charlie"], "charlie", drained), { ahead: ["bravo", "alpha"], isExcluded: true })
 })
