@@ -10,7 +10,13 @@ const byteAt = 0x30
 const headerLengthAt = 0xb1
 const halfWordBehindHeader = 0x48
 const byteBehindHeader = 0x50
+const setIndex = 0x01
 const toIndex = 0x07
+const toMemory = 0x02
+const fromMemory = 0x60
+const add = 0x04
+const addIndex = 0x0c
+const multiply = 0x24
 const keepBits = 0x54
 const jumpIfEqual = 0x15
 const jumpIfIndex = 0x1d
@@ -44,15 +50,36 @@ const arpClaims: readonly BpfInstruction[] = [
   refuse,
 ]
 
-/** Accepts ICMPv6 messages of this type with hop limit 255 (RFC 4861 §7.1.1, §7.1.2). */
+/**
+ * Steps over a Hop-by-Hop or Destination Options header, if the accumulator names one (RFC 8200 §4). The accumulator holds
+ * the Next Header value, and the index register the length of the extension headers so far.
+ */
+const skipOptionHeader: readonly BpfInstruction[] = [
+  [jumpIfEqual, 1, 0, 0],
+  [jumpIfEqual, 0, 8, 60],
+  [byteBehindHeader, 0, 0, 54],
+  [toMemory, 0, 0, 0],
+  [byteBehindHeader, 0, 0, 55],
+  [add, 0, 0, 1],
+  [multiply, 0, 0, 8],
+  [addIndex, 0, 0, 0],
+  [toIndex, 0, 0, 0],
+  [fromMemory, 0, 0, 0],
+]
+
+/** Accepts ICMPv6 messages of this type with hop limit 255 (RFC 4861 §7.1.1, §7.1.2), behind up to two headers with options. */
 const buildNdpFilter = (type: number): readonly BpfInstruction[] => [
   [halfWordAt, 0, 0, 12],
-  [jumpIfEqual, 0, 7, 0x86dd],
-  [byteAt, 0, 0, 20],
-  [jumpIfEqual, 0, 5, 58],
+  [jumpIfEqual, 0, 2, 0x86dd],
   [byteAt, 0, 0, 21],
-  [jumpIfEqual, 0, 3, 255],
-  [byteAt, 0, 0, 54],
+  [jumpIfEqual, 1, 0, 255],
+  refuse,
+  [setIndex, 0, 0, 0],
+  [byteAt, 0, 0, 20],
+  ...skipOptionHeader,
+  ...skipOptionHeader,
+  [jumpIfEqual, 0, 3, 58],
+  [byteBehindHeader, 0, 0, 54],
   [jumpIfEqual, 0, 1, type],
   accept,
   refuse,

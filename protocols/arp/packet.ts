@@ -5,6 +5,8 @@ import { err, ok, type Result } from "../../common/result.ts"
 /** The ARP operation codes that Troupe uses (https://www.iana.org/assignments/arp-parameters). */
 export const arpOperations = { request: 1, reply: 2 } as const
 const ethernetHardware = 1
+/** Some hosts send this type on Ethernet. Linux accepts it, and replies with type 1. */
+const ieee802Hardware = 6
 const packetLength = 28
 
 /** An ARP packet for IPv4 over Ethernet. MAC addresses are six bytes. */
@@ -27,7 +29,8 @@ export function decodeArp(payload: Uint8Array): Result<ArpPacket, ArpError> {
   if (payload.length < packetLength) return err({ kind: "truncated", need: packetLength, actual: payload.length })
   const view = new DataView(payload.buffer, payload.byteOffset, payload.byteLength)
   const hardwareType = view.getUint16(0)
-  if (hardwareType !== ethernetHardware) return err({ kind: "hardware-type", actual: hardwareType })
+  if (hardwareType !== ethernetHardware && hardwareType !== ieee802Hardware)
+    return err({ kind: "hardware-type", actual: hardwareType })
   const protocolType = view.getUint16(2)
   if (protocolType !== etherTypes.ipv4) return err({ kind: "protocol-type", actual: protocolType })
   const [hardware, protocol] = [view.getUint8(4), view.getUint8(5)]

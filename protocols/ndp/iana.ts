@@ -14,5 +14,7 @@ export const ndpOptionTypes = {
 
 /** The IPv6 Next Header value of ICMPv6 (https://www.iana.org/assignments/protocol-numbers). */
 export const icmpv6NextHeader = 58
+/** The Next Header values of the Hop-by-Hop Options and Destination Options headers (RFC 8200 §4.3, §4.6). */
+export const optionHeaders: readonly number[] = [0, 60]
 /** The length of the fixed IPv6 header (RFC 8200 §3). */
 export const ipv6HeaderLength = 40

@@ -3,7 +3,7 @@ import { getIpFamily, type Ip, ipFromBytes } from "../ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { computeIcmpv6Checksum } from "./checksum.ts"
 import { getSolicitedNodeGroup } from "./groups.ts"
-import { ipv6HeaderLength, ndpMessageTypes, icmpv6NextHeader, ndpOptionTypes } from "./iana.ts"
+import { ipv6HeaderLength, ndpMessageTypes, icmpv6NextHeader, ndpOptionTypes, optionHeaders } from "./iana.ts"
 
 /** A Neighbor Solicitation (RFC 4861 §4.3). `source` is `::` for duplicate address detection (RFC 4862 §5.4.2). */
 export interface Solicitation {
@@ -64,11 +64,20 @@ export function extractNdpMessage(
   if (version !== 6) return err({ kind: "ip-version", actual: version })
   const end = ipv6HeaderLength + view.getUint16(4)
   if (packet.length < end) return err({ kind: "truncated", need: end, actual: packet.length })
-  const nextHeader = view.getUint8(6)
+  let [nextHeader, start] = [view.getUint8(6), ipv6HeaderLength]
+  // Extension headers can hide a forged Router Advertisement from a switch's RA Guard (RFC 7113 §2.1).
+  while (
+    expectedType !== ndpMessageTypes.routerAdvertisement &&
+    optionHeaders.includes(nextHeader) &&
+    start + 8 <= end
+  ) {
+    nextHeader = view.getUint8(start)
+    start += (view.getUint8(start + 1) + 1) * 8
+  }
   if (nextHeader !== icmpv6NextHeader) return err({ kind: "next-header", actual: nextHeader })
   const hopLimit = view.getUint8(7)
   if (hopLimit !== 255) return err({ kind: "hop-limit", actual: hopLimit })
-  const message = packet.subarray(ipv6HeaderLength, end)
+  const message = packet.subarray(start, end)
   const [type = 0, code = 0] = message
   if (type !== expectedType) return err({ kind: "type", actual: type })
   if (code !== 0) return err({ kind: "code", actual: code })
@@ -82,6 +91,7 @@ export function extractNdpMessage(
  * `buildSolicitationFrame`. The frame must contain a valid solicitation.
  */
 export const hasNonce = (frame: Uint8Array): boolean =>
+  frame[ethernetHeaderLength + 6] === icmpv6NextHeader &&
   frame[ethernetHeaderLength + ipv6HeaderLength + solicitationBaseLength + 8] === ndpOptionTypes.nonce
 
 /** Returns the MAC in the first option of this type, if any. Fails for an invalid option length (RFC 4861 §4.6). */

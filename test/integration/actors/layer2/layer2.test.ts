@@ -2,11 +2,16 @@
 import test from "ava"
 import type { Layer2Config } from "../../../../actors/layer2/layer2.ts"
 import type { Layer2Report } from "../../../../actors/layer2/messages.ts"
+import { buildArpRequestFrame } from "../../../../protocols/arp/claim.ts"
+import { type Ip, ipToBytes } from "../../../../protocols/ip.ts"
+import { buildSolicitationFrame } from "../../../../protocols/ndp/claim.ts"
 import type { ActorTreeNode } from "../../../../supervision/introspection.ts"
+import { ip, mac } from "../../../support/arp/frames.ts"
 import { type Program, Wire } from "../../../support/io/namespaces.ts"
 import { until } from "../../../support/until.ts"
 import { namespaces, vlanDevices } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
+import type { PortCommand } from "../../io/programs/port.ts"
 import type { SpeakerCommand } from "./programs/speaker.ts"
 import type { Layer2Entry } from "../../../support/speaker/tables.ts"
 
@@ -187,6 +192,37 @@ live("ndisc6 finds exactly one MAC, and none where nothing is announced", async 
   table(speaker, everywhere(vip, "2001:db8::101"))
   t.is(await until(() => ndisc6("2001:db8::101")), Wire.hostMac)
   t.is(await ndisc6(vip6), undefined)
+})
+
+live("ARP of hardware type 6, and solicitations behind headers with options, get an answer", async (t) => {
+  await start()
+  const client = wire.watch(process.execPath, new URL("../../io/programs/port.ts", import.meta.url).pathname)
+  const command = (message: PortCommand) => client.send(message)
+  const interfaceIndex = Number(await wire.onClient("cat", "/sys/class/net/eth0/ifindex"))
+  const request = { mac: mac(Wire.clientMac), to: undefined }
+  const toHex = (frame: Uint8Array) => Buffer.from(frame).toString("hex")
+  /** Each request has a sender of its own, which only its answer contains. */
+  async function ask(frames: "arp-claim" | "neighbor-advertisement", frame: Uint8Array, sender: Ip): Promise<void> {
+    command({ kind: "open", at: { interfaceIndex, frames } })
+    command({ kind: "send", hex: toHex(frame) })
+    await client.line<{ hex?: string }>(({ hex }) => hex?.includes(toHex(ipToBytes(sender))) === true)
+    command({ kind: "close" })
+  }
+  const senderIp = ip("192.0.2.77")
+  await ask("arp-claim", buildArpRequestFrame({ ...request, senderIp, target: ip(vip) }).with(15, 6), senderIp)
+  const pad = (next: number, units: number) => [next, units - 1, 1, 8 * units - 4, ...Array(8 * units - 4).fill(0)]
+  const chains = [
+    [0, ...pad(58, 1)],
+    [60, ...pad(58, 2)],
+    [0, ...pad(60, 3), ...pad(58, 1)],
+  ]
+  for (const [index, [first = 0, ...headers]] of chains.entries()) {
+    const senderIp = ip(`fe80::77:${index}`)
+    const plain = buildSolicitationFrame({ ...request, senderIp, target: ip(vip6) })
+    const frame = Uint8Array.of(...plain.subarray(0, 54), ...headers, ...plain.subarray(54))
+    await ask("neighbor-advertisement", frame.with(19, frame.length - 54).with(20, first), senderIp)
+  }
+  t.pass()
 })
 
 live("another host's duplicate address detection fails for an announced IPv6 address", async (t) => {

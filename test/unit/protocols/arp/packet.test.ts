@@ -84,7 +84,7 @@ test("every truncation is rejected", (t) => {
 })
 
 const wrong: readonly [name: string, at: number, value: number, error: ArpError][] = [
-  ["hardware type", 1, 6, { kind: "hardware-type", actual: 6 }],
+  ["hardware type", 1, 32, { kind: "hardware-type", actual: 32 }],
   ["protocol type", 2, 0x86, { kind: "protocol-type", actual: 0x8600 }],
   ["hardware length", 4, 8, { kind: "address-lengths", hardware: 8, protocol: 4 }],
   ["protocol length", 5, 16, { kind: "address-lengths", hardware: 6, protocol: 16 }],

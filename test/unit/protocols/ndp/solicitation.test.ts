@@ -58,6 +58,21 @@ test("bytes after the IPv6 packet are ignored as padding", (t) => {
   t.deepEqual(decodeSolicitation(Uint8Array.from([...packet, 1, 2, 3])), decodeSolicitation(packet))
 })
 
+test("headers with options are skipped, within the packet's length", (t) => {
+  const packet = packetIn(captured.solicitation)
+  const behind = (type: number, header: readonly number[]) =>
+    decodeSolicitation(
+      Uint8Array.of(...packet.subarray(0, 40), ...header, ...packet.subarray(40))
+        .with(5, packet.length - 40 + header.length)
+        .with(6, type),
+    )
+  t.deepEqual(behind(0, [58, 0, 1, 4, 0, 0, 0, 0]), decodeSolicitation(packet))
+  t.false(behind(0, [58, 255, 1, 4, 0, 0, 0, 0]).ok)
+  t.false(behind(0, [60, 255, 1, 4, 0, 0, 0, 0]).ok)
+  // RFC 6980 forbids fragments.
+  t.like(behind(44, [58, 0, 0, 0, 0, 0, 0, 0]), { error: { kind: "next-header" } })
+})
+
 /** The captured solicitation with other bytes and the checksum to match. */
 function changed(changes: Readonly<Record<number, number>>, hex = captured.solicitation): Uint8Array {
   const packet = packetIn(hex)
