@@ -61,6 +61,8 @@ interface KeeperState extends Watched {
   readonly config: PoolKeeperConfig
   readonly watches: { stop(): unknown }[]
   readonly services: Map<ServiceKey, ParsedService>
+  /** Of all Services, whatever their type. */
+  readonly clusterIps: Map<ServiceKey, readonly string[]>
   /** By source: the timers of its last plan, and the pool that was last written. */
   memory: ReadonlyMap<string, SourceMemory>
   metrics: readonly SourceMetrics[]
@@ -77,6 +79,7 @@ const debounceMs = 100
 /** Leases expire, and surplus ones are released, without an event. */
 const resyncMs = 30_000
 const leaderPollMs = 1_000
+const movePollMs = 2_000
 
 /** Keeps the pool and the status of each AddressSource up to date, and tells the speakers what to ask for. */
 export const poolKeeperActor: Actor<PoolKeeperConfig, KeeperState, PoolKeeperMessage> = {
@@ -86,6 +89,7 @@ export const poolKeeperActor: Actor<PoolKeeperConfig, KeeperState, PoolKeeperMes
       config,
       watches: [],
       services: new Map(),
+      clusterIps: new Map(),
       memory: new Map(),
       metrics: [],
       isSynced: false,
@@ -100,6 +104,7 @@ export const poolKeeperActor: Actor<PoolKeeperConfig, KeeperState, PoolKeeperMes
         service?.type === "LoadBalancer" && (service.loadBalancerClass ?? "") === config.loadBalancerClass
       if (state.sourceCount > 0 && (isManaged || state.services.has(key))) notify()
       setOrDelete(state.services, key, isManaged ? service : undefined)
+      setOrDelete(state.clusterIps, key, service?.clusterIPs)
     }
     state.watches.push(
       config.store.watch((sourceCount) => notify({ sourceCount })),
@@ -148,7 +153,8 @@ export const poolKeeperActor: Actor<PoolKeeperConfig, KeeperState, PoolKeeperMes
         state.failures = error === undefined ? 0 : state.failures + 1
         const isDirty = error !== undefined || state.phase === "outdated"
         state.phase = isDirty && state.failures < 4 ? "scheduled" : "idle"
-        schedule(isDirty ? computeBackoffMs({ minMs: debounceMs, maxMs: resyncMs }, state.failures) : resyncMs)
+        const restMs = state.memory.values().some(({ timers }) => timers?.move?.isDelayed) ? movePollMs : resyncMs
+        schedule(isDirty ? computeBackoffMs({ minMs: debounceMs, maxMs: resyncMs }, state.failures) : restMs)
         break
       }
       default:
@@ -185,6 +191,7 @@ async function syncSources(
     services: [...state.services.values()].sort((a, b) => (a.key < b.key ? -1 : 1)),
     retained: [...retained].flatMap(({ addresses }) => addresses),
     hosts: [...findConfiguredAddresses(resources).keys()].sort(),
+    clusterIps: new Set([...state.clusterIps.values()].flat()),
   }
   state.memory = new Map(sources.map(({ name }) => [name, state.memory.get(name) ?? {}]))
   const results = []
@@ -201,7 +208,7 @@ async function syncSources(
   return [...pass.errors, ...writes.flatMap((write) => (write?.ok === false ? write.error : []))][0]
 }
 
-interface Pass extends Pick<SourceInput, "clusterId" | "namespace" | "services" | "retained" | "hosts"> {
+interface Pass extends Pick<SourceInput, "clusterId" | "namespace" | "services" | "retained" | "hosts" | "clusterIps"> {
   readonly data: ConfigMapData
   readonly resources: ConfigResources
   readonly errors: string[]

@@ -5,6 +5,7 @@ import { err, ok, type Result } from "../../common/result.ts"
 import {
   type AdvertisedPrefix,
   maxAdvertised,
+  maxSubnets,
   type SourceReport,
   type SourceRequest,
 } from "../../config/address-source/exchange.ts"
@@ -226,7 +227,10 @@ export class SourceSession {
       .map((found) => omitUndefined<AdvertisedPrefix>({ ...found, prefix: found.prefix.text }))
     const report = omitUndefined<Report>({
       ...(link.ok ? { interface: link.value.name } : { interfaceError: link.error }),
-      subnets: this.#subnets.map(({ text }) => text),
+      subnets: this.#subnets
+        .toSorted((a, b) => a.length - b.length)
+        .slice(0, maxSubnets)
+        .map(({ text }) => text),
       leases,
       prefix: current?.prefix.text,
       router: current?.router,

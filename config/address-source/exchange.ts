@@ -60,6 +60,7 @@ const reportedLease = objectSchema({}, { mac: text, address: text, server: text,
 const refusal = enumSchema({ enum: ["withdrawn", "deprecated", "off-link", "too-short", "outside"] })
 const advertised = objectSchema({}, { prefix: text, router: text, refusal }, ["prefix", "router"])
 export const maxAdvertised = 4
+export const maxSubnets = 32
 const reportSchema = objectSchema(
   {},
   {
@@ -67,7 +68,7 @@ const reportSchema = objectSchema(
     interface: text,
     interfaceError: stringSchema({ maxLength: 1024 }),
     // The IPv4 subnets of the interface.
-    subnets: texts,
+    subnets: arraySchema(text, { maxItems: maxSubnets }),
     leases: arraySchema(reportedLease, { maxItems: maxLeases }),
     prefix: text,
     router: text,

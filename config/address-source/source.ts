@@ -124,10 +124,11 @@ export function joinHosts({ address }: Prefix, { first, last }: HostRange): read
 export const parsePrefixes = (texts: readonly string[]): readonly Prefix[] =>
   texts.flatMap((text) => parsePrefix(text) ?? [])
 
-const globalUnicast = toEnclosingPrefix("2000::" as Ip, 3)
+export const globalUnicast = toEnclosingPrefix("2000::" as Ip, 3)
 
-/** Adds the default of each family that `within` lacks. */
-export const completeWithin = (within: readonly Prefix[], ipv4Subnets: readonly Prefix[]): readonly Prefix[] => [
-  ...within,
-  ...[...ipv4Subnets, globalUnicast].filter(({ family }) => !within.some((prefix) => prefix.family === family)),
-]
+/** Adds the `defaults` of each family that `within` lacks. The last default of IPv6 is `globalUnicast`. */
+export function completeWithin(within: readonly Prefix[], defaults: readonly Prefix[]): readonly Prefix[] {
+  const complete = (given: readonly Prefix[], more: readonly Prefix[]) =>
+    given.concat(more.filter(({ family }) => !given.some((prefix) => prefix.family === family)))
+  return complete(complete(within, defaults), [globalUnicast])
+}

@@ -69,7 +69,7 @@ export const addressSourceSchema = objectSchema(
     within: arraySchema(stringSchema(), {
       maxItems: 64,
       description:
-        "CIDRs outside which new addresses are refused. Default for a family without one: the interface's IPv4 subnets, and 2000::/3.",
+        "CIDRs outside which new addresses are refused. Default for a family without one: the nodes' network.",
     }),
     interface: stringSchema("The interface to ask on. Default: that of the default route, or of the node's address."),
     nodeSelectors: selectorListSchema("Selects the nodes that may ask. Default: all."),

@@ -16,6 +16,8 @@ export interface SourceInput {
   readonly retained: readonly Ip[]
   /** The addresses of nodes and routers. */
   readonly hosts: readonly Ip[]
+  /** The cluster IPs of all Services. */
+  readonly clusterIps: ReadonlySet<string>
   readonly clusterId: string
   readonly namespace: string
   /** The nodes that the source selects. */
@@ -38,6 +40,10 @@ export interface SourceTimers {
   readonly otherServerMs?: number | undefined
   /** Since when another router advertises in place of the known one. */
   readonly routerLostMs?: number | undefined
+  /** The slots whose MACs only another server serves. */
+  readonly skippedSlots?: readonly number[] | undefined
+  /** The new addresses in the report, and from when they are believed. */
+  readonly move?: { readonly targets: string; readonly dueMs: number; readonly isDelayed: boolean } | undefined
   readonly turn?: Turn | undefined
 }
 

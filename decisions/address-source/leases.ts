@@ -2,13 +2,13 @@ import { hash } from "node:crypto"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatTimestamp } from "../../common/timestamp.ts"
 import type { ReportedProblem, SourceRequest } from "../../config/address-source/exchange.ts"
-import { completeWithin, parsePrefixes, type SourceLease } from "../../config/address-source/source.ts"
+import { parsePrefixes, type SourceLease } from "../../config/address-source/source.ts"
 import type { ParsedService } from "../../config/objects.ts"
 import { sourceDefaults } from "../../config/resources/address-source.ts"
 import { checkAddress } from "../../protocols/dhcp/client.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import { type Ip, ipToNumber, parseIp } from "../../protocols/ip.ts"
-import { prefixContains, toEnclosingPrefix } from "../../protocols/prefix.ts"
+import { type Prefix, prefixContains, toEnclosingPrefix } from "../../protocols/prefix.ts"
 import { getRequestedIps, parseCurrentAddresses } from "../allocation/request.ts"
 import { getHostname, isWaitingFor } from "./demand.ts"
 import type { PoolBlock, SourceInput, SourceTimers } from "./input.ts"
@@ -26,12 +26,15 @@ interface LeasePlan {
 
 /** A surplus must last this long. The record of a retained address is written a moment after its Service is gone. */
 const surplusMs = 30_000
+/** A pair leaves about one slot unanswered for each lease. */
+const maxSkips = { base: 16, perLease: 2 }
 /** A working speaker reports a renewal after one to two thirds of the lease time. */
 const overdueFraction = 0.75
 
 /** The lease's `chaddr`: locally administered, and never a node's own, to which servers would give the node's address. */
-function deriveLeaseMac(identity: string, source: string, slot: number): string {
-  return formatMac(Uint8Array.of(2, ...hash("sha256", `${identity}/${source}/${slot}`, "buffer").subarray(0, 5)))
+export function deriveLeaseMac({ source, clusterId, namespace }: SourceInput, slot: number): string {
+  const seed = `${source.spec.dhcp?.identity ?? clusterId}/${namespace}/${source.name}/${slot}`
+  return formatMac(Uint8Array.of(2, ...hash("sha256", seed, "buffer").subarray(0, 5)))
 }
 
 /** Decides which leases the pool has, and which the speaker asks for. Adds to `reasons`. */
@@ -39,15 +42,15 @@ export function planLeases(
   input: SourceInput,
   known: readonly SourceLease[],
   blocks: readonly PoolBlock[],
+  within: readonly Prefix[],
   reasons: SourceReason[],
 ): LeasePlan {
   const { source, report, services } = input
   const dhcp = source.spec.dhcp ?? {}
-  const getMac = (slot: number) =>
-    deriveLeaseMac(dhcp.identity ?? input.clusterId, `${input.namespace}/${source.name}`, slot)
   const users = new Map<string, ParsedService>()
   for (const service of services.toReversed()) for (const ip of parseCurrentAddresses(service)) users.set(ip, service)
-  const { kept, slots, surplusSinceMs } = chooseSlots(input, known, reasons)
+  const skippedSlots = listSkippedSlots(input, known)
+  const { kept, slots, surplusSinceMs } = chooseSlots(input, known, skippedSlots, reasons)
   const held = new Map(kept.map((lease) => [lease.slot, lease]))
   const { servers, newSubnets, silenceMs, timers } = chooseServers(input, known)
   const renewedMs = findLastRenewal(input)
@@ -55,12 +58,10 @@ export function planLeases(
   const taken = [...blocks, ...input.hosts.map((ip) => toEnclosingPrefix(ip, 32))].filter(
     ({ family }) => family === "ipv4",
   )
-  // Only the speaker knows the subnets of its interface.
-  const limits = { within: completeWithin(source.within, parsePrefixes(["0.0.0.0/0"])), taken }
   const wanted = [...slots]
     .sort((a, b) => a - b)
     .map((slot) => {
-      const mac = getMac(slot)
+      const mac = deriveLeaseMac(input, slot)
       const {
         address: text = "",
         server: serverText = "",
@@ -71,7 +72,8 @@ export function planLeases(
       const [address, server, before] = [parseIp(text), parseIp(serverText), held.get(slot)]
       if (address !== undefined && server !== undefined && (servers.length === 0 || servers.includes(server))) {
         const isHeld = held.values().some((lease) => lease.address === address)
-        const refusal = isHeld ? "taken" : address.includes(":") ? "outside" : checkAddress(limits, address)
+        const isTaken = isHeld || input.clusterIps.has(address)
+        const refusal = isTaken ? "taken" : address.includes(":") ? "outside" : checkAddress({ within, taken }, address)
         if (address === before?.address) held.set(slot, { ...before, server })
         else if (refusal === undefined)
           held.set(slot, omitUndefined<SourceLease>({ slot, address, previous: before?.address, server }))
@@ -121,7 +123,7 @@ export function planLeases(
     ({ leaseSeconds }) =>
       leaseSeconds !== undefined && input.nowMs - renewedMs > overdueFraction * leaseSeconds * 1_000,
   )
-  return { leases, request, newSubnets, isOverdue, timers: { ...timers, surplusSinceMs, renewedMs } }
+  return { leases, request, newSubnets, isOverdue, timers: { ...timers, surplusSinceMs, renewedMs, skippedSlots } }
 }
 
 const toNumber = (address: string) => Number(ipToNumber(parseIp(address) ?? ("::" as Ip)))
@@ -129,10 +131,31 @@ const toNumber = (address: string) => Number(ipToNumber(parseIp(address) ?? ("::
 export const compareLeases = (a: Pick<SourceLease, "address">, b: Pick<SourceLease, "address">): number =>
   toNumber(a.address) - toNumber(b.address)
 
+/**
+ * Two servers may share the clients by their MACs, and the second one cannot be told from a rogue. So while the trusted server
+ * renews a lease, a slot that only another server answers gives way to the next one, which has another MAC.
+ */
+function listSkippedSlots(input: SourceInput, known: readonly SourceLease[]): readonly number[] {
+  const { report, timers } = input
+  const skipped = timers.skippedSlots ?? []
+  const unserved = (report?.leases ?? []).filter(({ problem }) => problem?.kind === "unknown-server")
+  if (unserved.length === 0 || !report?.leases.some(({ address, problem }) => address && !problem)) return skipped
+  const macs = new Set(unserved.map(({ mac }) => mac))
+  const slots = Array.from({ length: report.leases.length + skipped.length }, (_, slot) => slot).filter(
+    (slot) => !known.some((lease) => lease.slot === slot) && macs.has(deriveLeaseMac(input, slot)),
+  )
+  // The trusted server may just have no address left.
+  return [...new Set([...skipped, ...slots])].slice(
+    0,
+    Math.max(skipped.length, maxSkips.base + maxSkips.perLease * known.length),
+  )
+}
+
 /** Returns the leases to keep, and the slots to ask for, which include theirs. */
 function chooseSlots(
   { source, services, retained, timers, nowMs }: SourceInput,
   known: readonly SourceLease[],
+  skipped: readonly number[],
   reasons: SourceReason[],
 ) {
   const { spare = sourceDefaults.spare, maximum = sourceDefaults.maximum } = source.spec.dhcp ?? {}
@@ -156,7 +179,7 @@ function chooseSlots(
   const kept = known.filter((lease) => !mayShrink || !surplus.includes(lease))
   const slots = new Set(kept.map(({ slot }) => slot))
   // A retained address keeps its lease, but counts as stock. Otherwise, short-lived Services would empty the server's range.
-  for (let slot = 0; slots.size < countWanted(unused.length); slot++) slots.add(slot)
+  for (let slot = 0; slots.size < countWanted(unused.length); slot++) if (!skipped.includes(slot)) slots.add(slot)
   return { kept, slots, surplusSinceMs: surplus.length > 0 && !mayShrink ? sinceMs : undefined }
 }
 
@@ -179,6 +202,7 @@ function explainProblem(problem: ReportedProblem, input: SourceInput, blocks: re
     pool: isLeased ? source.name : blocks.find((block) => ip && prefixContains(block, ip))?.pool,
     within: source.within.filter(({ family }) => family === "ipv4").map(({ text }) => text),
     subnet: subnets.find((subnet) => ip && prefixContains(subnet, ip))?.text,
+    hasLeases: (status.leases?.length ?? 0) > 0,
     isOnlyNode: nodes.length === 1,
   }
 }

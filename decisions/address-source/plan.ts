@@ -14,6 +14,7 @@ import type { Verdict } from "../verdict.ts"
 import { planHandover } from "./handover.ts"
 import type { PoolBlock, SourceInput, SourceTimers } from "./input.ts"
 import { compareLeases, planLeases } from "./leases.ts"
+import { delayMoves, findAllowedRanges } from "./placement.ts"
 import { choosePrefix, findRouterLoss, omitForeignRouters } from "./prefix.ts"
 import type { SourceReason } from "./reasons.ts"
 import { isGone, minSilenceMs } from "./trust.ts"
@@ -34,17 +35,20 @@ export const readLearned = (pool: Pick<StoredPool, "annotations"> | undefined): 
 
 /** Decides what a source's pool contains, and what its speaker asks for. No failure of the network takes an address away. */
 export function planSource(given: SourceInput): Verdict<SourcePlan, SourceReason> {
-  const input = { ...given, report: omitForeignRouters(given) }
-  const { source, pools, report } = input
+  const { source, pools } = given
   const { name, spec } = source
   const stored = pools.find((pool) => pool.name === name)
-  const learned = readLearned(stored) ?? input.status
+  const learned = readLearned(stored) ?? given.status
+  const heard = { ...given, report: omitForeignRouters(given) }
+  const { report, move } = delayMoves(heard, learned)
+  const input = { ...given, report }
+  const within = findAllowedRanges(input, learned)
   const blocks = [source.template, ...pools.filter((pool) => pool !== stored)].flatMap(listBlocks)
   const reasons: SourceReason[] = []
   if (report === undefined) reasons.push({ kind: "no-report" })
   else if (report.interfaceError !== undefined) reasons.push({ kind: "no-interface", error: report.interfaceError })
-  const dhcp = spec.dhcp && planLeases(input, learned.leases ?? [], blocks, reasons)
-  const prefix = choosePrefix(input, learned, blocks, reasons)
+  const dhcp = spec.dhcp && planLeases(input, learned.leases ?? [], blocks, within, reasons)
+  const prefix = choosePrefix(input, learned, blocks, within, reasons)
   const leases = dhcp?.leases ?? []
   const routerLostMs = findRouterLoss(input)
   const routerGone = isGone(routerLostMs, minSilenceMs, input.nowMs)
@@ -57,7 +61,11 @@ export function planSource(given: SourceInput): Verdict<SourcePlan, SourceReason
     name,
     nodeSelectors: spec.nodeSelectors ?? [],
     interface: spec.interface,
-    within: [...source.within.map(({ text }) => text), ...(dhcp?.newSubnets ?? [])],
+    // For IPv4, the speaker's default is its own subnets.
+    within: within
+      .filter((range) => range.family === "ipv6" || source.within.includes(range))
+      .map(({ text }) => text)
+      .concat(dhcp?.newSubnets ?? []),
     dhcp: dhcp?.request,
     routerPrefix: source.hosts && {
       length: source.hosts.prefixLength,
@@ -76,7 +84,7 @@ export function planSource(given: SourceInput): Verdict<SourcePlan, SourceReason
     pool: pool && { ...pool, resourceVersion: stored?.resourceVersion },
     request: { ...request, failedNodes },
     status: omitUndefined<SourceStatus>({ node: report?.node, leases: dhcp && leases, ...prefix }),
-    timers: { ...dhcp?.timers, routerLostMs, turn },
+    timers: { ...dhcp?.timers, routerLostMs, move, turn },
     moves,
   }
   return { decision, reasons }

@@ -3,7 +3,7 @@ import { completeWithin, joinHosts, type SourceStatus } from "../../config/addre
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import { ipToNumber, parseIp } from "../../protocols/ip.ts"
 import { isPrefixAllowed } from "../../protocols/ndp/prefix-tracker.ts"
-import { parsePrefix, toEnclosingPrefix } from "../../protocols/prefix.ts"
+import { parsePrefix, type Prefix, toEnclosingPrefix } from "../../protocols/prefix.ts"
 import type { PoolBlock, SourceInput } from "./input.ts"
 import type { SourceReason } from "./reasons.ts"
 import { hasOneSegment } from "./trust.ts"
@@ -28,13 +28,14 @@ export function omitForeignRouters(input: SourceInput): SourceReport | undefined
 
 /** Returns the prefix of the pool. Adds to `reasons`. */
 export function choosePrefix(
-  { source: { hosts, within }, report }: SourceInput,
+  { source: { hosts }, report }: SourceInput,
   learned: SourceStatus,
   blocks: readonly PoolBlock[],
+  within: readonly Prefix[],
   reasons: SourceReason[],
 ): { readonly prefix: string; readonly router: string } | undefined {
   if (hosts === undefined) return undefined
-  const allowed = completeWithin(within, []).filter(({ family }) => family === "ipv6")
+  const allowed = within.filter(({ family }) => family === "ipv6")
   const limits = { within: allowed.map(({ text }) => text) }
   const { prefixProblem, advertised = [] } = report ?? {}
   // A new router with the same prefix harms no address.

@@ -12,6 +12,7 @@ export interface LeaseProblem extends ReportedProblem {
   readonly subnet: string | undefined
   /** The IPv4 ranges of `spec.within`. */
   readonly within: readonly string[]
+  readonly hasLeases: boolean
   readonly isOnlyNode: boolean
   /** The trusted servers, and the silence after which others are heard. */
   readonly servers?: readonly string[]
@@ -52,9 +53,11 @@ function describeProblem(problem: LeaseProblem, place: string): string {
     case "outside":
       if (within.length > 0) return `${offer}, which is outside spec.within (${within.join(", ")}).`
       if (subnet === undefined) return `${offer}, which is in no subnet ${place}. To accept it, set spec.within.`
+      if (!problem.hasLeases)
+        return `${offer}, which is not in the network of a Node's address. To accept it, set spec.within to ${subnet}.`
       return `${offer}, which is outside the subnet of the leases. To move them, set spec.within to ${subnet}.`
     case "taken":
-      return `${offer}, which ${pool === undefined ? "belongs to a node or a router" : `is already in the pool ${pool}`}.`
+      return `${offer}, which ${pool === undefined ? "belongs to a node or a router, or is a cluster IP" : `is already in the pool ${pool}`}.`
     case "answered":
       return `${offer}, but another host answers for it.`
     default: {

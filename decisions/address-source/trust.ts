@@ -32,14 +32,13 @@ export function chooseServers(input: SourceInput, known: readonly SourceLease[])
   const pinned = source.spec.dhcp?.servers ?? []
   if (pinned.length > 0) return { servers: pinned, newSubnets }
   const servers = [...new Set(known.map(({ server }) => server))]
-  const isHeard = report?.leases.some(({ server, problem }) =>
-    servers.includes((problem ? problem.server : server) ?? ""),
-  )
+  const heard = report?.leases.flatMap(({ server, problem }) => (problem ? problem.server : server) ?? [])
+  const isHeard = heard?.some((server) => servers.includes(server))
   const serverLostMs = isHeard === false && known.length > 0 ? (timers.serverLostMs ?? nowMs) : undefined
   const lasting = newSubnets.length > 0 ? [] : (status.leases ?? [])
   const leaseTimesMs = lasting.map(({ leaseSeconds = Number.POSITIVE_INFINITY }) => leaseSeconds * 1_000)
   const silenceMs = Math.min(maxSilenceMs, Math.max(minSilenceMs, ...leaseTimesMs))
-  const hasOther = serverLostMs !== undefined && report?.leases.some(({ problem }) => problem?.server)
+  const hasOther = serverLostMs !== undefined && heard?.length !== 0
   const otherServerMs = hasOther ? (timers.otherServerMs ?? nowMs) : undefined
   const isOpen = isGone(serverLostMs, silenceMs, nowMs) && nowMs - (otherServerMs ?? nowMs) >= graceMs
   return { servers: isOpen ? [] : servers, newSubnets, silenceMs, timers: { serverLostMs, otherServerMs } }

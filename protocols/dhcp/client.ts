@@ -43,6 +43,8 @@ type OfferPhase = "insisting" | "probing" | "requesting" | "declining" | "releas
 type Phase =
   /** REQUEST without a server (RFC 2131 §4.3.2, INIT-REBOOT) and DISCOVER in turn. Only DISCOVER, if it has no address. */
   | { readonly kind: "bound" | "asking" }
+  /** The server has refused the address. Until the slot asks again, only an ACK for that address counts. */
+  | { readonly kind: "waiting" }
   /** `insisting` sends a REQUEST for the slot's own address, although the server has offered another. */
   | { readonly kind: OfferPhase; readonly offer: Offer; readonly isSent?: true }
 
@@ -52,6 +54,10 @@ interface Slot extends WantedLease {
   /** When the last ACK arrived. */
   readonly boundMs?: number
   readonly xid: number
+  /** When the first packet with this `xid` was sent. */
+  readonly startedMs?: number | undefined
+  /** How often the slot has been `waiting` since the last ACK. */
+  readonly waits?: number
   /** The number of DISCOVERs and INIT-REBOOT REQUESTs since the last ACK. */
   readonly attempts: number
   /** The value of `attempts` when `problem` was last confirmed by an answer. */
@@ -93,6 +99,8 @@ interface Moment {
 const sendIntervalMs = 200
 /** RFC 2131 §4.1. */
 const retryBackoff = { minMs: 4_000, maxMs: 64_000 }
+/** Any host can answer in the server's name, and sooner. The real server gets this many further chances to keep a lease. */
+const maxWaits = 2
 const probeWaitMs = 500
 /** RFC 2131 §3.1.5. */
 const declineWaitMs = 10_000
@@ -139,7 +147,7 @@ export function stepClient(
         if (slot.mac === message.mac) return slot.xid === message.xid ? receive(client, slot, message, at) : slot
         const isContested = slot.address === (message.yourAddress ?? message.requestedAddress)
         if (!isContested || slot.phase.kind !== "bound" || slot.boundMs === undefined) return slot
-        return { ...slot, dueMs: Math.min(slot.dueMs, Math.max(at.nowMs, slot.boundMs + defendIntervalMs)) }
+        return { ...slot, dueMs: Math.min(slot.dueMs, slot.boundMs + defendIntervalMs) }
       })
       return [doubt(client, next, message, at)]
     }
@@ -216,9 +224,12 @@ function configure(client: DhcpClient, settings: ClientSettings, at: Moment): Dh
 function transmit(slot: Slot, at: Moment): [Slot | undefined, (ClientEffect | undefined)?] {
   const { phase, mac, address, hostname, attempts } = slot
   const xid = phase.kind === "bound" ? Math.floor(at.random * 2 ** 32) : slot.xid
+  const startedMs = phase.kind === "bound" ? at.nowMs : slot.startedMs
+  // The servers of a failover pair share the clients by their MACs, but both answer one that has waited (RFC 3074).
+  const elapsedSeconds = Math.ceil((at.nowMs - (startedMs ?? at.nowMs)) / 1_000)
   const send = (type: DhcpMessage["type"], fields: { [Field in keyof DhcpMessage]?: DhcpMessage[Field] | undefined }) =>
     ({ kind: "send", message: omitUndefined<DhcpMessage>({ ...fields, type, xid, mac }) }) as const
-  const wait = (next: Phase, ms: number): Slot => ({ ...slot, xid, phase: next, dueMs: at.nowMs + ms })
+  const wait = (next: Phase, ms: number): Slot => ({ ...slot, xid, startedMs, phase: next, dueMs: at.nowMs + ms })
   const retryMs = computeBackoffMs(retryBackoff, attempts) - at.random * 1_000
   const ask = (): [Slot, ClientEffect] => {
     // A server may answer only one of the two kinds of packet, so it takes more to outdate what it has said.
@@ -227,14 +238,14 @@ function transmit(slot: Slot, at: Moment): [Slot | undefined, (ClientEffect | un
     // `ciaddr` stays empty. A server would answer to that address, which another node may hold.
     const type = address !== undefined && attempts % 2 === 0 ? "request" : "discover"
     const next = { ...wait({ kind: "asking" }, retryMs), attempts: attempts + 1, problem }
-    return [next, send(type, { requestedAddress: address, hostname })]
+    return [next, send(type, { requestedAddress: address, hostname, elapsedSeconds })]
   }
   if (!("offer" in phase)) return ask()
   const { offer, isSent } = phase
   const { server } = offer
   const request = (kind: "insisting" | "requesting", requestedAddress: Ip | undefined): [Slot, ClientEffect] => [
     wait({ kind, offer, isSent: true }, retryMs),
-    send("request", { requestedAddress, server, hostname }),
+    send("request", { requestedAddress, server, hostname, elapsedSeconds }),
   ]
   switch (phase.kind) {
     case "insisting":
@@ -266,6 +277,7 @@ function receive(client: DhcpClient, before: Slot, message: DhcpMessage, at: Mom
   const { phase, problem, attempts } = before
   const { type, server, yourAddress: address } = message
   if (server === undefined || !isFromServer(type) || phase.kind === "bound" || phase.kind === "releasing") return before
+  // Only an ACK counts as success, so a server that offers but never grants becomes `silent`.
   const slot = problem === undefined ? before : { ...before, answered: attempts }
   if (!isTrusted(client, server)) {
     if (problem?.kind === "unknown-server") return problem.server === server ? slot : before
@@ -275,10 +287,10 @@ function receive(client: DhcpClient, before: Slot, message: DhcpMessage, at: Mom
   if (type === "nak") return receiveNak(client, slot, server, at)
   if (address === undefined) return slot
   if (type === "ack") {
-    const isOffered = phase.kind === "requesting" && phase.offer.address === address && !isHeld(client, slot, address)
+    const isOffered = phase.kind === "requesting" && phase.offer.address === address && !isHeld(client, address)
     return address === slot.address || isOffered ? bind(client, slot, { address, server }, message, at) : slot
   }
-  if (type !== "offer" || phase.kind !== "asking") return slot
+  if (phase.kind !== "asking") return slot
   const offer = { address, server, isTaken: [server, message.router].includes(address) }
   if (address === slot.address) return enter(slot, "requesting", offer, at)
   // A server that has lost its leases takes a Service that answers ping for a stranger. It still grants the address on request.
@@ -289,7 +301,7 @@ function receive(client: DhcpClient, before: Slot, message: DhcpMessage, at: Mom
 
 function receiveNak(client: DhcpClient, slot: Slot, server: Ip, at: Moment): Slot {
   const { phase, attempts } = slot
-  if ("offer" in phase && phase.offer.server !== server) return slot
+  if (phase.kind === "waiting" || ("offer" in phase && phase.offer.server !== server)) return slot
   if (phase.kind === "insisting" && phase.isSent) return consider(client, slot, phase.offer, at)
   const refused: Slot = { ...slot, dispute: slot.dispute && "lost" }
   // The first NAK is normal: the server has lost its leases, or has offered one address twice.
@@ -298,14 +310,18 @@ function receiveNak(client: DhcpClient, slot: Slot, server: Ip, at: Moment): Slo
 
 /** Probes an address that is new to the slot. One that is taken is probed too, because only an answer justifies a DECLINE. */
 function consider(client: DhcpClient, slot: Slot, offer: Offer, at: Moment): Slot {
-  const refusal = isHeld(client, slot, offer.address) ? "held" : checkAddress(client.settings, offer.address)
+  const refusal = isHeld(client, offer.address) ? "held" : checkAddress(client.settings, offer.address)
   if (refusal === "outside" || refusal === "held")
     return { ...slot, problem: toProblem(refusal === "held" ? "taken" : refusal, offer) }
+  const { address, waits = 0 } = slot
+  if (address !== undefined && waits < maxWaits) {
+    const dueMs = at.nowMs + retryBackoff.minMs
+    return { ...slot, phase: { kind: "waiting" }, dueMs, waits: waits + 1, attempts: 0, answered: 0 }
+  }
   return enter(slot, "probing", { ...offer, isTaken: offer.isTaken === true || refusal === "taken" }, at)
 }
 
-const isHeld = ({ slots }: DhcpClient, slot: Slot, address: Ip): boolean =>
-  slots.some((other) => other !== slot && other.address === address)
+const isHeld = ({ slots }: DhcpClient, address: Ip): boolean => slots.some((slot) => slot.address === address)
 
 function isTrusted({ settings, slots }: DhcpClient, server: Ip): boolean {
   const granting = slots.flatMap(({ grant, problem }) => (grant && !problem ? grant.server : []))
@@ -337,6 +353,7 @@ function bind(
     phase: { kind: "bound" },
     dueMs,
     boundMs: at.nowMs,
+    waits: 0,
     attempts: 0,
     answered: 0,
     dispute,

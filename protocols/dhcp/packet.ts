@@ -12,6 +12,8 @@ const messageTypes = ["discover", "offer", "request", "decline", "ack", "nak", "
 export interface DhcpMessage {
   readonly type: (typeof messageTypes)[number]
   readonly xid: number
+  /** `secs`: for how long the client has been asking. Absent if 0. */
+  readonly elapsedSeconds?: number
   /** `chaddr`, such as `02:00:5e:00:53:01`. */
   readonly mac: string
   /** `ciaddr`. */
@@ -55,7 +57,7 @@ const codes = {
 const ports = { server: 67, client: 68 }
 const udpProtocol = 17
 const [ipHeaderLength, udpHeaderLength] = [20, 8]
-const offsets = { xid: 4, flags: 10, ciaddr: 12, yiaddr: 16, chaddr: 28, sname: 44, file: 108, cookie: 236 }
+const offsets = { xid: 4, secs: 8, flags: 10, ciaddr: 12, yiaddr: 16, chaddr: 28, sname: 44, file: 108, cookie: 236 }
 const optionsOffset = 240
 const magicCookie = 0x63825363
 /** Relay agents may drop shorter messages (RFC 1542 §2.1). */
@@ -105,6 +107,7 @@ function encodeMessage(message: DhcpMessage): Uint8Array {
   const view = viewOf(bytes)
   bytes.set([isFromServer(type) ? 2 : 1, 1, mac.length])
   view.setUint32(offsets.xid, message.xid)
+  view.setUint16(offsets.secs, Math.min(message.elapsedSeconds ?? 0, 0xffff))
   view.setUint16(offsets.flags, 0x8000)
   if (message.clientAddress) bytes.set(ipToBytes(message.clientAddress), offsets.ciaddr)
   if (message.yourAddress) bytes.set(ipToBytes(message.yourAddress), offsets.yiaddr)
@@ -158,6 +161,7 @@ function decodeMessage(bytes: Uint8Array): Result<DhcpMessage, DhcpError> {
     omitUndefined<DhcpMessage>({
       type,
       xid: view.getUint32(offsets.xid),
+      elapsedSeconds: view.getUint16(offsets.secs) || undefined,
       mac: formatMac(bytes.subarray(offsets.chaddr, offsets.chaddr + 6)),
       clientAddress: readAddress(bytes.subarray(offsets.ciaddr)),
       yourAddress: readAddress(bytes.subarray(offsets.yiaddr)),

@@ -24,6 +24,8 @@ interface Entry extends RouterPrefix {
   readonly isOnLink: boolean
   /** The number of solicitations since the router's last advertisement. */
   readonly unanswered: number
+  /** The number of solicitations that were answered with this prefix, since any router last advertised the one in use. */
+  readonly answers: number
   /** The number of solicited advertisements in a row that lacked the prefix. Absent if the last advertisement had it. */
   readonly misses?: number
 }
@@ -51,6 +53,8 @@ export type TrackerEvent =
 
 const maxEntries = 32
 const maxMisses = 3
+/** Any host can advertise in a router's name. So a prefix counts only after it was in the answers to this many solicitations. */
+const minAnswers = { first: 1, change: 3 }
 const changeIntervalMs = 60_000
 /** RFC 4861 §10 gives the first interval. After five solicitations, the second one applies. */
 const solicitIntervalsMs = [4_000, 60_000] as const
@@ -135,7 +139,7 @@ function configure(tracker: PrefixTracker, settings: TrackerSettings): PrefixTra
   const { known } = settings
   if (known === undefined || isSame(known, tracker.settings.known) || isSame(known, tracker.current))
     return { ...tracker, settings }
-  const entries = [{ ...known, preferredUntilMs: Number.POSITIVE_INFINITY, isOnLink: true, unanswered: 0 }]
+  const entries = [{ ...known, preferredUntilMs: Number.POSITIVE_INFINITY, isOnLink: true, unanswered: 0, answers: 0 }]
   return { ...tracker, settings, current: known, entries, checkMs: 0, solicitations: 0 }
 }
 
@@ -148,12 +152,14 @@ function receive(tracker: PrefixTracker, { router, prefixes }: RouterAdvertiseme
   )
   for (const { prefix: whole, preferredSeconds, isOnLink } of sorted) {
     const prefix = toEnclosingPrefix(whole.address, Math.min(whole.length, settings.length))
+    const old = tracker.entries.find((entry) => isSame(entry, { prefix, router }))
     heard.set(prefix.text, {
       prefix,
       router,
       preferredUntilMs: nowMs + preferredSeconds * 1_000,
       isOnLink,
       unanswered: 0,
+      answers: old === undefined ? 0 : old.answers + Number(old.unanswered > 0),
     })
   }
   const others = tracker.entries.flatMap((entry) => {
@@ -168,11 +174,16 @@ function receive(tracker: PrefixTracker, { router, prefixes }: RouterAdvertiseme
     return entry.router === current?.router ? 1 : 2
   }
   const all = [...others, ...heard.values()].sort((a, b) => rank(a) - rank(b))
-  const entries = all.slice(0, maxEntries)
+  const used = current && heard.get(current.prefix.text)
+  const isKept = used !== undefined && isAlive(tracker, used, nowMs)
+  const entries = all
+    .slice(0, maxEntries)
+    .map((entry) => (isKept && entry.prefix.text !== used.prefix.text ? { ...entry, answers: 0 } : entry))
   const next = { ...tracker, entries, dropped: tracker.dropped + all.length - entries.length }
   // After a new prefix, the known router is asked quickly again, however long it was away.
   const hasNews = entries.some((entry) => entry.router === router && !tracker.entries.some((old) => isSame(old, entry)))
-  const solicitations = hasNews && current !== undefined ? 0 : tracker.solicitations
+  const hasChoice = current !== undefined || entries.some((entry) => isAlive(tracker, entry, nowMs))
+  const solicitations = hasNews && hasChoice ? 0 : tracker.solicitations
   if (router === current?.router) return { ...next, solicitations, checkMs: nowMs + checkIntervalMs }
   return hasNews ? { ...next, solicitations, checkMs: nowMs } : next
 }
@@ -182,12 +193,14 @@ function choose(tracker: PrefixTracker, nowMs: number): PrefixTracker {
   const { current, settings, changedMs } = tracker
   const own = findCurrent(tracker)
   if ((own && isAlive(tracker, own, nowMs)) || nowMs - changedMs < changeIntervalMs) return tracker
-  const alive = tracker.entries.filter((entry) => isAlive(tracker, entry, nowMs))
+  const needed = current === undefined ? minAnswers.first : minAnswers.change
+  const alive = tracker.entries.filter((entry) => entry.answers >= needed && isAlive(tracker, entry, nowMs))
   const isOpen = own === undefined || !isPrefixAllowed(settings, own.prefix) || (settings.isRouterGone && isSilent(own))
   const chosen =
     alive.find(({ router }) => router === current?.router) ??
     (isOpen ? (alive.find(({ prefix }) => prefix.text === current?.prefix.text) ?? alive[0]) : undefined)
   if (chosen === undefined) return tracker
   const { prefix, router } = chosen
-  return { ...tracker, current: { prefix, router }, changedMs: current ? nowMs : changedMs }
+  const entries = tracker.entries.map((entry) => ({ ...entry, answers: 0 }))
+  return { ...tracker, entries, current: { prefix, router }, changedMs: current ? nowMs : changedMs }
 }

@@ -148,6 +148,37 @@ async function check(name: string, { command, configure }: Server, first: number
   await lab.kube.remove(buildSource(name, {}))
 }
 
+/** Two ISC servers share the clients by their MACs (RFC 3074), and the source lists neither. */
+async function checkPair(): Promise<void> {
+  await lab.processes.kill("dhcp")
+  const pair = [
+    ["primary", layout.router, layout.client, "mclt 600; split 128;"],
+    ["secondary", layout.client, layout.router, ""],
+  ] as const
+  for (const [name, own, other, more] of pair) {
+    const file = `${directory}/${name}`
+    fs.writeFileSync(`${file}.leases`, "")
+    fs.writeFileSync(
+      `${file}.conf`,
+      `authoritative; option dhcp-renewal-time 10;
+       failover peer "pair" { ${name}; address ${own.address}; port 519; peer address ${other.address}; peer port 519;
+         max-response-delay 10; max-unacked-updates 10; load balance max seconds 3; ${more} }
+       subnet 192.0.2.0 netmask 255.255.255.0 { pool { failover peer "pair"; range 192.0.2.40 192.0.2.90; } }`,
+    )
+    const args = ["-4", "-d", "--no-pid", "-cf", `${file}.conf`, "-lf", `${file}.leases`, "eth0"]
+    lab.processes.start({ name, namespace: own.namespace, command: "dhcpd", args })
+  }
+  const isNormal = async () => fs.readFileSync(`${directory}/primary.log`, "utf8").includes("Both servers normal")
+  await pollUntil("waiting for the pair", 120_000, isNormal, 500)
+  for (const spare of [1, 12]) {
+    await lab.kube.apply(buildSource("pair", { dhcp: { spare }, pool: { autoAssign: false } }))
+    await waitForStatus(lab, "pair", `${spare} leases`, ({ leases }) => leases?.length === spare)
+  }
+  for (const name of ["primary", "secondary"]) await lab.processes.kill(name)
+  await lab.kube.remove(buildSource("pair", {}))
+  console.log("isc: a failover pair gives all leases")
+}
+
 async function checkRollback(controller: string): Promise<void> {
   const before = await readAddresses(lab)
   for (const name of ["controller", "node-1"]) await lab.processes.kill(name)
@@ -173,6 +204,7 @@ try {
   await lab.kube.apply(advertisement)
   for (const [index, [name, server]] of Object.entries(servers).entries())
     if (names.includes(name)) await check(name, server, 130 + 30 * index)
+  if (names.includes("isc")) await checkPair()
   const metallb = process.env["TROUPE_TEST_METALLB"]
   if (metallb !== undefined) await checkRollback(path.join(path.dirname(metallb), "controller"))
   console.log("passed")

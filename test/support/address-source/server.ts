@@ -18,6 +18,8 @@ export class SimulatedDhcpServer {
   onUnknown: "ack" | "nak" | "silence" = "nak"
   /** If true, a DISCOVER does not get the address that it asks for, as if that answered ping. */
   ignoresWishes = false
+  /** Selects the messages that it answers, as one of a pair of servers does. */
+  serves: (message: DhcpMessage) => boolean = () => true
   range: readonly Ip[]
 
   constructor({ packets, clock }: Environment, server: Ip, range: readonly string[]) {
@@ -31,8 +33,8 @@ export class SimulatedDhcpServer {
           const source = formatMac(bytes.subarray(6, 12))
           if (this.deafTo.has(source)) return
           this.received.push({ ...message.value, atMs: clock.monotonicMs(), source })
-          const answer =
-            this.isSilent || (message.value.server ?? server) !== server ? undefined : this.#answer(message.value)
+          const isMeant = (message.value.server ?? server) === server && this.serves(message.value)
+          const answer = this.isSilent || !isMeant ? undefined : this.#answer(message.value)
           const { xid, mac } = message.value
           if (answer)
             socket.value.send(

@@ -108,7 +108,7 @@ spec:
                 within:
                   type: array
                   maxItems: 64
-                  description: "CIDRs outside which new addresses are refused. Default for a family without one: the interface's IPv4 subnets, and 2000::/3."
+                  description: "CIDRs outside which new addresses are refused. Default for a family without one: the nodes' network."
                   items:
                     type: string
                 interface:

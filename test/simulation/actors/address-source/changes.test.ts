@@ -5,6 +5,7 @@ import type { Ip } from "../../../../protocols/ip.ts"
 import type { Simulator } from "../../../../supervision/simulator/environment.ts"
 import { type AdvertisedPrefix, encodeAdvertisement, toRouterFrame } from "../../../support/address-source/router.ts"
 import { listRange, start } from "../../../support/address-source/start.ts"
+import type { SourceCluster } from "../../../support/address-source/world.ts"
 import { isNightly } from "../../../support/requires.ts"
 
 const test = ava.serial
@@ -47,13 +48,13 @@ test("a host that joins causes renewals at once, but a host that keeps asking ca
   }
 })
 
-test("a Service leaves at once an address that the router has given away", async (t) => {
+test("a Service leaves within 20 s an address that the router has given away", async (t) => {
   const { sim, server, cluster, before } = await startHome(t)
   server.onUnknown = "ack"
   server.leases.clear()
   addHost(sim)(fromPhone({ type: "request", requestedAddress: before["a"] as Ip }))
   server.range = listRange(100, 60) as Ip[]
-  await sim.runFor(10_000)
+  await sim.runFor(20_000)
   t.deepEqual(cluster.addresses(), { ...before, a: "192.0.2.159" })
 })
 
@@ -139,17 +140,21 @@ test("a listed server is never replaced, and the advice works at once", async (t
   expectNoChange()
 })
 
+function moveNodes(cluster: SourceCluster): void {
+  const nodes = cluster.api.configuration.nodes.map((node, i) => ({
+    ...node,
+    internalIPs: [`198.51.100.1${i}` as Ip],
+  }))
+  cluster.api.configure({ nodes })
+  for (const { name, internalIPs } of nodes) cluster.startSpeaker(name, internalIPs[0])
+}
+
 for (const within of [[], ["192.0.2.0/24"]])
   test(`a new router moves all nodes to another subnet: Services ${within[0] ? "stay in their range" : "follow"}`, async (t) => {
     const { sim, server, cluster, addServer, expectNoChange } = await startHome(t, { dhcp: {}, within })
     server.isSilent = true
     addServer("198.51.100.1", listRange(100, 50, "198.51.100"))
-    const nodes = cluster.api.configuration.nodes.map((node, i) => ({
-      ...node,
-      internalIPs: [`198.51.100.1${i}` as Ip],
-    }))
-    cluster.api.configure({ nodes })
-    for (const { name, internalIPs } of nodes) cluster.startSpeaker(name, internalIPs[0])
+    moveNodes(cluster)
     await sim.runFor(9 * minuteMs)
     t.regex(cluster.condition("Ready"), /^False .*198.51.100.1 answers/)
     expectNoChange()
@@ -308,3 +313,92 @@ for (const router of ["fe80::1", "fe80::2"])
     await advertise(0.25, { [router]: fresh })
     t.is(cluster.status.prefix, fresh.prefix)
   })
+
+test("a single lease follows a new router into its subnet", async (t) => {
+  const { sim, server, cluster, addServer } = await startHome(t, { dhcp: { maximum: 1 } })
+  server.isSilent = true
+  addServer("198.51.100.1", ["198.51.100.100"])
+  moveNodes(cluster)
+  await sim.runFor(12 * minuteMs)
+  t.is(cluster.addresses()["a"], "198.51.100.100")
+})
+
+test("another provider's prefix is refused until the range or a Node has it", async (t) => {
+  const { cluster, advertise } = await startRouters(t)
+  await advertise(1, { "fe80::1": old })
+  const prefix = "3fff:1::/64"
+  await advertise(1, { "fe80::1": { prefix } })
+  t.is(cluster.status.prefix, old.prefix)
+  t.regex(
+    cluster.condition("Ready"),
+    /^False PrefixRefused .*3fff:1::\/64, but it is outside spec.within \(2001:db8::\/32/,
+  )
+  const { nodes } = cluster.api.configuration
+  cluster.api.configure({ nodes: nodes.map((node) => ({ ...node, externalIPs: ["3fff:1::11" as Ip] })) })
+  await advertise(0.25, { "fe80::1": { prefix } })
+  t.is(cluster.status.prefix, prefix)
+})
+
+/** Writes a changed copy of the report, as any speaker's token may. */
+function forgeReport({ exchange }: SourceCluster, changes: Readonly<Record<string, string>>): void {
+  let report = exchange.stored?.data["report.lan"] ?? ""
+  for (const [from, to] of Object.entries(changes)) report = report.replace(`"${from}"`, `"${to}"`)
+  void exchange.patch({ "report.lan": report })
+}
+
+test("a forged report that the elected speaker replaces changes no lease, prefix or router", async (t) => {
+  const { cluster, before, advertise, expectNoChange } = await startRouters(t, { dhcp: {} })
+  await advertise(1, { "fe80::1": old })
+  const addresses = cluster.pool?.spec.addresses
+  for (const change of [
+    { [before["a"] ?? ""]: "192.0.2.77" },
+    { [old.prefix]: fresh.prefix },
+    { "fe80::1": "fe80::2" },
+  ]) {
+    forgeReport(cluster, change)
+    for (let step = 0; step < 4; step++) {
+      await advertise(0.05, { "fe80::1": old })
+      t.deepEqual([cluster.pool?.spec.addresses, cluster.status.router], [addresses, "fe80::1"])
+    }
+  }
+  expectNoChange()
+})
+
+for (const [address, subnet, isAccepted] of [
+  ["203.0.113.53", "192.0.2.0/24", false],
+  ["203.0.113.53", "203.0.113.0/24", false],
+  ["192.1.0.1", "0.0.0.0/0", false],
+  ["192.0.3.1", "192.0.2.0/24", false],
+  ["192.0.2.66", "192.0.2.0/24", false],
+  ["192.0.2.77", "192.0.2.0/24", true],
+] as const)
+  test(`a lasting report of ${address} in ${subnet} is ${isAccepted ? "accepted" : "refused"}`, async (t) => {
+    const { sim, cluster, before } = await startHome(t)
+    cluster.add("kubernetes", { type: "ClusterIP", clusterIPs: ["192.0.2.66"] })
+    for (const node of cluster.nodes) cluster.killSpeaker(node)
+    forgeReport(cluster, { [before["a"] ?? ""]: address, "192.0.2.0/24": subnet })
+    await sim.runFor(10_000)
+    t.is(cluster.addresses()["a"], isAccepted ? address : before["a"])
+    t.regex(cluster.condition("Ready"), isAccepted ? /^True/ : /^False OfferRefused/)
+  })
+
+test("a lasting report of a prefix elsewhere on the Internet is refused", async (t) => {
+  const { sim, cluster, advertise } = await startRouters(t)
+  await advertise(1, { "fe80::1": old })
+  for (const node of cluster.nodes) cluster.killSpeaker(node)
+  forgeReport(cluster, { [old.prefix]: "3fff:1::/64" })
+  await sim.runFor(10_000)
+  t.is(cluster.status.prefix, old.prefix)
+})
+
+test("the first lease in a network without a Node's address needs a range, which the condition names", async (t) => {
+  const { sim, server, cluster } = await start(t, { dhcp: {}, interface: "eth0" }, [])
+  server.range = listRange(100, 50, "198.51.100") as Ip[]
+  for (const [i, node] of cluster.nodes.entries()) cluster.startSpeaker(node, `198.51.100.1${i}` as Ip)
+  await sim.runFor(minuteMs)
+  t.is(cluster.pool, undefined)
+  t.regex(cluster.condition("Ready"), /^False OfferRefused .*a Node's address.*set spec.within to 198.51.100.0\/24/)
+  cluster.edit({ dhcp: {}, interface: "eth0", within: ["198.51.100.0/24"] })
+  await sim.runFor(10_000)
+  t.regex(cluster.addresses()["a"] ?? "", /^198.51.100/)
+})

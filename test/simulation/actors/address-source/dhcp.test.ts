@@ -1,5 +1,6 @@
 import ava from "ava"
 import type { Ip } from "../../../../protocols/ip.ts"
+import { SimulatedDhcpServer } from "../../../support/address-source/server.ts"
 import { listRange, start } from "../../../support/address-source/start.ts"
 import { SourceCluster } from "../../../support/address-source/world.ts"
 
@@ -186,6 +187,52 @@ test("a rogue server changes nothing, even while the real one is down and all sp
   t.true(rogue.leases.size > 0, "it has made offers")
   t.deepEqual(cluster.pool?.spec.addresses, addresses)
   t.regex(cluster.condition("Renewed"), /Only the DHCP server 192\.0\.2\.66 answers/)
+  expectNoChange()
+})
+
+for (const [title, maxSeconds, withinMs] of [
+  ["both answer a client that has waited", 3, 10_000],
+  ["neither answers the other's", Number.POSITIVE_INFINITY, 120_000],
+] as const)
+  test(`two servers share the clients, and ${title}: all Services get an address`, async (t) => {
+    const { sim, server, cluster, addServer, expectNoChange } = await start(t, { dhcp: { spare: 0 } })
+    const own = new Set(server.leases.keys())
+    const isFirst = (mac: string) => own.has(mac) || Number.parseInt(mac.slice(-1), 16) % 2 === 0
+    for (const one of [server, addServer("192.0.2.2", listRange(200, 50))])
+      one.serves = ({ mac, elapsedSeconds = 0 }) => elapsedSeconds > maxSeconds || isFirst(mac) === (one === server)
+    for (let i = 0; i < 8; i++) cluster.add(`more${i}`)
+    await sim.runFor(withinMs)
+    t.is(new Set(Object.values(cluster.addresses()).filter(Boolean)).size, 10)
+    await sim.runFor(leaseMs)
+    t.regex(cluster.condition("Ready"), /^True/)
+    t.regex(cluster.condition("Renewed"), /^True/)
+    expectNoChange()
+  })
+
+test("a rogue server beside a full one gives no address, sees few MACs, and is named", async (t) => {
+  const { sim, cluster, addServer } = await start(t, { dhcp: { spare: 0 } }, listRange(100, 2))
+  const rogue = addServer("192.0.2.66", listRange(200, 50))
+  cluster.add("c")
+  await sim.runFor(4 * leaseMs)
+  t.is(cluster.addresses()["c"], "")
+  t.is(rogue.leases.size, 21)
+  t.regex(cluster.condition("Ready"), /^False .*Only the DHCP server 192.0.2.66 answers/)
+})
+
+test("a forger in the server's name moves no lease while the server misses two requests", async (t) => {
+  const { sim, server, before, findMac, expectNoChange } = await start(t)
+  const mac = findMac(before["a"])
+  const forger = new SimulatedDhcpServer(
+    sim.environment("forger", { addresses: ["192.0.2.66"] }),
+    "192.0.2.1" as Ip,
+    [],
+  )
+  forger.serves = (message) => message.mac === mac
+  forger.reservations.set(mac, "192.0.2.77" as Ip)
+  let renewals = 0
+  server.serves = (message) => message.mac !== mac || (message.type === "request" && !message.server && ++renewals > 2)
+  await sim.runUntil(() => renewals > 2, { withinMs: 2 * leaseMs })
+  await sim.runFor(20_000)
   expectNoChange()
 })
 

@@ -26,7 +26,7 @@ const change = (edit: (bytes: Uint8Array) => void) => {
 test("messages survive encoding", (t) => {
   const messages: DhcpMessage[] = [
     ack,
-    { type: "request", xid: 1, mac, requestedAddress: address, server, hostname: "a".repeat(63) },
+    { type: "request", xid: 1, elapsedSeconds: 300, mac, requestedAddress: address, server, hostname: "a".repeat(63) },
     { type: "release", xid: 0, mac, clientAddress: address, server },
   ]
   for (const value of messages) t.deepEqual(decodeDhcpFrame(encodeDhcpFrame(value, source)), { ok: true, value })
