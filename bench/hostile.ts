@@ -1,9 +1,10 @@
 // Measures memory, CPU and responsiveness of a speaker and the controller under attack, in its own lab. Needs Linux,
 // root and arping. The attacker is the lab's client, or this host for the controller.
 // `node bin/with-node.mjs bench/hostile.ts [--seconds 10] [--attacks frames,dead,…] [--keys with,without]`
-import { spawn } from "node:child_process"
+import { spawn, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import fs from "node:fs"
+import https from "node:https"
 import net from "node:net"
 import { loadavg, tmpdir } from "node:os"
 import path from "node:path"
@@ -17,10 +18,11 @@ import { systemNamespace } from "../lab/objects.ts"
 import { buildTroupeCommand } from "../lab/processes.ts"
 import { runProgram } from "../lab/run.ts"
 import { pollUntil } from "../lab/wait.ts"
+import { buildPoolReview } from "../test/support/kubernetes/hostile-reviews.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 
 const onSpeaker = ["none", "frames", "dead", "array", "names", "claims"] as const
-const onController = ["idle", "bodies"] as const
+const onController = ["idle", "stalled", "bodies", "pools", "numbers", "objects"] as const
 const what: Readonly<Record<string, string>> = {
   none: "none",
   frames: "128 connections with unfinished frames of 20 MiB and 128 KiB",
@@ -30,6 +32,10 @@ const what: Readonly<Record<string, string>> = {
   claims: "2,000 forged neighbor advertisements a second for a service address",
   idle: "600 idle connections to the health port",
   bodies: "200 unfinished bodies of 16 MiB to the webhook port",
+  stalled: "4,400 stalled TLS handshakes from 44 addresses on the metrics port",
+  pools: "8 clients with reviews of a pool of 1,000 IPv6 ranges (49 KiB)",
+  numbers: "8 clients with 2 MiB of numbers for /convert",
+  objects: "2 clients with 16 MiB of empty objects for /convert",
 }
 const { seconds, attacks, keys } = parseBenchOptions({
   seconds: 10,
@@ -46,10 +52,24 @@ interface Row {
 }
 
 const attacker = fileURLToPath(new URL("hostile/attacker.ts", import.meta.url))
-const memoryMiB = (pid: number): number =>
-  Number(/^VmRSS:\s+(\d+)/m.exec(fs.readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]) / 1024
+function readProc(pid: number, file: string): string {
+  try {
+    return fs.readFileSync(`/proc/${pid}/${file}`, "utf8")
+  } catch {
+    return ""
+  }
+}
+/** Includes the anonymous memory of child processes, which share the rest with their parent. */
+function memoryMiB(pid: number, field = "VmRSS"): number {
+  const children = spawnSync("pgrep", ["-P", `${pid}`], { encoding: "utf8" })
+    .stdout.split("\n")
+    .filter(Boolean)
+  const ownMiB = Number(new RegExp(`^${field}:\\s+(\\d+)`, "m").exec(readProc(pid, "status"))?.[1] ?? 0) / 1024
+  return children.reduce((sum, child) => sum + memoryMiB(Number(child), "RssAnon"), ownMiB)
+}
+/** Leaves out child processes. */
 function cpuSeconds(pid: number): number {
-  const afterName = fs.readFileSync(`/proc/${pid}/stat`, "utf8").split(") ").at(-1) ?? ""
+  const afterName = readProc(pid, "stat").split(") ").at(-1) ?? ""
   const [user = 0, system = 0] = afterName.split(" ").slice(11, 13).map(Number)
   return (user + system) / 100
 }
@@ -116,7 +136,7 @@ async function speakerUnderAttack(key: "with" | "without"): Promise<void> {
 
 async function controllerUnderAttack(lab: TestLab): Promise<void> {
   if (!onController.some((attack) => attacks.includes(attack))) return
-  const [health, webhook] = [await freePort(), await freePort()]
+  const [health, webhook, metrics] = [await freePort(), await freePort(), await freePort()]
   const name = "attacked-controller"
   const flags = [
     `--kubeconfig=${getKubeconfigPath(lab.layout)}`,
@@ -124,22 +144,37 @@ async function controllerUnderAttack(lab: TestLab): Promise<void> {
     "--webhook-mode=onlywebhook",
     `--webhook-port=${webhook}`,
     `--health-probe-port=${health}`,
-    "--port=0",
+    `--port=${metrics}`,
     "--leader-elect=false",
     "--exit-with-stdin=true",
   ]
   lab.processes.start({ name, ...buildTroupeCommand("controller", ...flags) })
   const healthy = () => answers(() => net.connect({ host: "127.0.0.1", port: health }), "/healthz")
-  const reviewed = () =>
-    answers(() => tls.connect({ host: "127.0.0.1", port: webhook, rejectUnauthorized: false }), "/")
-  await pollUntil("waiting for the controller's ports", 60_000, async () => (await healthy()) && (await reviewed()))
+  const isOpen = (port: number) =>
+    answers(() => tls.connect({ host: "127.0.0.1", port, rejectUnauthorized: false }), "/")
+  const isReady = async () => (await healthy()) && (await isOpen(webhook)) && (await isOpen(metrics))
+  await pollUntil("waiting for the controller's ports", 60_000, isReady)
   for (const attack of onController) {
     if (!attacks.includes(attack)) continue
-    const port = attack === "idle" ? health : webhook
+    const port = attack === "idle" ? health : attack === "stalled" ? metrics : webhook
     const command = [process.execPath, attacker, attack, "127.0.0.1", `${port}`, `${seconds}`]
-    const probe = attack === "idle" ? healthy : reviewed
+    const isServed = async () => (await Promise.all([healthy(), isReviewed(webhook)])).every(Boolean)
+    const probe = port === health ? healthy : port === metrics ? () => isOpen(metrics) : isServed
     print(attack, "–", await attacked(lab.processes.pid(name) ?? 0, command, probe))
   }
+}
+
+/** Returns true if a small pool is allowed within the API server's ten seconds. */
+function isReviewed(port: number): Promise<boolean> {
+  const { path, body } = buildPoolReview(1)
+  const options = { host: "127.0.0.1", port, path, method: "POST", headers: { "content-type": "application/json" } }
+  return new Promise((resolve) => {
+    https
+      .request({ ...options, rejectUnauthorized: false, signal: AbortSignal.timeout(10_000) })
+      .on("response", (response) => resolve(response.resume().statusCode === 200))
+      .on("error", () => resolve(false))
+      .end(body)
+  })
 }
 
 /** Returns true if there is any response within a second, like a kubelet probe. */

@@ -1,5 +1,7 @@
 import { apiGroup } from "../common/api-group.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
+import type { IpFamily } from "../protocols/ip.ts"
+import { getShortestLength } from "../protocols/ip-range.ts"
 import {
   checkDuplicates,
   checkDuplicateSelectors,
@@ -109,20 +111,19 @@ function checkAgainstPool(
   withPrependField: ReadonlySet<string>,
   addError: AddError,
 ): void {
-  for (const { text, blocks } of pool.entries) {
-    const [first] = blocks
-    if (first === undefined) continue
-    const shortest = Math.min(...blocks.map(({ length }) => length))
-    const isIpv4 = first.family === "ipv4"
+  for (const entry of pool.entries) {
+    const shortest = getShortestLength(entry)
+    const isIpv4 = entry.family === "ipv4"
     const length = isIpv4 ? advertisement.aggregationLength : advertisement.aggregationLengthV6
     // An aggregated route that is larger than the pool would attract traffic for addresses outside the pool.
     if (length < shortest)
       addError(
         isIpv4 ? "aggregationLength" : "aggregationLengthV6",
-        `invalid aggregation length ${length}: prefix ${shortest} in this pool is more specific than the aggregation length for addresses ${text}`,
+        `invalid aggregation length ${length}: prefix ${shortest} in this pool is more specific than the aggregation length for addresses ${entry.text}`,
       )
   }
-  const overlapping = present.filter((earlier) => overlaps(advertisement, earlier, pool))
+  const families = new Set(pool.entries.map(({ family }) => family))
+  const overlapping = present.filter((earlier) => overlaps(advertisement, earlier, families))
   const other = overlapping.find(({ localPref }) => localPref !== advertisement.localPref)
   if (other !== undefined)
     addError(
@@ -156,9 +157,8 @@ const annotatedAttributes = [
 ] as const
 
 /** Returns true if both BGPAdvertisements can announce the same prefix to the same peer from the same node. */
-function overlaps(a: BGPAdvertisement, b: BGPAdvertisement, pool: ParsedPool): boolean {
+function overlaps(a: BGPAdvertisement, b: BGPAdvertisement, families: ReadonlySet<IpFamily>): boolean {
   if (a.serviceSelectors.length > 0 || b.serviceSelectors.length > 0) return false
-  const families = new Set(pool.blocks.map(({ family }) => family))
   const canShareIpv4 = families.has("ipv4") && a.aggregationLength === b.aggregationLength
   const canShareIpv6 = families.has("ipv6") && a.aggregationLengthV6 === b.aggregationLengthV6
   if (!canShareIpv4 && !canShareIpv6) return false

@@ -11,7 +11,7 @@ import { toFrrPeer } from "./frr-mode.ts"
 import { type BgpMode, validateMode } from "./modes.ts"
 import { validateEchoMode, validatePeerReferences, type PeerReferenceTargets } from "./peer-references.ts"
 import { parsePeers } from "./peers.ts"
-import { parsePools } from "./pools.ts"
+import { listBlocks, parsePools } from "./pools.ts"
 import { validateTypes } from "./resources/check.ts"
 import type { TypedSchema } from "./resources/schema.ts"
 import { specSchemas } from "./resources/specs.ts"
@@ -33,8 +33,22 @@ export interface CompileOptions {
 /** Validates the custom resources, and returns the configuration or all errors. Never throws. */
 export function compileConfiguration(
   resources: ConfigResources,
-  { nodeName, namespace = "metallb-system", mode = "native" }: CompileOptions = {},
+  options: CompileOptions = {},
 ): Result<ConfigSnapshot, readonly ValidationError[]> {
+  const { errors, build } = readConfiguration(resources, options)
+  return errors.length > 0 ? err(errors) : ok(build())
+}
+
+/** Returns the errors of `compileConfiguration`, without the cost of building the configuration. */
+export const validateConfiguration = (
+  resources: ConfigResources,
+  options: CompileOptions,
+): readonly ValidationError[] => readConfiguration(resources, options).errors
+
+function readConfiguration(
+  resources: ConfigResources,
+  { nodeName, namespace = "metallb-system", mode = "native" }: CompileOptions,
+): { readonly errors: readonly ValidationError[]; readonly build: () => ConfigSnapshot } {
   const errors: ValidationError[] = []
   const node = resources.nodes.find(({ name }) => name === nodeName)
   const selectForNode = <S extends { readonly nodeSelectors?: readonly LabelSelector[] }>(
@@ -60,22 +74,27 @@ export function compileConfiguration(
   errors.push(...findDuplicates(sorted.bgpAdvertisements))
   const bgp = parseBgpAdvertisements(sorted.bgpAdvertisements, pools, aliases, resources.nodes, errors)
 
-  const finished = [...pools.values()].map(({ labels: _labels, entries: _entries, ...pool }) => ({
+  const finished = [...pools.values()].map((pool) => ({
     ...pool,
     l2Advertisements: l2.get(pool.name) ?? [],
     bgpAdvertisements: bgp.get(pool.name) ?? [],
   }))
   errors.push(...validateEchoMode(finished, sorted.peers, profiles))
-  if (errors.length > 0) return err(errors)
   const isFrr = mode === "frr" || mode === "frr-k8s"
   const specs = new Map(isFrr ? sorted.peers.map(({ name, spec }) => [name, spec]) : [])
-  return ok({
-    pools: new Map(finished.map((pool) => [pool.name, pool])),
+  const build = (): ConfigSnapshot => ({
+    pools: new Map(
+      finished.map(({ labels: _labels, entries, ...pool }) => [
+        pool.name,
+        { ...pool, blocks: listBlocks({ entries }) },
+      ]),
+    ),
     peers: peers.map((peer) => {
       const spec = specs.get(peer.name)
       return bindToNode(spec === undefined ? peer : { ...peer, frr: toFrrPeer(spec, profiles) }, node)
     }),
   })
+  return { errors, build }
 }
 
 /** Removes the resources that address allocation does not need, so that errors in them do not block the controller. */

@@ -15,7 +15,6 @@ import type { ParsedPool } from "./pools.ts"
 import { canonicalizeSelector, matchesSelector, validateSelector } from "./selector.ts"
 import type { L2Advertisement } from "./snapshot.ts"
 import { getIpFamily, type Ip, ipToNumber } from "../protocols/ip.ts"
-import { getPrefixBounds } from "../protocols/ip-range.ts"
 
 type L2AdvertisementResource = ParsedResource<L2AdvertisementSpec>
 
@@ -47,12 +46,9 @@ export function parseL2Advertisements(
   return attached
 }
 
-const findNodeAddresses = ({ blocks }: ParsedPool, addresses: readonly { ip: Ip; number: bigint; node: string }[]) =>
-  blocks.flatMap((block) => {
-    const { first, last } = getPrefixBounds(block)
-    const inside = addresses.filter(
-      ({ ip, number }) => first <= number && number <= last && getIpFamily(ip) === block.family,
-    )
+const findNodeAddresses = ({ entries }: ParsedPool, addresses: readonly { ip: Ip; number: bigint; node: string }[]) =>
+  entries.flatMap(({ family, first, last }) => {
+    const inside = addresses.filter(({ ip, number }) => first <= number && number <= last && getIpFamily(ip) === family)
     return inside.map(({ ip, node }) => [ip, node] as const)
   })
 

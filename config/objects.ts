@@ -58,7 +58,7 @@ export interface ServiceCondition {
 export interface EndpointSliceEntry {
   readonly addresses: readonly string[]
   readonly nodeName?: string
-  /** The endpoint's TCP ports. Absent if there are none. */
+  /** The endpoint's first 128 TCP ports. Absent if there are none, or if its addresses are names. */
   readonly tcpPorts?: readonly number[]
   /** The endpoint's `ready` condition. If it is absent, the endpoint counts as ready. */
   readonly ready?: boolean

@@ -1,6 +1,7 @@
 import { apiGroup } from "../common/api-group.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { BFDProfileSpec, BGPPeerSpec, ParsedResource, ParsedSecret } from "./objects.ts"
+import type { ParsedPool } from "./pools.ts"
 import type { Pool } from "./snapshot.ts"
 import type { ValidationError } from "./validation-error.ts"
 import { quoteGoString } from "./go-text.ts"
@@ -83,14 +84,14 @@ function validatePasswordSecret(
 
 /** Rejects BFD echo mode for BGP peers to which a pool with IPv6 addresses is advertised, as MetalLB does. */
 export function validateEchoMode(
-  pools: Iterable<Pool>,
+  pools: Iterable<ParsedPool & Pick<Pool, "bgpAdvertisements">>,
   peers: readonly BgpPeerResource[],
   profiles: ReadonlyMap<string, BFDProfileSpec>,
 ): ValidationError[] {
   const echoing = peers.filter(({ spec }) => profiles.get(spec.bfdProfile ?? "")?.echoMode === true)
   const errors: ValidationError[] = []
   for (const pool of pools) {
-    if (!pool.blocks.some(({ family }) => family === "ipv6")) continue
+    if (!pool.entries.some(({ family }) => family === "ipv6")) continue
     for (const { name, peers: named } of pool.bgpAdvertisements)
       for (const peer of echoing) {
         if (named.length > 0 && !named.includes(peer.name)) continue

@@ -1,23 +1,32 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { getIpFamily, type Ip, type IpFamily, parseIp } from "../protocols/ip.ts"
-import { getPrefixBounds, rangeToPrefixes } from "../protocols/ip-range.ts"
+import { getIpFamily, type Ip, type IpFamily, ipFromNumber, ipToNumber, parseIp } from "../protocols/ip.ts"
+import { type AddressRange, getPrefixBounds, listPrefixes } from "../protocols/ip-range.ts"
 import { getAddressBits, parsePrefix, type Prefix, toEnclosingPrefix } from "../protocols/prefix.ts"
 import { err, ok, type Result } from "../common/result.ts"
 import type { IPAddressPoolSpec, LabelSelector, ParsedNamespace, ParsedResource } from "./objects.ts"
 import { type AddError, collectErrors, type ValidationError } from "./validation-error.ts"
 import { quoteGoString, formatSelector } from "./go-text.ts"
+import { findOverlapping } from "./overlaps.ts"
 import { findDuplicate, matchesAnySelector, findDuplicateSelector, validateSelector } from "./selector.ts"
 import type { Pool, PoolServiceAllocation } from "./snapshot.ts"
 import { apiGroup } from "../common/api-group.ts"
 
 /**
- * A parsed IPAddressPool, not yet linked to its advertisements. `entries` holds the CIDR blocks of each item in
- * `spec.addresses`.
+ * A parsed IPAddressPool, not yet linked to its advertisements. `entries` holds each item of `spec.addresses`. Validation never
+ * expands them to CIDR blocks, which take a thousand times the memory of their text.
  */
-export interface ParsedPool extends Omit<Pool, "l2Advertisements" | "bgpAdvertisements"> {
+export interface ParsedPool extends Omit<Pool, "l2Advertisements" | "bgpAdvertisements" | "blocks"> {
   readonly labels: Readonly<Record<string, string>>
-  readonly entries: readonly { readonly text: string; readonly blocks: readonly Prefix[] }[]
+  readonly entries: readonly PoolEntry[]
 }
+
+interface PoolEntry extends AddressRange {
+  readonly text: string
+  readonly pool: string
+}
+
+/** Returns a pool's CIDR blocks, in the order of its entries. */
+export const listBlocks = ({ entries }: Pick<ParsedPool, "entries">): readonly Prefix[] => entries.flatMap(listPrefixes)
 
 type PoolResource = ParsedResource<IPAddressPoolSpec>
 
@@ -28,18 +37,27 @@ export function parsePools(
   errors: ValidationError[],
 ): Map<string, ParsedPool> {
   const drafts = new Map<string, ParsedPool>()
-  const taken: ClaimedBlock[] = []
-  for (const resource of pools) {
-    const { addError, isValid } = collectErrors(errors, "IPAddressPool", resource.name)
+  const read = pools.map((resource) => {
+    const own: ValidationError[] = []
+    const { addError } = collectErrors(own, "IPAddressPool", resource.name)
     const draft = readPool(resource, namespaces, (field, text) =>
       addError(field, `parsing address pool ${resource.name}: ${text}`),
     )
-    if (drafts.has(resource.name)) addError("name", `duplicate definition of pool ${quoteGoString(resource.name)}`)
-    for (const block of draft.blocks) claimBlock(block, resource.name, taken, addError)
-    if (isValid()) drafts.set(resource.name, draft)
+    return { draft, own, addError }
+  })
+  const all = read.flatMap(({ draft }) => draft.entries)
+  const overlapping = new Set(findOverlapping(all).slice(0, maxOverlaps))
+  for (const { draft, own, addError } of read) {
+    if (drafts.has(draft.name)) addError("name", `duplicate definition of pool ${quoteGoString(draft.name)}`)
+    for (const entry of draft.entries) if (overlapping.has(entry)) reportOverlap(entry, all, addError)
+    for (const error of own) errors.push(error)
+    if (own.length === 0) drafts.set(draft.name, draft)
   }
   return drafts
 }
+
+/** The number of overlaps that are reported. Each takes a search of all entries. */
+const maxOverlaps = 20
 
 function readPool(
   { name, labels, annotations = {}, spec }: PoolResource,
@@ -49,22 +67,20 @@ function readPool(
   if (name === "") addError("name", "missing pool name")
   if (spec.addresses.length === 0) addError("addresses", "pool has no prefixes defined")
   const entries = spec.addresses.flatMap((text) => {
-    const range = parseAddressRange(text)
-    if (range.ok) return [{ text, blocks: range.value }]
+    const range = parseRange(text)
+    if (range.ok) return [{ ...range.value, text, pool: name }]
     addError("addresses", `invalid CIDR ${quoteGoString(text)} in pool ${quoteGoString(name)}: ${range.error}`)
     return []
   })
-  const blocks = entries.flatMap((entry) => entry.blocks)
   return omitUndefined({
     name,
     labels,
     entries,
-    blocks,
     autoAssign: spec.autoAssign ?? true,
     avoidBuggyIPs: spec.avoidBuggyIPs ?? false,
     excluded: readExcluded(annotations[excludeAnnotation] ?? "", addError),
     probeBeforeAssign: readProbeSetting(annotations[probeAnnotation], addError),
-    networks: readNetworks(annotations[hostBitsAnnotation], blocks, addError),
+    networks: readNetworks(annotations[hostBitsAnnotation], entries, addError),
     replaced: readReplaced(annotations[replacedAnnotation], addError),
     hasSource: labels[sourceLabel] === name || undefined,
     allocation: readAllocation(name, spec.serviceAllocation, namespaces, addError),
@@ -84,21 +100,22 @@ export const splitExcluded = (list: string): readonly string[] =>
   list.split(/[,\n]/).flatMap((entry) => entry.trim() || [])
 
 function readExcluded(list: string, addError: AddError): readonly Prefix[] | undefined {
-  const excluded = splitExcluded(list).flatMap((text) => {
-    const blocks = parseAddressRange(parseIp(text) === undefined ? text : `${text}-${text}`)
-    if (blocks.ok) return blocks.value
-    addError(
-      "metadata.annotations",
-      `invalid ${excludeAnnotation} entry ${quoteGoString(text)}: must be an address, a range or a CIDR`,
-    )
-    return []
-  })
+  const excluded: Prefix[] = []
+  for (const text of splitExcluded(list)) {
+    const range = parseRange(parseIp(text) === undefined ? text : `${text}-${text}`)
+    if (!range.ok)
+      addError(
+        "metadata.annotations",
+        `invalid ${excludeAnnotation} entry ${quoteGoString(text)}: must be an address, a range or a CIDR`,
+      )
+    else if (excluded.length <= maxExcludedBlocks) excluded.push(...listPrefixes(range.value))
+  }
   if (excluded.length > maxExcludedBlocks)
     addError("metadata.annotations", `${excludeAnnotation} expands to more than ${maxExcludedBlocks} CIDRs`)
   return excluded.length > 0 ? excluded : undefined
 }
 
-function readNetworks(list: string | undefined, blocks: readonly Prefix[], addError: AddError): Pool["networks"] {
+function readNetworks(list: string | undefined, ranges: readonly AddressRange[], addError: AddError): Pool["networks"] {
   if (list === undefined) return undefined
   const fail = (rule: string): undefined => {
     addError("metadata.annotations", `invalid ${hostBitsAnnotation} ${quoteGoString(list)}: ${rule}`)
@@ -112,9 +129,12 @@ function readNetworks(list: string | undefined, blocks: readonly Prefix[], addEr
     seen.add(family)
     const length = getAddressBits(family) - Number(bits)
     if (length < 1) return fail(`${family} must be 1 to ${getAddressBits(family) - 1}`)
-    for (const block of blocks.filter((other) => other.family === family)) {
-      const network = (networks[family] ??= toEnclosingPrefix(block.address, length))
-      if (block.length < length || toEnclosingPrefix(block.address, length).text !== network.text)
+    for (const range of ranges.filter((other) => other.family === family)) {
+      const network = (networks[family] ??= toEnclosingPrefix(ipFromNumber(range.first, family), length))
+      const { first, last } = getPrefixBounds(network)
+      const isOutside = (bounds: Omit<AddressRange, "family">) => bounds.first < first || bounds.last > last
+      const block = isOutside(range) && listPrefixes(range).find((one) => isOutside(getPrefixBounds(one)))
+      if (block)
         return fail(`all ${family} ranges must lie in one /${length}, but ${block.text} is not within ${network.text}`)
     }
   }
@@ -146,10 +166,17 @@ function readProbeSetting(text: string | undefined, addError: AddError): true | 
 
 /** Parses an entry of `addresses` into CIDR blocks. It is a CIDR, or `start-end` with optional spaces. */
 export function parseAddressRange(text: string): Result<readonly Prefix[], string> {
+  const range = parseRange(text)
+  return range.ok ? ok(listPrefixes(range.value)) : range
+}
+
+function parseRange(text: string): Result<AddressRange, string> {
   const dash = text.indexOf("-")
   if (dash < 0) {
     const prefix = parsePrefix(text)
-    return prefix ? ok([prefix]) : err(`invalid CIDR ${quoteGoString(text)}`)
+    return prefix
+      ? ok({ family: prefix.family, ...getPrefixBounds(prefix) })
+      : err(`invalid CIDR ${quoteGoString(text)}`)
   }
   const fail = (problem: string) => err(`invalid IP range ${quoteGoString(text)}: ${problem}`)
   const [from, to] = [text.slice(0, dash), text.slice(dash + 1)]
@@ -159,8 +186,10 @@ export function parseAddressRange(text: string): Result<readonly Prefix[], strin
   if (end === undefined) return fail(`invalid end IP ${quoteGoString(to)}`)
   if (start.includes(":") !== end.includes(":"))
     return fail(`start IP ${quoteGoString(start)} and end IP ${quoteGoString(end)} are of different families`)
-  const blocks = rangeToPrefixes(start, end)
-  return blocks ? ok(blocks) : fail(`start IP ${quoteGoString(start)} is after the end IP ${quoteGoString(end)}`)
+  const range = { family: getIpFamily(start), first: ipToNumber(start), last: ipToNumber(end) }
+  return range.first <= range.last
+    ? ok(range)
+    : fail(`start IP ${quoteGoString(start)} is after the end IP ${quoteGoString(end)}`)
 }
 
 function readAllocation(
@@ -200,22 +229,22 @@ function readAllocation(
   }
 }
 
-interface ClaimedBlock {
-  readonly pool: string
-  readonly block: Prefix
-  readonly first: bigint
-  readonly last: bigint
-}
+const isOverlap = (a: AddressRange, b: AddressRange): boolean =>
+  a.family === b.family && a.first <= b.last && b.first <= a.last
 
-/** Adds a CIDR block to `taken`, and records an error if it overlaps a block that any pool already uses. */
-function claimBlock(block: Prefix, pool: string, taken: ClaimedBlock[], addError: AddError): void {
-  const { first, last } = getPrefixBounds(block)
-  const other = taken.find((t) => t.block.family === block.family && t.first <= last && first <= t.last)
-  if (other !== undefined)
-    addError(
-      "addresses",
-      `CIDR ${quoteGoString(block.text)} in pool ${quoteGoString(pool)} overlaps with already defined CIDR ${quoteGoString(other.block.text)}`,
-      other.pool === pool ? undefined : { other: other.pool },
-    )
-  taken.push({ pool, block, first, last })
+/** Records MetalLB's error, which names the entry's first CIDR block that overlaps, and the first block that it overlaps. */
+function reportOverlap(entry: PoolEntry, all: readonly PoolEntry[], addError: AddError): void {
+  const earlier = all.slice(0, all.indexOf(entry)).filter((other) => isOverlap(entry, other))
+  const listRanges = (range: AddressRange) =>
+    listPrefixes(range).map((block) => ({ ...block, ...getPrefixBounds(block) }))
+  const lowest = earlier.reduce((least, { first }) => (first < least ? first : least), entry.last)
+  const block = listRanges(entry).find(({ last }) => last >= lowest)
+  const owner = block && earlier.find((other) => isOverlap(block, other))
+  const other = owner && listRanges(owner).find((one) => isOverlap(block, one))
+  if (!block || !owner || !other) return
+  addError(
+    "addresses",
+    `CIDR ${quoteGoString(block.text)} in pool ${quoteGoString(entry.pool)} overlaps with already defined CIDR ${quoteGoString(other.text)}`,
+    owner.pool === entry.pool ? undefined : { other: owner.pool },
+  )
 }

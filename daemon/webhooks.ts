@@ -44,6 +44,8 @@ export interface WebhookServer {
  * its Service. A request that fails in between would abort, for example, the Helm rollback that is stopping this Pod.
  */
 const drainMs = 3_000
+/** How much longer reviews in progress may take. */
+const finishMs = 5_000
 
 // The size limit of a webhook request. It is large, because a request contains both the new and the old version of an object, or
 // a whole list of BGPPeers to convert.
@@ -78,7 +80,7 @@ export function startWebhooks(
     contentType: header("content-type"),
   })
   const instrumented = instrumentWebhooks(
-    (request) => handlers.handle({ ...toWebhookHead(request), body: request.body }),
+    (request) => handlers.handle({ ...toWebhookHead(request), body: request.body, source: request.source }),
     (head) => handlers.refuseByHead(toWebhookHead(head)),
   )
   const { use, isListening } = createWebhookPort(context, instrumented)
@@ -96,8 +98,16 @@ export function startWebhooks(
       )
     },
     listWorkQueues: () => (rotation ? [toWorkQueueMetrics("cert-rotator", rotation.counts())] : []),
-    drain: () => setTimeout(process.env["KUBERNETES_SERVICE_HOST"] === undefined ? 0 : drainMs),
-    stop: () => certificates.stop(),
+    async drain() {
+      if (process.env["KUBERNETES_SERVICE_HOST"] === undefined) return
+      await setTimeout(drainMs)
+      // The last review may still wait for its process to start.
+      for (let waitedMs = 0; handlers.isBusy() && waitedMs < finishMs; waitedMs += 100) await setTimeout(100)
+    },
+    stop() {
+      handlers.stop()
+      return certificates.stop()
+    },
   }
 }
 

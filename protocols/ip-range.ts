@@ -1,27 +1,35 @@
-import { getIpFamily, type Ip, ipFromNumber, ipToNumber } from "./ip.ts"
-import { getAddressBits, type Prefix, toEnclosingPrefix } from "./prefix.ts"
+import { type IpFamily, ipFromNumber, ipToNumber } from "./ip.ts"
+import { getAddressBits, type Prefix } from "./prefix.ts"
 
-/**
- * Returns the fewest CIDR blocks that cover `start` to `end` inclusive, in ascending order. Returns undefined if the
- * range is reversed or mixes families.
- */
-export function rangeToPrefixes(start: Ip, end: Ip): Prefix[] | undefined {
-  const family = getIpFamily(start)
-  if (getIpFamily(end) !== family) return undefined
-  const last = ipToNumber(end)
-  let next = ipToNumber(start)
-  if (next > last) return undefined
-  const bits = getAddressBits(family)
+/** The addresses from `first` to `last` inclusive, as integers. */
+export interface AddressRange {
+  readonly family: IpFamily
+  readonly first: bigint
+  readonly last: bigint
+}
+
+/** Returns the fewest CIDR blocks that cover a range, in ascending order. An IPv6 range has up to 254. */
+export function listPrefixes({ family, first, last }: AddressRange): Prefix[] {
   const blocks: Prefix[] = []
-  while (next <= last) {
-    let hostBits = 0n
-    // Find the largest CIDR block that starts at `next` and ends within the range.
-    while (hostBits < BigInt(bits) && ((next >> hostBits) & 1n) === 0n && next + (2n << hostBits) - 1n <= last)
-      hostBits++
-    blocks.push(toEnclosingPrefix(ipFromNumber(next, family), bits - Number(hostBits)))
-    next += 1n << hostBits
+  for (let next = first; next <= last; ) {
+    // The largest block is limited by the alignment of its start, and by the rest of the range.
+    const hostBits = Math.min(next === 0n ? Infinity : log2(next & -next), log2(last - next + 1n))
+    const [address, length] = [ipFromNumber(next, family), getAddressBits(family) - hostBits]
+    blocks.push({ address, length, family, text: `${address}/${length}` })
+    next += 1n << BigInt(hostBits)
   }
   return blocks
+}
+
+const log2 = (number: bigint): number => number.toString(2).length - 1
+
+/** Returns the length of the largest CIDR block within a range. */
+export function getShortestLength({ family, first, last }: AddressRange): number {
+  const hostBits = log2(last - first + 1n)
+  const size = 1n << BigInt(hostBits)
+  // A block of half the size fits wherever the range starts.
+  const isFitting = ((first + size - 1n) / size) * size + size - 1n <= last
+  return getAddressBits(family) - hostBits + (isFitting ? 0 : 1)
 }
 
 /** Returns the first and last address of a prefix as integers. */

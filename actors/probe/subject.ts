@@ -1,4 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
+import type { EndpointSliceEntry } from "../../config/objects.ts"
 import type { ProbeTargets } from "../../diagnosis/observations.ts"
 import type { ServiceDetails, ProbedService } from "../announcer/service-details.ts"
 import type { BgpSessionReport } from "../session/messages.ts"
@@ -21,20 +22,28 @@ export function buildProbeSubject(
   // A sole endpoint on no node may be a placeholder with a stranger's address, as for Cilium's Gateways.
   // If it is real, every probe of the Service's address tests it.
   const isPlaceholder = service.endpoints.length === 1 && service.endpoints[0]?.nodeName === undefined
-  const endpoints = (isPlaceholder ? [] : service.endpoints).flatMap(
-    ({ addresses, tcpPorts = [], nodeName: node, ready = true }) =>
-      addresses.flatMap((address) =>
-        tcpPorts.map((port): EndpointTarget => omitUndefined({ address, port, ready, node })),
-      ),
-  )
   // Put this node's endpoints first, so that they are kept when the list is truncated to `maxEndpoints`.
-  const rankLocal = (endpoint: EndpointTarget) => Number(endpoint.node === nodeName)
-  endpoints.sort((a, b) => rankLocal(b) - rankLocal(a))
+  const rankLocal = (endpoint: EndpointSliceEntry) => Number(endpoint.nodeName === nodeName)
+  const entries = (isPlaceholder ? [] : service.endpoints).toSorted((a, b) => rankLocal(b) - rankLocal(a))
+  const endpoints: EndpointTarget[] = []
+  let omittedEndpoints = 0
+  // kube-proxy uses only the first address of an endpoint.
+  for (const {
+    addresses: [address],
+    tcpPorts = [],
+    nodeName: node,
+    ready = true,
+  } of entries) {
+    if (address === undefined) continue
+    const ports = tcpPorts.slice(0, maxEndpoints - endpoints.length)
+    endpoints.push(...ports.map((port): EndpointTarget => omitUndefined({ address, port, ready, node })))
+    omittedEndpoints += tcpPorts.length - ports.length
+  }
   return omitUndefined({
     addresses: service.addresses.slice(0, maxAddresses),
     ports: service.ports.filter(({ protocol }) => protocol === "TCP" || protocol === "UDP").slice(0, maxPorts),
-    endpoints: endpoints.slice(0, maxEndpoints),
-    omittedEndpoints: Math.max(0, endpoints.length - maxEndpoints),
+    endpoints,
+    omittedEndpoints,
     leader: findAnnouncingNode(service, requestOptions, members, nodes, nodeName),
     nextHopAddresses: nodes.get(requestOptions.nextHop ?? "")?.internalIPs ?? [],
     watch: requestOptions.watch,

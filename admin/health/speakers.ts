@@ -166,16 +166,17 @@ export function checkSpeakers(
 function checkHeartbeats(statuses: readonly SpeakerStatus[]): readonly HealthFinding[] {
   const running = new Set(statuses.flatMap(({ node, liveness }) => (liveness?.state === "on" ? node : [])))
   const pairs = statuses.flatMap(({ node, liveness }) =>
-    (liveness?.report?.unheardLeaders ?? []).filter((leader) => running.has(leader)).map((leader) => [node, leader]),
+    deduplicate(liveness?.report?.unheardLeaders ?? [])
+      .filter((leader) => running.has(leader))
+      .map((leader) => [node, leader]),
   )
   const members = statuses.flatMap(({ gossip }) => (typeof gossip === "object" ? gossip.members : []))
   const subnets = new Map(members.map(({ name, nodeMeta }) => [name, nodeMeta?.subnets]))
   const { apart, blocked } = Object.groupBy(pairs, (pair) => {
     const [a, b] = pair.map((node) => subnets.get(node))
     const isKnown = a?.complete && b?.complete && a.list.length > 0 && b.list.length > 0
-    return isKnown && !a.list.some(({ prefix }) => b.list.some((other) => other.prefix === prefix))
-      ? "apart"
-      : "blocked"
+    const prefixes = new Set(b?.list.map(({ prefix }) => prefix))
+    return isKnown && !a.list.some(({ prefix }) => prefixes.has(prefix)) ? "apart" : "blocked"
   })
   const formatPaths = (group: typeof pairs) => formatList(group.map((pair) => pair.join(" to ")))
   const selectNodes = {

@@ -1,6 +1,6 @@
 import { describeHostBits, findHostBits } from "../../config/host-bits.ts"
 import type { ConfigResources } from "../../config/objects.ts"
-import { excludeAnnotation, parsePools, splitExcluded } from "../../config/pools.ts"
+import { excludeAnnotation, listBlocks, parsePools, splitExcluded } from "../../config/pools.ts"
 import { isBuggyAddress } from "../../decisions/allocation/capacity.ts"
 import { findConfiguredAddresses } from "../../decisions/allocation/addresses-in-use.ts"
 import { getIpFamily, type Ip, ipToNumber } from "../../protocols/ip.ts"
@@ -14,11 +14,9 @@ const contains = (prefixes: readonly Prefix[], ip: Ip) => prefixes.some((prefix)
 export function* findPoolWarnings(resources: ConfigResources) {
   const uses = [...findConfiguredAddresses(resources)]
   const exclusions = new Map(resources.pools.map(({ name, annotations }) => [name, annotations?.[excludeAnnotation]]))
-  for (const { name, entries, blocks, excluded = [], avoidBuggyIPs } of parsePools(
-    resources.pools,
-    resources.namespaces,
-    [],
-  ).values()) {
+  for (const pool of parsePools(resources.pools, resources.namespaces, []).values()) {
+    const { name, entries, excluded = [], avoidBuggyIPs } = pool
+    const blocks = listBlocks(pool)
     const object = { kind: "IPAddressPool", name } as const
     for (const cidr of findHostBits(entries.map(({ text }) => text)))
       yield { object, field: "addresses", text: describeHostBits(cidr) }

@@ -10,6 +10,12 @@ import { encodeMessage } from "../../protocols/memberlist/message.ts"
 import { memberlistVersionBytes } from "../../protocols/memberlist/numbers.ts"
 import { buildUnsolicitedFrame } from "../../protocols/ndp/advertisement.ts"
 import { encodeCompound, encodeCompressed } from "../../protocols/memberlist/wrapping.ts"
+import {
+  buildJsonBomb,
+  buildPoolReview,
+  flood,
+  type HostileRequest,
+} from "../../test/support/kubernetes/hostile-reviews.ts"
 
 const [kind = "", address = "", portText = "", secondsText = "", ...more] = process.argv.slice(2)
 const port = Number(portText)
@@ -90,6 +96,15 @@ const manyMembers = (from: number): Uint8Array =>
     ),
   )
 
+async function reviews(count: number, request: HostileRequest): Promise<void> {
+  const requests = Array.from({ length: count }, () => request)
+  flood({ host: address, port, localAddress: "127.0.0.2" }, requests, new AbortController().signal)
+  await pause(endMs - performance.now())
+}
+
+/** A TLS record with a ClientHello of 16 kB, without its last octet. */
+const unfinishedHello = Buffer.concat([Buffer.from("160301400001003ffc0303", "hex"), Buffer.alloc(0x4000 - 7)])
+
 const attacks: Readonly<Record<string, () => Promise<void>>> = {
   frames: () => {
     let opened = 0
@@ -114,6 +129,14 @@ const attacks: Readonly<Record<string, () => Promise<void>>> = {
     ),
   claims: () => forgedClaims(more.at(-1) ?? ""),
   idle: () => connections(600, () => undefined),
+  pools: () => reviews(8, buildPoolReview(1_000)),
+  numbers: () => reviews(8, buildJsonBomb(2, "1")),
+  objects: () => reviews(2, buildJsonBomb(16, "{}")),
+  async stalled() {
+    let opened = 0
+    const open = () => net.connect({ host: address, port, localAddress: `127.0.1.${1 + (opened++ % 44)}` })
+    await connections(4_400, (socket) => void socket.resume().write(unfinishedHello), open)
+  },
   bodies: () =>
     connections(
       200,

@@ -5,7 +5,7 @@ import { parsePrefix, type Prefix, toEnclosingPrefix } from "../../protocols/pre
 import { quoteGoString } from "../go-text.ts"
 import { validateLabelKey, validateLabelValue } from "../name-syntax.ts"
 import type { IPAddressPoolSpec, ParsedNamespace, ParsedResource } from "../objects.ts"
-import { parsePools, sourceLabel } from "../pools.ts"
+import { listBlocks, parsePools, sourceLabel } from "../pools.ts"
 import { addressSourceSchema, sourceDefaults, sourceStatusSchema } from "../resources/address-source.ts"
 import { validateSchema } from "../resources/check.ts"
 import type { TypeOf } from "../resources/schema.ts"
@@ -99,7 +99,7 @@ export function compileSource(
     within: parsePrefixes(spec.within ?? []),
     hosts: hosts?.ok ? hosts.value : undefined,
     template,
-    pool: { ...pool, l2Advertisements: [], bgpAdvertisements: [] },
+    pool: { ...pool, blocks: listBlocks(pool), l2Advertisements: [], bgpAdvertisements: [] },
   })
 }
 

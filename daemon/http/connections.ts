@@ -61,6 +61,8 @@ export class ConnectionLimiter {
     // One that is still sending its request counts as idle, so slow clients cannot block others.
     const { socket } = among.find(({ activeRequests }) => activeRequests === 0) ?? newest
     this.#onRefused(reason)
+    // `close` comes later. Until then, each further connection would evict this one again.
+    this.#open.delete(getConnectionKey(socket))
     socket.destroy()
   }
 }

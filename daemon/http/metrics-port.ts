@@ -34,6 +34,9 @@ export function createMetricsHandler(renderMetrics: () => Promise<string>): Http
   }
 }
 
+/** Each scraper needs one connection. A stalled TLS handshake holds about 100 kB. */
+const connections = { total: 64, perSource: 32 }
+
 /** Serves `/metrics` over HTTPS to clients that the API server authorizes. Returns an error if the port cannot be opened. */
 export async function startMetricsServer({
   certDirectory,
@@ -42,7 +45,7 @@ export async function startMetricsServer({
   ...port
 }: MetricsPort): Promise<Result<HttpServer, string>> {
   const listen = (tls: ServerTls) =>
-    serveHttp({ host: port.host, port: port.port, tls }, [
+    serveHttp({ host: port.host, port: port.port, tls, connections }, [
       authorizeMetrics(port.access, port.metrics, port.log),
       ...(port.others ?? []),
     ])

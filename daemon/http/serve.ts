@@ -4,7 +4,7 @@ import type { AddressInfo, Socket } from "node:net"
 import type { KeyPair } from "../../kubernetes/certificates/certificates.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { allowSkipping, BodyReader, skipBody } from "./bodies.ts"
-import { ConnectionLimiter } from "./connections.ts"
+import { ConnectionLimiter, type ConnectionLimits } from "./connections.ts"
 import { createHttpServer, formatListenError, toSecureOptions, type ServerTls } from "./http-server.ts"
 import { removeStaleSocket } from "./stale-socket.ts"
 import { RequestQueue, type RequestQueueRejection } from "./requests.ts"
@@ -23,6 +23,8 @@ export interface RequestHead {
   readonly method: string
   readonly path: string
   readonly query: URLSearchParams
+  /** The client's IP address. A Unix socket has none. */
+  readonly source?: string | undefined
   /** True if the client uses loopback or a Unix socket. */
   readonly isLocal: boolean
   /** Returns a header by its lower-case name, or an empty string. */
@@ -85,6 +87,7 @@ export type HttpListenAddress =
       readonly host: string
       readonly port: number
       readonly tls?: ServerTls
+      readonly connections?: ConnectionLimits
       /** The limits for request bodies. If they are absent, requests with a body are refused. */
       readonly bodies?: RequestBodyPolicy
     }
@@ -99,7 +102,7 @@ interface RequestBodyPolicy {
   readonly refuse?: (head: RequestHead) => HandlerResponse | undefined
 }
 
-const connectionLimits = { total: 500, perSource: 100 }
+const defaultLimits = { total: 500, perSource: 100 }
 
 /**
  * Starts an HTTP server. Each request gets the response of the first handler that returns one. The status is 404 if no handler
@@ -111,7 +114,8 @@ export async function serveHttp(
 ): Promise<Result<HttpServer, string>> {
   const refused = new Map(rejectionReasons.map((reason) => [reason, 0]))
   const refuse = (reason: HttpRejectionReason) => void refused.set(reason, (refused.get(reason) ?? 0) + 1)
-  const connections = new ConnectionLimiter(connectionLimits, refuse)
+  const limits = "connections" in listenAddress ? listenAddress.connections : undefined
+  const connections = new ConnectionLimiter(limits ?? defaultLimits, refuse)
   const rules = "bodies" in listenAddress ? listenAddress.bodies : undefined
   const bodies = new BodyReader(rules?.budgetBytes ?? 0, refuse)
   const requests = new RequestQueue(refuse)
@@ -191,6 +195,7 @@ function parseHead(request: http.IncomingMessage): RequestHead | undefined {
     method: request.method ?? "GET",
     path: url.pathname,
     query: url.searchParams,
+    source: remoteAddress,
     isLocal: remoteAddress === undefined || isLoopback(remoteAddress),
     header: (name) => String(request.headers[name] ?? ""),
   }

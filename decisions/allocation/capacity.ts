@@ -1,15 +1,8 @@
 import type { Pool } from "../../config/snapshot.ts"
-import { getPrefixBounds } from "../../protocols/ip-range.ts"
+import { type AddressRange, getPrefixBounds } from "../../protocols/ip-range.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
 
 const int64Max = (1n << 63n) - 1n
-
-/** Consecutive addresses as numbers. Both ends are included. */
-export interface AddressRange {
-  readonly family: IpFamily
-  readonly first: bigint
-  readonly last: bigint
-}
 
 /** Returns true for an IPv4 address that ends in .0 or .255, which `avoidBuggyIPs` skips. */
 export const isBuggyAddress = (number: bigint, family: IpFamily): boolean => {

@@ -1,6 +1,7 @@
 import { getNamespace, type ServiceKey } from "../../config/objects.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { type IpFamily, getIpFamily, type Ip, ipFromNumber, ipToNumber } from "../../protocols/ip.ts"
+import type { AddressRange } from "../../protocols/ip-range.ts"
 import { setOrDelete } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../common/result.ts"
@@ -11,7 +12,7 @@ import {
   type PoolReservations,
   type Reservation,
 } from "./address-candidate.ts"
-import { countPoolCapacity, isBuggyAddress, type AddressRange, listAssignableRanges } from "./capacity.ts"
+import { countPoolCapacity, isBuggyAddress, listAssignableRanges } from "./capacity.ts"
 import { FreeAddressIndex } from "./free-space.ts"
 import type { AllocationRefusal } from "./reasons.ts"
 import type { SharingConstraints } from "./sharing-constraints.ts"

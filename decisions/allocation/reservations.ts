@@ -106,10 +106,11 @@ export class Reservations {
   #setHeld(key: ServiceKey, after: Assignment | undefined, shown: readonly Ip[]): boolean {
     const before = this.#held.get(key)
     setOrDelete(this.#held, key, after)
-    for (const address of new Set([...(before?.addresses ?? []), ...(after?.addresses ?? [])])) {
+    const [held, visible] = [new Set(after?.addresses), new Set(shown)]
+    for (const address of new Set([...(before?.addresses ?? []), ...held])) {
       const holders = (this.#holders.get(address) ?? []).filter((terms) => terms.key !== key)
-      if (after?.addresses.includes(address))
-        holders.push(shown.includes(address) ? after.terms : { ...after.terms, isClaim: true })
+      if (after && held.has(address))
+        holders.push(visible.has(address) ? after.terms : { ...after.terms, isClaim: true })
       setOrDelete(this.#holders, address, holders.length > 0 ? holders : undefined)
       this.#changed.add(address)
     }

@@ -55,6 +55,7 @@ export function findSharingServices(
   const services = new Set<ServiceKey>()
   for (const ip of addresses) {
     for (const service of getServices(ip)) {
+      if (services.has(service)) continue
       services.add(service)
       for (const other of getAddresses(service)) addresses.add(other)
     }

@@ -39,6 +39,7 @@ const entries = [
   "daemon/threads/capture.ts",
   "daemon/threads/gossip.ts",
   "kubernetes/certificates/issue-process.ts",
+  "kubernetes/webhooks/review-process.ts",
 ]
 
 /** Defines the globals that CommonJS libraries expect. */

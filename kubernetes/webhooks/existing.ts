@@ -16,25 +16,42 @@ const pageSize = 500
 const maxPages = 200
 
 /**
- * Lists the existing configuration from the API server, because a cache may miss recent writes. Skips objects that
- * violate the schema. If a list request fails, returns the same error message as MetalLB.
+ * Returns a function that lists the existing configuration from the API server, because a cache may miss recent writes. It skips
+ * objects that violate the schema. If a list request fails, it returns the same error message as MetalLB.
  */
-export async function listExisting(
-  cluster: ApiClient,
-  namespace: string,
-  needed: readonly NeededKind[],
-): Promise<Result<Partial<ConfigResources>, string>> {
+export function createLister(cluster: ApiClient, namespace: string) {
   const collections = { ...configurationCollections(namespace), nodes: nodeCollection }
-  const lists = await Promise.all(needed.map((name) => list(cluster, collections[name])))
-  const found: Partial<Record<NeededKind, unknown>> = {}
-  for (const [index, name] of needed.entries()) {
-    const listed = lists[index]
-    if (listed === undefined) continue
-    if (!listed.ok) return err(formatListError(name, needed, collections[name].kind, listed.error))
-    found[name] = name === "nodes" ? listed.value.map(parseNode) : parseValidResources(listed.value, collections[name])
+  const latest = new Map<NeededKind, Promise<unknown>>()
+  const waiting = new Map<NeededKind, ReturnType<typeof read>>()
+
+  async function read(name: NeededKind): Promise<Result<readonly unknown[], string>> {
+    waiting.delete(name)
+    const listed = await list(cluster, collections[name])
+    if (!listed.ok) return listed
+    return ok(name === "nodes" ? listed.value.map(parseNode) : parseValidResources(listed.value, collections[name]))
   }
-  // The cast is safe, because each spec was validated against the schema of its kind.
-  return ok(found as Partial<ConfigResources>)
+
+  /** Each kind has one list in flight, however many reviews arrive. They share the next, because that one may be too old. */
+  function readNext(name: NeededKind) {
+    const next = waiting.get(name) ?? Promise.resolve(latest.get(name)).then(() => read(name))
+    waiting.set(name, next)
+    latest.set(
+      name,
+      next.then(() => undefined),
+    )
+    return next
+  }
+
+  return async (needed: readonly NeededKind[]): Promise<Result<Partial<ConfigResources>, string>> => {
+    const lists = await Promise.all(needed.map(async (name) => [name, await readNext(name)] as const))
+    const found: Partial<Record<NeededKind, unknown>> = {}
+    for (const [name, listed] of lists) {
+      if (!listed.ok) return err(formatListError(name, needed, collections[name].kind, listed.error))
+      found[name] = listed.value
+    }
+    // The cast is safe, because each spec was validated against the schema of its kind.
+    return ok(found as Partial<ConfigResources>)
+  }
 }
 
 function formatListError(name: NeededKind, needed: readonly NeededKind[], kind: string, inner: string): string {

@@ -1,18 +1,10 @@
 import type { Log } from "../../common/log.ts"
 import type { BgpMode } from "../../config/modes.ts"
 import type { ApiClient } from "../client/connection/api-client.ts"
-import { stringifyExactJson, parseExactJson } from "../../common/exact-json.ts"
-import {
-  type AdmissionRequest,
-  readAdmissionReview,
-  readReviewRequest,
-  buildAdmissionResponse,
-  buildAdmissionError,
-} from "./admission-review.ts"
-import { convertReview } from "./conversion-review.ts"
-import { listExisting } from "./existing.ts"
-import { prepareReview, type ReviewResult, type ReviewRequest, reviewAdmission } from "./review.ts"
-import { conversionPath, type WebhookRule, webhookRules } from "./rules.ts"
+import { buildAdmissionError } from "./admission-review.ts"
+import { createLister } from "./existing.ts"
+import { ReviewQueue } from "./review-queue.ts"
+import { conversionPath, webhookRules } from "./rules.ts"
 
 interface WebhookRequestHead {
   readonly method: string
@@ -21,6 +13,8 @@ interface WebhookRequestHead {
 }
 interface WebhookRequest extends WebhookRequestHead {
   readonly body: string
+  /** The client's address. Clients take turns. */
+  readonly source?: string | undefined
 }
 
 export interface WebhookResponse {
@@ -44,6 +38,10 @@ export interface WebhookHandler {
   /** Handles a request. Returns undefined for an unknown path. Never throws. */
   handle(request: WebhookRequest): Promise<WebhookResponse | undefined>
   counts(): readonly WebhookCount[]
+  /** Returns true while a review is in progress. */
+  isBusy(): boolean
+  /** Refuses the reviews in progress, and ends their process. */
+  stop(): void
 }
 
 interface WebhookCount {
@@ -54,31 +52,17 @@ interface WebhookCount {
 
 type Outcome = "allowed" | "denied" | "converted" | "bad-request" | "failed" | "busy"
 
-// The maximum number of webhook requests that are handled at once. Each admission request keeps a full copy of the existing
-// configuration in memory.
-const maxInFlight = 32
-
 /** Creates the validating webhooks for `metallb.io` objects, and the conversion webhook for BGPPeers. */
-export function createWebhookHandler({ cluster, namespace, mode, log }: WebhookOptions): WebhookHandler {
-  const rules = new Map(webhookRules.map((rule) => [rule.path, rule]))
+export function createWebhookHandler({ cluster, namespace, mode = "native", log }: WebhookOptions): WebhookHandler {
+  const rules = new Set(webhookRules.map((rule) => rule.path))
   const counted = new Map<string, { readonly path: string; readonly outcome: Outcome; count: number }>()
-  let inFlight = 0
+  const queue = new ReviewQueue(createLister(cluster, namespace))
 
   function count(path: string, outcome: Outcome): number {
     const key = `${outcome} ${path}`
     const entry = counted.get(key) ?? { path, outcome, count: 0 }
     counted.set(key, entry)
     return ++entry.count
-  }
-
-  async function handle(request: WebhookRequest): Promise<WebhookResponse | undefined> {
-    try {
-      return await route(request)
-    } catch (error) {
-      count(request.path, "failed")
-      log.error("internal error while handling a webhook request", { webhook: request.path, error })
-      return toTextResponse(500, "internal error")
-    }
   }
 
   function refuseRequest(path: string, status: number, message: string): WebhookResponse {
@@ -91,7 +75,7 @@ export function createWebhookHandler({ cluster, namespace, mode, log }: WebhookO
         times,
       })
     return rules.has(path)
-      ? toJsonResponse(status, buildAdmissionError(undefined, status, message))
+      ? { status, type: "application/json", body: JSON.stringify(buildAdmissionError(undefined, status, message)) }
       : toTextResponse(status, message)
   }
 
@@ -106,84 +90,39 @@ export function createWebhookHandler({ cluster, namespace, mode, log }: WebhookO
     )
   }
 
-  async function route(request: WebhookRequest): Promise<WebhookResponse | undefined> {
-    const { path, body } = request
-    const rule = rules.get(path)
-    if (rule === undefined && path !== conversionPath) return undefined
+  async function handle(request: WebhookRequest): Promise<WebhookResponse | undefined> {
+    const { path, body, source = "" } = request
+    if (!rules.has(path) && path !== conversionPath) return undefined
     const early = refuseByHead(request)
     if (early !== undefined) return early
-    const refuse = (status: number, message: string) => refuseRequest(path, status, message)
-    const parsed = parseExactJson(body)
-    if (parsed === undefined) return refuse(400, "the body is not JSON")
-    if (rule === undefined) return convert(parsed, refuse)
-    const admission = readAdmissionReview(parsed)
-    if (!admission.ok) return refuse(400, admission.error)
-    if (inFlight >= maxInFlight) return refuse(503, `${maxInFlight} admission reviews are already in progress`)
-    inFlight++
-    try {
-      return toJsonResponse(200, await admit(admission.value, rule))
-    } finally {
-      inFlight--
+    const outcome = await queue.review(source, { path, body, namespace, mode })
+    if (!outcome.ok) {
+      const { kind, error } = outcome.error
+      if (kind === "busy") return refuseRequest(path, 503, error)
+      count(path, "failed")
+      log.error("internal error while handling a webhook request", { webhook: path, error })
+      return toTextResponse(500, `internal error: ${error}`)
     }
+    const answer = outcome.value
+    if (answer.kind === "malformed") return refuseRequest(path, 400, answer.error)
+    const { kind, fields } = answer
+    count(path, kind)
+    if (kind === "allowed") log.debug("a change to a configuration resource passed validation by the webhook", fields)
+    if (kind === "denied") log.error("the validating webhook denied a change to a configuration resource", fields)
+    if (kind === "bad-request") log.error("cannot parse the object in an admission request", fields)
+    if (kind === "failed") log.error("cannot convert a BGPPeer to the requested API version", fields)
+    return { status: 200, type: "application/json", body: answer.body }
   }
 
-  async function admit(admission: AdmissionRequest, rule: WebhookRule) {
-    const read = readReviewRequest(admission, rule)
-    if (!read.ok) {
-      count(rule.path, "bad-request")
-      log.error("cannot parse the object in an admission request", {
-        webhook: rule.kind.toLowerCase(),
-        error: read.error,
-      })
-      return buildAdmissionError(admission, 400, read.error)
-    }
-    const verdict = await decide(read.value)
-    const { operation, namespace, object } = read.value
-    const fields = {
-      webhook: rule.kind.toLowerCase(),
-      action: operation.toLowerCase(),
-      name: object.name,
-      namespace,
-    }
-    count(rule.path, verdict.decision)
-    if (verdict.decision === "denied")
-      log.error("the validating webhook denied a change to a configuration resource", {
-        ...fields,
-        error: verdict.text,
-      })
-    else log.debug("a change to a configuration resource passed validation by the webhook", fields)
-    return buildAdmissionResponse(admission, verdict)
+  return {
+    refuseByHead,
+    handle,
+    counts: () => [...counted.values()].map((entry) => ({ ...entry })),
+    isBusy: () => queue.isBusy,
+    stop: () => queue.stop(),
   }
-
-  async function decide(request: ReviewRequest): Promise<ReviewResult> {
-    const prepared = prepareReview(request, namespace)
-    if ("review" in prepared) return prepared.review
-    const existing = await listExisting(cluster, namespace, prepared.needed)
-    if (!existing.ok) return { decision: "denied", text: existing.error }
-    return reviewAdmission(request, existing.value, namespace, mode)
-  }
-
-  function convert(parsed: unknown, refuse: (status: number, message: string) => WebhookResponse): WebhookResponse {
-    const converted = convertReview(parsed)
-    if (!converted.ok) return refuse(400, converted.error)
-    const { response, failure } = converted.value
-    count(conversionPath, failure === undefined ? "converted" : "failed")
-    if (failure !== undefined)
-      log.error("cannot convert a BGPPeer to the requested API version", {
-        webhook: conversionPath,
-        error: failure,
-      })
-    return toJsonResponse(200, response)
-  }
-
-  return { refuseByHead, handle, counts: () => [...counted.values()].map((entry) => ({ ...entry })) }
 }
 
-const toJsonResponse = (status: number, value: unknown): WebhookResponse => ({
-  status,
-  type: "application/json",
-  body: stringifyExactJson(value),
-})
 const toTextResponse = (status: number, message: string): WebhookResponse => ({
   status,
   type: "text/plain; charset=utf-8",

@@ -1,4 +1,4 @@
-import { compileConfiguration } from "../../config/compile.ts"
+import { validateConfiguration } from "../../config/compile.ts"
 import type { BGPAdvertisementSpec, BGPPeerSpec, ConfigResources, ParsedResource } from "../../config/objects.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
 import { type BgpMode, findModeWarnings } from "../../config/modes.ts"
@@ -68,10 +68,10 @@ export function reviewAdmission(
   const [own] = listsByKind[kind]
   const others = (existing[own] ?? []).filter(({ name }) => name !== object.name)
   const resources: ConfigResources = { ...emptyResources, ...existing, [own]: [...others, object] }
-  const compiled = compileConfiguration(withoutForwardReferences(resources), { namespace: installNamespace, mode })
-  if (!compiled.ok) {
-    const texts = compiled.error.slice(0, maxErrorsShown).map(({ text }) => text)
-    const more = compiled.error.length - texts.length
+  const errors = validateConfiguration(withoutForwardReferences(resources), { namespace: installNamespace, mode })
+  if (errors.length > 0) {
+    const texts = errors.slice(0, maxErrorsShown).map(({ text }) => text)
+    const more = errors.length - texts.length
     return deny([...texts, ...(more > 0 ? [`… and ${more} more`] : [])].join("\n"))
   }
   const isDeprecated = kind === "BGPPeer" && operation === "CREATE" && object.spec["disableMP"] === true

@@ -4,7 +4,7 @@ import type { ConfigResources } from "../../config/objects.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import { type ParsedPool, parsePools } from "../../config/pools.ts"
 import { type Ip, ipToNumber, parseIp } from "../../protocols/ip.ts"
-import { getPrefixBounds } from "../../protocols/ip-range.ts"
+import { listPrefixes } from "../../protocols/ip-range.ts"
 import { getAddressBits, type Prefix } from "../../protocols/prefix.ts"
 import type { PoolModel, RangeModel, ServiceModel } from "./view-model.ts"
 
@@ -58,25 +58,22 @@ interface RangeUsage {
   readonly model: RangeModel & { readonly taken: { ip: string; offset: number }[] }
 }
 
-function createRangeUsage(
-  { text, blocks }: ParsedPool["entries"][number],
-  { name, avoidBuggyIPs }: ParsedPool,
-): RangeUsage {
-  const bounds = blocks.map(getPrefixBounds)
-  const [first, last] = [bounds[0]?.first ?? 0n, bounds.at(-1)?.last ?? -1n]
+function createRangeUsage(entry: ParsedPool["entries"][number], { name, avoidBuggyIPs }: ParsedPool): RangeUsage {
+  const { text, family, first, last } = entry
+  const blocks = listPrefixes(entry)
   const capacity = countPoolCapacity({ blocks, avoidBuggyIPs })
   const [block] = blocks
   return {
     pool: name,
     first,
     last,
-    family: block?.family ?? "ipv4",
+    family,
     model: {
       text,
       first: block?.address ?? "",
       length: Number(last - first + 1n),
       // Compute the size of an IPv6 range directly, because `countPoolCapacity` caps its result at the int64 maximum.
-      size: Number(block?.family === "ipv6" ? last - first + 1n : capacity.ipv4),
+      size: Number(family === "ipv6" ? last - first + 1n : capacity.ipv4),
       taken: [],
     },
   }

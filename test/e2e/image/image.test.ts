@@ -82,6 +82,7 @@ for (const [architecture, triplet, loader, node] of [
         "app/address-probe.mjs",
         "app/connect-process.mjs",
         "app/re2.mjs",
+        "app/review-process.mjs",
         "app/address-source.mjs",
         "app/page.json",
         "app/log-call-sites.json",

@@ -1,4 +1,5 @@
 import { pollUntil } from "../../../lab/wait.ts"
+import type { Program } from "../../support/bundled/program.ts"
 import { type Daemon, startDaemon } from "../../support/controller/daemon.ts"
 import { installNamespace } from "./objects.ts"
 
@@ -14,6 +15,8 @@ export class Daemons {
   readonly #running = new Set<Daemon>()
   #controller: Daemon | undefined
   #started = 0
+  /** The build that later daemons run. Defaults to the sources. */
+  build: Program | undefined
 
   /** `kubeconfigOf` returns the path of a kubeconfig for a service account. */
   constructor(directory: string, kubeconfigOf: (account: Account) => Promise<string>) {
@@ -42,6 +45,7 @@ export class Daemons {
       directory: this.#directory,
       name: `${program}-${++this.#started}`,
       program,
+      launcher: this.build?.command(program),
       ...(networkNamespace !== undefined && { networkNamespace }),
       args: [`--namespace=${installNamespace}`, ...args],
     })

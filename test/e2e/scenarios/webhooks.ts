@@ -1,8 +1,11 @@
+import path from "node:path"
 import { parseAllDocuments } from "yaml"
 import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../../common/json.ts"
 import { pollUntil } from "../../../lab/wait.ts"
+import { bundledTroupe } from "../../support/bundled/program.ts"
 import type { Daemon } from "../../support/controller/daemon.ts"
-import { apps, bfdProfile, bgpPeer, installNamespace, pool } from "./objects.ts"
+import { buildJsonBomb, buildPoolReview, flood } from "../../support/kubernetes/hostile-reviews.ts"
+import { apps, bfdProfile, bgpPeer, installNamespace, pool, service } from "./objects.ts"
 import type { Scenario } from "./scenario.ts"
 import { timeoutMs } from "./daemons.ts"
 import { deployed, type ScenarioCluster } from "./cluster.ts"
@@ -27,7 +30,7 @@ function reachable(documents: readonly JsonObject[], port: number): readonly Jso
 
 async function startWebhooks(
   cluster: ScenarioCluster,
-): Promise<{ readonly daemon: Daemon; readonly end: () => Promise<void> }> {
+): Promise<{ readonly daemon: Daemon; readonly port: number; readonly end: () => Promise<void> }> {
   const { apply, read, request, ok } = cluster
   await cluster.daemons.stopController()
   const documents = parseAllDocuments(deployed("webhooks.yaml")).map((document) => getObjectAt(document.toJS()))
@@ -57,6 +60,7 @@ async function startWebhooks(
   })
   return {
     daemon,
+    port,
     end: async () => {
       await ok("delete validatingwebhookconfiguration metallb-webhook-configuration")
       await request({
@@ -130,6 +134,35 @@ export const webhookScenarios: readonly Scenario[] = [
         t.like((await at("v1beta1", "new"))?.["spec"], { ...peer, peerPort: 179, holdTime: "0s", keepaliveTime: "0s" })
         t.regex(await ok(["get", "bgppeers.v1beta1.metallb.io", "-n", installNamespace]), /new +192\.0\.2\.254 +64501/)
       } finally {
+        await end()
+      }
+    },
+  },
+  {
+    name: "the bundled controller assigns, reviews and stops while a stranger floods its webhooks",
+    needs: "webhooks",
+    async run(t, cluster) {
+      const { apply, refused, gets, daemons, directory } = cluster
+      daemons.build = await bundledTroupe(
+        "troupe",
+        path.resolve(import.meta.dirname, "../../.."),
+        `${directory}/bundle`,
+      )
+      const { daemon, port, end } = await startWebhooks(cluster).finally(() => (daemons.build = undefined))
+      const attack = new AbortController()
+      try {
+        const bombs = [buildPoolReview(1_000), buildJsonBomb(2, "1"), buildJsonBomb(12, "{}")]
+        const statuses = flood({ host: "127.0.0.1", port, localAddress: "127.0.0.2" }, bombs, attack.signal)
+        await pollUntil("waiting for the first answer to the stranger", timeoutMs, async () => statuses.length > 0)
+        // The API server gives each of these reviews ten seconds.
+        await apply(pool("p", ["192.0.2.0/24"]), service("late"))
+        await gets("late", ["192.0.2.0"])
+        t.regex(await refused(pool("q", ["192.0.2.0/25"])), /overlaps with already defined CIDR/)
+        daemon.child.kill("SIGTERM")
+        t.is(await daemon.ended, 0)
+      } finally {
+        attack.abort()
+        if (daemon.child.exitCode === null) daemon.child.kill("SIGKILL")
         await end()
       }
     },

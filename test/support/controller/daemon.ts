@@ -22,13 +22,15 @@ export interface DaemonOptions {
   /** The network namespace to run in. Defaults to the current one. */
   readonly networkNamespace?: string
   readonly args: readonly string[]
+  /** The executable and its first arguments. Defaults to the sources. */
+  readonly launcher?: readonly string[] | undefined
 }
 
 /** Starts the real daemon as a Pod would. The caller must stop it. */
-export function startDaemon({ directory, name, program, networkNamespace, args }: DaemonOptions): Daemon {
+export function startDaemon({ directory, name, program, networkNamespace, args, launcher }: DaemonOptions): Daemon {
   const socketPath = path.join(directory, `${name}.sock`)
   const own = ["--port=0", "--health-probe-port=0", `--debug-socket=${socketPath}`]
-  const line = [process.execPath, main, program, ...own, ...args]
+  const line = [...(launcher ?? [process.execPath, main, program]), ...own, ...args]
   const inside = networkNamespace === undefined ? [] : ["ip", "netns", "exec", networkNamespace]
   const [command = "", ...rest] = [...inside, ...line]
   const child = spawn(command, rest, { stdio: ["ignore", "pipe", "pipe"], env: childEnvironment })

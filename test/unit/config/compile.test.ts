@@ -60,7 +60,6 @@ test("blocks may not overlap within or across pools, which are checked in name o
     [
       'CIDR "10.0.0.0/25" in pool "a" overlaps with already defined CIDR "10.0.0.0/24"',
       'CIDR "10.0.0.128/31" in pool "b" overlaps with already defined CIDR "10.0.0.0/24"',
-      'CIDR "10.0.0.130/32" in pool "b" overlaps with already defined CIDR "10.0.0.0/24"',
     ],
   )
 })

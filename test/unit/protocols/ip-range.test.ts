@@ -1,7 +1,8 @@
 import test from "ava"
 import fc from "fast-check"
 import ipaddr from "ipaddr.js"
-import { getPrefixBounds, rangeToPrefixes } from "../../../protocols/ip-range.ts"
+import { parseAddressRange } from "../../../config/pools.ts"
+import { getPrefixBounds, getShortestLength, listPrefixes } from "../../../protocols/ip-range.ts"
 import { type IpFamily, type Ip, ipFromNumber, ipToBytes, ipToNumber, parseIp } from "../../../protocols/ip.ts"
 import { getAddressBits, parsePrefix, toEnclosingPrefix, prefixContains } from "../../../protocols/prefix.ts"
 
@@ -50,7 +51,9 @@ test("a range converts to the minimal sorted list of blocks that covers it exact
       fc.bigInt(0n, 5000n),
       (f, a, n) => {
         const first = a + n > 0xffff_ffffn ? a - n : a
-        const blocks = rangeToPrefixes(ipFromNumber(first, f), ipFromNumber(first + n, f)) ?? []
+        const range = { family: f, first, last: first + n }
+        const blocks = listPrefixes(range)
+        t.is(getShortestLength(range), Math.min(...blocks.map(({ length }) => length)))
         let next = first
         for (const block of blocks) {
           t.is(getPrefixBounds(block).first, next)
@@ -72,8 +75,10 @@ test("a range converts to the minimal sorted list of blocks that covers it exact
 })
 
 test("a whole family is one block, and a reversed or mixed range is invalid", (t) => {
-  const texts = (from: string, to: string) =>
-    rangeToPrefixes(parseIp(from) as Ip, parseIp(to) as Ip)?.map(({ text }) => text)
+  const texts = (from: string, to: string) => {
+    const blocks = parseAddressRange(`${from}-${to}`)
+    return blocks.ok ? blocks.value.map(({ text }) => text) : undefined
+  }
   t.deepEqual(texts("0.0.0.0", "255.255.255.255"), ["0.0.0.0/0"])
   t.deepEqual(texts("::", "ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff"), ["::/0"])
   t.is(texts("1.1.1.2", "1.1.1.1"), undefined)

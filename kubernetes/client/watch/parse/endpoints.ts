@@ -8,12 +8,16 @@ export interface ParsedEndpointSlice {
   readonly endpoints: readonly EndpointSliceEntry[]
 }
 
+/** The API server accepts 20,000, and each of up to 1,000 endpoints refers to them. */
+const maxPorts = 128
+
 /** Extracts the fields that Troupe uses from an EndpointSlice. Returns undefined if it lacks the service-name label. */
 export function parseEndpointSlice(slice: JsonObject): ParsedEndpointSlice | undefined {
   const metadata = getObjectAt(slice, "metadata")
   const service = asString(getObjectAt(metadata, "labels")["kubernetes.io/service-name"])
   if (service === "") return undefined
-  const tcpPorts = readTcpPorts(slice)
+  // kube-proxy ignores a slice of names, and the API server does not check them. Without ports, no speaker connects to them.
+  const tcpPorts = slice["addressType"] === "FQDN" ? [] : readTcpPorts(slice).slice(0, maxPorts)
   return {
     service: `${asString(metadata["namespace"])}/${service}`,
     endpoints: asObjectArray(slice["endpoints"]).map((endpoint) => {

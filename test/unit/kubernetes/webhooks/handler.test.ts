@@ -1,15 +1,22 @@
-import test, { type ExecutionContext } from "ava"
+import anyTest, { type ExecutionContext } from "ava"
 import fc from "fast-check"
+import { createLister } from "../../../../kubernetes/webhooks/existing.ts"
 import { type WebhookResponse, createWebhookHandler } from "../../../../kubernetes/webhooks/handler.ts"
 import { webhookRules } from "../../../../kubernetes/webhooks/rules.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { connectTo, fakeApi, memoryLog, status } from "../../../support/kubernetes/client/fake-api.ts"
+import { buildJsonBomb, buildPoolReview, type HostileRequest } from "../../../support/kubernetes/hostile-reviews.ts"
+import { until } from "../../../support/until.ts"
+
+// Each test starts a process, and a review has a deadline.
+const test = anyTest.serial
 
 async function start(t: ExecutionContext) {
   const { server, log } = await embeddedCluster(t)
   const cluster = await connectTo(server)
   t.teardown(() => cluster.close())
   const answering = createWebhookHandler({ cluster, namespace: ours, log })
+  t.teardown(() => answering.stop())
   const post = async (path: string, body: unknown, contentType = "application/json"): Promise<WebhookResponse> => {
     const text = typeof body === "string" ? body : JSON.stringify(body)
     const answer = await answering.handle({ method: "POST", path, contentType, body: text })
@@ -293,4 +300,62 @@ test("arbitrary requests get a response and never throw", async (t) => {
     body: nested,
   })
   t.true((answer?.status ?? 0) >= 400)
+})
+
+async function startHostile(t: ExecutionContext) {
+  const { answering } = await start(t)
+  const statuses: (number | undefined)[] = []
+  const send = (request: HostileRequest, source: string) =>
+    answering.handle({ ...request, method: "POST", contentType: "application/json", source })
+  return {
+    statuses,
+    attack: (request: HostileRequest) => void send(request, "10.0.0.66").then((one) => statuses.push(one?.status)),
+    isAllowed: async (request: HostileRequest, source = "10.0.0.1") =>
+      (await send(request, source))?.body.includes('"allowed":true'),
+  }
+}
+
+test("a pool of 1,000 IPv6 ranges is allowed", async (t) => {
+  t.true(await (await startHostile(t)).isAllowed(buildPoolReview(1_000)))
+})
+
+test("a flood is refused before an honest review is, even one from the same address", async (t) => {
+  const { statuses, attack, isAllowed } = await startHostile(t)
+  const bomb = buildJsonBomb(0.125, "1")
+  for (let i = 0; i < 100; i++) attack(bomb)
+  t.deepEqual(await Promise.all([isAllowed(buildPoolReview(1)), isAllowed(buildPoolReview(1), "10.0.0.66")]), [
+    true,
+    true,
+  ])
+  t.is(statuses.filter((status) => status === 503).length, 38)
+})
+
+test("a review that exceeds its memory fails alone", async (t) => {
+  const { statuses, attack, isAllowed } = await startHostile(t)
+  attack(buildJsonBomb(16, "{}"))
+  await until(() => statuses.length > 0, "the review ends", 60_000)
+  t.true(statuses[0] === 500 || statuses[0] === 503)
+  t.true(await isAllowed(buildPoolReview(1)))
+})
+
+test("reviews that arrive during a list share the next one", async (t) => {
+  const fake = await fakeApi()
+  const cluster = await connectTo(fake)
+  t.teardown(async () => {
+    await cluster.close()
+    await fake.close()
+  })
+  let lists = 0
+  const later: Promise<unknown>[] = []
+  const list = createLister(cluster, ours)
+  fake.intercept(
+    ({ url }) => {
+      if (url.pathname.endsWith("/nodes") && lists++ === 0) for (let i = 0; i < 50; i++) later.push(list(["nodes"]))
+      return false
+    },
+    status(500, "", ""),
+  )
+  await list(["nodes"])
+  await Promise.all(later)
+  t.is(lists, 2)
 })

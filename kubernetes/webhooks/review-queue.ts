@@ -1,0 +1,202 @@
+import { type ChildProcess, fork } from "node:child_process"
+import path from "node:path"
+import { fileURLToPath } from "node:url"
+import { err, ok, type Result } from "../../common/result.ts"
+import type { Answer, Question } from "./answer.ts"
+import type { NeededKind } from "./review.ts"
+
+/** `busy` if the review had to give way or ran out of time, and `failed` if it crashed. */
+interface ReviewFailure {
+  readonly kind: "busy" | "failed"
+  readonly error: string
+}
+
+type ReviewOutcome = Result<Exclude<Answer, { kind: "incomplete" }>, ReviewFailure>
+
+interface Job {
+  /** The client's address. */
+  readonly source: string
+  question: Question
+  isListing: boolean
+  readonly resolve: (outcome: ReviewOutcome) => void
+  readonly expiry: NodeJS.Timeout
+}
+
+/** Fewer than the connections of one address, so that waiting reviews cannot hold all of them. */
+const maxJobs = 64
+/** One body of the largest size, and small ones. The rest of the port's budget is for bodies that are still arriving. */
+const maxBytes = 17 * 2 ** 20
+/** The longest timeout that Kubernetes allows a webhook. */
+const expiryMs = 30_000
+/** After this time, a review gives way to a cheaper one and starts again later. */
+const turnMs = 1_000
+/** The cost of a client's past reviews halves in this time. */
+const halfLifeMs = 5_000
+/** Estimates the cost of a review from its size. */
+const bytesPerMs = 100
+const idleMs = 10_000
+
+const program = fileURLToPath(new URL(`./review-process${path.extname(import.meta.url)}`, import.meta.url))
+
+/**
+ * Runs reviews one at a time in a child process, which exists only while it is needed. The client that has cost least goes
+ * first. A thread would not do: `JSON.parse` cannot be interrupted, and one large allocation at its heap limit aborts the process.
+ */
+export class ReviewQueue {
+  readonly #list: (needed: readonly NeededKind[]) => Promise<NonNullable<Question["existing"]>>
+  readonly #jobs = new Set<Job>()
+  /** The recent cost of each client, in milliseconds, as of `#chargedMs`. */
+  readonly #costs = new Map<string, number>()
+  #chargedMs = 0
+  #child: ChildProcess | undefined
+  #isReady = false
+  #running: { readonly job: Job; readonly sinceMs: number } | undefined
+  #timer: NodeJS.Timeout | undefined
+
+  constructor(list: (needed: readonly NeededKind[]) => Promise<NonNullable<Question["existing"]>>) {
+    this.#list = list
+  }
+
+  /** Never rejects. If the queue is full, its most expensive review is refused, which need not be this one. */
+  review(source: string, question: Question): Promise<ReviewOutcome> {
+    const { promise, resolve } = Promise.withResolvers<ReviewOutcome>()
+    const expiry = setTimeout(() => {
+      this.#finish(job, err({ kind: "busy", error: `the review did not end within ${expiryMs / 1000} s` }))
+      this.#advance()
+    }, expiryMs)
+    const job: Job = { source, question, isListing: false, resolve, expiry }
+    this.#jobs.add(job)
+    // The running job stays. Otherwise a flood could restart the process without pause.
+    const running = this.#running?.job
+    let bytes = running?.question.body.length ?? 0
+    for (const [index, other] of this.#rank()
+      .filter((one) => one !== running)
+      .entries()) {
+      const { length } = other.question.body
+      if (index < maxJobs && bytes + length <= maxBytes) bytes += length
+      else this.#finish(other, err({ kind: "busy", error: "too many reviews are in progress" }))
+    }
+    this.#advance()
+    return promise
+  }
+
+  get isBusy(): boolean {
+    return this.#jobs.size > 0
+  }
+
+  stop(): void {
+    for (const job of this.#jobs) this.#finish(job, err({ kind: "busy", error: "the controller is stopping" }))
+    clearTimeout(this.#timer)
+    this.#kill()
+  }
+
+  /** Returns the jobs, cheapest first. */
+  #rank(): readonly Job[] {
+    const estimateMs = ({ source, question }: Job) =>
+      (this.#costs.get(source) ?? 0) + Math.min(question.body.length / bytesPerMs, turnMs)
+    return [...this.#jobs].sort(
+      (a, b) => estimateMs(a) - estimateMs(b) || a.question.body.length - b.question.body.length,
+    )
+  }
+
+  #advance(): void {
+    clearTimeout(this.#timer)
+    const job = this.#rank().find(({ isListing }) => !isListing)
+    if (job === undefined) {
+      this.#timer = setTimeout(() => this.#kill(), idleMs).unref()
+      return
+    }
+    if (this.#running !== undefined) {
+      if (this.#running.job === job) return
+      const leftMs = this.#running.sinceMs + turnMs - performance.now()
+      if (leftMs > 0) {
+        this.#timer = setTimeout(() => this.#advance(), leftMs)
+        return
+      }
+      this.#kill()
+    }
+    this.#child ??= this.#spawn()
+    if (!this.#isReady) return
+    this.#running = { job, sinceMs: performance.now() }
+    this.#child?.send(job.question)
+  }
+
+  #spawn(): ChildProcess | undefined {
+    // The kernel would end the whole container at its memory limit.
+    const heapMib = Math.max(32, Math.min(128, Math.floor((process.constrainedMemory() || Infinity) / 2 ** 22)))
+    const execArgv = [`--max-old-space-size=${heapMib}`, "--max-semi-space-size=1"]
+    let child: ChildProcess
+    try {
+      child = fork(program, { execArgv, serialization: "advanced", stdio: "ignore" })
+    } catch (thrown) {
+      this.#onExit(String(thrown))
+      return undefined
+    }
+    const onExit = (cause: string) => {
+      if (this.#child === child) this.#onExit(cause)
+    }
+    child.on("error", ({ message }) => onExit(message))
+    child.on("exit", (code, signal) => onExit(signal ?? `exit code ${code}`))
+    child.on("message", (message: "ready" | Result<Answer, string>) => {
+      if (this.#child !== child) return
+      if (message === "ready") this.#isReady = true
+      else this.#onAnswer(message)
+      this.#advance()
+    })
+    child.unref()
+    child.channel?.unref()
+    return child
+  }
+
+  #onAnswer(answer: Result<Answer, string>): void {
+    const job = this.#endTurn()
+    if (job === undefined) return
+    if (!answer.ok) return this.#finish(job, err({ kind: "failed", error: answer.error }))
+    if (answer.value.kind !== "incomplete") return this.#finish(job, ok(answer.value))
+    job.isListing = true
+    void this.#list(answer.value.needed).then((existing) => {
+      job.question = { ...job.question, existing }
+      job.isListing = false
+      this.#advance()
+    })
+  }
+
+  #onExit(cause: string): void {
+    // A process that cannot start fails all reviews, and is not tried again until the next one arrives.
+    const failed = this.#isReady ? [this.#running?.job ?? []].flat() : [...this.#jobs]
+    const hint = cause === "SIGABRT" ? ", probably at its memory limit" : ""
+    this.#kill()
+    for (const job of failed)
+      this.#finish(job, err({ kind: "failed", error: `the process for reviews ended${hint} (${cause})` }))
+    this.#advance()
+  }
+
+  /** Charges the running job's client for its time, and returns the job. */
+  #endTurn(): Job | undefined {
+    if (this.#running === undefined) return undefined
+    const { job, sinceMs } = this.#running
+    const nowMs = performance.now()
+    const decay = 0.5 ** ((nowMs - this.#chargedMs) / halfLifeMs)
+    for (const [source, costMs] of this.#costs)
+      if (costMs * decay < 0.1) this.#costs.delete(source)
+      else this.#costs.set(source, costMs * decay)
+    this.#costs.set(job.source, (this.#costs.get(job.source) ?? 0) + nowMs - sinceMs)
+    this.#chargedMs = nowMs
+    this.#running = undefined
+    return job
+  }
+
+  #finish(job: Job, outcome: ReviewOutcome): void {
+    if (this.#running?.job === job) this.#kill()
+    clearTimeout(job.expiry)
+    this.#jobs.delete(job)
+    job.resolve(outcome)
+  }
+
+  #kill(): void {
+    this.#endTurn()
+    this.#child?.kill("SIGKILL")
+    this.#child = undefined
+    this.#isReady = false
+  }
+}
