@@ -121,6 +121,7 @@ export function withWatchedNodes(
     probedAllMs,
     // Remember when each node last answered, until the node is deleted from the cluster.
     answeredMs: filterTimes(schedule.answeredMs, existingNodes),
+    // A node that is no longer probed cannot answer, so its silence would keep the rounds thorough.
     silentSinceMs: filterTimes(schedule.silentSinceMs, probed),
   }
 }
@@ -133,6 +134,7 @@ export function applyHeartbeats(
 ): UpdatedNodeProbeSchedule {
   const { responsive, silent } = nodes
   const schedule = { ...previous, responsive: new Set(responsive) }
+  // Only a change counts. Otherwise each report would start another round of probes.
   const hasBecomeSilent = silent.some((name) => previous.responsive.has(name) && previous.answeredMs.has(name))
   return {
     schedule,

@@ -121,6 +121,7 @@ export function listConsideredNodes(
   const names =
     shortlist?.nodes ??
     [...new Set([...view.nodes.keys(), ...(gossipMembers === "off" ? [] : gossipMembers), view.nodeName])].sort()
+  // A speaker counts before its Node arrives. Otherwise it and the next node would both answer.
   return names.filter(
     (name) => view.nodes.has(name) || (gossipMembers !== "off" && (gossipMembers.has(name) || name === view.nodeName)),
   )
@@ -142,6 +143,7 @@ export function findLiveExclusion(node: string, context: ElectionContext): Exclu
   const { speakers } = context.view
   if (reason !== undefined || typeof speakers === "string") return reason
   const lost = countLostAddresses(node, context)
+  // Otherwise every election would search all speakers once for each node.
   if (lost === 0) return undefined
   // A node without a link is excluded only if another node can answer for more of the addresses.
   const hasAlternative = speakers
@@ -154,6 +156,7 @@ export function findLiveExclusion(node: string, context: ElectionContext): Exclu
 function countLostAddresses(node: string, { ips, advertisements, view }: ElectionContext): number {
   const down = view.downLinks?.get(node)
   if (down === undefined) return 0
+  // An interface that only other nodes use would hide that this node has no link left.
   const interfaces = mergeInterfaces(advertisements.filter(({ nodes }) => nodes.has(node)))
   return ips.filter((ip) => isLinkDown(ip, interfaces, down)).length
 }

@@ -23,10 +23,7 @@ export function selectCandidates(
   )
   const incompatibleNodes = eligible.filter((node) => nodesWithoutDrainSupport.has(node))
   // Find the node that MetalLB's speakers would elect. They do not know which nodes are drained, so include those.
-  const first =
-    incompatibleNodes.length === 0 || drained.size === 0
-      ? undefined
-      : electLeaderAmong([...eligible, ...drained.keys()])
+  const first = incompatibleNodes.length === 0 ? undefined : electLeaderAmong([...eligible, ...drained.keys()])
   const drainReason = first === undefined ? undefined : drained.get(first)
   if (first === undefined || drainReason === undefined) return { candidates: eligible, reasons: listExclusions() }
   // Keep the address on the drained node if that node can still answer ARP and NDP and no node would take over.

@@ -23,6 +23,7 @@ export function buildSharedAddress(
   cluster: ClusterView,
 ): SharedAddress | undefined {
   if (sharers.length < 2 || !isKnownToAll("shared-address", cluster)) return undefined
+  // A Service that is not announced must not pull the address away from the Pods of the others.
   const electing = sharers.flatMap(({ service, endpoints }) => {
     const found = resolveServiceAddresses(service, cluster)
     if (found === undefined || listServingEndpoints(endpoints).length === 0) return []

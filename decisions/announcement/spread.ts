@@ -57,7 +57,6 @@ export function distributeAddresses(entries: readonly SpreadPolicyAddress[]): Sp
   const successors = new Map<Ip, string>()
   const byHolder = Map.groupBy(entries, ({ ip }) => holders.get(ip))
   for (const [holder, held] of byHolder) {
-    if (holder === undefined) continue
     layOut(held, ({ candidates }) => candidates.filter((node) => node !== holder), new Map(loads), successors)
   }
   const orders = entries.map(({ ip }) => {
@@ -80,7 +79,6 @@ function layOut(
   const groups = Map.groupBy(entries, (entry) => getNodes(entry).join())
   const inOrder = [...groups.entries()]
     .map(([key, group]) => ({ key, group, nodes: group[0] === undefined ? [] : getNodes(group[0]) }))
-    .filter(({ nodes }) => nodes.length > 0)
     .sort((a, b) => b.nodes.length - a.nodes.length || (a.key < b.key ? -1 : 1))
   for (const { group, nodes } of inOrder) placeEvenly(group, nodes, loads, nodeByAddress)
 }

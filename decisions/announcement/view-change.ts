@@ -44,6 +44,7 @@ export function compareViews(before: ClusterView, after: ClusterView): ViewChang
     if (hasSameInputs && old.isAlive === now.isAlive && old.ineligibleReason === now.ineligibleReason) continue
     // A node without a link announces only if no other node has one, so a change to one node can affect any other.
     if (isOwn || after.downLinks !== undefined || nodes.push(node) > maxChangedNodes) return "all"
+    // A node outside a shortlist may now win. Speakers that missed it would keep the old leader.
     if (!hasSameInputs || !old.isAlive || old.ineligibleReason !== undefined) promoted.push(node)
   }
   const addressTags = findChangedAddresses(before, after)
@@ -86,7 +87,7 @@ const listNodes = ({ nodes, speakers, speakerNodes = new Set() }: ClusterView): 
 const getClusterWideInputs = (view: ClusterView) => ({
   ...view,
   nodes: undefined,
-  drained: view.drained?.has(view.nodeName) === true,
+  drained: undefined,
   speakerNodes: undefined,
   lastResort: undefined,
   missingInterfaces: undefined,

@@ -120,6 +120,18 @@ const table: readonly (readonly [string, Case, object, BgpReason["rule"]])[] = [
     "conflicting-local-pref",
   ],
   [
+    "conflict when the first of them goes to every peer",
+    { advertisements: [bgp({ localPref: 100 }), bgp({ name: "b", peers: ["a"] })] },
+    withheld("conflictingAdvertisements"),
+    "conflicting-local-pref",
+  ],
+  [
+    "conflict when they have one peer in common",
+    { advertisements: [bgp({ localPref: 100, peers: ["a", "b"] }), bgp({ name: "b", peers: ["b", "c"] })] },
+    withheld("conflictingAdvertisements"),
+    "conflicting-local-pref",
+  ],
+  [
     "network unavailable",
     { around: charlie({ networkUnavailable: true }), endpoints: endpoints() },
     withheld("nodeNetworkUnavailable"),
@@ -298,4 +310,21 @@ test("Services that share an address get the lowest MED and the shortest prepend
 test("routes that differ in MED or prepend are groups of their own", (t) => {
   const all = [{ ...route("192.0.2.1/32"), med: 1 }, { ...route("192.0.2.2/32"), prepend: 1 }, route("192.0.2.3/32")]
   t.is(groupPeerRoutes("a", all).length, 3)
+})
+
+test("a Service keeps its routes if its advertisements agree on the MED, or differ in the length of their own family", (t) => {
+  t.is(decide({ advertisements: [bgp({ med: 5 }), bgp({ name: "b", med: 5 })] }).decision.kind, "announce")
+  const other = bgp({ name: "b", family: "ipv4", localPref: 100, aggregationLength: 24 })
+  t.is(decide({ advertisements: [bgp({ family: "ipv4" }), other] }).decision.kind, "announce")
+})
+
+test("a terminating Pod keeps the route while the node with the ready Pod cannot advertise it", (t) => {
+  const terminating = { addresses: ["10.244.1.1"], nodeName: "charlie", ready: false, serving: true }
+  const there = { key: "default/web", endpoints: [...endpoints("alpha").endpoints, terminating] }
+  const kind = (around: Partial<ClusterView>) =>
+    decide({ service: { externalTrafficPolicy: "Local" }, endpoints: there, around }).decision.kind
+  t.is(kind({}), "withhold")
+  t.is(kind({ speakers: "off" }), "withhold")
+  t.is(kind({ speakers: new Set(["charlie"]) }), "announce")
+  t.is(kind({ nodesWithoutPeer: new Set(["alpha"]) }), "announce")
 })

@@ -71,3 +71,11 @@ test("diagnose checks each address from two pools with the protocol of its pool"
     pair.filter((one) => combined && usesProtocol({ pool: combined }, one, protocol))
   t.deepEqual([checked("layer2"), checked("bgp")], [["192.0.2.10"], ["2001:db8::5"]])
 })
+
+test("layer 2 answers for exactly those addresses whose pools advertise the Service by it", (t) => {
+  const four = { l2Advertisements: [l2()] }
+  const six = (over = {}) => ({ l2Advertisements: [l2({ name: "six", ...over })] })
+  t.is(decideOn("alpha", twoPools(four, six())).layer2Ips, undefined, "both")
+  const forOthers = six({ serviceSelectors: [{ matchLabels: { app: "db" } }] })
+  t.deepEqual(decideOn("alpha", twoPools(four, forOthers)).layer2Ips, [ip("192.0.2.10")])
+})

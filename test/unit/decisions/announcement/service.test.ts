@@ -24,6 +24,7 @@ const table: readonly (readonly [
   ["a class, and we have none", { loadBalancerClass: "theirs" }, {}, ignored, "other-class"],
   ["no class, and we have one", {}, { loadBalancerClass: "ours" }, ignored, "other-class"],
   ["another class", { loadBalancerClass: "theirs" }, { loadBalancerClass: "ours" }, ignored, "other-class"],
+  ["the node's gateway keeps its address", {}, { gateways: ["192.0.2.10"] }, stopped("ipNotAllowed"), "gateway"],
   ["no address", ingress(), {}, stopped("noIPAllocated"), "no-address"],
   ["a host name only", ingress(""), {}, stopped("invalidIP"), "invalid-address"],
   [

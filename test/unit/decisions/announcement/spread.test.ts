@@ -99,3 +99,20 @@ test("the layout handles addresses without an eligible node, an available node o
   t.deepEqual(orders.get(three), [a])
   t.deepEqual([...shares], [[a, 1]])
 })
+
+test("an upgrade moves no address: the layout is that of earlier speakers", (t) => {
+  const groups = [
+    ["a", "b", "c"],
+    ["b", "c", "d"],
+    ["a", "d"],
+    ["c", "d"],
+  ]
+  const entries = addresses(22).map((address, i) => entry(address, groups[i % 4] ?? []))
+  for (const inOrder of [entries, entries.toReversed()]) {
+    const { orders } = distributeAddresses(inOrder)
+    t.is(
+      entries.map(({ ip }) => orders.get(ip)?.join("")).join(" "),
+      "ba bd ad dc ba db da cd cb cb ad cd ab db da dc ab db ad cd cb cb",
+    )
+  }
+})

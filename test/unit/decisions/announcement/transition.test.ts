@@ -4,6 +4,7 @@ import {
   type Announcement,
   applyDecision,
   type AnnouncementStep,
+  listAnnouncedAddresses,
 } from "../../../../decisions/announcement/transition.ts"
 import type { WithdrawalReason } from "../../../../decisions/announcement/withdrawal.ts"
 import { ip } from "../../../support/announcer/objects.ts"
@@ -149,5 +150,24 @@ test("the same announcement is the same object", (t) => {
   t.is(
     applyDecision(both, considered({ bgp: { routes: [route("192.0.2.10/32")] }, layer2: { ...everywhere } })).after,
     both,
+  )
+})
+
+test("an address without a route is not reported as announced by BGP", (t) => {
+  const dualStack = held({ bgp: { routes } }, "192.0.2.10", "2001:db8::5")
+  t.deepEqual(listAnnouncedAddresses(dualStack, "bgp"), [ip("192.0.2.10")])
+})
+
+test("a withdrawn route is not reported as a layer 2 address", (t) => {
+  const { steps } = applyDecision(held({ bgp: { routes } }), { kind: "stopped", reason: "serviceDeleted" })
+  t.like(steps, [{ kind: "withdrawn", protocol: "bgp" }])
+})
+
+test("an interface that exists is not reported as missing", (t) => {
+  const layer2 = { interfaces: ["eth0"], interfacesMissing: false }
+  const { steps } = applyDecision(undefined, considered({ bgp: "notOwner", layer2 }))
+  t.deepEqual(
+    steps.map(({ kind }) => kind),
+    ["announced"],
   )
 })
