@@ -221,6 +221,8 @@ export interface HostNetworkConfigReader {
     readonly rpFilter: number
     readonly proxyArp: boolean
   }>
+  /** Returns whether the kernel forwards packets that arrive on the interface, or undefined if that cannot be read. */
+  isForwarding(interfaceName: string, family: "ipv4" | "ipv6"): boolean | undefined
   /** Lists entries of the ARP and NDP tables. */
   neighbors(limit: number): NetworkResult<readonly NeighborTableEntry[]>
   /** Lists IPv4 unicast routes of all tables, and the routes of the main table that discard packets. */
@@ -245,6 +247,8 @@ export interface DefaultRoute {
 export interface HostAddress {
   readonly address: string
   readonly device: string
+  /** The address with its prefix length, such as `192.0.2.11/24`. */
+  readonly cidr?: string
 }
 /** An entry of the kernel's ARP or NDP table. */
 interface NeighborTableEntry {

@@ -119,8 +119,18 @@ export type WriteOutcome =
   /** The Service has changed since `resourceVersion`. */
   | { readonly kind: "conflict" }
   | { readonly kind: "gone" }
-  /** With `isOutage`, the API server is unreachable or overloaded, and has not judged the Service. */
-  | { readonly kind: "failed"; readonly message: string; readonly retryAfterMs?: number; readonly isOutage?: true }
+  | {
+      readonly kind: "failed"
+      readonly message: string
+      readonly retryAfterMs?: number
+      /** The API server is unreachable or overloaded, and has not judged the Service. */
+      readonly isOutage?: true
+      /** The API server has judged the write, and `message` has its words. */
+      readonly isRefusal?: true
+    }
+
+/** The reason of the Event that quotes the API server's refusal to write a Service's status. */
+export const writeRefusedReason = "StatusWriteRefused"
 
 /** A Kubernetes Event about a Service. */
 export interface ServiceEvent {

@@ -62,7 +62,7 @@ export const toSomeNodes = "to some of the nodes"
 /** The only gaps that leave the exit code at 0. Each gives a sentence for the list below the verdict. */
 const limits = {
   outside: () => "Other clients' paths, and all that follows the handshake, cannot be tested.",
-  client: () => "No client has connected. Run this command on one, with --from here.",
+  client: () => "No client has connected. Run this command on one, without --from.",
   udp: (port: string) => `${port} may be open or filtered.`,
   sctp: (port: string) => `${port} cannot be tested.`,
   /** `checkIngress` allows this one only if the port accepts connections on another path. */
@@ -86,7 +86,7 @@ export function buildClientOnlyCheck(
   candidates: readonly Advice[] = [],
 ): ServiceCheck {
   const isTcp = target.protocol !== "UDP" && service.ports.some(({ protocol }) => protocol === "TCP")
-  const commands = isTcp ? [{ text: "On a client", run: shell`troupe diagnose ${service.key} --from here` }] : []
+  const commands = isTcp ? [{ text: "On a client", run: shell`troupe diagnose ${service.key}` }] : []
   return { ...buildUnknownCheck(target, message, { candidates, commands }), needsClient: true }
 }
 

@@ -1,20 +1,19 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { getObservation } from "./checks.ts"
 import type { ClientConnection, ClientTarget, DiagnosisInput } from "./input.ts"
-import type { ObservedHandshake } from "./observations.ts"
-import { findSubnet, isSourceAllowed } from "./subnets.ts"
+import type { ObservedHandshake, ServicePort } from "./observations.ts"
+import { findSubnet } from "./subnets.ts"
 import { deduplicate, listServiceAddresses } from "./text.ts"
 
 const maxTargets = 128
 
 const stripLength = (cidr: string): string => cidr.replace(/\/.*/, "")
 
-/** Lists the machine's own addresses in the subnet of `address`. */
-const listOnLinkSources = ({ machine }: DiagnosisInput, address: string): readonly string[] =>
-  (machine?.addresses ?? []).filter((cidr) => findSubnet(address, [cidr]) !== undefined).map(stripLength)
-
-const isOnLink = (input: DiagnosisInput, { address, source }: ClientConnection): boolean =>
-  listOnLinkSources(input, address).includes(source?.address ?? "")
+/** Returns true if the connection came from the subnet of the address, so that it passed no router. */
+export const isOnLink = ({ machine }: DiagnosisInput, { address, source }: ClientConnection): boolean =>
+  (machine?.addresses ?? []).some(
+    (cidr) => stripLength(cidr) === source?.address && findSubnet(address, [cidr]) !== undefined,
+  )
 
 /** Names the machine from which the command connects. */
 export const describeMachine = ({ machine }: DiagnosisInput): string =>
@@ -22,33 +21,32 @@ export const describeMachine = ({ machine }: DiagnosisInput): string =>
 
 /** Says why the command does not connect to an address of the Service. Returns undefined if it does. */
 export function explainNoConnection(input: DiagnosisInput, address: string): string | undefined {
-  const { machine, client, isFromHere, nodes } = input
+  const { machine, client, isFromNodes, nodes } = input
+  if (isFromNodes) return "--from nodes makes no connection"
   if (client !== undefined) return `--from ${client} only reads the nodes' routes`
   if (machine === undefined) return "the client's network namespace cannot be entered"
-  const name = describeMachine(input)
   const own = machine.addresses.map(stripLength)
   const node = nodes.values().find(({ internalIPs }) => internalIPs.some((ip) => own.includes(ip)))
   // kube-proxy takes such a connection before it reaches the network.
   if (node !== undefined) return `a connection from the node ${node.name} proves nothing`
   if (machine.kind === "pod") return "a connection from a Pod proves nothing"
-  if (own.includes(address)) return `${name} has the address ${address} itself`
-  if (isFromHere) return undefined
-  const sources = listOnLinkSources(input, address)
-  if (sources.length === 0) return machine.kind === "lab" ? undefined : `${address} is in no subnet of ${name}`
-  return sources.some((ip) => isSourceAllowed(input, ip)) ? undefined : `loadBalancerSourceRanges excludes ${name}`
+  return own.includes(address) ? `${describeMachine(input)} has the address ${address} itself` : undefined
 }
 
-export const listTcpPorts = ({ service }: DiagnosisInput): readonly number[] =>
-  service.ports.flatMap(({ protocol, port }) => (protocol === "TCP" ? port : []))
+const dnsPort = 53
 
-/** Lists the addresses and TCP ports to which the command connects. */
+/** Lists the ports at which a client can expect an answer without knowing the application. */
+export const listClientPorts = ({ service }: DiagnosisInput): readonly ServicePort[] =>
+  service.ports.filter(({ protocol, port }) => protocol === "TCP" || (protocol === "UDP" && port === dnsPort))
+
+/** Lists the addresses and ports to which the command connects. */
 export const planConnections = (input: DiagnosisInput): readonly ClientTarget[] =>
   listServiceAddresses(input)
     .filter((address) => explainNoConnection(input, address) === undefined)
     .flatMap((address) =>
-      listTcpPorts(input)
+      listClientPorts(input)
         .slice(0, maxTargets)
-        .map((port) => ({ address, port })),
+        .map(({ protocol, port }) => ({ address, protocol, port })),
     )
 
 /** Lists the command's connections. An ARP entry counts only for one that passed no router. */
@@ -62,8 +60,8 @@ export type Sighting = ObservedHandshake & { readonly node: string }
 
 /** Lists the handshakes that may be this connection's, the best matches only. A NAT may have changed its source. */
 export function listSightings(input: DiagnosisInput, connection: ClientConnection): readonly Sighting[] {
-  const { address, port, source, outcome } = connection
-  if (source === undefined) return []
+  const { address, protocol, port, source, outcome } = connection
+  if (source === undefined || protocol !== "TCP") return []
   const all = input.speakers.flatMap((node) =>
     (getObservation(input, node, "handshakes")?.handshakes ?? [])
       .filter((seen) => seen.address === address && seen.port === port)

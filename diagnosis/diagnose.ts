@@ -12,13 +12,14 @@ import {
 } from "./diagnosis.ts"
 import { formatSummaryLine } from "./summary-line.ts"
 import { findIgnoredRequests } from "./ignored.ts"
-import { checkFlapping } from "./flapping.ts"
+import { checkFlapping, summarizePast } from "./flapping.ts"
 import type { DiagnosisInput } from "./input.ts"
 import { isAnnounced, planProbes, type ProbePlan } from "./plan.ts"
 import { isProbeInapplicable, getObservation, buildUnknownCheck } from "./checks.ts"
+import { preferReported } from "./reported.ts"
 import { checkAddress } from "./steps/address.ts"
 import { checkAnnounced } from "./steps/announced.ts"
-import { describeMachine } from "./connections.ts"
+import { describeMachine, listClientPorts } from "./connections.ts"
 import { selectCause, weighChecks } from "./evidence.ts"
 import { checkConnections } from "./steps/client.ts"
 import { checkEndpoints } from "./steps/endpoints.ts"
@@ -29,7 +30,15 @@ import { checkRoutes } from "./steps/routes.ts"
 import { checkTroupe } from "./steps/troupe.ts"
 import { summarizeChecks, type CheckSummary } from "./summary.ts"
 import { collectWarnings } from "./warnings.ts"
-import { listServiceAddresses, formatList, pluralize, deduplicate, inflect } from "./text.ts"
+import {
+  listServiceAddresses,
+  formatList,
+  formatPorts,
+  getFamilyName,
+  pluralize,
+  deduplicate,
+  inflect,
+} from "./text.ts"
 
 const emptyFields = {
   steps: [],
@@ -64,39 +73,57 @@ export function diagnose(input: DiagnosisInput): Diagnosis {
   const plan = planProbes(input)
   const weighed = weighChecks(input, runChecks(input, plan))
   const checks = [
-    ...withEmptySteps(weighed.checks),
+    ...withGaps(weighed.checks),
     ...ignored.map(({ message, fix }): StepCheck => ({ step: "address", ...buildUnknownCheck({}, message, { fix }) })),
   ].map((check) => ({ ...check, message: toSingleLine(check.message) }))
   const summary = summarizeChecks(checks)
+  const cause = selectCause(checks)
+  const finding =
+    cause?.finding &&
+    preferReported(input, cause.finding, cause.finding.suspects ?? (cause.node ? [cause.node] : plan.announcers))
   const common = {
     ...emptyFields,
     service: service.key,
     state: summary.state,
     steps: stepNames.map((step) => summarizeStep(step, checks)),
-    checks: checks.map(
-      (check): StepCheck => omitUndefined({ ...check, finding: undefined, advice: undefined, needsClient: undefined }),
+    checks: checks.map(({ step, result, message, untestable, address, protocol, port, node, peer, client }) =>
+      omitUndefined<StepCheck>({ step, address, protocol, port, node, peer, client, result, message, untestable }),
     ),
     warnings: deduplicate([...weighed.warnings, ...collectWarnings(input)])
+      .filter((warning) => !finding?.evidence?.includes(warning))
       .map(toSingleLine)
       .filter((warning) => !checks.some(({ result, message }) => result !== "not-applicable" && message === warning)),
+    past: summarizePast(input),
   }
-  const cause = selectCause(checks)
-  if (cause?.finding !== undefined) {
-    const { finding } = cause
+  if (cause !== undefined && finding !== undefined) {
     const earlier = checks
       .slice(0, checks.indexOf(cause))
       .filter(({ needsClient }) => cause.step !== "client" || !needsClient)
     const isComplete = summarizeChecks(earlier).unknown.length === 0 && hasAllAnswers(input, plan)
-    const effect = describePartialEffect(input, plan, checks, cause) ?? finding.effect
-    return { ...common, ...toCauseFields({ ...finding, effect }, isComplete) }
+    const effect =
+      describePartialEffect(input, plan, checks, cause) ?? describeFamilies(input, checks, cause) ?? finding.effect
+    return omitUndefined({ ...common, ...toCauseFields({ ...finding, effect }, isComplete) })
   }
-  const { candidates = [], fix = [], commands = [] } = checks.find(({ advice }) => advice)?.advice ?? {}
+  const unreached = checks.filter(({ isUnreached }) => isUnreached)
+  // What the nodes have found stands above guesses about the client's network.
+  const known =
+    unreached[0] &&
+    checks.find(({ result, untestable, isUnreached }) => result === "unknown" && !untestable && !isUnreached)
+  const {
+    candidates = [],
+    fix = [],
+    commands = [],
+  } = (unreached[0] ?? checks.find(({ advice }) => advice))?.advice ?? {}
   return omitUndefined({
     ...common,
-    candidates: candidates.map(sanitize),
+    candidates: (known === undefined ? candidates : (known.advice?.candidates ?? [])).map(sanitize),
     fix: fix.map(sanitize),
     commands: commands.map(sanitize),
-    line: formatOutcomeLine(input, checks, summary, common.warnings.length),
+    line:
+      unreached.length > 0
+        ? formatUnreachedLine(input, checks, unreached, known)
+        : formatOutcomeLine(input, checks, summary, common.warnings.length),
+    unreachedFrom: unreached.length > 0 ? describeMachine(input) : undefined,
     untested: summary.state === "works" ? summary.untestable : [],
     skippedReason: network.kind === "skipped" ? network.reason : undefined,
   })
@@ -134,14 +161,31 @@ function runChecks(input: DiagnosisInput, plan: ProbePlan): readonly StepCheck[]
   return checks
 }
 
-/** A step that checked nothing must not count as passed. */
-function withEmptySteps(checks: readonly StepCheck[]): readonly StepCheck[] {
+/** Returns true if the check got an answer from a port at the Service's address. */
+const isAnswer = ({ step, result }: StepCheck): boolean =>
+  result === "passed" && (step === "client" || step === "ingress")
+
+/** Neither a step that checked nothing nor a Service of which no port has answered may pass. */
+function withGaps(checks: readonly StepCheck[]): readonly StepCheck[] {
   if (checks.some(({ result }) => result === "failed")) return checks
   const empty = stepNames.filter((step) => !checks.some((check) => check.step === step))
-  return [
+  const all = [
     ...checks,
     ...empty.map((step) => ({ step, ...buildUnknownCheck({}, `the step "${step}" found nothing to test`) })),
   ]
+  if (summarizeChecks(all).state !== "works" || all.some(isAnswer)) return all
+  const fix = [{ text: "Send a request with the application's own client" }]
+  return [...all, { step: "client", ...buildUnknownCheck({}, "no port has answered", { fix }) }]
+}
+
+/** Returns the effect of a failure that takes one address of a dual-stack Service, and spares the other. */
+function describeFamilies(input: DiagnosisInput, checks: readonly StepCheck[], { address }: StepCheck) {
+  const other = listServiceAddresses(input).find((one) => one !== address)
+  if (address === undefined || other === undefined) return undefined
+  const hasAnswered = (at: string) => checks.some((check) => isAnswer(check) && check.address === at)
+  const isSpared = !checks.some(({ result, address: at = other }) => result === "failed" && at === other)
+  if (hasAnswered(address) || !hasAnswered(other) || !isSpared) return undefined
+  return `${input.service.key} works over ${getFamilyName(other)}, but not over ${getFamilyName(address)} (${address})`
 }
 
 /** Returns the effect of a failure that is limited to some of the next hops or routers, or undefined for any other. */
@@ -217,13 +261,30 @@ function formatOutcomeLine(
   const { key } = input.service
   if (summary.state !== "works") return `${key} was not fully tested because ${summary.unknown[0] ?? "no check passed"}`
   const suffix = warnings === 0 ? "" : `, with ${pluralize(warnings, "warning")}`
-  for (const [step, from] of [
-    ["client", describeMachine(input)],
-    ["ingress", "the nodes"],
-  ]) {
-    const passed = checks.filter((check) => check.step === step && check.result === "passed")
-    const addresses = deduplicate(passed.flatMap(({ address }) => address ?? []))
-    if (addresses.length > 0) return `${key} works at ${formatList(addresses)} from ${from}${suffix}`
-  }
-  return `${key} passed all checks that could be run${suffix}`
+  const answers = checks.filter(isAnswer)
+  const own = answers.filter(({ step }) => step === "client")
+  const addresses = deduplicate((own.length > 0 ? own : answers).flatMap(({ address }) => address ?? []))
+  return `${key} works at ${formatList(addresses)} from ${own.length > 0 ? describeMachine(input) : "the nodes"}${suffix}`
+}
+
+/** Names addresses and ports only if others do answer. */
+function formatUnreachedLine(
+  input: DiagnosisInput,
+  checks: readonly StepCheck[],
+  unreached: readonly StepCheck[],
+  known: StepCheck | undefined,
+) {
+  const addresses = deduplicate(unreached.flatMap(({ address }) => address ?? []))
+  const tried = listClientPorts(input)
+  const ports = tried.filter(({ protocol, port }) =>
+    unreached.some((one) => one.protocol === protocol && one.port === port),
+  )
+  const at = addresses.length < listServiceAddresses(input).length ? ` at ${formatList(addresses)}` : ""
+  const on = ports.length < tried.length ? ` on ${formatPorts(ports)}` : ""
+  const isOpen = ({ address, protocol, port }: StepCheck) =>
+    checks.some((one) => isAnswer(one) && one.address === address && one.protocol === protocol && one.port === port)
+  const nodes = unreached.every(isOpen)
+    ? `it works from the nodes${known === undefined ? "" : `, but ${known.message}`}`
+    : (known?.message ?? "the nodes cannot test it")
+  return `${input.service.key} does not answer${at}${on} from ${describeMachine(input)}; ${nodes}`
 }

@@ -23,8 +23,12 @@ export interface Diagnosis {
   readonly fix: readonly Advice[]
   /** Shell commands that the user can run to investigate the Service's failure, each with an optional description. */
   readonly commands: readonly Advice[]
-  /** Current problems that do not break this Service, followed by past ones. */
+  /** Current problems that do not break this Service, followed by those that have recurred. */
   readonly warnings: readonly string[]
+  /** One sentence about recent changes that are over. */
+  readonly past?: string
+  /** Names the command's machine if it gets no answer, although no fault of the Service was found. */
+  readonly unreachedFrom?: string
   /** What the verdict `works` does not cover, as complete sentences. */
   readonly untested: readonly string[]
   readonly skippedReason?: string
@@ -80,6 +84,10 @@ export interface ServiceCheck extends CheckOutcome, CheckSubject {
   readonly advice?: Partial<Pick<Diagnosis, "candidates" | "fix" | "commands">>
   /** True if the result is `unknown` only because a node is no client. A client's connection settles it. */
   readonly needsClient?: boolean
+  /** True if the message stays as a warning once a connection has settled the check. */
+  readonly isWarning?: boolean
+  /** True if the result is `unknown` because the command's machine gets no answer, and may not be meant to get one. */
+  readonly isUnreached?: boolean
 }
 
 export type StepCheck = ServiceCheck & { readonly step: StepName }
@@ -99,6 +107,8 @@ export interface DiagnosisFinding
   readonly isPartial?: boolean
   /** True if the finding rests on recent events, and not on the present state. */
   readonly isPast?: boolean
+  /** The nodes whose reported faults could explain the failure. The default is the check's node, or all announcing nodes. */
+  readonly suspects?: readonly string[]
   /** For a client's failure, the steps whose failures could cause it. The default is all. */
   readonly explainedBy?: readonly StepName[]
 }
@@ -133,9 +143,11 @@ export const diagnosisCauses = [
   "no-cluster-ip",
   "controller-does-not-run",
   "controller-does-not-write",
+  "status-write-refused",
   // The following causes mean that no node announces the Service, or that the announcement keeps changing.
   "no-speaker",
   "speaker-crashes",
+  "speaker-without-api",
   "configuration-not-in-force",
   "no-endpoint-ready",
   "no-endpoint",
@@ -197,6 +209,8 @@ export const diagnosisCauses = [
   "reverse-path-filter",
   "no-return-route",
   "node-not-ready",
+  "forwarding-off",
+  "kube-proxy-down",
   "node-drops-traffic",
   "node-refuses-traffic",
   "large-packets-lost",
@@ -208,6 +222,7 @@ export const diagnosisCauses = [
   "endpoint-node-unreachable",
   "port-has-no-endpoints",
   "udp-port-closed",
+  "dns-unanswered",
   "several-interfaces-answer",
   "pool-outside-node-subnets",
   "client-not-in-source-ranges",

@@ -1,9 +1,12 @@
 /**
  * Evidence has an order: a client's connection, a node's probe of the address, a probe of a Pod, and last an inference from
  * routes, settings or the past. Weaker evidence explains a failure. It never declares a Service dead against stronger evidence.
+ *
+ * Explanations have an order too: what was observed, then what a daemon or the API server reported (`reported.ts`), and
+ * guesses only if nothing is known.
  */
 import { buildUntestableCheck, toSomeNodes } from "./checks.ts"
-import { listConnections, listTcpPorts } from "./connections.ts"
+import { listClientPorts, listConnections } from "./connections.ts"
 import type { StepCheck, StepName } from "./diagnosis.ts"
 import type { DiagnosisInput } from "./input.ts"
 import { deduplicate, describeUnreliable, listServiceAddresses } from "./text.ts"
@@ -24,15 +27,22 @@ const listAddresses = (input: DiagnosisInput, { address }: StepCheck) =>
 
 /** Returns true if a stronger check among `all` got a connection at each address and port that `check` is about. */
 function isOutranked(input: DiagnosisInput, check: StepCheck, all: readonly StepCheck[]): boolean {
+  const tried = listClientPorts(input)
+  const wanted = check.protocol ?? (tried.some(({ protocol }) => protocol === "TCP") ? "TCP" : "UDP")
   const proofs = all.filter(
     ({ step, result, protocol, client }) =>
       strength[step] > strength[check.step] &&
+      // A Pod that answers says nothing about the way to the address.
+      step !== "endpoints" &&
       result === "passed" &&
-      protocol === (check.protocol ?? "TCP") &&
+      protocol === wanted &&
       (check.client === undefined || check.client === client),
   )
   // The port of an endpoint is not the Service's.
-  const ports = check.port === undefined || check.step === "endpoints" ? listTcpPorts(input) : [check.port]
+  const ports =
+    check.port === undefined || check.step === "endpoints"
+      ? tried.flatMap(({ protocol, port }) => (protocol === wanted ? port : []))
+      : [check.port]
   const isOpen = (address: string) =>
     ports.every((port) => proofs.some((proof) => proof.address === address && proof.port === port))
   return proofs.length > 0 && listAddresses(input, check).every(isOpen)
@@ -54,7 +64,10 @@ function isRefuted(input: DiagnosisInput, check: StepCheck, all: readonly StepCh
   return isOutranked(input, check, check.node === undefined ? all : all.filter(({ node }) => node === check.node))
 }
 
-/** Applies the order. A failure that is refuted becomes a warning, and one on another path a partial fault. */
+/**
+ * Applies the order. A failure that is refuted becomes a warning, and one on another path a partial fault. The past is a
+ * failure only if nothing fails now.
+ */
 export function weighChecks(
   input: DiagnosisInput,
   all: readonly StepCheck[],
@@ -82,19 +95,26 @@ export function weighChecks(
       }
     if (finding !== undefined)
       warnings.set(getSymptom(check), finding.isPast ? message : `the address accepts connections, although ${message}`)
+    else if (check.isWarning) warnings.set(message, message)
     const path = check.peer === undefined ? toSomeNodes : `through ${check.peer}`
     return refuted.has(check) ? settled : { step, ...buildUntestableCheck(settled, ["path", path], message) }
   })
-  return { checks, warnings: [...warnings.values()] }
+  const isFailingNow = checks.some(({ finding, isUnreached }) => isUnreached || (finding && !finding.isPast))
+  const past = checks.filter(({ finding }) => isFailingNow && finding?.isPast)
+  return {
+    checks: checks.map((check) =>
+      past.includes(check) ? { step: check.step, result: "not-applicable", message: check.message } : check,
+    ),
+    warnings: [...warnings.values(), ...past.map(({ message }) => message)],
+  }
 }
 
-/** Selects the first failure that fits what the client saw. The past is the cause only if nothing fails now. */
+/** Selects the first failure that fits what the client saw. */
 export function selectCause(checks: readonly StepCheck[]): StepCheck | undefined {
   const failed = checks.filter(({ result }) => result === "failed")
-  const present = failed.filter(({ finding }) => !finding?.isPast)
-  const client = present.find(({ step }) => step === "client")
-  if (client === undefined) return present[0] ?? failed[0]
-  const fits = ({ step, address = client.address, protocol = "TCP" }: StepCheck) =>
-    address === client.address && protocol === "TCP" && (client.finding?.explainedBy?.includes(step) ?? true)
-  return present.find(fits) ?? client
+  const client = failed.find(({ step }) => step === "client")
+  if (client === undefined) return failed[0]
+  const fits = ({ step, address = client.address, protocol = client.protocol }: StepCheck) =>
+    address === client.address && protocol === client.protocol && (client.finding?.explainedBy?.includes(step) ?? true)
+  return failed.find(fits) ?? client
 }

@@ -11,6 +11,9 @@ export interface HealthVerdict {
   readonly exitCode: number
 }
 
+/** What the verdict rests on. Each view that sends no traffic shows it beside its headline. It fits 80 columns. */
+export const verdictScope = "Based on the cluster's reports. Traffic was not tested: run troupe diagnose."
+
 /** Returns the verdict: exit code 2 if a finding has failed, 1 for a warning or an unknown, and otherwise 0. */
 export function judgeFindings(findings: readonly HealthFinding[]): HealthVerdict {
   const { failed, warning, unknown } = Object.groupBy(findings, ({ result }) => result)
@@ -38,7 +41,9 @@ export function selectPathFindings({
   return findings.filter(
     ({ result, nodes, peer, pool: name, services }) =>
       result !== "forbidden" &&
-      (name === undefined || pool?.name.split(",").includes(name) || services?.includes(service.key)) &&
+      ((name ?? services) === undefined ||
+        pool?.name.split(",").includes(name ?? "") ||
+        services?.includes(service.key)) &&
       (nodes?.some(isOnPath) ?? true) &&
       (peer === undefined || isUsed(peer)),
   )

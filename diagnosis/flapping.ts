@@ -3,7 +3,7 @@ import { quoteText, shell } from "../common/plain-text.ts"
 import type { DiagnosisFinding, ServiceCheck } from "./diagnosis.ts"
 import type { Disruption, DiagnosisInput } from "./input.ts"
 import { buildFailedCheck } from "./checks.ts"
-import { listServiceAddresses, formatList, pluralize } from "./text.ts"
+import { deduplicate, listServiceAddresses, formatList, pluralize } from "./text.ts"
 
 /** The period in which a Service's past disruptions are counted to detect flapping. */
 export const flappingWindowMs = 5 * 60_000
@@ -59,6 +59,8 @@ export function findStatusConflict(input: DiagnosisInput): DiagnosisFinding | un
   return {
     cause: "other-load-balancer",
     isPartial: true,
+    // With an address from a pool, the last write was Troupe's.
+    isPast: pool !== undefined,
     effect: `${service.key} can lose its address at any time`,
     reason: `${describeFieldManager(manager)} also writes status.loadBalancer`,
     measured: series === undefined ? `${formatList(listServiceAddresses(input))} is in no pool` : describe(series),
@@ -104,16 +106,24 @@ export const checkFlapping = (input: DiagnosisInput): readonly ServiceCheck[] =>
       ),
     )
 
-/** Returns up to three warnings about a Service's recent disruptions, such as lost BGP sessions or withdrawals. */
+/** Returns true if the series is reason enough for a warning, even if it has paused. */
+const isRepeated = ({ kind, count }: Series): boolean =>
+  kind === "moved" ? count > 1 : kind !== "overwritten" && count >= minRepeats
+
+/** Returns a warning for each kind of disruption that has recurred. `checkFlapping` reports those that go on. */
 export function listDisruptionWarnings(input: DiagnosisInput): readonly string[] {
-  // Skip a single failover, because it is normal. Skip ongoing flapping, because `checkFlapping` reports it.
-  const notable = groupIntoSeries(input).filter(
-    ({ kind, count, isOngoing }) => kind === "session-lost" || (!isOngoing && (kind !== "moved" || count > 1)),
+  const repeated = groupIntoSeries(input).filter(
+    (one) => isRepeated(one) && (one.kind === "session-lost" || !one.isOngoing),
   )
-  return [...Map.groupBy(notable, ({ kind, reason }) => `${kind} ${reason}`).values()].slice(0, 3).flatMap((all) => {
-    const by = formatList(all.map((series) => series.by).toSorted())
-    return all
-      .slice(0, 1)
-      .map((latest) => describe({ ...latest, by, count: Math.max(...all.map(({ count }) => count)) }))
+  return [...Map.groupBy(repeated, ({ kind }) => kind).values()].flatMap((all) => {
+    const by = formatList(deduplicate(all.map((series) => series.by)).toSorted())
+    const count = Math.max(...all.map((series) => series.count))
+    return all.slice(0, 1).map((latest) => describe({ ...latest, by, count, reason: "" }))
   })
+}
+
+/** Points to the history if a disruption is over. */
+export function summarizePast(input: DiagnosisInput): string | undefined {
+  const last = groupIntoSeries(input).find(({ isOngoing }) => !isOngoing)
+  return last && `Last disruption: ${formatElapsed(last.agoMs)} ago. See: ${shell`troupe history ${input.service.key}`}`
 }

@@ -16,6 +16,10 @@ export interface DiagnosisInput {
   readonly pods: ReadonlyMap<string, string>
   readonly installNamespace: string
   readonly allocation: AllocationState
+  /** The Services that have an address and the same sharing key. */
+  readonly sharers?: readonly ParsedService[]
+  /** The controller's Event about a write of the Service's status that the API server refused. */
+  readonly refusedWrite?: string
   readonly announced: ServiceAnnouncers
   /** The aggregated routes to a Local Service that nodes without its endpoints advertise too. */
   readonly aggregates: readonly {
@@ -68,8 +72,8 @@ export interface DiagnosisInput {
   readonly nowMs: number
   /** A client's address, as given by `--from`. */
   readonly client?: Ip
-  /** True with `--from here`: the command also connects to addresses outside its machine's subnets. */
-  readonly isFromHere?: boolean
+  /** True with `--from nodes`: the command does not connect. */
+  readonly isFromNodes?: boolean
   readonly machine?: ClientMachine
 }
 
@@ -81,13 +85,12 @@ export interface ClientMachine {
   readonly addresses: readonly string[]
 }
 
-/** An address of the Service, and one of its TCP ports. */
-export interface ClientTarget {
+/** An address of the Service, and one of its TCP ports or its DNS port. */
+export interface ClientTarget extends ServicePort {
   readonly address: string
-  readonly port: number
 }
 
-/** The result of the command's own connection. */
+/** The result of the command's own connection. A DNS query is `accepted` if it gets any reply. */
 export interface ClientConnection extends ClientTarget, Pick<ConnectionAttempt, "outcome"> {
   /** The system's error code, such as `EHOSTUNREACH`. */
   readonly error?: string

@@ -54,14 +54,17 @@ export function classifyFailure({
   state,
   lastError = "",
 }: Pick<FailedSession, "port" | "failure" | "state" | "lastError">): SessionCause {
-  const { kind = "other", notification } = failure ?? {}
+  const { kind = "other", notification, routerAsn } = failure ?? {}
   if (kind === "unresolved")
     return {
       cause: "bgp-peer-unresolved",
       reason: lastError,
       remedy: "Correct the value on the node or the BGPPeer's annotation, or leave the node out with nodeSelectors",
     }
-  const notified = notification && classifyNotification(notification)
+  const notified = notification && {
+    ...classifyNotification(notification),
+    ...(routerAsn !== undefined && { remedy: `Set peerASN to ${routerAsn}, the AS number that the router sends` }),
+  }
   const isOpenError = notification?.code === errorCode.open
   // A session passes OpenSent within milliseconds, so one that is seen there is stuck.
   if (state === "open-sent" && !isOpenError)

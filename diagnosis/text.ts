@@ -1,4 +1,5 @@
 import type { DiagnosisInput } from "./input.ts"
+import type { ServicePort } from "./observations.ts"
 import type { ServicePool } from "../decisions/announcement/service-pool.ts"
 
 /** Joins names as `a, b and c`. A long list ends with "and N more". */
@@ -37,7 +38,7 @@ export const inflect = (names: readonly unknown[], singular: string, plural: str
   names.length === 1 ? singular : plural
 
 /** Formats ports as `TCP ports 80 and 443 and UDP port 53`. */
-export const formatPorts = (ports: DiagnosisInput["service"]["ports"]): string =>
+export const formatPorts = (ports: readonly ServicePort[]): string =>
   [...Map.groupBy(ports, ({ protocol }) => protocol)]
     .map(
       ([protocol, all]) =>
@@ -65,3 +66,5 @@ export const formatSysctlName = (interfaceName: string, setting: string): string
 
 /** Removes duplicates and keeps the order. */
 export const deduplicate = <T>(items: readonly T[]): readonly T[] => [...new Set(items)]
+
+export const getFamilyName = (address: string): string => (address.includes(":") ? "IPv6" : "IPv4")

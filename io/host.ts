@@ -1,4 +1,4 @@
-import { readFileSync } from "node:fs"
+import { existsSync, readFileSync } from "node:fs"
 import { networkInterfaces } from "node:os"
 import type { HostNetworkConfigReader } from "../common/host-network.ts"
 import { errno, addressFamily, netlinkType } from "./linux.ts"
@@ -29,6 +29,17 @@ export const hostNetworkReader: HostNetworkConfigReader = {
       return { ok: false, error: { code, message } }
     }
   },
+  isForwarding(interfaceName, family) {
+    const isOn = (path: string) => Number(readFileSync(`/proc/sys/net/${family}/conf/${path}`, "utf8")) !== 0
+    try {
+      if (family === "ipv4") return isOn(`${interfaceName}/forwarding`)
+      // For IPv6, an interface's `forwarding` only selects its role in NDP. Linux 6.17 added `force_forwarding`.
+      const forced = `${interfaceName}/force_forwarding`
+      return isOn("all/forwarding") || (existsSync(`/proc/sys/net/ipv6/conf/${forced}`) && isOn(forced))
+    } catch {
+      return undefined
+    }
+  },
   neighbors: (limit) => listNeighbors(undefined, limit),
   listRoutes: (limit) =>
     withNetlinkSocket((fd) => {
@@ -45,7 +56,7 @@ export const hostNetworkReader: HostNetworkConfigReader = {
   defaultRoutes: listDefaultRoutes,
   addresses: () =>
     Object.entries(networkInterfaces()).flatMap(([device, all = []]) =>
-      all.map(({ address }) => ({ address, device })),
+      all.map(({ address, cidr }) => ({ address, device, ...(cidr && { cidr }) })),
     ),
   accepts,
   reach: (address, vrf) => createKernelRoutingApi(anyProtocol).reach(address, vrf),

@@ -91,7 +91,12 @@ function reportConfiguration(
   const hasChanged = !isDeepStrictEqual(state.reported, condition)
   const { history } = state.config
   if (history !== undefined && (hasChanged || result === "adopted"))
-    context.send(history, { kind: "configuration-checked", atMs: context.environment.clock.wallMs(), condition })
+    context.send(history, {
+      kind: "configuration-checked",
+      atMs: context.environment.clock.wallMs(),
+      condition,
+      isFirst: state.reported === undefined,
+    })
   if (!hasChanged) return
   state.reported = condition
   context.send(state.config.writer, { kind: "configuration-report", condition })

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import { computeBackoffMs } from "../../common/backoff.ts"
-import type { ClusterApi, WriteOutcome } from "../../config/cluster-api.ts"
+import { type ClusterApi, type WriteOutcome, writeRefusedReason } from "../../config/cluster-api.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-meter.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
@@ -272,6 +272,16 @@ function onWriteCompleted(
       op: "updateServiceStatus",
       ...log,
       outcome: outcome.kind,
+    })
+
+  if (outcome.kind === "failed" && outcome.isRefusal)
+    state.api.recordEvent({
+      key,
+      uid: entry.uid,
+      type: "Warning",
+      reason: writeRefusedReason,
+      message: `the API server refuses to write the Service's status: ${outcome.message}`,
+      component: "metallb-controller",
     })
 
   // The watch may never report this deletion.

@@ -84,9 +84,9 @@ function describeAction(entry: HistoryEntry, daemonName: string): string {
     case "path-down":
       return `${daemonName} loses the BFD session to ${entry.address}`
     case "configuration-adopted":
-      return `${daemonName} activates a new configuration`
+      return `${daemonName} ${entry.trigger === "start" ? "loads the existing" : "activates a new"} configuration`
     case "configuration-refused":
-      return `${daemonName} rejects a new configuration and keeps the last valid one`
+      return `${daemonName} rejects ${entry.trigger === "start" ? "the existing configuration" : "a new configuration and keeps the last valid one"}`
     case "actor-crashed":
       return `${daemonName} restarts its actor ${entry.actor}, which crashed`
   }

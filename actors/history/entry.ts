@@ -78,6 +78,8 @@ type SessionEntry =
 
 interface ConfigurationEntry {
   readonly type: "configuration-adopted" | "configuration-refused"
+  /** Set if the daemon read the configuration because it started or began to lead, and not because it changed. */
+  readonly trigger?: "start"
 }
 
 /** The required fields of each type of history entry. */

@@ -94,9 +94,9 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
         return write(state, [entry], context)
       }
       case "configuration-checked": {
-        const { atMs, condition } = message
+        const { atMs, condition, isFirst } = message
         const type = condition.status === "True" ? "configuration-adopted" : "configuration-refused"
-        return write(state, [{ atMs, type, reason: condition.message }], context)
+        return write(state, [{ atMs, type, reason: condition.message, ...(isFirst && { trigger: "start" }) }], context)
       }
       case "announcement-changed":
         return write(state, buildAnnounceEntries(message), context)

@@ -28,7 +28,13 @@ export type HistoryCommand =
   | BgpReport
   | BfdReport
   /** A new Troupe configuration was validated, and was either activated or rejected. */
-  | { readonly kind: "configuration-checked"; readonly atMs: number; readonly condition: ConfigurationCondition }
+  | {
+      readonly kind: "configuration-checked"
+      readonly atMs: number
+      readonly condition: ConfigurationCondition
+      /** True for the first one since the speaker started or the controller began to lead. */
+      readonly isFirst: boolean
+    }
   | { readonly kind: "entry"; readonly entry: HistoryEntry }
   | ReadHistoryRequest
   /** Records that the daemon is shutting down. The reply is sent once the history file has been written. */

@@ -26,7 +26,7 @@ export interface DiagnoseRequest extends ClusterOptions {
   readonly only?: ReadonlySet<ServiceKey>
   readonly troupeNamespace: string
   readonly lbClass?: string
-  /** `here` connects from this machine even to other subnets. A client's IP address checks the routes back to it instead. */
+  /** `here`, the default, connects from this machine. `nodes` does not, and a client's IP address checks the routes back to it. */
   readonly from?: string
   /** Whether to probe the network. If it is false, the diagnosis only reads the cluster's state. */
   readonly probe?: boolean
@@ -46,16 +46,16 @@ export interface DiagnoseResult {
  * @throws {UserError} if the cluster cannot be read, or the Service or namespace does not exist.
  */
 export async function diagnoseServices(name: string | undefined, request: DiagnoseRequest): Promise<DiagnoseResult> {
-  const { namespace, only, from, lbClass, signal = new AbortController().signal } = request
+  const { namespace, only, from = "here", lbClass, signal = new AbortController().signal } = request
   const installNamespace = request.troupeNamespace
   const parsedName = name === undefined ? undefined : parseServiceName(name, namespace)
-  const client = from === undefined ? undefined : parseIp(from)
-  const isFromHere = from === "here"
-  if (from !== undefined && client === undefined && !isFromHere)
-    throw new UserError(`--from ${from} is not an IP address or "here"`)
+  const client = parseIp(from)
+  const isFromNodes = from === "nodes"
+  if (client === undefined && !isFromNodes && from !== "here")
+    throw new UserError(`--from ${from} is not "here", "nodes" or an IP address`)
   setMaxListeners(0, signal)
   const selection = await selectCluster(request)
-  const opening = request.probe === false || client !== undefined ? undefined : openTestClient(selection)
+  const opening = request.probe === false || from !== "here" ? undefined : openTestClient(selection)
   return withCluster(request, async (cluster) => {
     const service = parsedName?.toNamespacedName(cluster.namespace ?? "default")
     const isSelected = (key: ServiceKey) => namespace === undefined || key.startsWith(`${namespace}/`)
@@ -80,7 +80,7 @@ export async function diagnoseServices(name: string | undefined, request: Diagno
       ))
       const skipped = request.probe === false ? "--no-probe" : gathered.unreachable
       const testClient = await opening
-      const origin = omitUndefined({ isFromHere, machine: testClient?.machine })
+      const origin = omitUndefined({ isFromNodes, machine: testClient?.machine })
       const prober = new SpeakerProber(gathered.speakers, testClient, signal)
       for (const key of keys) attempts.set(key, attempts.get(key) ?? [])
       const tests = [...keys].map(async (key) => {

@@ -1,4 +1,5 @@
 import { findHostBits } from "../../config/host-bits.ts"
+import { getSharingConstraints } from "../../decisions/allocation/request.ts"
 import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { Pool } from "../../config/snapshot.ts"
@@ -8,6 +9,7 @@ import { parseEndpointSlice } from "../../kubernetes/client/watch/parse/endpoint
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import type { ClusterState } from "../health/cluster-state.ts"
+import { findRefusedWrites } from "../health/read.ts"
 import { assessInstallation } from "../health/installation.ts"
 import { listLostMembers, listSessions } from "../health/speakers.ts"
 import { parseClusterObjects } from "../manifests/parse-objects.ts"
@@ -57,6 +59,11 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
     listKind,
     sessions,
     configurationErrors,
+  )
+  const refusedWrites = findRefusedWrites(listKind("Event"))
+  const sharers = Map.groupBy(
+    parsedObjects.services.values().filter(({ ingress }) => ingress.length > 0),
+    (service) => getSharingConstraints(service).sharing,
   )
   const speakers = running ?? "off"
   const shared = {
@@ -150,6 +157,8 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
         aggregates: listAggregates(service, announcement, parsedObjects.services, reported.announced),
         isConfirmed: writers.length > 0 || statuses.length > 0,
         allocation: predictAllocation(service),
+        sharers: sharers.get(getSharingConstraints(service).sharing),
+        refusedWrite: refusedWrites.get(service.uid),
         announced: announcement,
         pool,
         sessions: known.length > 0 ? known : undefined,

@@ -8,7 +8,7 @@ import { configurationCollections } from "../../kubernetes/client/watch/parse/co
 import type { Ip } from "../../protocols/ip.ts"
 import type { ClusterSelection } from "../connect/cluster.ts"
 import { type Daemon, findDaemons, type FoundDaemons } from "../connect/daemons.ts"
-import { readWorkloads } from "../health/read.ts"
+import { readRefusedWrites, readWorkloads } from "../health/read.ts"
 import { assessLeader, fetchHistories } from "../history.ts"
 import { listCollection, listClusterObjects } from "../manifests/cluster.ts"
 import { findLoadBalancerClass } from "../manifests/load-balancer-class.ts"
@@ -57,13 +57,14 @@ export async function gatherClusterState(
     readWorkloads(cluster, installNamespace),
   ])
   const speakers = found.daemons.filter(({ component }) => component === "speaker")
-  const [{ answers, silent, isForbidden }, { responses }] = await Promise.all([
+  const [{ answers, silent, isForbidden }, { responses }, refusals] = await Promise.all([
     readSpeakerStatuses(speakers, (daemon) =>
       // Fetch the full list of Services from only the first few speakers.
       // The diagnosis computes what the other speakers announce.
       service === undefined ? { services: speakers.indexOf(daemon) < maxFullStatuses ? "all" : "none" } : { service },
     ),
     fetchHistories(found.daemons, { subjects: [], sinceMs: Date.now() - flappingWindowMs }),
+    readRefusedWrites(cluster, listed.objects),
   ])
   const hasController = responses.some(({ history }) => history.component === "controller")
   const isControllerSilent =
@@ -74,7 +75,7 @@ export async function gatherClusterState(
   return omitUndefined({
     objects: createObjectSet(listed.objects, installNamespace),
     hasAllPods: !listed.listErrors.has("pods"),
-    workloads,
+    workloads: [...workloads, ...refusals],
     installNamespace,
     loadBalancerClass: lbClass ?? findLoadBalancerClass(listed.objects, installNamespace),
     // If no speaker responds either, the fault lies in the way to the Pods.

@@ -6,26 +6,72 @@ import { shell, toSingleLine, wrapText } from "../../common/plain-text.ts"
 
 const signs = { passed: "ok", failed: "FAIL", unknown: "?", "not-applicable": "-" } as const
 
-/** Formats one diagnosis. Commands are never wrapped, so that they can be copied. */
+/** A terminal has 24 rows, and the next prompt takes one. */
+const maxRows = 23
+
+/**
+ * Formats one diagnosis: the verdict, the cause, the fix and then the evidence. Unless it is verbose, it leaves out the least
+ * important items until it fits a terminal. Commands are never wrapped, so that they can be copied.
+ */
 export function describeDiagnosis(diagnosis: Diagnosis, width: number, isVerbose: boolean): string {
-  const { state, line, steps, evidence, candidates, fix, commands, warnings, untested } = diagnosis
-  const shown = state !== "works" || isVerbose ? steps : steps.filter(({ step }) => step === "client")
+  const { state, line, past } = diagnosis
+  const shown = selectSteps(diagnosis, isVerbose)
   const column = Math.max(...shown.map(({ step }) => step.length)) + 2
-  const formatSection = (title: string, items: readonly Advice[]) =>
-    items.length === 0 ? [] : [`${title}:`, ...items.flatMap((item) => describeAdvice(item, width))]
-  const toAdvice = (texts: readonly string[]) => texts.map((text) => ({ text }))
-  return [
-    [line],
-    shown.flatMap((step) => describeStep(step, column, width)),
-    formatSection("Evidence", toAdvice(evidence)),
-    formatSection("Possible causes", candidates),
-    formatSection("Fix", fix),
-    formatSection("Inspect", commands),
-    formatSection("Warnings", toAdvice(warnings)),
-    formatSection("Not tested", toAdvice(untested)),
-  ]
-    .flatMap((lines) => (lines.length === 0 ? [] : lines.join("\n")))
-    .join("\n\n")
+  const format = (items: readonly (Advice | string)[]) =>
+    items.map((item) => describeAdvice(typeof item === "string" ? { text: item } : item, width))
+  const steps = shown.map((step) => describeStep(step, column, width))
+  const candidates = format(diagnosis.candidates)
+  const fix = format(diagnosis.fix)
+  const evidence = format(diagnosis.evidence)
+  const commands = format(diagnosis.commands)
+  const warnings = format(diagnosis.warnings)
+  const formatSection = (title: string, items: readonly (readonly string[])[]) =>
+    items.length === 0 ? [] : [`${title}:`, ...items.flat()]
+  const render = (...last: readonly string[]) =>
+    [
+      [line],
+      formatSection("Possible causes", candidates),
+      formatSection("Fix", fix),
+      state === "works" ? steps.flat() : formatSection("Evidence", [...steps, ...evidence]),
+      formatSection("Inspect", commands),
+      formatSection("Warnings", warnings),
+      formatSection("Not tested", format(diagnosis.untested)),
+      [...(past === undefined ? [] : [past]), ...last],
+    ]
+      .flatMap((lines) => (lines.length === 0 ? [] : lines.join("\n")))
+      .join("\n\n")
+  let text = render()
+  if (isVerbose || state === "works") return text
+  const isTooTall = () => text.split("\n").reduce((sum, row) => sum + Math.ceil((row.length || 1) / width), 0) > maxRows
+  for (const [items, keep] of [
+    [commands, 0],
+    [steps, 1],
+    [warnings, 1],
+    [evidence, 1],
+    [candidates, 2],
+    [warnings, 0],
+    [evidence, 0],
+    [candidates, 1],
+    [fix, 1],
+  ] as const)
+    while (items.length > keep && isTooTall()) {
+      items.pop()
+      text = render("Use --verbose to see the rest.")
+    }
+  return text
+}
+
+/** Unless it is verbose, a diagnosis shows the first check of each step that kept it from passing, failures first. */
+function selectSteps({ state, steps, checks }: Diagnosis, isVerbose: boolean): readonly DiagnosisStep[] {
+  if (isVerbose) return steps.filter(({ step }) => checks.some((check) => check.step === step))
+  if (state === "works") return steps.filter(({ step }) => step === "client")
+  const selected = (["failed", "unknown"] as const).flatMap((result) =>
+    steps.flatMap(({ step, result: own }) => {
+      const first = checks.find((check) => check.step === step && check.result === result && !check.untestable)
+      return own === result && first !== undefined ? { step, result, text: first.message } : []
+    }),
+  )
+  return selected.filter(({ text }, i) => selected.findIndex((other) => other.text === text) === i)
 }
 
 /** Groups the Services by the text that `getReason` returns, and formats one line for each group. */
@@ -59,12 +105,18 @@ export function describeDiagnoses(
 ): string {
   if (diagnoses.length === 0) return "No LoadBalancer Services found. Nothing was tested."
   const { works = [], broken = [], unknown = [], unmanaged = [] } = Object.groupBy(diagnoses, ({ state }) => state)
+  const unreached = unknown.filter(({ unreachedFrom }) => unreachedFrom !== undefined)
   const details = isVerbose
     ? diagnoses.map((diagnosis) => `${describeDiagnosis(diagnosis, width, true)}\n`)
     : [
         ...formatFailureLines(diagnoses),
         ...formatByReason(
-          unknown,
+          unreached,
+          ({ unreachedFrom }) => unreachedFrom,
+          (count, machine) => `${count} Services do not answer from ${machine}`,
+        ),
+        ...formatByReason(
+          unknown.filter(({ unreachedFrom }) => unreachedFrom === undefined),
           ({ checks }) => summarizeChecks(checks).unknown[0],
           (count, reason) => `${count} Services were not fully tested because ${reason}`,
         ),
@@ -90,7 +142,8 @@ export function describeDiagnoses(
     : [...broken, ...unknown.filter(({ skippedReason }) => skippedReason === undefined)]
         .slice(0, 1)
         .map(({ service }) => shell`For details, run: troupe diagnose service ${service}`)
-  return [...details, ...summary, ...hint].join("\n")
+  const wayOut = unreached.length > 0 ? ["On a machine that is not meant to reach the Services, add --from nodes."] : []
+  return [...details, ...summary, ...hint, ...wayOut].join("\n")
 }
 
 const maxUntestable = 4

@@ -1,13 +1,39 @@
 import { randomUUID } from "node:crypto"
 import { shell } from "../../common/plain-text.ts"
+import { writeRefusedReason } from "../../config/cluster-api.ts"
 import type { Advice } from "../../diagnosis/diagnosis.ts"
 import type { HealthFinding } from "../../diagnosis/health-finding.ts"
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
 import { defineCollection, metallbCollection, eventCollection } from "../../kubernetes/client/connection/collections.ts"
-import type { JsonObject } from "../../common/json.ts"
+import { type JsonObject, asString } from "../../common/json.ts"
 import { listCollection } from "../manifests/cluster.ts"
-import type { ApiObject } from "../../kubernetes/objects.ts"
+import type { ApiObject, ObjectOf, Service } from "../../kubernetes/objects.ts"
 import { requestObject } from "../../kubernetes/client/connection/requests.ts"
+
+/** Reads the controller's Events about refused writes. A list of Events is costly, so only if a Service has no address. */
+export async function readRefusedWrites(
+  cluster: ApiClient,
+  objects: Iterable<JsonObject>,
+): Promise<readonly JsonObject[]> {
+  const isPending = (object: Service) =>
+    object.kind === "Service" && object.spec?.type === "LoadBalancer" && !object.status?.loadBalancer?.ingress?.length
+  const [first, ...others] = new Set(
+    [...objects].filter(isPending).map(({ metadata }: Service) => asString(metadata?.namespace)),
+  )
+  if (first === undefined) return []
+  const events = defineCollection("v1", "events", "Event", others.length === 0 ? first : undefined)
+  const listed = await listCollection(cluster, { ...events, fieldSelector: `reason=${writeRefusedReason}` })
+  return "objects" in listed ? listed.objects : []
+}
+
+/** Returns the message of the newest of those Events, by the UID of its Service. */
+export const findRefusedWrites = (events: readonly ObjectOf<"Event">[]): ReadonlyMap<string, string> =>
+  new Map(
+    events
+      .filter(({ reason }) => reason === writeRefusedReason)
+      .toSorted((a, b) => asString(a.lastTimestamp).localeCompare(asString(b.lastTimestamp)))
+      .map(({ involvedObject, message }) => [asString(involvedObject?.uid), asString(message)]),
+  )
 
 /** Reads the objects that explain missing Pods. What the user may not list is left out. */
 export async function readWorkloads(cluster: ApiClient, namespace: string): Promise<readonly JsonObject[]> {

@@ -1,11 +1,13 @@
 import { shell } from "../../common/plain-text.ts"
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
+import { formatElapsed } from "../../common/elapsed.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
+import { ipFamilyNames } from "../../decisions/allocation/reasons.ts"
 import { describeIneligible } from "../../decisions/announcement/node-eligibility.ts"
 import type { HealthFinding } from "../../diagnosis/health-finding.ts"
 import type { NodeSession } from "../../diagnosis/input.ts"
 import { classifyFailure, describeSessionDown } from "../../diagnosis/session-error.ts"
-import { deduplicate, formatList, inflect } from "../../diagnosis/text.ts"
+import { deduplicate, formatList, formatSysctlName, inflect } from "../../diagnosis/text.ts"
 import { findGossipPartitions } from "../diagnose/speaker-views.ts"
 import type { ReportedSession } from "../manifests/reported-status.ts"
 import { listSessionViews } from "../status/bgp.ts"
@@ -107,6 +109,43 @@ function checkKubeProxy(statuses: readonly SpeakerStatus[]): readonly HealthFind
   return [{ kind: "kube-proxy-down", result: "warning", message, nodes, fix }]
 }
 
+function checkForwarding(statuses: readonly SpeakerStatus[]): readonly HealthFinding[] {
+  const faults = statuses.flatMap(({ node, notForwarding = [] }) => notForwarding.map((fault) => ({ ...fault, node })))
+  return [...Map.groupBy(faults, (fault) => `${fault.family} ${fault.interface}`).values()].flatMap((all) =>
+    all.slice(0, 1).map(({ family, interface: name }): HealthFinding => {
+      const nodes = all.map(({ node }) => node)
+      // The replies arrive on the Pods' interfaces, which only the global setting reaches.
+      const run =
+        family === "ipv4"
+          ? shell`sysctl -w net.ipv4.ip_forward=1 ${formatSysctlName(name, "forwarding")}=1`
+          : "sysctl -w net.ipv6.conf.all.forwarding=1"
+      return {
+        kind: "forwarding-off",
+        result: "failed",
+        message: `${formatList(nodes)}: ${ipFamilyNames[family]} forwarding is off on ${name}, so traffic does not reach the Pods`,
+        nodes,
+        services: deduplicate(all.flatMap(({ services }) => services)),
+        fix: [
+          {
+            text: `Turn it on for ${formatList(nodes)}, and check /etc/sysctl.d there`,
+            run,
+          },
+        ],
+      }
+    }),
+  )
+}
+
+const checkConflicts = ({ node, conflicts = [] }: SpeakerStatus): readonly HealthFinding[] =>
+  conflicts.map(({ ip, mac, agoMs, services }) => ({
+    kind: "address-conflict",
+    result: "warning",
+    message: `another host (MAC ${mac}) claimed ${ip} of ${formatList(services)}, as ${node} saw ${formatElapsed(agoMs)} ago`,
+    nodes: [node],
+    services,
+    fix: [{ text: "Remove the address from the other host or from the pool" }],
+  }))
+
 /** Reports what only the speakers know. It says nothing more about the nodes in `down`, which have a finding already. */
 export function checkSpeakers(
   { statuses, silent, isForbidden = false }: SpeakerAnswers,
@@ -119,6 +158,8 @@ export function checkSpeakers(
       ),
     ),
     ...checkKubeProxy(statuses),
+    ...checkForwarding(statuses),
+    ...statuses.flatMap(checkConflicts),
   ]
   const partitions = findGossipPartitions(statuses)
   if (partitions.length > 0)

@@ -21,8 +21,8 @@ export function describeFindings(findings: readonly HealthFinding[], width: numb
     .join("\n")
 }
 
-function describe({ message, fix = [], services, result }: HealthFinding, width: number): readonly string[] {
-  const [service] = result === "failed" ? (services ?? []) : []
+function describe({ message, fix = [], services, nodes, result }: HealthFinding, width: number): readonly string[] {
+  const [service] = result === "failed" && nodes === undefined ? (services ?? []) : []
   const advice = service === undefined ? fix : [{ run: shell`troupe diagnose ${service}` }]
   // The first line is not wrapped, so that it can be searched for.
   return [

@@ -13,8 +13,8 @@ export function addDiagnoseCommand(program: TroupeCommand, exit: (code: number) 
     .description("Test Services, and show the cause and fix of each failure")
     .addOption(classOption())
     .option(
-      "--from <here|ip>",
-      "here: connect from this machine, also to addresses outside its subnets. An IP address: do not connect, and check the nodes' routes back to that client",
+      "--from <here|nodes|ip>",
+      "here (default): also connect from this machine. nodes: test from the nodes only. An IP address: also check their routes back to that client",
     )
     .option("--no-probe", "Check only the cluster's state, and send no test packets")
     .option("--wait", "Repeat the checks until all pass")
@@ -26,12 +26,13 @@ Without a name, tests the LoadBalancer Services of all namespaces, or those that
 selection, the findings of "troupe status" count too.
 
 Checks Troupe itself, and then follows a client's packet: address, announcement, ARP, NDP or route, ingress, endpoints, return path.
-If the address is in a subnet of this machine, it also connects to each TCP port while the announcing nodes watch.
+It also connects to each TCP port while the announcing nodes watch, and sends a DNS query to UDP port 53.
 
 Permissions: list services, endpointslices, nodes, namespaces, pods and the resources of metallb.io; create
 pods/portforward and serviceaccounts/token. The output names missing permissions.
 
-Exit code: 0 all checks passed; 2 a check failed; 1 a check could not be completed.`)
+Exit code: 0 all checks passed; 2 a check failed; 1 a check could not be completed, this machine does not reach
+the Service, or no port has answered.`)
     .action(async (words: string[], options) => {
       const { name, ...selection } = await (await import("./diagnose-target.ts")).resolveDiagnoseTarget(words, options)
       const verbose = options.verbose === true || options.output === "wide"

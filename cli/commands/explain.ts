@@ -6,13 +6,14 @@ import { UserError } from "../../common/user-error.ts"
 import { fetchSpeakerStatus } from "../../admin/connect/debug-client.ts"
 import type { ClusterState } from "../../admin/health/cluster-state.ts"
 import { buildDiagnosisIndex } from "../../admin/diagnose/diagnosis-index.ts"
+import { readRefusedWrites } from "../../admin/health/read.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { print } from "../../common/output.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 import { listStatusCollections } from "../../admin/manifests/reported-status.ts"
 import { explainService, type ServiceExplanation } from "../../admin/planning/explain.ts"
 import { collectLiveState } from "../../admin/planning/live-state.ts"
-import { selectCluster } from "../../admin/connect/cluster.ts"
+import { selectCluster, withCluster } from "../../admin/connect/cluster.ts"
 import { type ServiceScope, selectServices, getServiceKey } from "../../admin/connect/select-services.ts"
 import { type Daemon, withDaemons } from "../../admin/connect/daemons.ts"
 import type { OutputFormat } from "../connect-options.ts"
@@ -71,7 +72,11 @@ async function explainOne(
   )
   if (explanation === undefined) throw new UserError(`Service ${key} not found.`)
   const reports = responses.map((response) => ("status" in response ? toSpeakerReport(response.status, key) : response))
-  const problem = findProblem(key, { objects, installNamespace, loadBalancerClass, statuses, hasAllPods })
+  const isPending = explanation.addresses.length === 0 && options.state === undefined
+  const workloads = isPending
+    ? await withCluster(options, (cluster) => readRefusedWrites(cluster, objects.values()))
+    : []
+  const problem = findProblem(key, { objects, workloads, installNamespace, loadBalancerClass, statuses, hasAllPods })
   return omitUndefined({
     problem,
     ...explanation,
@@ -83,7 +88,10 @@ async function explainOne(
 /** Returns the failure that `troupe diagnose --no-probe` would report, if any. */
 function findProblem(
   key: string,
-  gathered: Pick<ClusterState, "objects" | "installNamespace" | "loadBalancerClass" | "statuses" | "hasAllPods">,
+  gathered: Pick<
+    ClusterState,
+    "objects" | "workloads" | "installNamespace" | "loadBalancerClass" | "statuses" | "hasAllPods"
+  >,
 ) {
   const index = buildDiagnosisIndex({
     ...gathered,

@@ -23,7 +23,7 @@ import { describeFindings } from "../../admin/health/text.ts"
 import { readSpeakerStatuses, type SpeakerStatuses } from "../../admin/status/read.ts"
 import { toSingleLine } from "../../common/plain-text.ts"
 import type { HealthFinding } from "../../diagnosis/health-finding.ts"
-import { judgeFindings } from "../../diagnosis/findings.ts"
+import { judgeFindings, verdictScope } from "../../diagnosis/findings.ts"
 import { pluralize } from "../../diagnosis/text.ts"
 import { repeatUntilOk, type WaitOptions } from "../waiting.ts"
 
@@ -115,8 +115,9 @@ export async function runStatusCommand(options: StatusOptions): Promise<number> 
   await waitUntilHealthy(options, read)
   const { statuses, findings, healthyMessage } = await read(options)
   const { state, exitCode: code } = judgeFindings(findings)
-  const healthy = state === "works" ? [healthyMessage, "Traffic was not tested. To test it, run: troupe diagnose"] : []
-  const summary = [...healthy, describeFindings(findings, getTextWidth())].filter(Boolean).join("\n")
+  const listed = describeFindings(findings, getTextWidth())
+  const parts = state === "works" ? [healthyMessage, verdictScope, listed] : [listed, verdictScope]
+  const summary = parts.filter(Boolean).join("\n")
   if (isStructuredOutput(options.output)) {
     const withoutServices = statuses.map((status) => ({ ...status, services: [] }))
     printStructured(options.output, withoutServices)

@@ -5,7 +5,9 @@ import {
   ipFamilyNames,
   type AllocationRefusal,
 } from "../../decisions/allocation/reasons.ts"
-import { getRequestedPool } from "../../decisions/allocation/request.ts"
+import { getRequestedPool, getSharingConstraints, parseCurrentAddresses } from "../../decisions/allocation/request.ts"
+import { checkSharing } from "../../decisions/allocation/sharing.ts"
+import { prefixContains } from "../../protocols/prefix.ts"
 import { quoteText, shell } from "../../common/plain-text.ts"
 import type { CauseExplanation, DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
 import { findStatusConflict } from "../flapping.ts"
@@ -20,10 +22,14 @@ import { apiGroup } from "../../common/api-group.ts"
 export function checkAddress(input: DiagnosisInput): readonly ServiceCheck[] {
   const { allocation } = input
   const conflict = findStatusConflict(input)
-  if (conflict !== undefined) return [buildFailedCheck({}, conflict)]
+  const overwritten = conflict === undefined ? [] : [buildFailedCheck({}, conflict)]
+  if (conflict !== undefined && !conflict.isPast) return overwritten
   const addresses = listServiceAddresses(input)
   if (addresses.length > 0 || allocation.kind === "other-class")
-    return addresses.map((address) => checkRouterAddress(input, address) ?? checkNodeAddress(input, address))
+    return [
+      ...overwritten,
+      ...addresses.map((address) => checkRouterAddress(input, address) ?? checkNodeAddress(input, address)),
+    ]
   if (allocation.kind === "no-valid-pools") return [buildFailedCheck({}, explainInvalidPools(input, allocation.errors))]
   const { decision, reasons } = allocation.verdict
   if (decision.state === "assigned") return [buildFailedCheck({}, explainUnwrittenStatus(input, decision.ingress))]
@@ -103,11 +109,23 @@ function explainInvalidPools(
 }
 
 function explainUnwrittenStatus(
-  { service, installNamespace }: DiagnosisInput,
+  { service, installNamespace, refusedWrite }: DiagnosisInput,
   wanted: readonly string[],
 ): DiagnosisFinding {
   const effect = describeMissingAddress(service.key)
   const measured = `the controller should have assigned ${formatList(wanted)}, but the Service's status has no address`
+  if (refusedWrite !== undefined)
+    return {
+      cause: "status-write-refused",
+      effect,
+      reason: refusedWrite,
+      measured,
+      fix: [
+        {
+          text: "Change the Service as the message asks, or let the controller update services/status: check admission policies, webhooks and its role",
+        },
+      ],
+    }
   return {
     cause: "controller-does-not-write",
     certainty: "probable",
@@ -328,11 +346,33 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Caus
   }
 }
 
+/** Explains why a Service with a sharing key gets none of the addresses that are in use in the pools `names`. */
+function explainUnshared(input: DiagnosisInput, names: readonly string[], full: CauseExplanation): CauseExplanation {
+  const { service, sharers = [], pools } = input
+  const terms = getSharingConstraints(service)
+  if (terms.sharing === "") return full
+  const blocks = pools.flatMap(({ name, blocks: own }) => (names.includes(name) ? own : []))
+  const partners = sharers.flatMap((other) =>
+    parseCurrentAddresses(other)
+      .filter((address) => blocks.some((block) => prefixContains(block, address)))
+      .map((address) => checkSharing(terms, address, [getSharingConstraints(other)])),
+  )
+  const refusal = partners.find(Boolean)
+  if (refusal !== undefined) return explainRefusal(input, refusal)
+  if (partners.length > 0) return full
+  return {
+    ...full,
+    reason: `${full.reason}, and no Service there has the sharing key ${quoteText(terms.sharing)}`,
+    fix: [{ text: "To share an address, give the Service that has it the same metallb.io/allow-shared-ip annotation" }],
+  }
+}
+
 /** Explains why the pools have no address for the Service: they are full, or they have no range of a required IP family. */
 function explainExhaustedPools(
-  { installNamespace, pools, service }: DiagnosisInput,
+  input: DiagnosisInput,
   refusals: readonly Extract<AllocationRefusal, { kind: "pool-exhausted" }>[],
 ): CauseExplanation {
+  const { pools, service } = input
   const lacking = refusals.map(({ pool, wanted }) => {
     const blocks = pools.find(({ name }) => name === pool)?.blocks
     const families = wanted.filter((family) => blocks?.every((block) => block.family !== family))
@@ -342,7 +382,7 @@ function explainExhaustedPools(
   const full = lacking.filter(({ families }) => families.length === 0)
   const names = deduplicate((full.length > 0 ? full : lacking).map(({ pool }) => pool))
   const list = formatList(names)
-  const run = formatPoolEdit({ installNamespace, pools }, names[0])
+  const run = formatPoolEdit(input, names[0])
   const blocked = refusals.find(({ router }) => router !== undefined)
   if (blocked !== undefined && names.length === 1 && names[0] === blocked.pool)
     return {
@@ -351,11 +391,11 @@ function explainExhaustedPools(
       fix: [{ text: "Replace the router's address in the pool with unused addresses", run }],
     }
   if (full.length > 0)
-    return {
+    return explainUnshared(input, names, {
       cause: "pool-full",
       reason: inflect(names, `pool ${list} has no free address`, `pools ${list} have no free address`),
       fix: [{ text: "Add addresses to the pool", run }],
-    }
+    })
   const families = deduplicate(lacking.flatMap((entry) => entry.families.map((family) => ipFamilyNames[family])))
   return {
     cause: "pool-lacks-family",

@@ -11,39 +11,52 @@ import {
   describeMachine,
   explainNoConnection,
   findSighting,
+  isOnLink,
+  listClientPorts,
   listConnections,
   listSightings,
-  listTcpPorts,
   type Sighting,
 } from "../connections.ts"
-import type { CauseExplanation, CheckSubject, ServiceCheck } from "../diagnosis.ts"
+import type { Advice, CauseExplanation, CheckSubject, ServiceCheck } from "../diagnosis.ts"
 import type { ClientConnection, DiagnosisInput } from "../input.ts"
 import type { ProbePlan } from "../plan.ts"
 import { isSourceAllowed, listNodeInterfaces } from "../subnets.ts"
-import { describeUnreachable, formatList, listServiceAddresses } from "../text.ts"
+import { describeUnreachable, formatList, formatPorts, listServiceAddresses } from "../text.ts"
 import { explainOtherHost } from "./conflicts.ts"
 import { explainExcludedClient } from "./ingress.ts"
 import { describeAsymmetry } from "./return-path.ts"
 
-/** Judges the command's own connection to each TCP port, by what both of its ends saw. */
+/** Judges the command's own connection to each port, by what both of its ends saw. */
 export function checkConnections(input: DiagnosisInput, plan: ProbePlan): readonly ServiceCheck[] {
-  const ports = listTcpPorts(input)
-  if (ports.length === 0) return [{ result: "not-applicable", message: "the Service has no TCP port" }]
+  const ports = listClientPorts(input)
+  if (ports.length === 0) return [{ result: "not-applicable", message: "the Service has no TCP or DNS port" }]
   return listServiceAddresses(input).flatMap((address) => {
     const obstacle = explainNoConnection(input, address)
-    if (obstacle !== undefined) return reportUntried(input, { address }, obstacle)
-    return ports.map((port) => {
-      const subject = { address, protocol: "TCP", port }
-      const connection = listConnections(input).find((made) => made.address === address && made.port === port)
-      if (connection === undefined) return buildUnknownCheck(subject, `no client has tried TCP port ${port}`)
+    if (obstacle !== undefined) return buildUntestableCheck({ address }, ["client"], obstacle)
+    return ports.map(({ protocol, port }) => {
+      const subject = { address, protocol, port }
+      const connection = listConnections(input).find(
+        (made) => made.address === address && made.protocol === protocol && made.port === port,
+      )
+      if (connection === undefined) return buildUnknownCheck(subject, `no client has tried ${formatPorts([subject])}`)
       return (connection.outcome === "accepted" ? checkAccepted : checkFailed)(input, plan, subject, connection)
     })
   })
 }
 
-/** A connection that was not tried changes the exit code only if the user asked for it. */
-const reportUntried = ({ isFromHere }: DiagnosisInput, subject: CheckSubject, reason: string): ServiceCheck =>
-  isFromHere ? buildUnknownCheck(subject, reason) : buildUntestableCheck(subject, ["client"], reason)
+/** The Service may be fine, but a machine that gets no answer never gets exit code 0. */
+function reportUnreached(
+  input: DiagnosisInput,
+  subject: CheckSubject,
+  message: string,
+  { candidates = [], fix = [] }: Partial<CauseExplanation> = {},
+): ServiceCheck {
+  const wayOut = {
+    text: `If ${describeMachine(input)} is not meant to reach the Service, test from the nodes only`,
+    run: shell`troupe diagnose ${input.service.key} --from nodes`,
+  }
+  return { ...buildUnknownCheck(subject, message, { candidates, fix: [...fix, wayOut] }), isUnreached: true }
+}
 
 /** Returns true if every announcing node watched, and saw nothing that could be this connection. */
 const isUnseen = (input: DiagnosisInput, { announcers }: ProbePlan, connection: ClientConnection): boolean =>
@@ -60,12 +73,17 @@ function checkAccepted(
   subject: CheckSubject,
   connection: ClientConnection,
 ): ServiceCheck {
-  const { address, port, mac, source } = connection
+  const { address, protocol, port, mac, source } = connection
   const connects = `${describeMachine(input)} connects to TCP port ${port}`
   const seen = findSighting(input, connection)
   // An XDP program takes a packet before a watch can see it. The MAC then tells where it went.
   const owner = findMacOwner(input, mac)
   const node = seen?.node ?? plan.announcers.find((name) => name === owner)
+  if (protocol === "UDP")
+    return buildPassedCheck(
+      omitUndefined({ ...subject, node }),
+      `${describeMachine(input)} gets a reply to a DNS query on UDP port ${port}`,
+    )
   if (node !== undefined) {
     const translated = seen === undefined || seen.source === source?.address ? "" : `, probably as ${seen.source}`
     return buildPassedCheck(
@@ -93,25 +111,34 @@ function checkFailed(
   subject: CheckSubject,
   connection: ClientConnection,
 ): ServiceCheck {
-  const { address, port, outcome, error, source } = connection
+  const { address, protocol, outcome, error, source } = connection
   const machine = describeMachine(input)
-  if (source === undefined) return reportUntried(input, subject, `${machine} cannot send to ${address} (${error})`)
+  if (source === undefined) return reportUnreached(input, subject, `${machine} cannot send to ${address} (${error})`)
   const seen = findSighting(input, connection)
-  // Behind a NAT, only a node knows the source that counts. With another port, it may be another client's.
-  const certainty = seen?.sourcePort === source.port ? "certain" : "probable"
-  if (seen !== undefined && !isSourceAllowed(input, seen.source))
-    return input.isFromHere
-      ? buildFailedCheck(subject, { ...explainExcludedClient(input, seen.source), certainty, explainedBy: [] })
-      : reportUntried(input, subject, `loadBalancerSourceRanges excludes ${machine}`)
-  const symptom = `TCP port ${port} ${outcome === "silent" ? "times out" : `fails with ${error}`}`
-  const fail = (detail: string, cause: CauseExplanation) =>
-    buildFailedCheck(omitUndefined({ ...subject, node: seen?.node }), {
+  const isNeighbor = isOnLink(input, connection)
+  // Behind a NAT, only a node knows the source that counts.
+  const from = seen?.source ?? (isNeighbor ? source.address : undefined)
+  if (from !== undefined && !isSourceAllowed(input, from))
+    return reportUnreached(
+      input,
+      subject,
+      `loadBalancerSourceRanges excludes ${from}`,
+      explainExcludedClient(input, from),
+    )
+  const symptom = `${formatPorts([connection])} ${outcome === "silent" ? "times out" : `fails with ${error}`}`
+  function fail(detail: string, cause: CauseExplanation): ServiceCheck {
+    const measured = `${symptom} from ${machine} (${source?.address}), and ${detail}`
+    // From another subnet, nothing shows that this machine has a way to the cluster's network at all.
+    if (seen === undefined && !isNeighbor) return reportUnreached(input, subject, measured, cause)
+    return buildFailedCheck(omitUndefined({ ...subject, node: seen?.node }), {
       effect: `${describeUnreachable(input.service.key, [address])} from ${machine}`,
-      measured: `${symptom} from ${machine} (${source.address}), and ${detail}`,
+      measured,
       certainty: "probable",
       commands: [{ text: `On ${seen?.node ?? "the announcing nodes"}`, run: shell`tcpdump -ni any host ${address}` }],
       ...cause,
     })
+  }
+  if (protocol === "UDP") return fail("the DNS query gets no reply", explainSilentDns(input, connection))
   if (seen?.reply?.accepted)
     return fail(
       `the reply leaves ${seen.node} by ${seen.reply.interface}`,
@@ -128,6 +155,23 @@ function checkFailed(
   })
 }
 
+const firewallBefore: Advice = { text: "A firewall, switch or access point before the nodes drops the packets" }
+
+const explainSilentDns = ({ service }: DiagnosisInput, { address, port }: ClientConnection): CauseExplanation => ({
+  cause: "dns-unanswered",
+  reason: `a DNS query to UDP port ${port} gets no reply`,
+  candidates: [
+    { text: "The DNS server ignores clients outside its own subnet, as dnsmasq does with local-service" },
+    {
+      text: "A NetworkPolicy or a node's firewall blocks the client",
+      run: shell`kubectl -n ${service.namespace} get networkpolicies`,
+    },
+    firewallBefore,
+  ],
+  fix: [],
+  commands: [{ run: shell`dig @${address} localhost` }],
+})
+
 function explainLostRequest(
   input: DiagnosisInput,
   { announcers }: ProbePlan,
@@ -142,8 +186,8 @@ function explainLostRequest(
     evidence: mac === undefined ? [] : [`The ARP entry of ${machine} for ${address} is ${entry}.`],
     candidates: [
       { text: `A route or neighbor entry of ${machine}, or of a router, is missing or wrong` },
-      { text: "A firewall, switch or access point before the nodes drops the packets" },
-      { text: "The client is in another network, which uses the same addresses" },
+      firewallBefore,
+      { text: "The client is in another network, or its VPN is not connected" },
     ],
     fix: [],
   }

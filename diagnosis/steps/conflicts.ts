@@ -105,6 +105,7 @@ function explainOtherNode(input: DiagnosisInput, address: string, other: string,
     cause: "two-nodes-announce",
     certainty: "probable",
     reason: `${other} answers for the address, although ${leader} is elected to announce it`,
+    suspects: [other, leader],
     candidates: [
       { text: "The speakers disagree about which node should announce the address", run: "troupe status layer2" },
       {

@@ -5,9 +5,18 @@ import type { ObservedEndpoint } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
 import { buildFailedCheck, buildUnprobedCheck, buildPassedCheck, getObservation, buildUnknownCheck } from "../checks.ts"
 import { isSameFamily } from "../subnets.ts"
-import { listServiceAddresses, formatList, pluralize, describeUnreachable, deduplicate, inflect } from "../text.ts"
+import {
+  listServiceAddresses,
+  formatList,
+  getFamilyName,
+  pluralize,
+  describeUnreachable,
+  describeUnreliable,
+  deduplicate,
+  inflect,
+} from "../text.ts"
 
-/** Checks that each announcing node can connect to each endpoint that it forwards to, on each TCP target port. */
+/** Checks that each announcing node can connect to each endpoint that it forwards to, on each TCP target port and in each family. */
 export function checkEndpoints(input: DiagnosisInput, { announcers }: ProbePlan): readonly ServiceCheck[] {
   const { ports, externalTrafficPolicy } = input.service
   if (!ports.some(({ protocol }) => protocol === "TCP"))
@@ -16,16 +25,16 @@ export function checkEndpoints(input: DiagnosisInput, { announcers }: ProbePlan)
     const observation = getObservation(input, node, "endpoints")
     if (observation === undefined) return buildUnprobedCheck(input, node, "endpoints", { node })
     const used = observation.endpoints.filter(
-      (endpoint) =>
-        endpoint.ready &&
-        (externalTrafficPolicy !== "Local" || endpoint.node === node) &&
-        listServiceAddresses(input).some((address) => isSameFamily(address, endpoint.address)),
+      (endpoint) => endpoint.ready && (externalTrafficPolicy !== "Local" || endpoint.node === node),
     )
-    const checks = [...Map.groupBy(used, ({ port }) => port)].map(([port, all]) => {
-      const subject = { node, protocol: "TCP", port }
-      return all.every(({ outcome }) => outcome === "accepted")
-        ? buildPassedCheck(subject, `${all.length} of ${all.length} endpoints accept connections on port ${port}`)
-        : buildFailedCheck(subject, explainEndpointFailure(input, node, port, all))
+    const checks = listServiceAddresses(input).flatMap((address) => {
+      const family = used.filter((endpoint) => isSameFamily(address, endpoint.address))
+      return [...Map.groupBy(family, ({ port }) => port)].map(([port, all]) => {
+        const subject = { address, node, protocol: "TCP", port }
+        return all.every(({ outcome }) => outcome === "accepted")
+          ? buildPassedCheck(subject, `${all.length} of ${all.length} endpoints accept connections on port ${port}`)
+          : buildFailedCheck(subject, explainEndpointFailure(input, subject, all))
+      })
     })
     if (observation.omitted > 0)
       return [
@@ -42,8 +51,7 @@ export function checkEndpoints(input: DiagnosisInput, { announcers }: ProbePlan)
 
 function explainEndpointFailure(
   input: DiagnosisInput,
-  from: string,
-  port: number,
+  { address: at, node: from, port }: { readonly address: string; readonly node: string; readonly port: number },
   all: readonly ObservedEndpoint[],
 ): DiagnosisFinding {
   const { namespace } = input.service
@@ -53,15 +61,14 @@ function explainEndpointFailure(
   )
   const pod = input.pods.get(bad[0]?.address ?? "") ?? "POD"
   const isPartial = bad.length < all.length
+  const nodes = deduplicate(bad.flatMap(({ node }) => node ?? []))
   const common = {
     isPartial,
-    effect: isPartial
-      ? `${input.service.key} is unreliable at ${formatList(listServiceAddresses(input))}`
-      : describeUnreachable(input.service.key, listServiceAddresses(input)),
+    suspects: nodes,
+    effect: (isPartial ? describeUnreliable : describeUnreachable)(input.service.key, [at]),
     measured: `${all.length - bad.length} of ${all.length} endpoints accept connections from ${from} on port ${port}`,
     fix: [],
   }
-  const nodes = deduplicate(bad.flatMap(({ node }) => node ?? []))
   const policy = { text: "A NetworkPolicy blocks the traffic", run: shell`kubectl -n ${namespace} get networkpolicies` }
   const nodeDown = {
     text: "The node of an endpoint is down or cut off from the network",
@@ -93,7 +100,24 @@ function explainEndpointFailure(
       reason: `${from} cannot reach the endpoints on ${formatList(nodes)}, although they accept connections from their own node`,
       candidates: [podNetwork, policy, nodeDown],
     }
-  if (bad.every(({ outcome }) => outcome === "refused"))
+  const accepting = input.speakers
+    .flatMap((node) => getObservation(input, node, "endpoints")?.endpoints ?? [])
+    .filter((endpoint) => endpoint.port === port && endpoint.outcome === "accepted")
+  const isRefused = bad.every(({ outcome }) => outcome === "refused")
+  if (isRefused && accepting.length > 0 && !accepting.some(({ address }) => isSameFamily(address, at)))
+    return {
+      ...common,
+      cause: "endpoints-refuse",
+      reason: `the endpoints refuse ${getFamilyName(at)} connections on port ${port}`,
+      fix: [
+        { text: 'Let the application listen on "::", for both families' },
+        {
+          text: "Or make the Service single-stack, with ipFamilyPolicy and ipFamilies",
+          run: shell`kubectl -n ${namespace} edit service ${input.service.name}`,
+        },
+      ],
+    }
+  if (isRefused)
     return {
       ...common,
       cause: isPartial ? "some-endpoints-refuse" : "endpoints-refuse",
@@ -105,7 +129,7 @@ function explainEndpointFailure(
         },
         policy,
       ],
-      fix: [suggestRefusalFix(input, port)],
+      fix: [suggestRefusalFix(input, port, accepting.length > 0)],
     }
   return {
     ...common,
@@ -122,9 +146,8 @@ function explainEndpointFailure(
 }
 
 /** A readiness probe helps only if some Pod accepts the port. Otherwise it would remove every endpoint, for all ports. */
-function suggestRefusalFix(input: DiagnosisInput, port: number): Advice {
-  const seen = input.speakers.flatMap((node) => getObservation(input, node, "endpoints")?.endpoints ?? [])
-  if (seen.some((endpoint) => endpoint.port === port && endpoint.outcome === "accepted"))
+function suggestRefusalFix(input: DiagnosisInput, port: number, isAnyOpen: boolean): Advice {
+  if (isAnyOpen)
     return { text: `Add a readiness probe for port ${port}, so that Pods that refuse connections get no traffic` }
   return {
     text: `If the application does not listen on port ${port}, correct the Service's targetPort`,

@@ -157,12 +157,10 @@ function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: Servic
     const message = `${finding.reason} for the nodes, which may not apply to clients`
     return buildClientOnlyCheck(input, subject, message, finding.candidates)
   }
-  if (protocol === "UDP")
-    return buildUntestableCheck(
-      subject,
-      ["udp", name],
-      `${name} returned no ICMP error, so the port is open or filtered`,
-    )
+  if (protocol === "UDP") {
+    const message = `${name} returned no ICMP error, so the port is open or filtered`
+    return { ...buildUntestableCheck(subject, ["udp", name], message), needsClient: true }
+  }
   const narrow = probes.find(({ lostBytes }) => lostBytes !== undefined)
   if (narrow !== undefined) return buildFailedCheck(subject, explainLostSize(input, path, narrow))
   if (probes.length > 0) return buildPassedCheck(subject, `${name} accepts connections ${place}`)

@@ -1,6 +1,7 @@
 import { shell } from "../../common/plain-text.ts"
 import { apiGroup } from "../../common/api-group.ts"
 import { type DiagnosedClient, selectClient } from "../client.ts"
+import { listConnections } from "../connections.ts"
 import type { DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { IngressInterface, ReturnPathObservation, SourceRoute } from "../observations.ts"
@@ -220,14 +221,12 @@ function checkRoutedClients(
   // Report a problem only if the kernel has actually dropped packets.
   if (link === undefined || route === undefined || observation.reversePathDrops === 0) return []
   const finding = explainReversePathFilter(node, link, route, route.prefix)
-  if (observation.reversePathDropsNow === 0)
-    return [
-      buildUnknownCheck(
-        { node },
-        `the reverse path filter on interface ${link.interface} of ${node} drops client traffic from ${route.prefix}`,
-        { fix: [{ text: "To test a specific client, pass its address with --from" }] },
-      ),
-    ]
+  // The kernel's counter is for the whole node, so any stray packet raises it.
+  if (observation.reversePathDropsNow === 0 || listConnections(input).some(({ outcome }) => outcome === "accepted")) {
+    const message = `the reverse path filter on interface ${link.interface} of ${node} would drop clients in ${route.prefix}`
+    const fix = [{ text: "To test a specific client, pass its address with --from" }]
+    return [{ ...buildUnknownCheck({ node }, message, { fix }), needsClient: true, isWarning: true }]
+  }
   const effect = `${input.service.key} probably does not answer at ${formatList(listServiceAddresses(input))} for some clients`
   return [buildFailedCheck({ node, client: route.prefix }, { ...finding, effect, certainty: "probable" })]
 }

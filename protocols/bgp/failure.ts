@@ -1,6 +1,7 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { IpFamily } from "../ip.ts"
 import type { SessionDownReason } from "./down-reason.ts"
-import { ceaseSubcode, errorCode } from "./iana.ts"
+import { ceaseSubcode, errorCode, openSubcode } from "./iana.ts"
 
 /** How the latest attempt of a session ended. */
 export const failureKinds = ["notification", "refused", "closed", "no-source-address", "unresolved", "other"] as const
@@ -10,6 +11,8 @@ export interface SessionFailure {
   readonly kind: (typeof failureKinds)[number]
   /** The latest NOTIFICATION. It ended an earlier attempt unless `kind` is `notification`. */
   readonly notification?: FailureNotification
+  /** The AS number in the router's OPEN, if that NOTIFICATION rejected it. Absent with FRR. */
+  readonly routerAsn?: number
 }
 
 export interface FailureNotification {
@@ -55,7 +58,11 @@ export function recordFailure(
       const isWrapped = code === errorCode.cease && subcode === ceaseSubcode.hardReset
       const [innerCode = code, innerSubcode = subcode] = isWrapped && data.length >= 2 ? data : []
       const direction = reason.kind === "notification-sent" ? "sent" : "received"
-      return { kind: "notification", notification: { direction, code: innerCode, subcode: innerSubcode, atMs } }
+      const notification = { direction, code: innerCode, subcode: innerSubcode, atMs } as const
+      const hasAsn =
+        direction === "sent" && code === errorCode.open && subcode === openSubcode.badPeerAs && data.length === 4
+      const routerAsn = hasAsn ? new DataView(data.buffer, data.byteOffset).getUint32(0) : undefined
+      return omitUndefined({ kind: "notification", notification, routerAsn })
     }
   }
 }

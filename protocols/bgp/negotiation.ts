@@ -13,7 +13,7 @@ import {
   defaultCapabilityOffer,
   supportsFourOctetAs,
 } from "./open.ts"
-import { encodeUint16 } from "./writer.ts"
+import { encodeUint16, encodeUint32 } from "./writer.ts"
 
 /** The session parameters negotiated in the OPEN exchange. */
 export interface NegotiatedBgpParameters {
@@ -60,7 +60,9 @@ export interface LocalParameters {
 /** Validates the peer's OPEN and negotiates the session parameters (RFC 4271 §6.2, RFC 6793 §4.1, RFC 6286 §2.2). */
 export function acceptOpen(open: OpenMessage, local: LocalParameters): Result<NegotiatedBgpParameters, ProtocolError> {
   const asn = getOpenAsn(open)
-  if (!isExpectedAsn(asn, local)) return rejectOpen(openSubcode.badPeerAs, describeUnexpectedAsn(asn, local))
+  // RFC 4271 defines no data for this error. The AS number tells both ends what was wrong.
+  if (!isExpectedAsn(asn, local))
+    return rejectOpen(openSubcode.badPeerAs, describeUnexpectedAsn(asn, local), encodeUint32(asn))
   if (open.holdSeconds === 1 || open.holdSeconds === 2) {
     return rejectOpen(
       openSubcode.unacceptableHoldTime,

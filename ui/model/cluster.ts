@@ -68,7 +68,7 @@ export function watchCluster(
     health = result
     onChange()
   }
-  void pollHealth(cluster, installNamespace, daemons, onPolled, polling.signal)
+  void pollHealth(cluster, installNamespace, objects, daemons, onPolled, polling.signal)
   return {
     title,
     objects,

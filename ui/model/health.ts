@@ -3,7 +3,7 @@ import { buildDiagnosisIndex } from "../../admin/diagnose/diagnosis-index.ts"
 import { findServiceFaults, groupServiceFaults, type ServiceFault, toIdleFault } from "../../admin/health/services.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { HealthFinding } from "../../diagnosis/health-finding.ts"
-import { judgeFindings } from "../../diagnosis/findings.ts"
+import { judgeFindings, verdictScope } from "../../diagnosis/findings.ts"
 import { toSentence } from "../../diagnosis/text.ts"
 import type { ClusterHealth, HealthItem, ServiceModel, ViewModel } from "./view-model.ts"
 
@@ -53,6 +53,7 @@ export function assessHealth(input: HealthInput, findings: readonly HealthFindin
   return {
     headline,
     severity: severities[state],
+    scope: verdictScope,
     counts: buildCounts(input),
     problems: [...listItems("failed"), ...listItems("warning"), ...listItems("unknown")],
   }

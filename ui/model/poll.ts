@@ -1,8 +1,9 @@
 import { setTimeout } from "node:timers/promises"
 import type { FoundDaemons } from "../../admin/connect/daemons.ts"
 import type { ClusterState } from "../../admin/health/cluster-state.ts"
-import { checkWebhook, readWorkloads } from "../../admin/health/read.ts"
+import { checkWebhook, readRefusedWrites, readWorkloads } from "../../admin/health/read.ts"
 import { assessLeader, fetchHistories } from "../../admin/history.ts"
+import type { ObjectSet } from "../../admin/manifests/objects.ts"
 import { readSpeakerStatuses } from "../../admin/status/read.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
@@ -24,6 +25,7 @@ const webhookRounds = 6
 export async function pollHealth(
   cluster: ApiClient,
   installNamespace: string,
+  objects: ObjectSet,
   findDaemons: () => Promise<FoundDaemons>,
   onResult: (health: PolledHealth) => void,
   signal: AbortSignal,
@@ -40,10 +42,11 @@ export async function pollHealth(
     )
     const isWebhookDue: boolean = round % webhookRounds === 0 || findings.some(({ result }) => result !== "forbidden")
     findings = isWebhookDue ? await checkWebhook(cluster, installNamespace) : findings
-    const [{ answers, silent, isForbidden }, { responses }, workloads] = await Promise.all([
+    const [{ answers, silent, isForbidden }, { responses }, workloads, refusals] = await Promise.all([
       readSpeakerStatuses(speakers),
       fetchHistories(controller, { subjects: [], sinceMs: Date.now() }),
       readWorkloads(cluster, installNamespace),
+      readRefusedWrites(cluster, objects.values()),
     ])
     const polled = { statuses: answers.map(({ status }) => status), silent, isForbidden }
     const hasController = responses.length + answers.length > 0 ? responses.length > 0 : undefined
@@ -52,7 +55,7 @@ export async function pollHealth(
       onResult(
         omitUndefined({
           polled,
-          workloads,
+          workloads: [...workloads, ...refusals],
           findings,
           hasController,
           histories,

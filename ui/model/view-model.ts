@@ -20,6 +20,8 @@ export interface ClusterHealth {
   /** The overall state in a few words, such as "No problems found" or "3 problems". */
   readonly headline: string
   readonly severity: Severity
+  /** What the headline rests on. */
+  readonly scope: string
   /** The key figures of the cluster, such as "21/24 BGP sessions up". */
   readonly counts: readonly HealthItem[]
   /** The cluster health checks that failed, followed by the checks that could not be completed. */

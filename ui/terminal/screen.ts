@@ -67,7 +67,7 @@ function renderBody(content: ScreenContent, state: ViewState, size: TerminalSize
 
 function renderHeader(model: ViewModel | undefined, width: number): readonly string[] {
   if (model === undefined) return [styleText("bold", "troupe top"), ""]
-  const { headline, severity, counts } = model.health
+  const { headline, severity, scope, counts } = model.health
   const titleWidth = Math.max(0, width - headline.length - 2)
   const title = truncateLine(`troupe top  ${model.cluster}`, titleWidth).padEnd(titleWidth)
   const fitting = counts.filter(
@@ -80,6 +80,7 @@ function renderHeader(model: ViewModel | undefined, width: number): readonly str
   return [
     styleText("bold", `${title}  ${paint(severity, headline)}`),
     fitting.map((item) => paint(item.severity, item.text)).join("   "),
+    dim(truncateLine(scope, width)),
   ]
 }
 
@@ -227,7 +228,5 @@ const renderHelp = ({ hints = [] }: ScreenContent): readonly string[] => [
   "Press p to show all problems.",
   'Failed checks are marked with "!", and incomplete checks with "?".',
   "Press ↑ or ↓ to scroll. Page Up and Page Down scroll faster.",
-  ...(hints.length === 0
-    ? ["", "This screen shows reported state only. Run troupe diagnose to test the network."]
-    : hints),
+  ...hints,
 ]

@@ -28,7 +28,11 @@ export const sessionState = {
   "lostMs?": "number",
   "passwordChangedMs?": "number",
   "lastError?": "string",
-  "failure?": { kind: oneOf(...failureKinds), "notification?": { ...notification, "atMs?": "number" } },
+  "failure?": {
+    kind: oneOf(...failureKinds),
+    "notification?": { ...notification, "atMs?": "number" },
+    "routerAsn?": "number",
+  },
 } as const
 
 const bgpSession = {

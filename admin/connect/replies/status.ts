@@ -100,6 +100,8 @@ export const speakerStatus = {
   "ineligibleReason?": describable(describeIneligible),
   "lastResort?": describable(describeLastResort),
   "kubeProxyUp?": "boolean",
+  "notForwarding?": [{ interface: "string", family: oneOf("ipv4", "ipv6"), services: names }],
+  "conflicts?": [{ ip: "string", mac: "string", agoMs: "number", services: names }],
   "connection?": { connected: "boolean", reason: "string" },
   configuration: { loaded: "boolean", stale: "boolean", errors: names },
   gossip: union((value) => (typeof value === "string" ? oneOf("off", "unknown") : gossip)),

@@ -140,11 +140,11 @@ function buildCondition(
 function toWriteOutcome(error: ApiFailure): WriteOutcome {
   if (error.kind === "unreachable") return { kind: "failed", message: error.message, isOutage: true }
   // A webhook chooses the status of its denial, so that status says nothing about the API server or the Service.
-  if (error.message.startsWith("admission webhook ")) return { kind: "failed", message: error.message }
+  if (error.message.startsWith("admission webhook ")) return { kind: "failed", message: error.message, isRefusal: true }
   if (error.status === 409) return { kind: "conflict" }
   if (error.status === 404) return { kind: "gone" }
   const { message, retryAfterMs } = error
   // Not 500, which an object that is too large for etcd gets, too.
-  const isOutage = [429, 502, 503, 504].includes(error.status) || undefined
-  return omitUndefined({ kind: "failed", message, retryAfterMs, isOutage })
+  const isOutage = [429, 502, 503, 504].includes(error.status)
+  return omitUndefined({ kind: "failed", message, retryAfterMs, ...(isOutage ? { isOutage } : { isRefusal: true }) })
 }

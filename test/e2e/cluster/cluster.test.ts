@@ -14,7 +14,7 @@ import { frrK8sBuild, frrSidecar, kubernetesBuild } from "../../support/prerequi
 import { probe } from "../../support/lab/arp-watch.ts"
 import { isNightly, requires } from "../../support/requires.ts"
 import { checkChaos } from "./chaos.ts"
-import { assertExitCode, diagnoseHealthyServices } from "./diagnose.ts"
+import { assertExitCode, checkForwardingOff, checkRefusedWrite, diagnoseHealthyServices } from "./diagnose.ts"
 import { frrK8sNamespace, installFrrK8s } from "./frr-k8s.ts"
 import { checkPods, checkUserRoles, runNotes, userRoleOptions } from "./operator.ts"
 import { findMissingRequirements } from "../../../dev-cluster/requirements.ts"
@@ -146,6 +146,14 @@ test("a speaker's token writes only its own node's report, and capture needs an 
 
 test("`troupe diagnose` raises no alarm for healthy Services, and finds a closed UDP port", 4, (t) =>
   diagnoseHealthyServices(t, cluster),
+)
+
+test("`troupe diagnose` and `explain` quote the API server when it refuses a status", 2, (t) =>
+  checkRefusedWrite(t, cluster),
+)
+
+test("no view is green while the announcing node does not forward, and the printed fix repairs it", 2, (t) =>
+  checkForwardingOff(t, cluster, web.ipv4),
 )
 
 /** Opens 12 connections, kills a process, completes the requests 1.5 s later, and prints how many were answered. */

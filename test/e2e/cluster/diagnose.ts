@@ -1,9 +1,17 @@
 import { fileURLToPath } from "node:url"
 import type { ExecutionContext } from "ava"
+import { selectCluster } from "../../../admin/connect/cluster.ts"
 import { getImageName } from "../../../deploy/image/image.ts"
+import { succeeds } from "../../../dev-cluster/administrator.ts"
 import type { DevCluster } from "../../../dev-cluster/cluster.ts"
+import { waitForAllBackends } from "../../../dev-cluster/demo.ts"
 import { listDenied } from "../../../dev-cluster/firewall.ts"
+import { loadApiClient } from "../../../kubernetes/client/connection/load.ts"
+import { systemNamespace } from "../../../lab/objects.ts"
+import { watchCluster } from "../../../ui/model/cluster.ts"
+import * as actions from "../../../lab/actions.ts"
 import { runProgram } from "../../../lab/run.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { service } from "../diagnose/broken-services.ts"
 
 const command = fileURLToPath(new URL("../../../cli/main.ts", import.meta.url))
@@ -27,6 +35,10 @@ export async function assertExitCode(
   return out
 }
 
+/** Like a DNS server, it ignores an empty datagram. */
+const echoUdp =
+  'const s = dgram.createSocket("udp4", (query, from) => query.length && s.send(query, from.port, from.address)).bind(5353)'
+
 const dnsPod = {
   apiVersion: "v1",
   kind: "Pod",
@@ -37,7 +49,7 @@ const dnsPod = {
       {
         name: "dns",
         image: getImageName(),
-        command: ["/bin/node", "--eval", 'dgram.createSocket("udp4").bind(5353); net.createServer().listen(5353)'],
+        command: ["/bin/node", "--eval", `${echoUdp}; net.createServer().listen(5353)`],
         resources: { requests: { cpu: "100m" } },
         readinessProbe: { tcpSocket: { port: 5353 }, periodSeconds: 1 },
       },
@@ -74,4 +86,65 @@ export async function diagnoseHealthyServices(t: ExecutionContext, cluster: DevC
   await assertExitCode(t, cluster, 0, "diagnose")
   await cluster.kubectl(["rollout", "status", "deployment/hello", "--timeout=60s"], { timeoutMs: 70_000 })
   await cluster.kubectl(["delete", "services,pods", "--selector=test=diagnose"])
+}
+
+/** Turns forwarding off on the node that announces the Service `web` at `address`. */
+export async function checkForwardingOff(t: ExecutionContext, cluster: DevCluster, address: string): Promise<void> {
+  const leader = await actions.waitForArpReply(cluster, address)
+  const setForwarding = (value: number) => cluster.inNode(leader, "sysctl", ["-qw", `net.ipv4.ip_forward=${value}`])
+  const finding = new RegExp(`${leader}: IPv4 forwarding is off on eth0`)
+  const client = await loadApiClient({ kubeconfig: cluster.kubeconfig })
+  if (!client.ok) throw new Error(client.error)
+  const place = await selectCluster({ kubeconfig: cluster.kubeconfig })
+  await setForwarding(0)
+  t.teardown(() => setForwarding(1))
+  const screens = watchCluster(client.value, { place, scope: {}, installNamespace: systemNamespace }, () => undefined)
+  t.teardown(() => screens.stop())
+  const [status, diagnosis] = await Promise.all([
+    assertExitCode(t, cluster, 2, "status"),
+    assertExitCode(t, cluster, 2, "diagnose", "web"),
+    pollUntil("waiting for top and the page", 60_000, async () =>
+      screens.model().health.problems.some(({ text }) => finding.test(text)),
+    ),
+  ])
+  t.regex(status, finding)
+  t.regex(diagnosis, new RegExp(`^default/web works over IPv6, but not over IPv4 .* off on ${leader}\\n\\nFix:`))
+  t.deepEqual(screens.model().services.find(({ key }) => key === "default/web")?.layer2, [leader], "no address moves")
+
+  await cluster.inNode(leader, "sh", ["-ec", /sysctl -w .*/.exec(diagnosis)?.[0] ?? "false"])
+  await waitForAllBackends(cluster, address)
+  await assertExitCode(t, cluster, 0, "status", "--wait", "--timeout=60s")
+}
+
+/** Lets an admission policy refuse the status of one Service. */
+export async function checkRefusedWrite(t: ExecutionContext, cluster: DevCluster): Promise<void> {
+  const common = {
+    apiVersion: "admissionregistration.k8s.io/v1",
+    metadata: { name: "owner", labels: { test: "refused" } },
+  }
+  const resourceRules = [
+    { apiGroups: [""], apiVersions: ["v1"], operations: ["UPDATE"], resources: ["services/status"] },
+  ]
+  const validations = [{ expression: "object.metadata.name != 'refused'", message: "an owner label is required" }]
+  const create = (spec: object) => cluster.apply([service("refused", { labels: common.metadata.labels, spec })])
+  t.teardown(() =>
+    cluster.kubectl([
+      "delete",
+      "services,validatingadmissionpolicies,validatingadmissionpolicybindings",
+      "--selector=test=refused",
+    ]),
+  )
+  await cluster.apply([
+    { ...common, kind: "ValidatingAdmissionPolicy", spec: { matchConstraints: { resourceRules }, validations } },
+    { ...common, kind: "ValidatingAdmissionPolicyBinding", spec: { policyName: "owner", validationActions: ["Deny"] } },
+  ])
+  await create({ type: "ClusterIP" })
+  const patch = ["patch", "service/refused", "--subresource=status", "--dry-run=server", '--patch={"status":{}}']
+  await pollUntil("waiting for the policy", 30_000, async () => !(await succeeds(cluster.kubectl(patch))))
+  await create({})
+  const events = ["get", "events", "--field-selector=involvedObject.name=refused,type=Warning"]
+  await pollUntil("waiting for the Event", 30_000, async () => /owner label/.test(await cluster.kubectl(events)))
+  const words = /^default\/refused has no address: the API server refuses .* an owner label is required\n/
+  t.regex(await assertExitCode(t, cluster, 2, "diagnose", "refused"), words)
+  t.regex(await assertExitCode(t, cluster, 2, "explain", "service", "refused"), words)
 }

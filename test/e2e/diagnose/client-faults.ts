@@ -1,7 +1,7 @@
 import type { LabLayout } from "../../../lab/layout.ts"
-import { slice } from "./broken-services.ts"
-import { type Fixture, listen } from "./fixture.ts"
-import { sh } from "./injected-faults.ts"
+import { layer2, pool, service, slice } from "./broken-services.ts"
+import { type Fixture, listen, startDnsmasq } from "./fixture.ts"
+import { rule, sh } from "./injected-faults.ts"
 import { filtered, ownEndpoints, type ReportedFault } from "./reported-faults.ts"
 
 /** Set-ups in which a client gets something other than the nodes' probes do. */
@@ -35,6 +35,17 @@ export function clientFaults({
       `ip link add vpn${id} up arp off type veth peer name void${id}; ip link set void${id} up arp off
 ip route add ${subnets.wan.cidr} dev vpn${id} table ${id}; ip rule add from ${address} lookup ${id}`,
     )
+  const block = (s: Fixture) =>
+    rule(router, "inet", "forward", `ip daddr ${s.address} drop`, `scenario${s.id}`).inject()
+  /** Builds a Service with one UDP port. Its server runs on the leader, so neighboring fixtures can use the same port. */
+  const udp = (port: number, isRouted: boolean, dnsmasq?: readonly string[]) => async (s: Fixture) => {
+    s.servers.push(await (dnsmasq ? startDnsmasq(s.leader, ...dnsmasq) : listen(s.leader, port)))
+    if (isRouted) await sh(client, `ip route add ${s.address} via ${subnets.wan.router}`)
+    const ports = [{ name: "udp", port, protocol: "UDP" }]
+    await s.lab.kube.apply({ ...slice(s.name, [{ address: s.leader.address, node: s.leader.name }]), ports })
+    await s.announceByLayer2({}, { ...ownEndpoints, ports })
+  }
+  const unreached = /does not answer from the lab's client; it works from the nodes$/
   const asymmetric = /requests arrive on eth0 of node-\d, and replies leave by vpn\d+$/
   return {
     "only-nodes-blocked": {
@@ -77,9 +88,69 @@ ip route add ${subnets.wan.cidr} dev vpn${id} table ${id}; ip rule add from ${ad
       build: routed(nat, (s) => s.filter(bridge, `ip saddr ${s.address} ip daddr ${router.address} drop`)),
     },
     "client-outside-source-ranges": {
+      verdict: "unknown",
+      line: unreached,
+      async build(s) {
+        await s.filter(s.leader, `ip daddr ${s.address} ip saddr != 192.0.2.0/28 drop`)
+        await s.announceByLayer2({}, { loadBalancerSourceRanges: ["192.0.2.0/28"] })
+      },
+    },
+    "router-blocks-client": { verdict: "unknown", line: unreached, build: routed(block) },
+    "not-meant-for-client": { verdict: "works", from: "nodes", line: /from the nodes/, build: routed(block) },
+    "dns-answers": { verdict: "works", line: /from the lab's client/, build: udp(53, true, []) },
+    "dns-for-own-subnet": {
+      verdict: "unknown",
+      line: /does not answer from the lab's client; the nodes cannot test it$/,
+      build: udp(53, true, ["--local-service"]),
+    },
+    "dns-hangs": { verdict: "probable dns-unanswered", build: udp(53, false) },
+    "silent-udp": { verdict: "unknown", line: /no port has answered$/, build: udp(5_000, true) },
+    "application-only-on-ipv4": {
+      verdict: "certain endpoints-refuse",
+      line: /works over IPv4, but not over IPv6/,
+      fix: /listen on "::"/,
+      async build({ lab, name, id, leader, address, servers }) {
+        const [port, address6] = [8_000 + id, "2001:db8:1::305"]
+        servers.push(await listen(leader, port, "0.0.0.0"))
+        await sh(leader, `ip route append local ${address} dev lo`)
+        await sh(
+          client,
+          `ip route add ${address} via ${subnets.wan.router}; ip route add ${address6} via ${subnets.wan6.router}`,
+        )
+        const six = slice(name, [{ address: leader.address6, node: leader.name }], port)
+        const spec = { ...ownEndpoints, ipFamilyPolicy: "RequireDualStack", ports: [{ name: "http", port }] }
+        for (const object of [
+          pool(name, "", { addresses: [`${address}/32`, `${address6}/128`] }),
+          layer2(name, { nodeSelectors: [{ matchLabels: { "kubernetes.io/hostname": leader.name } }] }),
+          slice(name, [{ address: leader.address, node: leader.name }], port),
+          { ...six, metadata: { ...six.metadata, name: `${name}-six` }, addressType: "IPv6" },
+          service(name, { annotations: { "address-pool": name }, spec }),
+        ])
+          await lab.kube.apply(object)
+      },
+    },
+    "stray-packet": {
       verdict: "works",
-      line: /from the nodes/,
-      build: (s) => s.announceByLayer2({}, { loadBalancerSourceRanges: ["192.0.2.0/28"] }),
+      line: /from the lab's client, with \d warning/,
+      async build(s) {
+        await s.addSegment()
+        const [gateway, own] = [`10.${s.id}.0.254`, `10.${s.id}.1.2`]
+        await s.plug(router, s.link, `${gateway}/24`)
+        await sh(router, `ip route add ${own} via ${subnets.wan.client}`)
+        await sh(s.leader, `ip route add ${own} via ${gateway}; sysctl -qw net.ipv4.conf.${s.link}.rp_filter=1`)
+        await s.announceByLayer2({ interfaces: [s.link] })
+        await sh(
+          client,
+          `ip address add ${own}/32 dev wan; ip route add ${s.address} via ${subnets.wan.router} src ${own}`,
+        )
+        // The filter would drop clients in this network, and does drop one packet from the lab's usual source.
+        await sh(s.leader, `ip route add 10.${s.id}.2.0/24 via ${router.address}`)
+        const node = `10.${s.id}.0.${s.lab.layout.nodes.indexOf(s.leader) + 1}`
+        await sh(
+          client,
+          `ip route add ${node} via ${subnets.wan.router} src ${subnets.wan.client}; bash -c 'echo > /dev/udp/${node}/9'`,
+        )
+      },
     },
     "placeholder-endpoint": {
       verdict: "works",

@@ -1,7 +1,7 @@
 // Injects faults into a lab. `troupe diagnose` must name each one, and pass after the repair.
 import type { ExecutionContext } from "ava"
 import { reachableCondition } from "../../../decisions/service-conditions.ts"
-import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
+import type { Diagnosis, DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
 import { isObject, asArray, getObjectAt, asString } from "../../../common/json.ts"
 import * as actions from "../../../lab/actions.ts"
 import { getTestLabNode, type TestLab, startTestLab } from "../../../lab/lab.ts"
@@ -12,9 +12,9 @@ import { isNightly } from "../../support/requires.ts"
 import { checkFixes } from "./fixes.ts"
 import { brokenServices } from "./broken-services.ts"
 import { injectedFaults, rule } from "./injected-faults.ts"
-import { diagnoseLab, findContradiction } from "./diagnose-lab.ts"
+import { diagnoseLab, findContradiction, listLabFindings } from "./diagnose-lab.ts"
 
-const test = labTest("bird", "birdc", "nft")
+const test = labTest("bird", "birdc", "nft", "arping")
 /** `FAULTS=proxy_arp npm test -- …` runs only the faults whose name contains the value. */
 const only = process.env["FAULTS"]
 
@@ -90,6 +90,20 @@ async function sideBySide(t: ExecutionContext, lab: TestLab): Promise<void> {
     for (const object of objects) if (object.kind === "BGPPeer") await lab.kube.remove(object)
 }
 
+/** No daemon holds evidence of these, or only after many seconds. Every other fault must show in the views that send no traffic. */
+const foundByTraffic = new Set<DiagnosisCause>([
+  "arp-replies-lost",
+  "arp-requests-lost",
+  "arp-broadcasts-lost",
+  "segment-split",
+  "node-kernel-answers",
+  "node-proxies-arp",
+  "node-drops-traffic",
+  "node-refuses-traffic",
+  "router-has-no-route",
+  "reverse-path-filter",
+])
+
 /** Injects and repairs each network fault in turn. */
 async function oneByOne(
   t: ExecutionContext,
@@ -103,7 +117,7 @@ async function oneByOne(
   const wrong: string[] = []
   const faults = Object.entries(injectedFaults({ lab, web, leader, other }))
   for (const [fault, injected] of faults.filter(([fault]) => only === undefined || fault.includes(only))) {
-    const { service, cause, line, from, inject, repair } = injected
+    const { service, cause, line, fix = /(?:)/, from, inject, repair } = injected
     // The last faults stop the daemons that would detect anything.
     if (repair === undefined && service === "late")
       t.regex(await withoutReply(), /^default\/unheard does not answer at [\d.]+: the ARP replies from node-\d are /)
@@ -113,13 +127,26 @@ async function oneByOne(
     const isNamed = async () => {
       await lab.network.client.forgetMac(web)
       found = (await diagnoseLab(lab, service, from))[0]
-      return found?.cause === cause && line.test(found.line.replace(`default/${service} `, ""))
+      return (
+        found?.cause === cause &&
+        line.test(found.line.replace(`default/${service} `, "")) &&
+        fix.test(found.fix[0]?.text ?? "")
+      )
     }
+    const listProblems = async () =>
+      new Set(
+        (await listLabFindings(lab)).flatMap(({ kind, services = [""] }) => services.map((key) => `${kind} ${key}`)),
+      )
+    const before = foundByTraffic.has(cause) ? undefined : await listProblems()
     await inject()
     await pollUntil(`waiting for ${fault}`, 15_000, isNamed).catch(() =>
       wrong.push(`${fault}: ${found?.cause}, ${found?.line}`),
     )
     wrong.push(...(await findContradiction(lab, found)))
+    if (before !== undefined)
+      await pollUntil(fault, 15_000, async () => !(await listProblems()).isSubsetOf(before)).catch(() =>
+        wrong.push(`${fault}: the views that send no traffic show nothing`),
+      )
     await repair?.()
     const isQuiet = async () => {
       await lab.network.client.forgetMac(web)

@@ -7,12 +7,21 @@ import { bgp, layer2, pool, service, slice } from "./broken-services.ts"
 import { rule, sh } from "./injected-faults.ts"
 
 /** Starts a TCP server that closes each connection, and a silent UDP socket, on `port`. The caller kills the process. */
-export async function listen(host: Host, port: number): Promise<ChildProcess> {
-  const script = `dgram.createSocket("udp4").bind(${port}); net.createServer((c) => c.destroy()).listen(${port}, () => console.log())`
+export async function listen(host: Host, port: number, bind = "::"): Promise<ChildProcess> {
+  const script = `dgram.createSocket("udp4").bind(${port}); net.createServer((c) => c.destroy()).listen(${port}, "${bind}", () => console.log())`
   const child = spawn("ip", ["netns", "exec", host.namespace, process.execPath, "-e", script], {
     stdio: ["ignore", "pipe", "inherit"],
   })
   await once(child.stdout, "data")
+  return child
+}
+
+/** Starts a DNS server without an upstream. The caller kills the process. */
+export async function startDnsmasq(host: Host, ...flags: readonly string[]): Promise<ChildProcess> {
+  const command = ["dnsmasq", "--no-daemon", "--conf-file=/dev/null", "--no-resolv", ...flags]
+  const child = spawn("ip", ["netns", "exec", host.namespace, ...command])
+  // It logs only after it has bound its sockets.
+  await once(child.stderr, "data")
   return child
 }
 

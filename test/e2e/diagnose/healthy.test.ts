@@ -16,10 +16,10 @@ import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/
 import { labTest, withoutStandIn } from "../../support/lab/support.ts"
 import { rule } from "./injected-faults.ts"
 import { diagnoseLab } from "./diagnose-lab.ts"
-import { listen } from "./fixture.ts"
+import { startDnsmasq } from "./fixture.ts"
 import { fileURLToPath } from "node:url"
 
-const test = labTest("bird", "birdc")
+const test = labTest("bird", "birdc", "dnsmasq")
 
 test("diagnose raises no alarm on a healthy single node", async (t) => {
   t.timeout(120_000)
@@ -51,7 +51,7 @@ test("diagnose raises no alarm for varied Services on three nodes, before and af
     await actions.waitForArpReply(lab, web)
     const nodes = lab.layout.nodes.map(({ name }) => name)
     await actions.waitForRoute(lab, `${shop}/32`, nodes)
-    for (const server of await Promise.all(lab.layout.nodes.map((node) => listen(node, 53))))
+    for (const server of await Promise.all(lab.layout.nodes.map((node) => startDnsmasq(node))))
       t.teardown(() => void server.kill())
     const shapes = otherShapes()
     for (const object of shapes) await lab.kube.apply(object)
@@ -88,9 +88,10 @@ async function fromOtherMachines(t: ExecutionContext, lab: TestLab): Promise<voi
   const runs = [
     ["client", "web", {}, "works", /^this machine connects to TCP port 80 on node-1$/],
     ["client", "web", { probe: false }, "unknown", /--no-probe/],
-    ["client", "shop", {}, "unknown", /is in no subnet of this machine$/],
-    ["client", "shop", { from: "here" }, "works", /^this machine connects/],
-    ["node-1", "web", { from: "here" }, "unknown", /from the node node-1 proves nothing$/],
+    ["client", "shop", {}, "works", /^this machine connects/],
+    ["client", "shop", { from: "nodes" }, "unknown", /^--from nodes makes no connection$/],
+    ["switch", "shop", {}, "unknown", /^this machine cannot send to /],
+    ["node-1", "web", {}, "unknown", /from the node node-1 proves nothing$/],
     ["missing", "web", {}, "unknown", /cannot be entered$/],
   ] as const
   try {
@@ -152,7 +153,7 @@ async function lastIsDead(t: ExecutionContext, lab: TestLab): Promise<void> {
     [
       ["status"],
       0,
-      /^No problems found in 43 Services, 3 speakers, the controller and the configuration\.\nTraffic was not tested/,
+      /^No problems found in 43 Services, 3 speakers, the controller and the configuration\.\nBased on .* Traffic was not tested/,
     ],
     [["diagnose"], 2, /^default\/zulu does not answer[^]*\n43 Services: 42 work, 1 broken\./],
   ] as const

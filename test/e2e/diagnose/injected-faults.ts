@@ -12,6 +12,8 @@ export interface InjectedFault {
   readonly cause: DiagnosisCause
   /** The expected first line after the name. */
   readonly line: RegExp
+  /** Must match the first fix. */
+  readonly fix?: RegExp
   /** The client address to pass as `--from`. */
   readonly from?: string
   readonly inject: () => Promise<void>
@@ -115,7 +117,8 @@ export function injectedFaults({ lab, web, leader, other }: Where): Readonly<Rec
       service: "web",
       cause: "address-used-by-another-host",
       line: /^is unreliable at [\d.]+: another host answers for the address \(MAC [0-9a-f:]{17}\)$/,
-      inject: () => sh(client, `ip address add ${web}/32 dev eth0`),
+      inject: () =>
+        sh(client, `ip address add ${web}/32 dev eth0; arping -q -U -c 1 -w 0.1 -i eth0 -S ${web} ${web} || true`),
       repair: () => sh(client, `ip address del ${web}/32 dev eth0`),
     },
     "a node whose kernel answers, as with kube-proxy in IPVS mode": {
@@ -226,6 +229,7 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
       service: "shop",
       cause: "bgp-wrong-as",
       line: /^does not answer at [\d.]+: the BGP session to router \([\d.]+\) is down, because the AS numbers of the BGPPeer and the router do not match$/,
+      fix: new RegExp(`^Set peerASN to ${routerAsn},`),
       inject: peer({ peerASN: 64999 }),
       repair: async () => {
         await peer({ peerASN: routerAsn })()

@@ -11,7 +11,7 @@ import { buildTroupeCommand } from "../../../lab/processes.ts"
 import { runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { bgp, layer2, pool, service, slice } from "./broken-services.ts"
-import { listen } from "./fixture.ts"
+import { listen, startDnsmasq } from "./fixture.ts"
 import { rule, sh } from "./injected-faults.ts"
 import { type Account, startObservers } from "./observers.ts"
 
@@ -109,7 +109,7 @@ const healthy: Readonly<Record<string, () => Promise<Undo>>> = {
     return () => remove().then(() => troupe("undrain"))
   },
   async "UDP only"() {
-    const servers = await Promise.all(nodes.map((node) => listen(node, 53)))
+    const servers = await Promise.all(nodes.map((node) => startDnsmasq(node)))
     const ports = [{ name: "dns", port: 53, protocol: "UDP" }]
     const endpoints = nodes.map(({ name, address }) => ({ address, node: name }))
     const remove = await apply(

@@ -54,7 +54,8 @@ export function pathFaults({
     },
     "forwarding-off": {
       report: "openshift/openshift-docs#83087",
-      verdict: "probable node-drops-traffic",
+      verdict: "probable forwarding-off",
+      fix: /^Turn it on/,
       build: proxied((s) => sh(s.leader, `sysctl -qw net.ipv4.conf.${s.link}.forwarding=0`)),
     },
     "forward-policy-drop": {

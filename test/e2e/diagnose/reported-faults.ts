@@ -10,6 +10,8 @@ export interface ReportedFault {
   /** The right verdict. A cause that the probes cannot prove must be `probable`. */
   readonly verdict: `${"certain" | "probable"} ${DiagnosisCause}` | "unknown" | "works"
   readonly line?: RegExp
+  /** Must match the first fix. */
+  readonly fix?: RegExp
   readonly from?: string
   readonly build: (scenario: Fixture) => Promise<void>
 }

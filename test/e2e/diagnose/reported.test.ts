@@ -9,12 +9,12 @@ import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 import { clientFaults } from "./client-faults.ts"
 import { diagnoseLab, findContradiction } from "./diagnose-lab.ts"
-import { sh } from "./injected-faults.ts"
+import { rule, sh } from "./injected-faults.ts"
 import { pathFaults } from "./path-faults.ts"
 import { reportedFaults } from "./reported-faults.ts"
 import { Fixture } from "./fixture.ts"
 
-const test = labTest("bird", "birdc", "nft")
+const test = labTest("bird", "birdc", "nft", "dnsmasq")
 
 const verdictOf = (found: Diagnosis | undefined) =>
   found?.state === "broken" ? `${found.certainty} ${found.cause}` : found?.state
@@ -44,11 +44,11 @@ async function checkFaults(t: ExecutionContext, listFaults: typeof reportedFault
   // A gratuitous ARP or an earlier fixture must not spare the client its own request.
   await sh(lab.layout.client, "ip neighbor flush all")
   const all = await diagnoseLab(lab)
-  const wrong = faults.map(async ([name, { verdict, line = /./, from }]) => {
+  const wrong = faults.map(async ([name, { verdict, line = /./, fix = /(?:)/, from }]) => {
     const found = (from === undefined ? all : await diagnoseLab(lab, name, from)).find(
       ({ service }) => service === `default/${name}`,
     )
-    if (verdictOf(found) === verdict && line.test(found?.line ?? "")) return []
+    if (verdictOf(found) === verdict && line.test(found?.line ?? "") && fix.test(found?.fix[0]?.text ?? "")) return []
     t.log(name, found?.steps)
     return [`${verdictOf(found)}: ${found?.line}`]
   })
@@ -76,6 +76,8 @@ test("each reported fault gets the right verdict in the first run", async (t) =>
   }
   const [contested] = await diagnoseLab(lab, "contested")
   t.regex(contested?.line ?? "", /another program \("k3s"\) also writes status\.loadBalancer/)
+  await rule(lab.layout.router, "inet", "forward", `ip daddr ${last} drop`).inject()
+  t.regex((await diagnoseLab(lab, "contested"))[0]?.line ?? "", /does not answer from the lab's client/)
   for (const text of [/field manager "k3s"/, /has the master interface br1\. Add br1/])
     await pollUntil(`waiting for an Event with ${text}`, 20_000, async () =>
       (await lab.kube.list("/api/v1/namespaces/default/events")).some(

@@ -46,7 +46,8 @@ async function setUp(fake: FakePeer) {
   const put = (apiVersion: string, kind: string, name: string, rest: object, at: string | undefined = namespace) =>
     objects.put({ apiVersion, kind, metadata: { name, ...(at === "" ? {} : { namespace: at }) }, ...rest })
   for (const name of [namespace, "default"]) put("v1", "Namespace", name, {}, "")
-  put("v1", "Node", "alpha", {}, "")
+  // The endpoint is in the host's network, so that this machine's IP forwarding does not matter.
+  put("v1", "Node", "alpha", { status: { addresses: [{ type: "InternalIP", address: "10.244.0.1" }] } }, "")
   put("metallb.io/v1beta1", "IPAddressPool", "first", { spec: { addresses: ["192.0.2.0/24"] } })
   const communities = ["65000:7"]
   put("metallb.io/v1beta1", "BGPAdvertisement", "all", { spec: { communities } })

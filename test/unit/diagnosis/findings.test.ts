@@ -344,13 +344,35 @@ test("the dry run tells an unreachable webhook from a denial and from a missing 
   t.regex(describeFindings(forbidden, 80), /^Not checked with your permissions:\n {2}The webhook/)
 })
 
-test("a past event on several nodes is one warning, below the present faults", (t) => {
-  const entries = [{ type: "session-down", peer: "tor", address: "192.0.2.1", atMs: -9_000 }] as const
-  const histories = nodes.map((name) => ({ name, nowMs: 0, entries }))
-  t.deepEqual(assess([...healthy, pod("controller", "n1", false)], { histories }).diagnosis.warnings, [
+test("what has ended takes one line, and only what recurs is a warning, below the present faults", (t) => {
+  const diagnoseAfter = (...timesMs: readonly number[]) => {
+    const entries = timesMs.map((atMs) => ({ type: "session-down", peer: "tor", address: "192.0.2.1", atMs }) as const)
+    const histories = nodes.map((name) => ({ name, nowMs: 0, entries }))
+    return assess([...healthy, pod("controller", "n1", false)], { histories }).diagnosis
+  }
+  const { warnings, past } = diagnoseAfter(-9_000)
+  t.deepEqual(
+    [warnings, past],
+    [["no controller is ready"], "Last disruption: 9s ago. See: troupe history default/web"],
+  )
+  t.deepEqual(diagnoseAfter(-29_000, -19_000, -9_000).warnings, [
     "no controller is ready",
-    "n1, n2 and n3 lost a BGP session 9s ago (peer tor)",
+    "n1, n2 and n3 lost a BGP session 3 times, last 9s ago",
   ])
+})
+
+test("a failed attempt to share a full pool's address is not answered with more addresses", (t) => {
+  const key = (value: string) => ({ annotations: { "metallb.io/allow-shared-ip": value } })
+  const judge = (holder: Parameters<typeof service>[1], own: Parameters<typeof service>[1]) => {
+    const full = [pool("routed", ["198.51.100.1/32"]), service("holder", { ip: "198.51.100.1", ...holder })]
+    const { cause, fix } = assess([...healthy, ...full, service("web", own)]).diagnosis
+    return [cause, /Add addresses/.test(JSON.stringify(fix))]
+  }
+  const local = { spec: { externalTrafficPolicy: "Local", selector: { app: "web" }, ports: [{ port: 81 }] } }
+  t.deepEqual(judge(key("a"), key("a")), ["port-in-use", false])
+  t.deepEqual(judge(key("a"), { ...key("a"), ...local }), ["shared-address-other-pods", false])
+  t.deepEqual(judge(key("b"), key("a")), ["pool-full", false])
+  t.deepEqual(judge({}, {}), ["pool-full", true])
 })
 
 test("a Service keeps its past when it loses its address, but not when it is deleted", (t) => {
@@ -375,7 +397,7 @@ test("the history says where its records begin, and whose begin later", (t) => {
 
 /** Alerts on rates, trends and the monitoring itself, which one look at the cluster cannot show. */
 const metricsOnly =
-  /^(MetalLBAddressPoolUsage|Troupe(SpeakerNotScraped|NoMetrics|AddressConflict|HostPartChanged|BGPSessionFlaps|NodeStarved|ActorsRestart|ImportedRoutesUnreachable)$)/
+  /^(MetalLBAddressPoolUsage|Troupe(SpeakerNotScraped|NoMetrics|HostPartChanged|BGPSessionFlaps|NodeStarved|ActorsRestart|ImportedRoutesUnreachable)$)/
 
 test("each alert belongs to a kind of finding, unless only metrics can show it", (t) => {
   const file = fs.readFileSync(new URL("../../../deploy/chart/files/alerts.yaml", import.meta.url), "utf8")

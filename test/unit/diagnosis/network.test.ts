@@ -3,6 +3,7 @@ import fc from "fast-check"
 import { combineAttempts } from "../../../diagnosis/attempts.ts"
 import { planProbes } from "../../../diagnosis/plan.ts"
 import { buildDiagnosisIndex } from "../../../admin/diagnose/diagnosis-index.ts"
+import { describeDiagnosis } from "../../../admin/diagnose/text.ts"
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
 import { diagnose } from "../../../diagnosis/diagnose.ts"
 import type { ClientConnection, DiagnosisInput, NetworkEvidence } from "../../../diagnosis/input.ts"
@@ -29,6 +30,7 @@ import {
   service,
   set,
 } from "../../support/cli/small-cluster.ts"
+import { countRows } from "../../support/cli/rows.ts"
 
 /** Diagnoses the speakers' observations, one fault at a time. For layer 2, n2 leads 192.0.2.200. */
 
@@ -92,7 +94,7 @@ const interfaces = (...seen: ObservedInterface[]): ObservationByProbe["interface
   neighbors: [],
 })
 
-const returnPath = (accepts: boolean, drops = 0): ObservationByProbe["returnPath"] => ({
+const returnPath = (accepts: boolean, drops = 0, dropsNow = drops): ObservationByProbe["returnPath"] => ({
   arriving: [
     {
       interface: "eth0",
@@ -110,7 +112,7 @@ const returnPath = (accepts: boolean, drops = 0): ObservationByProbe["returnPath
     },
   ],
   reversePathDrops: drops,
-  reversePathDropsNow: drops,
+  reversePathDropsNow: dropsNow,
 })
 
 type Seen = { readonly [Name in keyof ObservationByProbe]?: ObservationByProbe[Name] }
@@ -357,7 +359,7 @@ test("a router with a session but without the route is detected", (t) => {
 
 test("silence through the router alone is unknown, and a reset is a failure", (t) => {
   const found = verdictOf(routed, byRouter(silent))
-  t.like(found, { state: "unknown", commands: [{ run: "troupe diagnose default/web --from here" }] })
+  t.like(found, { state: "unknown", commands: [{ run: "troupe diagnose default/web" }] })
   t.regex(found.line, /not fully tested .* times out through tor/)
   t.is(verdictOf(routed, byRouter(refused)).cause, "router-does-not-forward")
 })
@@ -649,8 +651,7 @@ test("a failure is cleared by a probe that passes, and not by silence", (t) => {
     }),
   )
   const quiet = verdictOf(udp, segment({ ingress: { ...silent, protocol: "UDP" } }))
-  t.is(quiet.line, "default/web passed all checks that could be run")
-  t.regex(quiet.untested.join(), /UDP port 80 may be open or filtered\./)
+  t.is(quiet.line, "default/web was not fully tested because no port has answered")
   t.is(combineAttempts(closed, quiet).cause, "udp-port-closed")
 })
 
@@ -658,7 +659,7 @@ test("a failure is cleared by a probe that passes, and not by silence", (t) => {
 const mostly = <T>(healthy: T, ...others: readonly T[]) =>
   fc.oneof({ weight: 4, arbitrary: fc.constant(healthy) }, { weight: 1, arbitrary: fc.constantFrom(...others) })
 const anyAttempt = mostly(accepted, refused, silent, unreachable)
-const anyReturnPath = mostly(returnPath(true), returnPath(false), returnPath(false, 9))
+const anyReturnPath = mostly(returnPath(true), returnPath(false), returnPath(false, 9), returnPath(false, 1, 0))
 const anySegment = fc
   .record({
     found: mostly<Partial<ResolutionObservation>>(
@@ -748,7 +749,7 @@ function withClient(
     by(node, { handshakes: { handshakes: node === leader ? handshakes : [], omitted: 0 } }),
   )
   const observations = [...(network.kind === "probed" ? network.observations : []), ...watched]
-  const connections = [{ address, port: 80, outcome, source: clientSource, ...entry }]
+  const connections = [{ address, protocol: "TCP", port: 80, outcome, source: clientSource, ...entry }]
   const machine = { kind: "host", addresses: [`${clientSource.address}/24`] } as const
   return { ...input, machine, network: { kind: "probed", observations, connections } }
 }
@@ -770,7 +771,12 @@ for (const [name, objects, anyNetwork] of [
       const input = { ...known, network, disruptions }
       const probes = diagnose(input).checks.filter(({ step }) => step === "ingress" || step === "found")
       if (probes.every(({ result }) => result === "passed") && isDead(input)) return false
-      if (isDead(withClient(input, network, accepted, [answered]))) return false
+      const served = withClient(input, network, accepted, [answered])
+      if (isDead(served)) return false
+      // Any other state than "works" is a contradiction too, if only inferences stand against the connection.
+      const { state, checks } = diagnose(served)
+      const tests = checks.filter(({ step }) => ["found", "ingress", "endpoints", "client"].includes(step))
+      if (tests.every(({ result }) => result === "passed") && state !== "works") return false
       return diagnose(withClient(input, network, silent, seen)).state === "broken"
     })
     t.notThrows(() => fc.assert(property, { numRuns: 200 }))
@@ -802,7 +808,7 @@ test("other clients' handshakes are not taken for a connection through a NAT", (
   const others = ["203.0.113.1", "203.0.113.2"].map((source) => ({ ...answered, source, sourcePort: 2_000 }))
   t.is(diagnose(withClient(knownOf(layer2), segment(), silent, others)).cause, "client-requests-lost")
   const connected = (count: number) => withClient(knownOf(layer2), segment(), accepted, others.slice(0, count))
-  const remote = { isFromHere: true, machine: { kind: "host", addresses: [] } } as const
+  const remote = { machine: { kind: "host", addresses: [] } } as const
   t.is(diagnose({ ...connected(1), ...remote }).state, "works")
   t.is(diagnose({ ...connected(2), ...remote }).state, "unknown")
   t.is(diagnose(connected(1)).state, "unknown")
@@ -812,8 +818,11 @@ test("other clients' handshakes are not taken for a connection through a NAT", (
     return diagnose({ ...withClient(knownOf(layer2), segment(), attempt, seen), ...remote, sourceRanges })
   }
   t.is(judge(accepted, [2_000, 2_001]).state, "unknown", "one busy client")
-  t.is(judge(silent, [clientSource.port]).cause, "client-requests-lost", "a served client with the same port")
-  t.like(judge(silent, [2_000], 2, ["192.0.2.0/24"]), { cause: "client-not-in-source-ranges", certainty: "probable" })
+  const unreached = { state: "unknown", line: "default/web does not answer from this machine; it works from the nodes" }
+  t.like(judge(silent, [clientSource.port]), unreached, "a served client with the same port")
+  const excluded = judge(silent, [2_000], 2, ["192.0.2.0/24"])
+  t.like(excluded, unreached)
+  t.regex(describeDiagnosis(excluded, 80, false), /--from nodes[^]*loadBalancerSourceRanges excludes 203\.0\.113\.1/)
 })
 
 test("a connection from the ARP cache does not prove that ARP works", (t) => {
@@ -827,10 +836,54 @@ test("a connection from the ARP cache does not prove that ARP works", (t) => {
 
 test("the past neither hides a present fault nor condemns a repaired Service", (t) => {
   const crash = { kind: "speaker-crashes", result: "failed", nodes: [leader], message: "a crash loop" } as const
+  const overwrites = withdrawals.map((one) => ({ ...one, kind: "overwritten", by: "k3s" }) as const)
+  const contested = { ...knownOf(layer2), disruptions: overwrites }
+  t.is(diagnose({ ...contested, network: segment() }).cause, "other-load-balancer")
+  t.is(diagnose({ ...contested, network: segment({ found: deaf }) }).cause, "arp-replies-lost")
   for (const past of [{ disruptions: withdrawals }, { findings: [crash] }]) {
     const input = { ...knownOf(layer2), ...past }
     t.is(diagnose({ ...input, network: segment({ ingress: silent }) }).cause, "node-drops-traffic")
     t.regex(diagnose({ ...input, network: segment() }).line, /works .* with 1 warning$/)
+  }
+})
+
+test("a stray packet that the reverse path filter dropped is a warning for a Service that answers the client", (t) => {
+  for (const dropsNow of [0, 1]) {
+    const network = segment({ returnPath: returnPath(false, 1, dropsNow) })
+    const { state, warnings } = diagnose(withClient(knownOf(layer2), network, accepted, [answered]))
+    t.is(state, "works")
+    t.regex(warnings.join(), /would drop clients in 203\.0\.113\.0\/30$/)
+  }
+})
+
+test("a fault that a speaker reports replaces the guesses, if it is on that node and can cause the failure", (t) => {
+  const twice = segment({ found: { byBroadcast: probeResult([reply(leader), reply(one)]) } })
+  const dropped = segment({ ingress: silent })
+  for (const [kind, node, network, cause, hasGuesses] of [
+    ["api-unreachable", one, twice, "speaker-without-api", false],
+    ["api-unreachable", leader, twice, "speaker-without-api", false],
+    ["api-unreachable", leader, dropped, "speaker-without-api", false],
+    ["kube-proxy-down", leader, dropped, "kube-proxy-down", false],
+    ["forwarding-off", leader, dropped, "forwarding-off", false],
+    ["forwarding-off", one, dropped, "node-drops-traffic", true],
+    ["forwarding-off", leader, segment({ ingress: refused }), "node-refuses-traffic", true],
+  ] as const) {
+    const findings = [{ kind, result: "failed", nodes: [node], message: "reported" }] as const
+    const found = diagnose({ ...knownOf(layer2), network, findings })
+    t.deepEqual([found.cause, found.candidates.length > 0], [cause, hasGuesses], `${kind} on ${node}`)
+  }
+})
+
+test("each broken answer fits a terminal, with the fix above the evidence", (t) => {
+  const findings = nodes.map((node) => ({ kind: "unchecked", result: "unknown", message: node.repeat(60) }) as const)
+  for (const [, network] of Object.values(failures)) {
+    const text = describeDiagnosis(
+      diagnose({ ...knownOf(layer2), network, findings, disruptions: withdrawals }),
+      80,
+      false,
+    )
+    t.true(countRows(text) <= 23, text)
+    t.regex(text, /^.*\n\n(Possible causes|Fix):[^]*\nEvidence:\n {2}FAIL/)
   }
 })
 

@@ -113,7 +113,7 @@ test("announcing nodes and problems are shown and can be filtered", (t) => {
   t.true(drawn(shown).some((line) => /^! default\/shop: no node announces it$/.test(line)))
   const names = (state: ViewState) =>
     drawn(shown, state).flatMap((line) => /^default +(web|shop) /.exec(line)?.[1] ?? [])
-  t.deepEqual(drawn(shown, after("p")).slice(3, 6), ["PROBLEMS", "! default/shop: no node announces it", ""])
+  t.deepEqual(drawn(shown, after("p")).slice(4, 7), ["PROBLEMS", "! default/shop: no node announces it", ""])
   t.deepEqual(names(after("/", "W", "e")), ["web"])
   t.deepEqual(names(after("/", "p", "enter")), ["shop"], "a key that is typed is no command")
   t.deepEqual(names(after("/", "p", "escape")), ["shop", "web"])
@@ -122,9 +122,9 @@ test("announcing nodes and problems are shown and can be filtered", (t) => {
 test("scrolling ends at the last Service", (t) => {
   const services = Array.from({ length: 100 }, (_, i) => service(`web-${i}`))
   const shown = { model: model(services) }
-  t.true(drawn(shown)[3]?.includes("NAME (1-"))
+  t.true(drawn(shown)[4]?.includes("NAME (1-"))
   const end = drawn(shown, { ...initialViewState, from: 10_000 })
-  t.regex(end[3] ?? "", /NAME \(\d+-100\/100\) /)
+  t.regex(end[4] ?? "", /NAME \(\d+-100\/100\) /)
   t.true(end.some((line) => line.includes("web-99 ")))
 })
 
@@ -160,6 +160,7 @@ test("long names stay distinct, whether they differ at the beginning or the end"
 
 test("data that cannot be read is never reported as free of problems", (t) => {
   t.regex(drawn({})[0] ?? "", /No problems found$/)
+  t.regex(drawn({})[2] ?? "", /Traffic was not tested: run troupe diagnose\.$/)
   t.regex(drawn({ model: model([service("web")], { readErrors: ["pods: forbidden"] }) })[0] ?? "", /Not fully checked$/)
 })
 

@@ -159,8 +159,8 @@ function DiagnosisPanel({ service }: { readonly service: string }) {
         <form class="search" onSubmit=${submit}>
           <input
             type="search"
-            placeholder="A client's IP, or: here"
-            aria-label="IP address of a client, to test the return path to it, or the word here, to connect from this machine"
+            placeholder="A client's IP, or: nodes"
+            aria-label="IP address of a client, to test the return path to it, or the word nodes, to test from the nodes only"
             value=${from}
             onInput=${({ currentTarget }: { readonly currentTarget: HTMLInputElement }) => setFrom(currentTarget.value)}
           />
@@ -180,7 +180,7 @@ const renderAdvice = (title: string, items: readonly Advice[]) => html`
 `
 
 function DiagnosisResult({
-  diagnosis: { steps, evidence, candidates, warnings, untested },
+  diagnosis: { steps, evidence, candidates, warnings, past, untested },
 }: {
   readonly diagnosis: Diagnosis
 }) {
@@ -198,6 +198,7 @@ function DiagnosisResult({
     ${evidence.length > 0 && html`<ul>${evidence.map((text) => html`<li>${text}</li>`)}</ul>`}
     ${renderAdvice("Possible causes", candidates)}
     ${warnings.map((text) => html`<p class="muted">Warning: ${text}</p>`)}
+    ${past && html`<p class="muted">${past}</p>`}
     ${untested.map((text) => html`<p class="muted">${text}</p>`)}
   `
 }

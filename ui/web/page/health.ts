@@ -14,7 +14,7 @@ function toItemHref({ view, service, severity }: HealthItem): string {
 /** Shows the cluster's overall health and key figures in the dashboard's header. */
 export const HealthSummary = ({ health }: { readonly health: ClusterHealth }) => html`
   <a class=${`headline ${health.severity}`} href="#/map">${health.headline}</a>
-  <span class="counts">${health.counts.map((item) => html`<a class=${item.severity} href=${toItemHref(item)}>${item.text}</a>`)}</span>
+  <span class="counts">${health.counts.map((item) => html`<a class=${item.severity} href=${toItemHref(item)}>${item.text}</a>`)}<small class="scope">${health.scope}</small></span>
 `
 
 /** Lists the cluster health checks that failed or could not be completed. Each has a link to its details. */

@@ -108,10 +108,11 @@ test("API responses map to write outcomes", async (t) => {
   t.deepEqual(await outcome(status(404, "NotFound", "services not found")), { kind: "gone" })
   const denial = 'admission webhook "policy.example.com" denied the request'
   for (const code of [409, 503])
-    t.deepEqual(await outcome(status(code, "", denial)), { kind: "failed", message: denial })
+    t.deepEqual(await outcome(status(code, "", denial)), { kind: "failed", message: denial, isRefusal: true })
   t.deepEqual(await outcome(status(403, "Forbidden", "services/status is forbidden")), {
     kind: "failed",
     message: "services/status is forbidden",
+    isRefusal: true,
   })
   t.deepEqual(await outcome(status(429, "TooManyRequests", "slow down", { "retry-after": "3" })), {
     kind: "failed",
