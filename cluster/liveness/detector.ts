@@ -122,7 +122,10 @@ export class FailureDetector {
         this.peers.delete(peer.name)
         this.#ring.delete(peer)
         this.#acquit(peer)
-      } else if (hasChanged && peer.isSilent && peer.suspicion !== undefined) peer.suspicion.dueMs = host.nowMs()
+      } else if (peer.suspicion !== undefined) {
+        // Gossip's verdict may be the missing evidence. Clients would otherwise wait for the next round.
+        peer.suspicion.dueMs = host.nowMs()
+      }
     }
     if (!config.liveness) this.#scheduleHello()
     this.#onRingChange()
@@ -163,6 +166,7 @@ export class FailureDetector {
     if (wasPaused && this.#ring.size > 0) {
       counts.pauses++
       host.report({ kind: "paused", lateMs })
+      // Otherwise a standby that wakes up would take the clients from a leader that it has hardly pinged.
       this.#discount(lateMs)
     }
     if (nowMs >= this.#nextRoundMs) this.#pingRound(nowMs)
@@ -181,13 +185,12 @@ export class FailureDetector {
     if (message.from === self || (message.to !== "" && message.to !== self)) return
     const peer = this.#getPeer(message.from)
     if (message.isReplaced && this.#wasAway()) this.#listener.onReplaced()
-    if (message.kind === "ping") this.#acknowledge(message, peer)
+    if (message.kind === "ping") this.#acknowledge(message)
     if (peer === undefined) return
     if (message.kind === "ack") return this.#onAck(peer, message)
     const isNew = peer.mac === undefined
-    // A peer that misses pings may have a new MAC.
-    const missesPings = peer.isSilent || (peer.suspicion?.pings ?? 0) > 1
-    if (isNew || missesPings) this.#learn(peer, message)
+    // A silent peer may have a new MAC. For any other, a replay could divert the pings.
+    if (isNew || peer.isSilent) this.#learn(peer, message)
     if (isNew) this.#onChange(peer)
     if (peer.isSilent) this.probe(peer.name)
     else if (message.kind === "hello") peer.helloMs = this.#context.host.nowMs()
@@ -288,12 +291,12 @@ export class FailureDetector {
     return suspects
   }
 
-  #acknowledge(ping: Heartbeat, sender: MonitoredPeer | undefined): void {
+  #acknowledge(ping: Heartbeat): void {
     const nowMs = this.#context.host.nowMs()
     const suspects: HeartbeatSuspect[] = []
     for (const { name } of ping.suspects) {
       const peer = this.#getPeer(name)
-      if (peer === undefined || peer === sender) continue
+      if (peer === undefined) continue
       // A single question may be due to one late ack.
       const isRepeated = nowMs - peer.queriedMs < 2 * this.#intervalMs
       peer.queriedMs = nowMs
@@ -310,17 +313,19 @@ export class FailureDetector {
     const isFresh = ack.sentMs > peer.ackedMs && nowMs - ack.sentMs <= maxAgeMs
     if (ack.session !== this.#options.session || !isFresh) return
     const { isResponsive: wasResponsive, isSilent: wasSilent } = peer
+    // The node that replaced this one may be gone by now, and the clients would stay on its MAC.
     const wasAbsent = this.#isAway() || (this.#hasLostContact() && peer.phase === "failed")
     const isReturn = wasAbsent || (ack.isReplaced && !peer.reportsReplaced)
     this.#recordContact(peer, nowMs)
     if (wasSilent && this.#isReplaced(peer)) peer.replacedUntilMs = nowMs + maxAgeMs
     // The ack of a speaker that was paused says nothing about the network.
-    if (!wasSilent || !peer.hasAcked) peer.addRoundTrip(nowMs - ack.sentMs)
+    if (!wasSilent || !peer.hasAcked) peer.addRoundTrip(ack.sentMs, nowMs)
     peer.heardMs = nowMs
     peer.ackedMs = ack.sentMs
     peer.reportsReplaced = ack.isReplaced
     this.#learn(peer, ack)
     this.#acquit(peer)
+    // A speaker that was cut off finds all others silent, and would confirm any suspicion.
     if (!wasSilent) this.#confirm(peer.name, ack.suspects, nowMs)
     if (wasSilent || isReturn) this.#scheduleHello()
     if (isReturn) this.#listener.onReturn()
@@ -335,6 +340,7 @@ export class FailureDetector {
       this.#context.host.report({ kind: "returned", wasReplaced: false })
     }
     const wereAllSilent = sender.isSilent && this.responsive.length === 0
+    // After an outage of the switch, the leader would otherwise lose its clients if its port returned last.
     if (wereAllSilent) this.#discount(nowMs - this.#lastAckMs)
     this.#lastAckMs = nowMs
     this.link.end()
@@ -389,7 +395,7 @@ export class FailureDetector {
     for (const { name, cause, isConfirmed = false } of suspects) {
       const { suspicion, heardMs = 0, detectionMs = 0 } = this.peers.get(name) ?? {}
       if (suspicion === undefined || cause === undefined) continue
-      // The other's verdict may be about an earlier silence.
+      // The other's verdict may be about an earlier silence, and a short gap would then move the clients.
       const isFinal = isConfirmed && atMs - heardMs >= detectionMs
       suspicion.confirm({ by, atMs, isFinal })
     }
@@ -445,7 +451,7 @@ export class FailureDetector {
     if (!suspicion.isOver(timing)) return undefined
     if (this.#context.members.get(peer.name)?.state !== "alive") return `gossip does not list ${peer.name} as alive`
     if (this.machines.get(peer)?.state === "up" && !this.link.isCutOff) return `the machine of ${peer.name} answers`
-    const isOnlyPeer = this.#ring.size === 1 && this.#ring.isSubject(peer) && peer.hasAcked
+    const isOnlyPeer = this.#ring.size === 1 && peer.hasAcked
     return isOnlyPeer && this.link.isProven
       ? "this node still receives ARP or NDP packets, so its own network link works"
       : undefined
@@ -465,6 +471,7 @@ export class FailureDetector {
     const { config, host, members } = this.#context
     const missed = `${peer.name} missed ${pings} heartbeats in ${Math.round(host.nowMs() - sinceMs)} ms`
     peer.fail({ reasons: [missed, confirmation], isOwnFault: this.link.isCutOff })
+    // A node that starts late, has left, or was missed through our own fault must not be held down.
     const isFlap = !this.link.isCutOff && peer.mac !== undefined && members.get(peer.name)?.state !== "left"
     peer.replacedUntilMs = isFlap ? host.nowMs() : 0
     this.#suspects.delete(peer)

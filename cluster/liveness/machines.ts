@@ -46,7 +46,7 @@ export class MachineMonitor {
   test(peer: MonitoredPeer, timeoutMs: number, isNeeded: boolean): Machine {
     const nowMs = this.#context.host.nowMs()
     const known = this.#tests.get(peer)
-    if (known !== undefined && (known.isNeeded || !isNeeded || known.state === "down")) return known
+    if (known !== undefined && (known.isNeeded || known.state === "down")) return known
     const waitMs = Math.max(3 * timeoutMs, this.#getDetectionMs(peer) / 3)
     const result = { state: "unknown", isRefused: false, hasAnsweredHere: false, mayRestart: true } as const
     const test = { ...result, timeoutMs, retryMs: waitMs / 4, deadlineMs: nowMs + waitMs, dueMs: nowMs, isNeeded }
@@ -87,6 +87,7 @@ export class MachineMonitor {
       if (nowMs >= test.dueMs) {
         const { state, mayRestart } = test
         test.mayRestart = this.mayRestart(peer)
+        // This node's own pause or outage would otherwise move the clients of a restarting speaker.
         if (isCutOff && state === "up") this.#renew(peer, test)
         if (nowMs >= test.deadlineMs) test.state = "down"
         const isOver = !test.mayRestart && nowMs > (peer.silentSinceMs ?? 0) + this.#getDetectionMs(peer) + exitMs

@@ -33,6 +33,8 @@ interface Failure {
 }
 
 const roundTripSamples = 8
+/** Of acks that are closer together, only the last is a sample. The sender's rate limit spreads them a little. */
+const sameBatchMs = 50
 
 /** The state of another speaker on one segment. */
 export class MonitoredPeer {
@@ -105,8 +107,11 @@ export class MonitoredPeer {
     return Math.max(minAckTimeoutMs, 1.5 * Math.max(...this.#roundTripsMs))
   }
 
-  addRoundTrip(ms: number): void {
-    if (this.#roundTripsMs.push(ms) > roundTripSamples) this.#roundTripsMs.shift()
+  /** Call it before `heardMs` is updated. */
+  addRoundTrip(sentMs: number, nowMs: number): void {
+    // After a pause, a speaker answers all waiting pings at once. Their delays would slow its next failover by seconds.
+    if (nowMs - this.heardMs < sameBatchMs) this.#roundTripsMs.pop()
+    if (this.#roundTripsMs.push(nowMs - sentMs) > roundTripSamples) this.#roundTripsMs.shift()
   }
 
   /** Unseen or responsive → suspect. */

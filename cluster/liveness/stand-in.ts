@@ -95,6 +95,7 @@ export class StandIn {
     for (const name of ahead) {
       const peer = this.#detector.peers.get(name)
       if (peer?.isSilent === true && !holders.has(name)) {
+        // Gossip may have given it up already, and the death of its machine would then go unnoticed.
         dependencies.add(name)
         if (this.#hasClients(peer, ip)) owner = peer
       } else if (this.#context.members.get(name)?.state === "alive" || this.#ownership.isPresent(name)) {

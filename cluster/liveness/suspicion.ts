@@ -65,15 +65,13 @@ export class Suspicion {
 
   confirm(confirmation: Confirmation): void {
     this.#confirmation = confirmation
-    const mayDecide = confirmation.isFinal || this.isExpired
-    if (mayDecide && this.pings > 1) this.dueMs = confirmation.atMs
+    if (confirmation.isFinal || this.isExpired) this.dueMs = confirmation.atMs
   }
 
   /** Takes back the time in which this node itself was paused or cut off. */
   discount(lostMs: number, nowMs: number): void {
     this.sinceMs = Math.min(nowMs, this.sinceMs + lostMs)
     this.#expiredMs = Infinity
-    this.#confirmation = undefined
   }
 
   /** Returns true if the suspect counts as silent. */
@@ -103,6 +101,7 @@ export class Suspicion {
   findConfirmer(timing: SuspectTiming): string | undefined {
     if (this.#confirmation === undefined) return undefined
     const { by, atMs, isFinal } = this.#confirmation
+    // An old confirmation would take the clients from a leader that only this node cannot reach.
     const isFresh = timing.nowMs - atMs <= 2 * timing.intervalMs
     return isFresh && (isFinal || this.isOver(timing)) ? by : undefined
   }
@@ -117,8 +116,6 @@ export class Suspicion {
 
   /** Returns false if the last ping is too recent for another. */
   mayRetry({ nowMs, timeoutMs, pingedMs }: SuspectTiming): boolean {
-    const hasJustExpired = nowMs === this.#expiredMs
-    const isPingDiscounted = pingedMs < this.sinceMs
-    return hasJustExpired || isPingDiscounted || nowMs - pingedMs >= getRetryMs(timeoutMs)
+    return nowMs - pingedMs >= getRetryMs(timeoutMs)
   }
 }

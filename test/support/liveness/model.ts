@@ -6,6 +6,8 @@ import { SegmentLiveness } from "../../../cluster/liveness/segment.ts"
 import type {
   ElectionOverrides,
   LivenessEvent,
+  MonitoredNodes,
+  SegmentConfig,
   SegmentMember,
   SegmentEnvironment,
   RankedAddress,
@@ -49,8 +51,8 @@ export function randomFrom(seed: number): () => number {
 /** The kinds of traffic between speakers that a filter can drop. */
 export type Traffic = "heartbeats" | "arp" | "tcp" | "gossip"
 
-const nameOf = (index: number): string => `node-${String(index).padStart(4, "0")}`
-const indexOf = (name: string): number => Number(name.slice("node-".length))
+export const nameOf = (index: number): string => `node-${String(index).padStart(4, "0")}`
+export const indexOf = (name: string): number => Number(name.slice("node-".length))
 
 export class Model {
   readonly options: ModelOptions
@@ -67,6 +69,8 @@ export class Model {
   nowMs = 0
   /** Observes every frame that a node sends. */
   tap: ((from: ModelNode, frame: readonly Heartbeat[] | NeighborPacket, to: string | undefined) => void) | undefined
+  /** Returns true for the heartbeats that are lost on the way to a node. */
+  loses: ((message: Heartbeat, to: ModelNode) => boolean) | undefined
   /** Tasks by millisecond. */
   readonly #agenda = new Map<number, (() => void)[]>()
   readonly #clientLoss = new Map<string, () => number>()
@@ -204,6 +208,7 @@ export class ModelNode implements SegmentEnvironment {
   /** The part of a partitioned segment. The clients are on side 0. */
   side = 0
   segment: SegmentLiveness | undefined
+  monitored: MonitoredNodes | undefined
   /** Indexes of the nodes that this node's gossip calls dead. Call `elect` after a change. */
   readonly dead = new Set<number>()
   /** Indexes of the nodes whose deleted Pod this node has heard of by gossip. */
@@ -217,6 +222,8 @@ export class ModelNode implements SegmentEnvironment {
   isStale = false
   /** How far its wall clock is ahead. It applies from the next `start`. */
   skewMs = 0
+  /** Changes what this node's segment is told. Call `elect` after a change. */
+  configure = (config: SegmentConfig): SegmentConfig => config
   readonly #model: Model
   #own = new Set<Ip>()
   #answering: ElectionOverrides = { taken: new Set(), yielded: new Set() }
@@ -306,20 +313,18 @@ export class ModelNode implements SegmentEnvironment {
       ...(this.restarting.has(i) && { isRestarting: true }),
     })
     const members = this.dead.size + this.restarting.size === 0 ? all : all.map(withGossip)
+    const settings = {
+      liveness,
+      conflictPolicy,
+      detectionMs,
+      restartMs,
+      ...(this.isStale && { isStale: true as const }),
+    }
+    const config = this.configure({ self: this.name, mac: this.mac, members, addresses, ...settings })
     this.run((segment) => {
-      this.#own = new Set(addresses.filter(({ role }) => role === "own").map(({ ip }) => ip))
+      this.#own = new Set(config.addresses.filter(({ role }) => role === "own").map(({ ip }) => ip))
       this.#hasChanged = true
-      segment.update({
-        self: this.name,
-        mac: this.mac,
-        members,
-        addresses,
-        liveness,
-        conflictPolicy,
-        detectionMs,
-        restartMs,
-        ...(this.isStale && { isStale: true }),
-      })
+      segment.update(config)
     })
   }
 
@@ -358,8 +363,8 @@ export class ModelNode implements SegmentEnvironment {
     const isSkipped = mac === undefined && this.#model.nodes.length > 10 && messages.every(({ to }) => to !== "")
     const recipients = isSkipped ? new Set(messages.map(({ to }) => this.#model.node(indexOf(to)).mac)) : [mac]
     for (const recipient of recipients)
-      this.#model.deliver(this, recipient, (segment) => {
-        for (const message of messages) segment.onHeartbeat(message)
+      this.#model.deliver(this, recipient, (segment, node) => {
+        for (const message of messages) if (this.#model.loses?.(message, node) !== true) segment.onHeartbeat(message)
       })
   }
 
@@ -423,7 +428,9 @@ export class ModelNode implements SegmentEnvironment {
     this.#hasChanged = true
   }
 
-  onNodesChange(): void {}
+  onNodesChange(nodes: MonitoredNodes): void {
+    this.monitored = nodes
+  }
 
   countDrop(): void {}
 

@@ -18,7 +18,7 @@ const filter =
   }
 
 /** Each function starts or ends a fault of one node. */
-const faults = {
+export const faults = {
   crash: (node, isOn) => setProcess(node, !isOn),
   /** Neither run leaves gossip. Whole speakers test the handover of one that does. */
   upgrade(node, isOn, model) {

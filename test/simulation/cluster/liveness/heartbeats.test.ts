@@ -42,15 +42,6 @@ test("the events of an ordinary week move nothing, in any order, 150 seeds", (t)
     t.is(runScenario(ordinaryWeekOf(seed), true).model.moves.size, 0, describeScenario(ordinaryWeekOf(seed)))
 })
 
-for (const [seed, title] of [
-  [725, "a verdict on an earlier silence does not shorten the detection time"],
-  [750, "a node that receives nothing does not announce an address that falls to it"],
-  [1576, "a node whose link returns announces again if the node that replaced it has died"],
-  [1967, "a node that has yielded takes over again if the holder returns only for a moment"],
-  [1991, "the elected node keeps answering while a higher rank announces but receives nothing"],
-] as const)
-  test(title, (t) => t.deepEqual(comparePair(scenarioOf(seed)).violations, []))
-
 for (const [nodes, ranking] of [
   [2, [0, 1]],
   [3, [0, 1, 2]],

@@ -98,3 +98,50 @@ test("a member that returns with a new MAC causes no conflict", (t) => {
   t.like(host.events, [{ kind: "yielded", to: member.name }])
   t.deepEqual([host.events.length, host.announced], [1, []])
 })
+
+test("a conflict causes lookups only of members whose MAC is unknown, and not again at the next one", (t) => {
+  const known = {
+    ...member,
+    name: "known",
+    address: ip("10.0.0.3"),
+    macs: ["02:00:00:00:00:03"],
+    state: "alive",
+  } as const
+  const { host, segment, claim } = start({ members: [known, { ...member, macs: [], state: "alive" }] })
+  claim(160)
+  segment.onClaim({ ip: member.address, mac: "02:00:00:00:00:02", gratuitous: false })
+  for (const thenMs of [1000, 120_000, 1000]) claim(thenMs)
+  t.deepEqual(host.resolved, [member.address])
+})
+
+test("a speaker is not taken for a foreign host because its lookup had to wait for the rate limit", (t) => {
+  const { host, claim } = start({ members: [{ ...member, macs: [] }] })
+  Object.assign(host, { resolve: () => "limited" })
+  claim(2000)
+  t.deepEqual(host.events, [])
+})
+
+test("a reply with the MAC of a member that was looked up meanwhile causes no defense and no yield", (t) => {
+  const { host, segment, claim } = start({ members: [{ ...member, macs: [] }] }, [member.name])
+  claim(160, false)
+  segment.onClaim({ ip: member.address, mac, gratuitous: false })
+  host.run(segment, 1000)
+  t.deepEqual([host.events, host.announced], [[], []])
+})
+
+test("a host that keeps claiming an address does not put off its defense", (t) => {
+  const { host, claim } = start({ conflictPolicy: "defend" })
+  for (let i = 0; i < 10; i++) claim(50)
+  t.deepEqual(host.announced, [address])
+})
+
+test("a defense against a speaker does not make cease give the address up at the first conflict", (t) => {
+  const { host, segment, claim, isAnswering } = start({ members: [{ ...member, state: "alive" }] })
+  const conflict = () => {
+    segment.onClaim({ ip: address, mac: "02:00:00:00:00:ff", gratuitous: true })
+    host.run(segment, 1000)
+    return isAnswering()
+  }
+  claim(1000)
+  t.deepEqual([conflict(), conflict()], [true, false])
+})
