@@ -24,6 +24,9 @@ export interface HeartbeatStatus {
   readonly unresponsive: readonly string[]
 }
 
+/** When a partition heals, both sides would pull the clients over before they know which one keeps an address. */
+const repairDelayMs = 300
+
 /** Detects failed speakers on one interface, and decides for which addresses this node answers there. It does no I/O. */
 export class SegmentLiveness {
   readonly #context: SegmentContext
@@ -32,6 +35,7 @@ export class SegmentLiveness {
   readonly #conflicts: ConflictHandler
   readonly #reachability: ReachabilityChecker
   #members: SegmentConfig["members"] | undefined
+  #repairMs = Infinity
 
   constructor(host: SegmentEnvironment, options: FailureDetectorOptions) {
     const config = {
@@ -52,7 +56,7 @@ export class SegmentLiveness {
 
   /** When the caller must call `tick`. Any method call can change it. */
   get dueMs(): number {
-    return Math.min(this.#detector.dueMs, this.#ownership.dueMs, this.#conflicts.dueMs)
+    return Math.min(this.#detector.dueMs, this.#ownership.dueMs, this.#conflicts.dueMs, this.#repairMs)
   }
 
   get answering(): ElectionOverrides {
@@ -87,7 +91,7 @@ export class SegmentLiveness {
     inherited?: ElectionOverrides,
   ): void {
     const { config: previous, members: before, host } = this.#context
-    const [ownership, { peers, responsive, link }] = [this.#ownership, this.#detector]
+    const [ownership, { peers, responsive }] = [this.#ownership, this.#detector]
     this.#context.config = config
     if (this.#members === undefined && config.liveness && members.length > 0) ownership.beginQuiet()
     const removedIps =
@@ -111,8 +115,8 @@ export class SegmentLiveness {
       this.#detector.update(before)
       this.#conflicts.invalidate()
       ownership.evaluateAll()
-      for (const ip of mayHaveLost && !link.isCutOff ? ownership.table.listAnnounced() : [])
-        if (host.isOnLink(ip) && ownership.table.getState(ip) === "own") ownership.reannounce(ip, minPingIntervalMs)
+      if (mayHaveLost && config.liveness) this.#repairMs = Math.min(this.#repairMs, host.nowMs() + repairDelayMs)
+      else if (mayHaveLost) this.#repair()
     }
     for (const { ip } of addresses) ownership.evaluate(ip)
   }
@@ -153,6 +157,16 @@ export class SegmentLiveness {
     this.#detector.tick()
     this.#conflicts.tick()
     this.#ownership.tick()
+    if (this.#context.host.nowMs() >= this.#repairMs) this.#repair()
+  }
+
+  /** Announces this node's own addresses again. */
+  #repair(): void {
+    const { table } = this.#ownership
+    this.#repairMs = Infinity
+    for (const ip of this.#detector.link.isCutOff ? [] : table.listAnnounced())
+      if (this.#context.host.isOnLink(ip) && table.getState(ip) === "own")
+        this.#ownership.reannounce(ip, minPingIntervalMs)
   }
 
   #createListener(): FailureDetectorListener {

@@ -8,13 +8,28 @@ export interface Cause {
   readonly hosts?: readonly string[]
   /** When the fault has ended, and all speakers can know that. */
   readonly untilMs: number
+  /** How long after that the address may move back. */
+  readonly settleMs: number
 }
 
-/** Lists the faults that may move the address. Short pauses, killed actors, clock jumps and a missing API server may not. */
+const reunionMs = 60_000
+const firstHoldDownMs = 30_000
+const silences = new Set<TimedFault["kind"]>(["power-off", "suspend", "link-down", "cable-out", "split", "bad-cable"])
+
+/** Gossip has to reunite, and a hold-down has to end. That doubles each time the same node is cut off. */
+function getSettleMs(fault: TimedFault, faults: readonly TimedFault[]): number {
+  const earlier = faults.filter(({ kind, atMs }) => silences.has(kind) && atMs < fault.atMs)
+  const count = (host: string) => earlier.filter((each) => listAffected(each, faults).includes(host)).length
+  const flaps = silences.has(fault.kind) ? Math.max(...listAffected(fault, faults).map(count)) : 0
+  return reunionMs + firstHoldDownMs * Math.min(16, 2 ** flaps)
+}
+
+/** Lists the faults that may move the address by themselves. Short pauses, killed actors, clock jumps and a missing API server may not. */
 export function listCauses({ faults, policy }: Scenario, address: Ip): readonly Cause[] {
   return faults.flatMap((fault): Cause[] => {
     const hosts = listAffected(fault, faults)
-    const cause = { fault, untilMs: untilInformed(fault.atMs + fault.forMs, faults) }
+    const untilMs = untilInformed(fault.atMs + fault.forMs, faults)
+    const cause = { fault, untilMs, settleMs: getSettleMs(fault, faults) }
     if (fault.kind === "service-gone") return fault.ip === address || policy === "spread" ? [cause] : []
     return hosts.length === 0 ? [] : [{ ...cause, hosts }]
   })

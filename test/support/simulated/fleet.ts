@@ -11,7 +11,7 @@ import { getIpFamily, type Ip } from "../../../protocols/ip.ts"
 import { buildSolicitationFrame, decodeNdpClaim } from "../../../protocols/ndp/claim.ts"
 import type { Environment } from "../../../supervision/environment.ts"
 import { ip } from "../announcer/objects.ts"
-import { cluster, quick } from "../liveness/cluster.ts"
+import { cluster, hostNames, quick } from "../liveness/cluster.ts"
 import { put } from "../speaker/harness.ts"
 import { ApiView } from "./api-view.ts"
 import type { Scenario, TimedFault } from "./scenario.ts"
@@ -76,6 +76,11 @@ export class Fleet {
       plainHosts,
       ...(scenario.isQuick === true && quick),
       ...(policy && { policy }),
+      ...(scenario.isOnLink && {
+        extra: Object.fromEntries(
+          hostNames(hosts).map((host, i) => [host, [`192.0.2.${i + 1}`, `2001:db8::1:${i + 1}`]]),
+        ),
+      }),
       ipv6: addresses.some((address) => getIpFamily(address) === "ipv6"),
       environmentOf: (host, environment) => this.#watched(host, environment),
       speakerOf: (host) => ({ api: this.view(host).connect(this.it.api) }),

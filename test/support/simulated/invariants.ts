@@ -4,10 +4,10 @@ import type { Ip } from "../../../protocols/ip.ts"
 import { type Cause, listCauses } from "./causes.ts"
 import { getStanding, isInformed, wouldMetallbAnswer } from "./eligibility.ts"
 import type { Fleet } from "./fleet.ts"
-import { settledMs } from "./scenario.ts"
+import { settledMs, type TimedFault } from "./scenario.ts"
 
 /** How long each state may last, in milliseconds of virtual time. */
-export const bounds = {
+const bounds = {
   /** Two nodes that can exchange heartbeats answer for one address. */
   twoMs: 2500,
   /** The same with frame loss. */
@@ -24,8 +24,6 @@ export const bounds = {
   wrongMs: 2000,
   /** A drained node answers although nothing hinders its successor. */
   handoverMs: 4000,
-  /** The time to converge after a fault has ended. It covers gossip's reunion and a hold-down. */
-  healedMs: 90_000,
 }
 
 export interface Violation {
@@ -113,6 +111,14 @@ export class Invariants {
     return this.#excessMove
   }
 
+  /** The time by which `checkHealed` must pass. */
+  get healedByMs(): number {
+    const { scenario } = this.#fleet
+    const causes = scenario.addresses.flatMap((address) => listCauses(scenario, address))
+    const ends = scenario.faults.map(({ atMs, forMs }) => atMs + forMs + bounds.unansweredMs)
+    return Math.max(...ends, ...causes.map(({ untilMs, settleMs }) => untilMs + settleMs))
+  }
+
   /** Returns a violation unless exactly one node answers for each address. Without `sticky`, it must be the first candidate. */
   checkHealed(): Violation | undefined {
     const fleet = this.#fleet
@@ -153,6 +159,8 @@ class AddressCheck {
   readonly #observed: Observed
   readonly #causes: readonly Cause[]
   readonly #clients: ReadonlyMap<string, Client>
+  /** A fault of a node's API connection becomes a cause once the node misses news of this address. */
+  readonly #missedNews = new Map<TimedFault, Cause>()
   #answering: readonly string[] = []
   /** The nodes that answered last. A fault of its own takes a node out. */
   #lastAnswering: readonly string[] = []
@@ -175,6 +183,12 @@ class AddressCheck {
     const hosts = fleet.hosts.filter((host) => fleet.answers(host, address))
     if (hosts.join() !== this.#answering.join()) this.#observed.answers.push({ atMs: fleet.nowMs(), address, hosts })
     this.#answering = hosts
+    for (const fault of fleet.scenario.faults) {
+      if ((fault.kind !== "api-cut" && fault.kind !== "api-lag") || this.#missedNews.has(fault)) continue
+      const untilMs = fault.atMs + fault.forMs
+      if (fleet.nowMs() >= fault.atMs && fleet.nowMs() < untilMs && !this.#areInformed([fault.host]))
+        this.#missedNews.set(fault, { fault, hosts: [fault.host], untilMs, settleMs: bounds.twoMs })
+    }
     this.#lastAnswering = hosts.length > 0 ? hosts : this.#lastAnswering.filter((host) => this.#mayAnswer(host))
     for (const [i, host] of hosts.entries()) {
       for (const other of hosts.slice(i + 1)) yield* this.#findTwo(host, other)
@@ -272,8 +286,10 @@ class AddressCheck {
       if (from === undefined || nowMs < settledMs) continue
       if (++client.moves > this.#moves) [this.#moves, this.#observed.moves] = [client.moves, this.#observed.moves + 1]
       const causes = this.#listCauses(from, to)
-      // MetalLB's speakers repeat their announcements regardless of each other.
-      if (this.#hasMetallb ? causes.length > 0 : explain(causes, client.explained)) continue
+      // MetalLB's speakers repeat their announcements regardless of each other. A lossy path fails again and again.
+      const isUncounted = ({ fault }: Cause) =>
+        this.#hasMetallb || (fault.kind === "bad-cable" && fault.share < 1 && nowMs <= fault.atMs + fault.forMs)
+      if (causes.some(isUncounted) || explain(causes, client.explained)) continue
       const reason = causes.length === 0 ? "without a cause" : "a third time for one cause"
       const text = `${this.#address} moves from ${from} to ${to} ${reason}, for a client next to ${host}`
       return { invariant: "moves", atMs: nowMs, text }
@@ -287,8 +303,8 @@ class AddressCheck {
     // With `spread`, a fault of any node can change the layout.
     const concerns = ({ hosts }: Cause) =>
       this.#fleet.scenario.policy === "spread" || hosts?.some((host) => host === from || host === to) !== false
-    return this.#causes.filter(
-      (cause) => nowMs >= cause.fault.atMs && nowMs - cause.untilMs <= bounds.healedMs && concerns(cause),
+    return [...this.#causes, ...this.#missedNews.values()].filter(
+      (cause) => nowMs >= cause.fault.atMs && nowMs - cause.untilMs <= cause.settleMs && concerns(cause),
     )
   }
 }

@@ -1,6 +1,6 @@
 import type { ServiceEvent } from "../../../config/cluster-api.ts"
 import { Fleet } from "./fleet.ts"
-import { bounds, Invariants, type Observed, type Violation } from "./invariants.ts"
+import { Invariants, type Observed, type Violation } from "./invariants.ts"
 import { settledMs, type Scenario, type TimedFault } from "./scenario.ts"
 
 export interface Outcome {
@@ -56,7 +56,7 @@ export async function runScenario(scenario: Scenario): Promise<Outcome> {
     }
     const fromMs = Math.max(sim.nowMs(), settledMs)
     let violation = await until(fromMs)
-    while (violation === undefined && invariants.checkHealed() !== undefined && sim.nowMs() - fromMs < bounds.healedMs)
+    while (violation === undefined && invariants.checkHealed() !== undefined && sim.nowMs() < invariants.healedByMs)
       violation = await until(sim.nowMs() + 250)
     const healedMs = sim.nowMs() - fromMs
     violation ??= invariants.checkHealed()

@@ -20,6 +20,8 @@ export interface Scenario {
   readonly policy?: "sticky" | "spread"
   /** With `externalTrafficPolicy: Local`, the hosts that have a ready Pod of each Service. */
   readonly pods?: readonly string[]
+  /** The nodes have addresses in the pools' subnets. It allows nine nodes at most. */
+  readonly isOnLink?: true
   /** The speakers have the shortest detection time and no restart time. */
   readonly isQuick?: true
   readonly faults: readonly TimedFault[]
@@ -118,6 +120,8 @@ export function generateScenario(seed: number): Scenario {
   const policy = plainHosts.length === 0 && random.chance(0.36) ? random.pick(policies) : undefined
   const isLocal = policy !== "spread" && random.chance(0.35)
   const pods = isLocal ? [...new Set([random.pick(names), ...names.filter(() => random.chance(0.6))])] : undefined
+  // Otherwise a node cannot tell by gossip that its link is down, and a lone speaker that has never met it must leave it be.
+  const isOnLink = hosts <= 3 || (hosts <= 9 && seed % 2 === 0) || undefined
   const loss = random.chance(0.4) ? 0 : random.between(1, 50) / 1000
   const cluster = omitUndefined<Omit<Scenario, "faults">>({
     seed,
@@ -127,6 +131,7 @@ export function generateScenario(seed: number): Scenario {
     plainHosts,
     policy,
     pods,
+    isOnLink,
   })
   // In a large cluster, most nodes have nothing to do with these addresses.
   const involved = addresses.flatMap((address) =>
