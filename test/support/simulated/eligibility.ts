@@ -30,11 +30,11 @@ export const isInformed = (fleet: Fleet, host: string, address: Ip): boolean =>
   fleet.hosts.every((each) => getStanding(fleet, each, address, host) === getStanding(fleet, each, address))
 
 /**
- * Returns true if MetalLB would answer on this host, given the host's own gossip and watches. A taint counts as the label that
- * excludes a node, and `troupe drain` does not count.
+ * Returns true if MetalLB would answer on this host, given the host's own gossip and watches. MetalLB has no drains, so they
+ * count as the label that excludes a node.
  */
 export function wouldMetallbAnswer(fleet: Fleet, host: string, address: Ip): boolean {
   const view = fleet.view(host)
   const isCandidate = (each: string) => fleet.isMember(host, each) && judge(fleet, view, each, address) === "eligible"
-  return view.isSynced && fleet.order(address).find(isCandidate) === host
+  return view.isSynced && !fleet.condition(host).drained && fleet.order(address).find(isCandidate) === host
 }
