@@ -27,8 +27,17 @@ export interface Condition {
   readonly cable: boolean
   /** By `troupe drain`. */
   readonly drained: boolean
+  readonly startedMs: number
 }
-const well: Condition = { runs: true, moves: true, leaving: false, link: true, cable: true, drained: false }
+const well: Condition = {
+  runs: true,
+  moves: true,
+  leaving: false,
+  link: true,
+  cable: true,
+  drained: false,
+  startedMs: 0,
+}
 
 const tainted = (key: string): Partial<ParsedNode> => ({ taints: [{ key, value: "", effect: "NoSchedule" }] })
 const nodeChanges = {
@@ -332,7 +341,7 @@ export class Fleet {
     this.version++
     this.#members.delete(host)
     this.it.start(host)
-    this.#set(host, { runs: true })
+    this.#set(host, { runs: true, startedMs: this.nowMs() })
   }
 
   #set(host: string, change: Partial<Condition>): void {

@@ -18,6 +18,8 @@ const bounds = {
   unansweredMs: 3500,
   /** No node answers, and neither would MetalLB, because gossip has yet to detect the faults. */
   unansweredByGossipMs: 60_000,
+  /** A new speaker cannot tell a speaker that hangs from a slow one, and waits for its first reply. */
+  firstReplyMs: 10_000,
   /** After this time, a fault no longer delays the detection of another. */
   calmMs: 20_000,
   /** A node answers although it knows that it may not. */
@@ -226,15 +228,20 @@ class AddressCheck {
     const [fleet, address, invariant] = [this.#fleet, this.#address, "some"] as const
     const able = group.filter((host) => this.#isAble(host))
     if (able.length === 0) return
+    const hasHungPeer = fleet.scenario.faults.some(
+      ({ kind, atMs, forMs }) => kind === "hang" && fleet.nowMs() >= atMs && fleet.nowMs() <= atMs + forMs,
+    )
     const dark = `no node answers for ${address}`
     for (const host of group.filter((each) => fleet.isAlive(each) && !fleet.condition(each).leaving)) {
+      const fromMs = hasHungPeer ? fleet.condition(host).startedMs + bounds.firstReplyMs : 0
       if (wouldMetallbAnswer(fleet, host, address))
-        yield { invariant, text: `${dark}, where MetalLB on ${host} would`, boundMs: bounds.unansweredMs }
+        yield { invariant, text: `${dark}, where MetalLB on ${host} would`, boundMs: bounds.unansweredMs, fromMs }
       const hasSuccessor = !this.#hasMetallb && able.some((other) => fleet.canCommunicate(host, other))
       if (hasSuccessor && this.#lastAnswering.includes(host) && getStanding(fleet, host, address, host) === "drained")
         yield { invariant, text: `${dark}, because ${host} did not wait for its successor`, boundMs: bounds.wrongMs }
     }
-    if (!this.#areInformed(group)) return
+    // Gossip alone does not notice a link that is down, if it uses another network.
+    if (!this.#areInformed(group) || (this.#hasMetallb && group.some((host) => !fleet.condition(host).link))) return
     // A further fault can hit the node that was about to take over.
     const fromMs = this.#causes.findLast(({ fault }) => fault.atMs <= fleet.nowMs())?.fault.atMs ?? 0
     const boundMs = this.#isSimple() ? bounds.unansweredMs : bounds.unansweredByGossipMs
