@@ -119,6 +119,8 @@ export class AddressOwnership {
     const [watched, entry] = this.table.get(ip)
     this.table.announcers.set(ip, { name, sinceMs: -Infinity })
     if (watched === undefined || !this.#context.config.liveness) return
+    // This node may still be elected, and would otherwise pull the clients away from a node that knows more.
+    if (entry?.state === "standing-in" && entry.owner !== name && this.isPresent(name)) this.#waitFor(name, ip)
     if (entry?.state === "standing-in") this.evaluate(ip)
     if (this.holders.has(name)) this.holders.add(name, ip, mac)
     const isResponsive = this.#detector.peers.get(name)?.isResponsive === true

@@ -84,6 +84,15 @@ const listCases = ([leader = "", standby = ""]: readonly string[]): readonly Cas
     moves: 4,
   },
   {
+    about: "a stand-in does not pull the clients away from a leader whose hold-down has just ended",
+    faults: [
+      { kind: "suspend", host: leader, atMs: 16_000, forMs: 3000 },
+      { kind: "upgrade", host: standby, atMs: 35_000, forMs: 20_000 },
+    ],
+    answers: [[50_000, leader]],
+    moves: 2,
+  },
+  {
     about: "an excluded node answers while its successor lacks the API server",
     faults: [
       { kind: "api-cut", host: standby, atMs: 16_000, forMs: 60_000 },

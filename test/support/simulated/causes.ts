@@ -31,6 +31,8 @@ export function listCauses({ faults, policy }: Scenario, address: Ip): readonly 
     const untilMs = untilInformed(fault.atMs + fault.forMs, faults)
     const cause = { fault, untilMs, settleMs: getSettleMs(fault, faults) }
     if (fault.kind === "service-gone") return fault.ip === address || policy === "spread" ? [cause] : []
+    // It takes two cuts to make three parts.
+    if (fault.kind === "split") return fault.groups.slice(1).map(() => ({ ...cause, hosts }))
     return hosts.length === 0 ? [] : [{ ...cause, hosts }]
   })
 }

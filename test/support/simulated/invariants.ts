@@ -185,12 +185,7 @@ class AddressCheck {
     const hosts = fleet.hosts.filter((host) => fleet.answers(host, address))
     if (hosts.join() !== this.#answering.join()) this.#observed.answers.push({ atMs: fleet.nowMs(), address, hosts })
     this.#answering = hosts
-    for (const fault of fleet.scenario.faults) {
-      if ((fault.kind !== "api-cut" && fault.kind !== "api-lag") || this.#missedNews.has(fault)) continue
-      const untilMs = fault.atMs + fault.forMs
-      if (fleet.nowMs() >= fault.atMs && fleet.nowMs() < untilMs && !this.#areInformed([fault.host]))
-        this.#missedNews.set(fault, { fault, hosts: [fault.host], untilMs, settleMs: bounds.twoMs })
-    }
+    this.#recordMissedNews()
     this.#lastAnswering = hosts.length > 0 ? hosts : this.#lastAnswering.filter((host) => this.#mayAnswer(host))
     for (const [i, host] of hosts.entries()) {
       for (const other of hosts.slice(i + 1)) yield* this.#findTwo(host, other)
@@ -198,6 +193,19 @@ class AddressCheck {
     }
     for (const group of groups)
       if (!group.some((host) => hosts.includes(host) || fleet.standsIn(host, address))) yield* this.#findDark(group)
+  }
+
+  #recordMissedNews(): void {
+    const [fleet, nowMs] = [this.#fleet, this.#fleet.nowMs()]
+    for (const fault of fleet.scenario.faults) {
+      const untilMs = fault.atMs + fault.forMs
+      if (!fault.kind.startsWith("api-") || this.#missedNews.has(fault) || nowMs < fault.atMs || nowMs >= untilMs)
+        continue
+      const hosts = ("host" in fault ? [fault.host] : fleet.hosts).filter(
+        (host) => !this.#areInformed([host]) || !fleet.view(host).isSynced,
+      )
+      if (hosts.length > 0) this.#missedNews.set(fault, { fault, hosts, untilMs, settleMs: bounds.handoverMs })
+    }
   }
 
   #mayAnswer(host: string): boolean {
