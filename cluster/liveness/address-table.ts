@@ -117,7 +117,8 @@ export class AddressTable {
     const entry = this.entries.get(ip)
     const isReleased = entry?.state === "handing-over" || (entry?.state === "yielded" && entry.isReported !== true)
     const precedence = isActive(entry) ? this.getRank(ip, peer) : isReleased ? "stopped-announcing" : "not-announcing"
-    return omitUndefined({ ip, precedence, claimedMs: isAnswering(entry) ? this.#claimedMs.get(ip) : undefined })
+    const claimedMs = isAnswering(entry) ? this.#claimedMs.get(ip) : entry?.state === "standing-in" ? 0 : undefined
+    return omitUndefined({ ip, precedence, claimedMs })
   }
 
   /** Returns the precedence that this node has over the peer while it announces the address. */

@@ -218,6 +218,8 @@ export class AddressOwnership {
     const isOutdated = precedence === "may-rank-above-peer" && this.table.getRank(ip, from) === "ranks-above-peer"
     // The holder has not yet heard of this node's hold-down.
     if (this.#isHeld && precedence !== "not-announcing") return "ask-again"
+    // The holder stands in, so the clients can stay with the owner.
+    if (theirs.claimedMs === 0) return "ask-again"
     if (isAnnounced && !isOutdated) {
       this.#reportSplit(watched, entry, mac)
       return "ask-again"

@@ -70,7 +70,7 @@ export interface HeartbeatAddressState {
   readonly precedence: (typeof claimPrecedences)[number]
   /**
    * When the sender laid claim to the address, in whole milliseconds of its wall clock. Present while it answers for the address.
-   * Older speakers do not tell.
+   * A stand-in sends 0, and older speakers do not tell.
    */
   readonly claimedMs?: number
 }

@@ -208,7 +208,7 @@ test("a leader defends against a host outside the cluster once in 10 s, and igno
 
 test("a leader announces again when gossip finds a node whose heartbeats could not tell what it did", (t) => {
   const countRepeats = (scene: Scene) =>
-    scene.gossip("dead", 1, 0).run(6000).gossip("alive", 1, 0).count(100, { kind: "announcement", from: 0 })
+    scene.gossip("dead", 1, 0).run(6000).gossip("alive", 1, 0).count(400, { kind: "announcement", from: 0 })
   t.is(countRepeats(start({ liveness: false })), 2)
   t.is(countRepeats(start().begin("heartbeats-blocked", 1)), 2)
   t.is(countRepeats(start()), 0)

@@ -124,3 +124,64 @@ test("of two nodes that each wait for the other to take over, one answers", (t) 
   tell(1, { view: [0, 1] })
   t.like(after(15_000), { answering: [1], clientsOn: 1 })
 })
+
+test("clients do not move away and back when a node that has yielded gets news that changes nothing", (t) => {
+  const { tell, after } = start()
+  tell(1, { view: [1, 2] })
+  after(6000)
+  tell(0, {})
+  t.like(after(3000), { answering: [1], moves: 1 })
+})
+
+test("two nodes that both took the address during a partition notice that when it heals", (t) => {
+  const { model, tell, after } = start(4)
+  for (const index of [2, 3]) model.node(index).side = 1
+  tell(2, { view: [2] })
+  tell(3, { view: [2, 3] })
+  model.run(7000)
+  for (const index of [2, 3]) model.node(index).side = 0
+  t.like(after(2500), { answering: [2], clientsOn: 2 })
+})
+
+test("clients do not stay with a node that has won and then dies before the other has yielded", (t) => {
+  const { model, tell, after } = start()
+  tell(1, { view: [1, 2] })
+  model.run(200).node(1).isPowered = false
+  model.node(1).stop()
+  t.like(after(3000), { answering: [0], clientsOn: 0 })
+})
+
+test("clients return to the old leader if the other node stops before that one has yielded", (t) => {
+  const { model, tell, after } = start()
+  tell(1, { view: [1, 2] })
+  model.run(200)
+  tell(1, { view: [0, 1, 2] })
+  t.like(after(1000), { answering: [0], clientsOn: 0 })
+})
+
+test("a drain ends although the successor announces only on another interface", (t) => {
+  const { model, tell, after, listStale } = start()
+  const elsewhere = [model.node(1).name]
+  model.node(0).configure = (config) => ({
+    ...config,
+    addresses: config.addresses.map((each) => ({ ...each, elsewhere })),
+  })
+  tell(0, { view: [1, 2] })
+  t.like(after(10_500), { answering: { length: 0 } })
+  t.deepEqual(listStale(), [])
+})
+
+test("when a partition heals, the side that loses the address does not pull the clients over first", (t) => {
+  const { model, tell, after } = start()
+  model.node(0).dead.add(1)
+  model.node(1).drops.in.add("heartbeats")
+  tell(0, {})
+  tell(1, { view: [1] })
+  model.node(0).drops.in.add("arp")
+  const { moves } = after(7000)
+  model.node(0).dead.clear()
+  tell(0, {})
+  model.run(50)
+  tell(0, { view: [1, 0] })
+  t.like(after(1000), { clientsOn: 1, moves })
+})

@@ -149,6 +149,7 @@ test("clients leave a restarting node whose machine dies after gossip has given 
 test("only the first running candidate stands in, whatever gossip says about it", (t) => {
   const present = start().gossip("dead", 1, 2).begin("upgrade", 0)
   t.deepEqual(present.run(3000).answering(address), [1])
+  t.like(present, { replies: [0], moveCount: 0 })
   const unheard = start({ nodes: 8, ranking: [3, 4, 0] })
     .lose({ from: 4, to: 0 })
     .gossip("dead", 4, 0)
