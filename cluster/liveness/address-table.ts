@@ -20,8 +20,8 @@ export interface Active {
   isQuiet?: boolean
   /** Another speaker that answers for the address too, and wins unless the election changes. Announcements would fight it. */
   readonly competitor?: { readonly name: string; readonly sinceMs: number } | undefined
-  /** A speaker that keeps asking for the address, because it has yielded it. */
-  asker?: { readonly name: string; readonly sinceMs: number; isReported?: true }
+  /** The speakers that have been reported for a stale view. */
+  staleNodes?: readonly string[]
 }
 
 export interface Yielded {
@@ -41,11 +41,11 @@ export interface Handover {
   /** The node that should take over, if one is known. */
   readonly to: string | undefined
   endMs: number
-  isReported?: true
+  staleNodes?: readonly string[]
   successor?: { readonly to?: string; readonly mac: string; readonly afterMs: number }
 }
 
-export type Precedence = HeartbeatAddressState["precedence"]
+type Precedence = HeartbeatAddressState["precedence"]
 
 export const isActive = (entry: Entry | undefined): entry is Active =>
   entry?.state === "own" || entry?.state === "taken"
@@ -114,10 +114,11 @@ export class AddressTable {
 
   /** Returns what heartbeats tell the peer about the address. */
   getClaim(ip: Ip, peer: string): HeartbeatAddressState {
-    const entry = this.entries.get(ip)
+    const [watched, entry] = this.get(ip)
     const isReleased = entry?.state === "handing-over" || (entry?.state === "yielded" && entry.isReported !== true)
     const precedence = isActive(entry) ? this.getRank(ip, peer) : isReleased ? "stopped-announcing" : "not-announcing"
-    const claimedMs = isAnswering(entry) ? this.#claimedMs.get(ip) : entry?.state === "standing-in" ? 0 : undefined
+    const hasClaim = isAnswering(entry) || (entry?.state === "yielded" && !isReleased && watched?.role === "own")
+    const claimedMs = hasClaim ? this.#claimedMs.get(ip) : entry?.state === "standing-in" ? 0 : undefined
     return omitUndefined({ ip, precedence, claimedMs })
   }
 

@@ -8,7 +8,6 @@ import {
   type Handover,
   isActive,
   isAnswering,
-  type Precedence,
   type Yielded,
 } from "./address-table.ts"
 import { findCause } from "./causes.ts"
@@ -88,8 +87,10 @@ export class AddressOwnership {
     const [watched, entry] = this.table.get(ip)
     if (watched === undefined) return
     if (watched.role === "handing-over") {
-      // Gossip's verdict does not count here: a successor that gossip cannot reach still has to take over.
-      const successor = watched.ahead.find((name) => this.isPresent(name))
+      // A successor that gossip cannot reach still has to take over. One on another segment does so unheard.
+      const isUnseen = (name: string) =>
+        this.#context.members.get(name)?.state === "alive" && this.#detector.peers.get(name)?.mac === undefined
+      const successor = watched.ahead.find((name) => this.isPresent(name) || isUnseen(name))
       return this.#release(ip, entry, successor)
     }
     const owner = this.standIn.findOwner(watched, this.#dependencies)
@@ -151,21 +152,23 @@ export class AddressOwnership {
 
   /** Handles the queries of a ping, and returns the answers. */
   buildAckPayload(ping: Heartbeat): readonly HeartbeatAddressState[] {
-    return ping.addresses.map(({ ip, precedence }) => {
-      this.#onQuery(ip, ping, precedence)
-      return this.table.getClaim(ip, ping.from)
+    return ping.addresses.map((theirs) => {
+      this.#onQuery(ping, theirs)
+      return this.table.getClaim(theirs.ip, ping.from)
     })
   }
 
-  #onQuery(ip: Ip, { from, mac }: Sender, theirs: Precedence): void {
+  #onQuery({ from, mac }: Sender, { ip, precedence, claimedMs = 0 }: HeartbeatAddressState): void {
     const entry = this.table.entries.get(ip)
     if (!isActive(entry)) return
-    if (theirs === "not-announcing") this.#onAsked(ip, entry, from)
-    else if (this.#isHeld && entry.isQuiet === true) {
+    if (precedence === "not-announcing") {
+      // The sender has yielded, but still elects itself. It may be unable to report that.
+      if (claimedMs > 0) this.#reportStale(ip, entry, from)
+    } else if (this.#isHeld && entry.isQuiet === true) {
       // The sender has replaced this node, and keeps the clients.
       this.#yield(ip, from, mac, true)
       this.#extendQuiet()
-    } else if (theirs === "stopped-announcing") {
+    } else if (precedence === "stopped-announcing") {
       // Clients may still use the sender's MAC. They do if it has announced last.
       this.reannounce(ip, this.table.announcers.get(ip)?.name === from ? minPingIntervalMs : burstMs)
     } else {
@@ -174,18 +177,11 @@ export class AddressOwnership {
     }
   }
 
-  /** A speaker asks again and again only if it considers the address its own. It may be unable to report that itself. */
-  #onAsked(ip: Ip, entry: Active, name: string): void {
-    const nowMs = this.#context.host.nowMs()
-    const asker = (entry.asker ??= { name, sinceMs: nowMs })
-    if (asker.name === name && nowMs - asker.sinceMs >= gossipConvergenceMs) this.#reportStale(ip, asker, name)
-  }
-
-  #reportStale(ip: Ip, once: { isReported?: true }, node: string): void {
+  #reportStale(ip: Ip, entry: Active | Handover, node: string): void {
     const { host, members } = this.#context
     // A node that gossip lists as dead shows a split brain instead.
-    if (once.isReported === true || members.get(node)?.state !== "alive") return
-    once.isReported = true
+    if (entry.staleNodes?.includes(node) === true || members.get(node)?.state !== "alive") return
+    entry.staleNodes = [...(entry.staleNodes ?? []), node]
     host.report({ kind: "stale-view", ip, node })
   }
 

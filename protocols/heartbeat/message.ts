@@ -69,8 +69,8 @@ export interface HeartbeatAddressState {
   /** How strong the speaker's right to the Service IP is. If two speakers announce the IP, the stronger one keeps it. */
   readonly precedence: (typeof claimPrecedences)[number]
   /**
-   * When the sender laid claim to the address, in whole milliseconds of its wall clock. Present while it answers for the address.
-   * A stand-in sends 0, and older speakers do not tell.
+   * When the sender laid claim to the address, in whole milliseconds of its wall clock. Present while it answers for the address,
+   * and with `not-announcing` if it has yielded but is still elected. A stand-in sends 0, and older speakers do not tell.
    */
   readonly claimedMs?: number
 }

@@ -185,3 +185,34 @@ test("when a partition heals, the side that loses the address does not pull the 
   tell(0, { view: [1, 0] })
   t.like(after(1000), { clientsOn: 1, moves })
 })
+
+test("a drain ends if the successor is on another segment, and no other node is blamed", (t) => {
+  const model = new Model({ seed: 1, nodes: 3, rankings: new Map([[address, [0, 1, 2]]]) })
+  model.node(1).side = 1
+  for (const node of model.nodes) node.isOnLink = () => false
+  model.run(6000)
+  for (const node of model.nodes) Object.assign(node, { view: [1, 2] }).elect()
+  t.deepEqual(model.run(12_000).answering(address), [])
+  t.false(model.events.some(({ kind }) => kind === "stale-view"))
+})
+
+test("an ordinary drain of many addresses raises no alarm when frames are lost", (t) => {
+  const ips = Array.from({ length: 1000 }, (_, i) => ip(`10.1.${i >> 8}.${i & 255}`))
+  const model = new Model({ seed: 1, nodes: 2, loss: 0.1, rankings: new Map(ips.map((each) => [each, [0, 1]])) })
+  model.run(1000)
+  for (const node of model.nodes) Object.assign(node, { view: [1] }).elect()
+  t.is(model.run(9000).events.filter(({ kind }) => kind === "stale-view").length, 0)
+})
+
+test("a node that was stale long ago does not hide one that is stale now", (t) => {
+  const { model, tell, listStale } = start()
+  tell(2, { view: [2] })
+  model.run(4000)
+  tell(0, { view: [2, 0, 1] })
+  model.run(1000)
+  model.node(1).skewMs = -3_600_000
+  model.node(1).view = [1]
+  model.node(1).start()
+  model.run(6000)
+  t.deepEqual(listStale(), [model.node(0).name, model.node(1).name])
+})

@@ -28,6 +28,7 @@ test("an address whose replies are dropped is reported after 20 s, until one arr
     addresses: new Map([[address, "node-0000"]]),
     responsive: new Set(),
   })
+  t.deepEqual(scene.reported("stale-view"), [])
   t.true(scene.list({ kind: "request" }, 10_000).every(({ isBroadcast }) => isBroadcast))
   t.deepEqual(listLost(dropReplies(scene, []).run(2000)), [])
 })
