@@ -5,6 +5,7 @@ import type { KeyPair } from "../kubernetes/certificates/certificates.ts"
 import { rotateCertificates } from "../kubernetes/certificates/rotation.ts"
 import type { ApiClient } from "../kubernetes/client/connection/api-client.ts"
 import { createWebhookHandler } from "../kubernetes/webhooks/handler.ts"
+import { reviewLimits } from "../kubernetes/webhooks/review-queue.ts"
 import { UserError } from "../common/user-error.ts"
 import type { DaemonContext } from "./context.ts"
 import { watchCertificateFiles } from "./http/certificate-files.ts"
@@ -46,11 +47,6 @@ export interface WebhookServer {
 const drainMs = 3_000
 /** How much longer reviews in progress may take. */
 const finishMs = 5_000
-
-// The size limit of a webhook request. It is large, because a request contains both the new and the old version of an object, or
-// a whole list of BGPPeers to convert.
-const bodyLimitBytes = 16 * 1024 * 1024
-const bodyBudgetBytes = 2 * bodyLimitBytes
 
 /**
  * Starts the webhook server, which listens once a TLS certificate exists. Failures are logged and retried, and never block the
@@ -134,7 +130,7 @@ function createWebhookPort(
   { flags, tls: settings, ports, log }: Pick<DaemonContext<ControllerFlags>, "flags" | "tls" | "ports" | "log">,
   { handler, refuse }: InstrumentedWebhooks,
 ) {
-  const bodies = { limitBytes: bodyLimitBytes, budgetBytes: bodyBudgetBytes, refuse }
+  const bodies = { limitBytes: reviewLimits.bodyBytes, budgetBytes: 2 * reviewLimits.bodyBytes, refuse }
   const at = { host: "0.0.0.0", port: flags.number("webhook-port"), bodies }
   let newest: KeyPair
   let port: HttpPort | undefined

@@ -37,11 +37,29 @@ export type Answer =
       readonly fields: Readonly<Record<string, string>>
     }
 
+/** The API server accepts no deeper object. */
+const maxDepth = 10_000
+
+/** `JSON.parse` keeps its stack outside the heap, where no limit applies: 16 MiB of `[` would take 700 MiB. */
+function isTooDeep(json: string): boolean {
+  let depth = 0
+  let isInString = false
+  for (let i = 0; i < json.length && depth <= maxDepth; i++) {
+    const character = json[i]
+    if (character === '"') isInString = !isInString
+    else if (isInString) i += character === "\\" ? 1 : 0
+    else if (character === "[" || character === "{") depth++
+    else if (character === "]" || character === "}") depth--
+  }
+  return depth > maxDepth
+}
+
 /**
  * Answers an AdmissionReview or a ConversionReview. Any Pod can choose the body, so only `review-process.ts` calls this.
  * @throws {RangeError} if the body is nested too deeply.
  */
 export function answerReview(question: Question): Answer {
+  if (isTooDeep(question.body)) return { kind: "malformed", error: `the body has more than ${maxDepth} levels` }
   const parsed = parseExactJson(question.body)
   if (parsed === undefined) return { kind: "malformed", error: "the body is not JSON" }
   const rule = webhookRules.find(({ path }) => path === question.path)

@@ -22,10 +22,22 @@ interface Job {
   readonly expiry: NodeJS.Timeout
 }
 
+/**
+ * Returns the limits of a review, given the container's memory limit or 0. At that limit, the kernel would end the whole container.
+ * A body is large if it has a whole list of BGPPeers to convert. Its copies and its parser need many times its size outside the heap.
+ */
+export function computeReviewLimits(containerBytes: number): { readonly heapMib: number; readonly bodyBytes: number } {
+  const share = (divisor: number, minMib: number, maxMib: number) =>
+    Math.max(minMib, Math.min(maxMib, Math.floor((containerBytes || Infinity) / 2 ** 20 / divisor)))
+  return { heapMib: share(4, 32, 128), bodyBytes: share(64, 2, 16) * 2 ** 20 }
+}
+
+export const reviewLimits = computeReviewLimits(process.constrainedMemory())
+
 /** Fewer than the connections of one address, so that waiting reviews cannot hold all of them. */
 const maxJobs = 64
 /** One body of the largest size, and small ones. The rest of the port's budget is for bodies that are still arriving. */
-const maxBytes = 17 * 2 ** 20
+const maxBytes = reviewLimits.bodyBytes + 2 ** 20
 /** The longest timeout that Kubernetes allows a webhook. */
 const expiryMs = 30_000
 /** After this time, a review gives way to a cheaper one and starts again later. */
@@ -122,9 +134,7 @@ export class ReviewQueue {
   }
 
   #spawn(): ChildProcess | undefined {
-    // The kernel would end the whole container at its memory limit.
-    const heapMib = Math.max(32, Math.min(128, Math.floor((process.constrainedMemory() || Infinity) / 2 ** 22)))
-    const execArgv = [`--max-old-space-size=${heapMib}`, "--max-semi-space-size=1"]
+    const execArgv = [`--max-old-space-size=${reviewLimits.heapMib}`, "--max-semi-space-size=1"]
     let child: ChildProcess
     try {
       child = fork(program, { execArgv, serialization: "advanced", stdio: "ignore" })

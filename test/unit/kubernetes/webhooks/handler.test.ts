@@ -2,6 +2,7 @@ import anyTest, { type ExecutionContext } from "ava"
 import fc from "fast-check"
 import { createLister } from "../../../../kubernetes/webhooks/existing.ts"
 import { type WebhookResponse, createWebhookHandler } from "../../../../kubernetes/webhooks/handler.ts"
+import { computeReviewLimits } from "../../../../kubernetes/webhooks/review-queue.ts"
 import { webhookRules } from "../../../../kubernetes/webhooks/rules.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { connectTo, fakeApi, memoryLog, status } from "../../../support/kubernetes/client/fake-api.ts"
@@ -336,6 +337,23 @@ test("a review that exceeds its memory fails alone", async (t) => {
   await until(() => statuses.length > 0, "the review ends", 60_000)
   t.true(statuses[0] === 500 || statuses[0] === 503)
   t.true(await isAllowed(buildPoolReview(1)))
+})
+
+test("deep nesting is refused before it is parsed, and brackets in a string do not count", async (t) => {
+  const { post } = await start(t)
+  const refusal = async (body: string) => (await post("/convert", body)).body
+  t.regex(await refusal("[".repeat(10_001)), /more than 10000 levels/)
+  t.regex(await refusal(`["\\\\",${'{"]":'.repeat(10_001)}`), /more than 10000 levels/)
+  t.regex(await refusal(JSON.stringify([`"${"[".repeat(20_000)}`])), /not a ConversionReview/)
+  t.regex(await refusal(`[${"[],".repeat(20_000)}0]`), /not a ConversionReview/)
+})
+
+test("the limits of a review follow the container's memory limit", (t) => {
+  const mib = 2 ** 20
+  t.deepEqual(computeReviewLimits(128 * mib), { heapMib: 32, bodyBytes: 2 * mib })
+  t.deepEqual(computeReviewLimits(256 * mib), { heapMib: 64, bodyBytes: 4 * mib })
+  for (const unlimited of [0, 2 ** 64])
+    t.deepEqual(computeReviewLimits(unlimited), { heapMib: 128, bodyBytes: 16 * mib })
 })
 
 test("reviews that arrive during a list share the next one", async (t) => {
