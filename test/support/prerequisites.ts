@@ -56,6 +56,7 @@ export const vrfDevices = linkType("VRF", "type vrf table 100")
 
 export const birdRouter: Prerequisite = [namespaces, "bird", "birdc"]
 export const gobgpRouter: Prerequisite = [namespaces, "gobgpd", "gobgp"]
+export const openbgpdRouter: Prerequisite = [namespaces, "bgpd", "bgpctl"]
 export const frrRouter: Prerequisite = [namespaces, "vtysh", "/usr/lib/frr/bgpd", "/usr/lib/frr/bfdd"]
 /** An FRR that the speaker configures, and BIRD as its peer. */
 export const frrSidecar: Prerequisite = [birdRouter, frrRouter, "python3", "/usr/lib/frr/frr-reload.py"]

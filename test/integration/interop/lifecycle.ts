@@ -51,6 +51,7 @@ async function multipath({ router, neighbor, internal, want }: Session, testbed:
   await other.until("both sent it", () => other.report()?.prefixesSent === 1)
   await other.until("a route", () => router.route(prefix) !== undefined)
   if (router.name === "GoBGP") return { lacks: "peer has no forwarding table: it puts no routes into the kernel" }
+  if (router.name === "OpenBGPD") return { lacks: "peer has no ECMP: it puts only the best route into the kernel" }
   const hops = (): string[] =>
     [...inside(router.site, "ip", "route", "show", prefix).matchAll(/via (\S+)/g)].map(([, hop = ""]) => hop).sort()
   const expected = [neighbor.ourAddress, other.neighbor.ourAddress].sort().join()

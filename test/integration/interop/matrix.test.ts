@@ -1,13 +1,13 @@
 import anyTest from "ava"
 import { documented, write, writing } from "../../support/interop/document.ts"
-import { birdRouter, frrRouter, gobgpRouter } from "../../support/prerequisites.ts"
+import { birdRouter, frrRouter, gobgpRouter, openbgpdRouter } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { features } from "./features.ts"
 import { cellsOf, type Cells, markdown } from "./matrix.ts"
 import { cleanUp } from "./network.ts"
 import { Testbed } from "./testbed.ts"
 
-const test = requires(birdRouter, frrRouter, gobgpRouter).serial
+const test = requires(birdRouter, frrRouter, gobgpRouter, openbgpdRouter).serial
 anyTest.after.always(async () => {
   try {
     await testbed?.stop()
@@ -25,7 +25,7 @@ anyTest.before("routers and speakers start", async () => {
 })
 
 for (const feature of features)
-  test(`${feature.title}: BIRD, FRR and GoBGP, external and internal`, async (t) => {
+  test(`${feature.title}: BIRD, FRR, GoBGP and OpenBGPD, external and internal`, async (t) => {
     if (testbed === undefined) return t.fail("there are no routers")
     const cells = await cellsOf(feature, testbed)
     measured.set(feature.title, cells)

@@ -3,7 +3,7 @@ import type { Outcome } from "./checks.ts"
 import type { RouterName } from "./router.ts"
 import type { Testbed } from "./testbed.ts"
 
-const routers: readonly RouterName[] = ["BIRD", "FRR", "GoBGP"]
+const routers: readonly RouterName[] = ["BIRD", "FRR", "GoBGP", "OpenBGPD"]
 
 export type Cells = Readonly<Record<string, Outcome | { readonly failed: string }>>
 const columns = routers.flatMap((router) => [false, true].map((internal) => ({ router, internal })))

@@ -62,7 +62,7 @@ export interface SeenRoute {
   readonly extended: readonly string[]
 }
 
-export type RouterName = "BIRD" | "FRR" | "GoBGP"
+export type RouterName = "BIRD" | "FRR" | "GoBGP" | "OpenBGPD"
 
 /** A real router in its own network namespace, with one neighbor per session. */
 export interface Router {

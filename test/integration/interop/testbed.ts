@@ -8,6 +8,7 @@ import { birdRouter } from "./bird.ts"
 import { frrRouter } from "./frr.ts"
 import { gobgpRouter } from "./gobgp.ts"
 import { addSite } from "./network.ts"
+import { openbgpdRouter } from "./openbgpd.ts"
 import type { Neighbor, Router, RouterName, SeenRoute } from "./router.ts"
 import { desiredPeer, keyOf, names, neighborOf, routesOf, type VariantName, variants } from "./variants.ts"
 
@@ -36,7 +37,7 @@ export const pathOf = ({ router, neighbor }: Session) => ({
 })
 
 /**
- * Three routers and two speakers. Graceful restart needs its own speaker, whose thread is killed. The speakers run in worker
+ * Four routers and two speakers. Graceful restart needs its own speaker, whose thread is killed. The speakers run in worker
  * threads, because router queries block this one.
  */
 export class Testbed {
@@ -48,7 +49,7 @@ export class Testbed {
   readonly #routes = new Map<string, readonly RouteGroup[]>()
 
   constructor() {
-    this.routers = [birdRouter(addSite()), frrRouter(addSite()), gobgpRouter(addSite())]
+    this.routers = [birdRouter(addSite()), frrRouter(addSite()), gobgpRouter(addSite()), openbgpdRouter(addSite())]
     this.speakers = {
       main: startSpeaker({ thread: true, config: { retry: { firstMs: 100, maxMs: 1_000 }, drainMs: 8_000 } }),
       restart: startSpeaker({ thread: true, config: { retry: { firstMs: 100, maxMs: 1_000 } } }),
