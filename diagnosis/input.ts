@@ -128,6 +128,8 @@ export type NodeSession = {
   /** The node's time, in Unix milliseconds, if its speaker responded. */
   readonly nowMs?: number
   readonly blockedFamilies?: readonly BlockedFamily[]
+  /** True if BFD runs without the router's Echo packets, because they did not return to it. */
+  readonly refusesEcho?: true
 } & Pick<ObservedBgpSession, "peer" | "address" | "state"> &
   Partial<ObservedBgpSession>
 

@@ -202,7 +202,7 @@ function explainCease(subcode: number, sender: string): Row {
     [ceaseSubcode.bfdDown]: [
       "bgp-bfd-down",
       "BFD lost the path",
-      "Check the link, and that UDP ports 3784 and 4784 are open. On a loaded network, raise the BFDProfile's intervals",
+      "Check the link, and that UDP ports 3784, 3785 and 4784 are open. On a loaded network, raise the BFDProfile's intervals",
     ],
   }
   return (
@@ -213,3 +213,7 @@ function explainCease(subcode: number, sender: string): Row {
     ]
   )
 }
+
+/** Explains why BFD runs without Echo. */
+export const describeRefusedEcho = (node: string, peer: string): string =>
+  `BFD runs without Echo, because ${node} did not return the Echo packets of ${peer}. Let the node forward UDP port 3785, or turn Echo off on the router`

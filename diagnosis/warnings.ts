@@ -5,11 +5,15 @@ import { findAnnotationWarnings } from "./annotations.ts"
 import { selectPathFindings } from "./findings.ts"
 import { listDisruptionWarnings } from "./flapping.ts"
 import type { DiagnosisInput } from "./input.ts"
+import { describeRefusedEcho } from "./session-error.ts"
 import { listServiceAddresses } from "./text.ts"
 
 /** Lists what is wrong around the Service: present faults first, then past events. */
 export const collectWarnings = (input: DiagnosisInput): readonly string[] => [
   ...selectPathFindings(input).map(({ message }) => message),
+  ...(input.sessions ?? []).flatMap(({ node, peer, refusesEcho }) =>
+    refusesEcho ? describeRefusedEcho(node, peer) : [],
+  ),
   ...listNodeAddressWarnings(input),
   ...listHostBitsWarnings(input),
   ...findAnnotationWarnings(input.service),

@@ -12,6 +12,8 @@ export const socketOption = {
 export const packetOption = { addMembership: 1, dropMembership: 2, statistics: 6, qdiscBypass: 20 } as const
 export const packetMembership = { multicast: 0, promiscuous: 1, "all-multicast": 2 } as const
 export const ipv4Option = { typeOfService: 1, ttl: 2, packetInfo: 8, receiveTtl: 12, minimumTtl: 21 } as const
+/** The Type of Service or Traffic Class octet for DSCP CS6, which routing protocols use (RFC 4594 §3.2). */
+export const internetworkControl = 0xc0
 export const ipv6Option = {
   unicastHops: 16,
   multicastHops: 18,
@@ -28,6 +30,7 @@ export const ipv6Option = {
 } as const
 export const tcpOption = {
   md5Signature: 14,
+  userTimeout: 18,
   addAuthenticationKey: 38,
   removeAuthenticationKey: 39,
 } as const

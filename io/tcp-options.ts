@@ -1,6 +1,6 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { encodeSocketAddress } from "./ip-address.ts"
-import { errno, ipv4Option, ipv6Option, socketLevel, socketOption, tcpOption } from "./linux.ts"
+import { errno, internetworkControl, ipv4Option, ipv6Option, socketLevel, socketOption, tcpOption } from "./linux.ts"
 import { syscallSuccess, type SyscallResult, syscallError, type SyscallFailure } from "./outcome.ts"
 import { bind, setsockopt } from "./system-calls.ts"
 
@@ -11,6 +11,7 @@ export interface TcpOptions {
   readonly device?: string
   readonly ttl?: number
   readonly minimumTtl?: number
+  readonly userTimeoutMs?: number
 }
 export interface TcpAoKey {
   readonly key: string
@@ -24,16 +25,16 @@ const maxKeyBytes = 80
 /** IFNAMSIZ without the NUL. The kernel truncates longer names, which could select another interface. */
 const maxInterfaceNameBytes = 15
 
-/** Sets the options on a socket and returns the first failure. */
+/** Sets DSCP CS6 and the options on a socket, and returns the first failure. */
 export function setTcpOptions(
   fd: number,
-  { md5Password, authentication, device, ttl, minimumTtl }: TcpOptions,
+  { md5Password, authentication, device, ttl, minimumTtl, userTimeoutMs }: TcpOptions,
   peer: string,
 ): SyscallResult<void> {
   const isIpv6 = peer.includes(":")
-  const [atLevel, hops, minimum] = isIpv6
-    ? [socketLevel.ipv6, ipv6Option.unicastHops, ipv6Option.minimumHopCount]
-    : [socketLevel.ip, ipv4Option.ttl, ipv4Option.minimumTtl]
+  const [atLevel, hops, minimum, trafficClass] = isIpv6
+    ? [socketLevel.ipv6, ipv6Option.unicastHops, ipv6Option.minimumHopCount, ipv6Option.trafficClass]
+    : [socketLevel.ip, ipv4Option.ttl, ipv4Option.minimumTtl, ipv4Option.typeOfService]
   const steps: readonly (() => SyscallResult<void>)[] = [
     () => (device === undefined ? syscallSuccess : bindToDevice(fd, device)),
     () =>
@@ -44,6 +45,11 @@ export function setTcpOptions(
       minimumTtl === undefined
         ? syscallSuccess
         : setIntegerOption(fd, atLevel, minimum, minimumTtl, "cannot set the minimum TTL of a socket"),
+    () => setIntegerOption(fd, atLevel, trafficClass, internetworkControl, "cannot set the DSCP of a socket"),
+    () =>
+      userTimeoutMs === undefined
+        ? syscallSuccess
+        : setIntegerOption(fd, socketLevel.tcp, tcpOption.userTimeout, userTimeoutMs, "cannot set TCP_USER_TIMEOUT"),
     () => (md5Password === undefined ? syscallSuccess : setTcpMd5Key(fd, peer, md5Password)),
     () => (authentication === undefined ? syscallSuccess : addAuthenticationKey(fd, peer, authentication)),
   ]

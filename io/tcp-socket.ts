@@ -105,7 +105,7 @@ export interface KeyedListener {
   readonly setMinimumTtl: (socket: net.Socket, minimumTtl: number) => SyscallResult<void>
 }
 
-interface ListenAt extends Pick<TcpOptions, "device" | "ttl" | "minimumTtl"> {
+interface ListenAt extends Pick<TcpOptions, "device" | "ttl" | "minimumTtl" | "userTimeoutMs"> {
   readonly address: string
   readonly port: number
   readonly onlyIpv6?: true

@@ -9,6 +9,7 @@ import { encodeSocketAddress, formatAddress } from "./ip-address.ts"
 import {
   errno,
   addressFamily,
+  internetworkControl,
   ipv4Option,
   ipv6Option,
   socketLevel,
@@ -30,8 +31,6 @@ export const createDatagramSocketApi = (loop: PollLoop): DatagramSocketApi => ({
 const maxDatagramBytes = 2048
 /** The maximum number of datagrams in one read, so that a flood does not starve messages and timers. */
 const maxDatagramsPerRead = 256
-/** DSCP CS6 (network control). */
-const internetworkControl = 0xc0
 /** SO_PRIORITY for the host's queues. 6 is the highest value that needs no capability. */
 const highPriority = 6
 

@@ -59,7 +59,7 @@ export interface SocketApi {
   readonly supportsTcpMd5?: boolean
   /** True if `connectTcp` supports TCP-AO (RFC 5925). */
   readonly supportsTcpAo?: boolean
-  /** True if `connectTcp` supports `device`, `ttl`, `minimumTtl` and `unnumbered`. */
+  /** True if `connectTcp` supports `device`, `ttl`, `minimumTtl`, `userTimeoutMs` and `unnumbered`. */
   readonly supportsTcpRouting?: boolean
   /**
    * Sends an ICMPv6 message to ff02::1 from the device's link-local address, with hop limit 255. The kernel adds the
@@ -94,6 +94,8 @@ export interface TcpListenOptions extends IpAndPort {
   readonly device?: string
   /** The TTL or hop limit of outgoing segments, including the SYN-ACK. */
   readonly ttl?: number
+  /** As in `TcpTarget`, for accepted connections. */
+  readonly userTimeoutMs?: number
 }
 /** Callbacks for a TCP listener. `connection` is called for each accepted connection. */
 export interface ListenHandlers {
@@ -130,6 +132,8 @@ export interface TcpTarget extends IpAndPort {
   readonly ttl?: number
   /** The lowest accepted TTL or hop limit. The kernel drops segments with a lower one (GTSM, RFC 5082). */
   readonly minimumTtl?: number
+  /** The connection fails with ETIMEDOUT if the peer takes none of the waiting data for this long (TCP_USER_TIMEOUT). */
+  readonly userTimeoutMs?: number
 }
 /** A Master Key Tuple of TCP-AO (RFC 5925 §3.1). It is used for the whole connection. */
 export interface TcpAoMasterKeyTuple {

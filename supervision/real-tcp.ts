@@ -43,7 +43,15 @@ export const connectTcp: SocketApi["connectTcp"] = (to, callbacks) => {
   return startConnection({ socket }, to, callbacks, () => {
     const validationError =
       validateEndpoint(to) ??
-      rejectOptions(to.md5Password, to.authentication, to.device, to.ttl, to.minimumTtl, to.unnumbered)
+      rejectOptions(
+        to.md5Password,
+        to.authentication,
+        to.device,
+        to.ttl,
+        to.minimumTtl,
+        to.userTimeoutMs,
+        to.unnumbered,
+      )
     if (validationError !== undefined) fail(validationError)
     socket.connect({ host: to.address, port: to.port, autoSelectFamily: false, ...source })
   })
@@ -147,7 +155,8 @@ const backlog = 4096
 /** Listens with Node's own sockets. Any socket option fails with ENOTSUP. */
 export const listenTcp: SocketApi["listenTcp"] = (options, callbacks) =>
   new Promise((resolve) => {
-    const validationError = validateEndpoint(options) ?? rejectOptions(options.onlyIpv6, options.device, options.ttl)
+    const validationError =
+      validateEndpoint(options) ?? rejectOptions(options.onlyIpv6, options.device, options.ttl, options.userTimeoutMs)
     if (validationError !== undefined) return resolve(err(validationError))
     const server = net.createServer({ allowHalfOpen: true, noDelay: true }, (socket) =>
       acceptConnection(socket, callbacks),

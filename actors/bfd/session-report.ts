@@ -1,4 +1,5 @@
 import { describeDiagnostic, bfdDiagnostics } from "../../protocols/bfd/iana.ts"
+import { refusesEcho } from "../../protocols/bfd/peer-echo.ts"
 import type { RemoteState, BfdSession } from "../../protocols/bfd/state.ts"
 import { computeDetectionTimeUs, computeTxIntervalUs } from "../../protocols/bfd/timing.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -55,6 +56,7 @@ export function buildBfdSessionReport({
     remote: session.remote && buildRemoteReport(session.remote),
     detectionTimeMs: timeUs && timeUs / 1000,
     echo: getEchoState(session),
+    refusesEcho: refusesEcho(session) || undefined,
   })
 }
 

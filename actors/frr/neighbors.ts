@@ -6,7 +6,7 @@ import {
   type FrrRouter,
   type FrrNeighborConfig,
 } from "../../protocols/frr/configuration.ts"
-import { gracefulShutdown } from "../../decisions/announcement/route.ts"
+import { hasLowestLocalPref } from "../../decisions/announcement/route.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { validateFrrNeighbor } from "../../protocols/frr/validate.ts"
 import type { DesiredBgpPeer, RouteGroup } from "../session/messages.ts"
@@ -87,7 +87,7 @@ function buildNeighbor({ session, frr, routes, from }: DesiredBgpPeer): FrrNeigh
     routes: mergeGroups(routes).flatMap((group) => {
       const prefixes = group.prefixes.filter((prefix) => activeFamilies.includes(getPrefixFamily(prefix)))
       // For FRR, 0 means its default of 100, so a last-resort route gets the next value.
-      const isLowest = isInternal && group.localPref === 0 && group.communities.includes(gracefulShutdown)
+      const isLowest = isInternal && hasLowestLocalPref(group)
       return prefixes.length === 0 ? [] : [{ ...group, prefixes, localPref: isLowest ? 1 : group.localPref }]
     }),
   }

@@ -1,5 +1,6 @@
 import type { IpAndPort, NetworkError } from "../../common/host-network.ts"
 import { FrameReader } from "../../protocols/bgp/framing.ts"
+import { messageType } from "../../protocols/bgp/iana.ts"
 import type { BgpNotification } from "../../protocols/bgp/notification.ts"
 import { supportsFourOctetAs } from "../../protocols/bgp/open.ts"
 import {
@@ -15,6 +16,7 @@ import type { TcpConnection, TcpHandlers, TcpTarget, Environment } from "../../s
 import type { MessageCounters } from "./counters.ts"
 import type { InboundConnection } from "./incoming.ts"
 import { describeNetworkError } from "./network-error.ts"
+import { sendHoldMinutes } from "./transport.ts"
 
 /** A TCP connection to a BGP peer. It decodes the received bytes into events for the BGP state machine. */
 export interface BgpConnection {
@@ -53,11 +55,7 @@ const maxPendingChunks = 4
 /** How long this node waits for the peer to read the last NOTIFICATION and close the connection. */
 const lingerMs = 1_000
 
-/**
- * The Send Hold Time that RFC 9687 suggests. The connection is closed if the socket's buffer stays full for this long.
- * Otherwise a peer that sends KEEPALIVEs but never reads would keep stale routes forever.
- */
-const sendHoldMinutes = 8
+const sendHoldError = `the peer has not read any data for ${sendHoldMinutes} minutes (Send Hold Timer Expired)`
 
 export interface BgpConnectionOptions {
   readonly counters: MessageCounters
@@ -76,7 +74,7 @@ export const openConnection = (
     options,
     handlers,
     (tcpHandlers) => environment.network.connectTcp(target, tcpHandlers),
-    (error, isOpen) => describeConnectionError(error, target, isOpen),
+    (error) => describeConnectError(error, target),
   )
 
 /** Takes over a connection that the peer has opened. `opened` is the event to pass to the BGP state machine. */
@@ -91,7 +89,7 @@ export function adoptConnection(
     options,
     handlers,
     (tcpHandlers) => incoming.take(tcpHandlers),
-    describeNetworkError,
+    describeLoss,
     true,
   )
   return { connection, opened: connection.buildOpenedEvent() ?? { kind: "tcp-closed", error: noLocalAddressError } }
@@ -104,11 +102,12 @@ function createConnection(
   { counters, shouldKeepUpdates }: BgpConnectionOptions,
   handlers: BgpConnectionHandlers,
   startTcp: (handlers: TcpHandlers) => TcpConnection,
-  explain: (error: NetworkError, isOpen: boolean) => string,
+  explainConnect: (error: NetworkError) => string,
   isOpen = false,
 ): BgpConnection & { readonly buildOpenedEvent: () => BgpEvent | undefined } {
   const reader = new FrameReader()
   let fourOctet = false
+  let hasPeerOpen = false
   let isConnected = isOpen
   let ignoresInput = false
   let pendingChunks = 0
@@ -131,6 +130,7 @@ function createConnection(
       const events: BgpEvent[] = []
       for (const message of frames.messages) {
         const event = decodeEvent(message)
+        if (event === undefined) continue
         // Merge a run of KEEPALIVEs, or of discarded UPDATEs, into one event. They only restart the hold timer, and a full
         // routing table takes thousands of UPDATEs.
         const onlyResetsHoldTimer =
@@ -156,7 +156,11 @@ function createConnection(
       stopLinger()
       if (!ignoresInput)
         deliverLastEvents([
-          omitUndefined({ kind: "tcp-closed", error: error && explain(error, isConnected), errno: error?.code }),
+          omitUndefined({
+            kind: "tcp-closed",
+            error: error && (isConnected ? describeLoss : explainConnect)(error),
+            errno: error?.code,
+          }),
         ])
       handlers.onClosed()
     },
@@ -192,9 +196,7 @@ function createConnection(
     counters.sent.count(bytes)
     const canWrite = tcp.send(bytes)
     if (!canWrite && !isClosed)
-      cancelSendHold ??= environment.timers.after(sendHoldMinutes * 60_000, () =>
-        fail(`the peer has not read any data for ${sendHoldMinutes} minutes (Send Hold Timer Expired)`),
-      )
+      cancelSendHold ??= environment.timers.after(sendHoldMinutes * 60_000, () => fail(sendHoldError))
     return canWrite
   }
 
@@ -203,12 +205,26 @@ function createConnection(
     cancelSendHold = undefined
   }
 
-  function decodeEvent(bytes: Uint8Array): BgpEvent {
+  function decodeEvent(bytes: Uint8Array): BgpEvent | undefined {
     counters.received.count(bytes)
     const message = decodeBgpMessage(bytes, { fourOctet })
-    if (!message.ok) return { kind: "protocol-error", error: message.error }
-    if (message.value.kind === "open") fourOctet = supportsFourOctetAs(message.value)
-    if (shouldKeepUpdates && message.value.kind === "update") return { kind: "update", update: message.value }
+    if (!message.ok) {
+      const type = bytes[18]
+      const isUpdate = type === messageType.update
+      const isNeeded = type === messageType.notification || (isUpdate && shouldKeepUpdates)
+      if (isNeeded || !hasPeerOpen) return { kind: "protocol-error", error: message.error }
+      // A reset would cost the router all our routes, and repair nothing that this node uses. MetalLB stays up, too.
+      counters.malformed++
+      return isUpdate ? { kind: "update" } : type === messageType.keepalive ? { kind: "keepalive" } : undefined
+    }
+    if (message.value.kind === "open") {
+      fourOctet = supportsFourOctetAs(message.value)
+      hasPeerOpen = true
+    }
+    if (message.value.kind === "update") {
+      if (shouldKeepUpdates) return { kind: "update", update: message.value }
+      if (message.value.errors.length > 0) counters.malformed++
+    }
     return toEvent(message.value)
   }
 
@@ -261,8 +277,11 @@ function toEvent(message: ReceivedBgpMessage): BgpEvent {
   }
 }
 
-function describeConnectionError(error: NetworkError, target: TcpTarget, isOpen: boolean): string {
-  if (isOpen) return describeNetworkError(error)
+/** An open connection times out only by the `userTimeoutMs` of `bgpSocketOptions`. */
+const describeLoss = (error: NetworkError): string =>
+  error.code === "ETIMEDOUT" ? sendHoldError : describeNetworkError(error)
+
+function describeConnectError(error: NetworkError, target: TcpTarget): string {
   if (error.code === "EADDRNOTAVAIL" && target.sourceAddress !== undefined) {
     return `address "${target.sourceAddress}" doesn't exist on this host`
   }

@@ -29,9 +29,12 @@ class BgpMessageCounter {
 export interface MessageCounters {
   readonly sent: BgpMessageCounter
   readonly received: BgpMessageCounter
+  /** Received messages that could not be decoded, and were skipped. */
+  malformed: number
 }
 
 export const createMessageCounters = (): MessageCounters => ({
   sent: new BgpMessageCounter(),
   received: new BgpMessageCounter(),
+  malformed: 0,
 })

@@ -6,6 +6,7 @@ import type { TcpKey, TcpListenOptions, TcpListener } from "../../supervision/en
 import { type InboundConnection, receiveConnection } from "./incoming.ts"
 import type { ListenerReport } from "./messages.ts"
 import { describeNetworkError } from "./network-error.ts"
+import { bgpSocketOptions } from "./transport.ts"
 import type { PeerMessage } from "./peer-state.ts"
 
 /*
@@ -69,8 +70,6 @@ interface ListenerState {
 /** The interval for retrying a failed listening socket, and for checking whether its VRF device was recreated. */
 const retryMs = 3_000
 const refusalEveryMs = 10_000
-/** The TTL of the listener's packets. It is the maximum, so that peers with TTL security accept them (RFC 5082). */
-const maxTtl = 255
 
 export const listenerActor: Actor<ListenerConfig, ListenerState, ListenerMessage> = {
   kind: "bgp-listener",
@@ -123,7 +122,7 @@ async function open(state: ListenerState, context: ActorContext<ListenerMessage>
   const hasOptions = environment.network.supportsTcpListening === true
   const options = omitUndefined<TcpListenOptions>({
     ...at,
-    ttl: hasOptions ? maxTtl : undefined,
+    ...(hasOptions && bgpSocketOptions),
     onlyIpv6: (hasOptions && at.address === "::") || undefined,
   })
   const deviceIndex = getDeviceIndex(state, context)

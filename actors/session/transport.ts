@@ -9,11 +9,16 @@ const connectTimeoutMs = 10_000
 /** Linux's limit for a TCP MD5 key (TCP_MD5SIG_MAXKEYLEN). */
 const maxPasswordOctets = 80
 const maxTtl = 255
+/** The Send Hold Time that RFC 9687 suggests. Without it, a peer that sends KEEPALIVEs but never reads keeps stale routes. */
+export const sendHoldMinutes = 8
 
 /**
- * Validates the TCP settings of a BGP peer and returns the socket options. Error messages never contain a secret.
- * As in MetalLB's native mode, `ebgpMultiHop` does not change the TTL. Only TTL security does (RFC 5082 §3).
+ * The options of every BGP socket. A router with TTL security needs a TTL of 255 (RFC 5082 §3), and no router needs a lower one.
+ * Only the kernel sees data that waits in its send buffer, so it runs the Send Hold Timer for that data.
  */
+export const bgpSocketOptions = { ttl: maxTtl, userTimeoutMs: sendHoldMinutes * 60_000 } as const
+
+/** Validates the TCP settings of a BGP peer and returns the socket options. Error messages never contain a secret. */
 export function resolveTcpTarget(settings: BgpPeerSettings, network: SocketApi): Result<TcpTarget, string> {
   const { address, port, sourceAddress, interface: device, vrf, password, authentication, ttlSecurityHops } = settings
   const hasNoAddress = isUnnumbered(settings)
@@ -64,7 +69,7 @@ export function resolveTcpTarget(settings: BgpPeerSettings, network: SocketApi):
       authentication,
       // If both an interface and a VRF are configured, bind to the interface, which already determines the VRF.
       device: bound,
-      ttl: ttlSecurityHops === undefined ? undefined : maxTtl,
+      ...(network.supportsTcpRouting === true && bgpSocketOptions),
       minimumTtl: ttlSecurityHops === undefined ? undefined : computeMinimumTtl(ttlSecurityHops),
     }),
   )

@@ -53,7 +53,8 @@ export function listSessions(
     const { authentication } = session.transport
     const isBfdDown = [session.bfd ?? "up", ...bfd.map((report) => report.state)].some((bfdState) => bfdState !== "up")
     const details = { sinceMs, lostMs, passwordChangedMs, authentication, lastError, failure, blockedFamilies }
-    return omitUndefined({ node, nowMs, peer, address, port, state, isBfdDown, ...details })
+    const refusesEcho = bfd.some((report) => report.refusesEcho) || undefined
+    return omitUndefined({ node, nowMs, peer, address, port, state, isBfdDown, refusesEcho, ...details })
   })
   const others = written.flatMap(({ state, bfd, lastError, ...rest }): readonly SessionHealth[] => {
     if (asked.has(rest.node)) return []

@@ -9,6 +9,8 @@ import type {
 import type { IpFamily } from "../../protocols/ip.ts"
 import { formatElapsed } from "../../common/elapsed.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
+import { describeRefusedEcho } from "../../diagnosis/session-error.ts"
+import { pluralize } from "../../diagnosis/text.ts"
 import { formatTable, toKeyValueTableRows } from "../table.ts"
 
 /** One BGP session of one speaker, with its BFD sessions and routes. */
@@ -47,11 +49,23 @@ export function describeSessions(sessions: readonly SessionView[], localMs: numb
     `${session.prefixesSent} of ${session.prefixesDesired}`,
     session.bfd ?? (bfd.map(({ state }) => state).join() || "-"),
   ])
-  const errors = sessions.flatMap(({ node, session: { name, state, lastError } }) =>
-    lastError === undefined ? [] : [`${name} on ${node}${state === "established" ? " (resolved)" : ""}: ${lastError}`],
-  )
+  const errors = sessions.flatMap((view) => {
+    const { name, state, lastError } = view.session
+    const subject = `${name} on ${view.node}`
+    return [
+      ...(lastError === undefined ? [] : [`${subject}${state === "established" ? " (resolved)" : ""}: ${lastError}`]),
+      ...listWorkarounds(view).map((text) => `${subject}: ${text}`),
+    ]
+  })
   return [formatTable([head, ...rows]), ...(errors.length === 0 ? [] : ["", ...errors])].join("\n")
 }
+
+/** Lists what the speaker does to keep the session with this router. */
+const listWorkarounds = ({ node, session: { name, reducedOffer, malformedMessages }, bfd }: SessionView): string[] => [
+  ...(reducedOffer ? ["the peer refused an OPEN, so this node offers fewer capabilities"] : []),
+  ...(malformedMessages ? [`skipped ${pluralize(malformedMessages, "malformed message")} from the peer`] : []),
+  ...(bfd.some(({ refusesEcho }) => refusesEcho) ? [describeRefusedEcho(node, name)] : []),
+]
 
 const formatHostPort = ({ address, port }: { readonly address: string; readonly port: number }): string =>
   address.includes(":") ? `[${address}]:${port}` : `${address}:${port}`
@@ -66,6 +80,7 @@ export function describeSession(view: SessionView, localMs: number): string {
     ["came up", `${formatCount(session.ups)}, lost ${formatCount(session.downs)}`],
     ...(session.lastError === undefined ? [] : [["last error", session.lastError]]),
     ...describeLastNotification(session),
+    ...toKeyValueTableRows("workarounds", listWorkarounds(view)),
     [
       "prefixes",
       `${session.prefixesDesired} wanted, ${session.prefixesSent} sent${session.messages === undefined ? "" : `, ${session.updatesSent} UPDATEs`}`,

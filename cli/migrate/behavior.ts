@@ -162,7 +162,7 @@ function listBehaviorChanges(
       impact: "different",
       kind: "BGPPeer",
       names: selectNames(peers, ({ spec }) => spec.myASN === spec.peerASN),
-      text: "If localPref is not set, Troupe sends LOCAL_PREF 100, like MetalLB's FRR mode. MetalLB's native mode sends 0. During the rollout, iBGP peers therefore prefer the nodes that already run Troupe.",
+      text: "If localPref is not set, Troupe sends LOCAL_PREF 100, like MetalLB's FRR mode. MetalLB's native mode sends 0. An iBGP peer therefore sends all traffic to the first node that runs Troupe, and later prefers these routes to any with a localPref below 100. To keep its choice, set localPref in every BGPAdvertisement before you migrate: 100 if none has one, otherwise less than the others.",
     },
     {
       isApplicable: wasFrr && usesBuiltInBgp && !isOlderThan(installed, "0.14.9"),

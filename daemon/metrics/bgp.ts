@@ -48,6 +48,12 @@ export function exportBgpMetrics(exporter: MetricsExporter, all: readonly BgpSes
     labels,
     sum(({ downs }) => downs),
   )
+  exporter.counter(
+    "troupe_bgp_malformed_messages_total",
+    "Number of received BGP messages that could not be decoded, and were skipped",
+    labels,
+    samples((group) => group.reduce((count, { malformedMessages = 0 }) => count + malformedMessages, 0) || undefined),
+  )
 }
 
 /** Exports the BGP metrics of MetalLB's FRR mode. */

@@ -112,9 +112,10 @@ export function decideBgp(
   const lastResort = findLastResort(view, me)
   // A hold-down is about the layer 2 heartbeats. Rerouting for it would reset connections whose BGP path never failed.
   if (lastResort === undefined || lastResort === "hold-down") return { decision: { kind: "announce", routes }, reasons }
+  const longestPrepend = Math.max(...pool.bgpAdvertisements.map(({ prepend = 0 }) => prepend))
   // The routes stay, because only the router knows whether another node has a session.
   return {
-    decision: { kind: "announce", routes: routes.map(toLastResortRoute) },
+    decision: { kind: "announce", routes: routes.map((route) => toLastResortRoute(route, longestPrepend)) },
     reasons: [...reasons, { rule: "last-resort", reason: lastResort }],
   }
 }

@@ -5,6 +5,7 @@ export const gracefulShutdown = "65535:0"
 export interface AdvertisedRoute {
   /** The prefix of the route, in canonical CIDR notation. */
   readonly prefix: string
+  /** 0 selects the default, unless `hasLowestLocalPref`. */
   readonly localPref: number
   /** The communities of the route, sorted, in the format of `BGPAdvertisement.communities`. */
   readonly communities: readonly string[]
@@ -19,16 +20,20 @@ const worstMed = 2 ** 32 - 2
 const lastResortPrepends = 3
 
 /**
- * Gives a route the lowest preference. Not every router honors the community, so eBGP also gets prepends. iBGP gets LOCAL_PREF 0
- * and the worst MED, because 0 is also the default `localPref` of the other nodes.
+ * Gives a route the lowest preference. Not every router honors the community, so eBGP gets more prepends than any other node's
+ * route has (`longestPrepend`). iBGP gets LOCAL_PREF 0, and the worst MED for a tie with MetalLB's native speaker, which sends 0.
  */
-export const toLastResortRoute = (route: AdvertisedRoute): AdvertisedRoute => ({
+export const toLastResortRoute = (route: AdvertisedRoute, longestPrepend: number): AdvertisedRoute => ({
   ...route,
   localPref: 0,
   communities: [...new Set([...route.communities, gracefulShutdown])].sort(compareCommunities),
   med: worstMed,
-  prepend: (route.prepend ?? 0) + lastResortPrepends,
+  prepend: longestPrepend + lastResortPrepends,
 })
+
+/** Returns true if a `localPref` of 0 is meant as the lowest value (RFC 8326). Any other 0 selects the default. */
+export const hasLowestLocalPref = (route: Pick<AdvertisedRoute, "localPref" | "communities">): boolean =>
+  route.localPref === 0 && route.communities.includes(gracefulShutdown)
 
 /** Compares two communities, such as `65000:1`, numerically and field by field. */
 export function compareCommunities(a: string, b: string): number {

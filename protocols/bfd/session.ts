@@ -1,5 +1,6 @@
 import { bfdDiagnostics } from "./iana.ts"
 import type { BfdPacket, BfdState } from "./packet.ts"
+import { countEchoLosses, refusesEcho } from "./peer-echo.ts"
 import type { RemoteState, BfdSession, BfdSettings } from "./state.ts"
 import {
   getSlowTxIntervalUs,
@@ -132,7 +133,7 @@ function onTimer(session: BfdSession, timer: BfdTimer, random: number): StepResu
 
 /** Processes a Control packet that has been matched to this session (RFC 5880 §6.8.6). */
 function onPacket(before: BfdSession, packet: BfdPacket, random: number): StepResult {
-  const session = endPollSequence({ ...before, remote: toRemoteState(packet) }, packet.final)
+  const session = endPollSequence({ ...countEchoLosses(before, packet), remote: toRemoteState(packet) }, packet.final)
   // RFC 5880 §6.8.6: "If bfd.SessionState is AdminDown, discard the packet."
   if (session.state === "admin-down") return pace(session, random)
   const to = table[session.state][packet.state]
@@ -280,7 +281,7 @@ function buildPacket(session: BfdSession, bit: Bit): BfdPacket {
     yourDiscriminator: remote?.discriminator ?? 0,
     desiredMinTxUs: session.desiredMinTxUs,
     requiredMinRxUs: session.requiredMinRxUs,
-    requiredMinEchoRxUs: settings.requiredMinEchoRxUs ?? 0,
+    requiredMinEchoRxUs: refusesEcho(session) ? 0 : (settings.requiredMinEchoRxUs ?? 0),
   }
 }
 

@@ -39,6 +39,15 @@ export interface BfdSession {
   /** The interval with which the transmit timer was started, in microseconds. 0 if the timer is not running. */
   readonly pacedUs: number
   readonly echo: EchoState
+  /** Set while the peer's own Echo packets are in doubt. */
+  readonly peerEcho?: PeerEchoLosses
+}
+
+interface PeerEchoLosses {
+  /** How often in a row the peer has ended the session because its Echo packets did not return. */
+  readonly losses: number
+  /** The time since the last loss, estimated from the peer's Control packets. */
+  readonly upUs: number
 }
 
 interface EchoState {

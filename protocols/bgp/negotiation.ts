@@ -77,7 +77,7 @@ export function acceptOpen(open: OpenMessage, local: LocalParameters): Result<Ne
   return ok({
     peerASN: asn,
     holdSeconds: Math.min(local.holdSeconds, open.holdSeconds),
-    fourOctet: supportsFourOctetAs(open),
+    fourOctet: supportsFourOctetAs(open) && local.offer?.isBare !== true,
     ...negotiateCapabilities(open, local.offer ?? defaultCapabilityOffer),
     endOfRib: expectsEndOfRib(open),
     peerIdentifier: open.identifier,

@@ -2,7 +2,7 @@ import { type IpFamily, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
 import { ok, type Result } from "../../common/result.ts"
 import { type BgpCapability, encodeCapability, decodeCapability } from "./capability.ts"
 import { afiSafiByFamily, bgpFamilies } from "./family.ts"
-import { afi, asTrans, errorCode, headerSubcode, openSubcode } from "./iana.ts"
+import { afi, asTrans, capabilityCode, errorCode, headerSubcode, openSubcode } from "./iana.ts"
 import { type ProtocolError, type ProtocolFailure, toProtocolFailure } from "./notification.ts"
 import { concatBytes, encodeUint16, toDataView } from "./writer.ts"
 
@@ -27,6 +27,8 @@ export interface CapabilityOffer {
   /** If true, our OPEN offers the Extended Message capability, which allows messages of up to 65535 octets (RFC 8654). */
   readonly extendedMessage?: boolean
   readonly gracefulRestart?: OfferedGracefulRestart
+  /** If true, our OPEN has no capabilities, not even 4-octet AS numbers. */
+  readonly isBare?: true
 }
 
 /**
@@ -71,7 +73,7 @@ export function buildOpenMessage(
     myAs: asn > 0xffff ? asTrans : asn,
     holdSeconds,
     identifier,
-    capabilities,
+    capabilities: offer.isBare ? [] : capabilities,
   }
 }
 
@@ -189,8 +191,9 @@ function decodeCapabilities(bytes: Uint8Array, capabilities: BgpCapability[]): s
     const value = bytes.subarray(at + 2, at + 2 + length)
     if (value.length < length) return `capability ${code} in the OPEN message is truncated`
     const capability = decodeCapability(code, value)
-    if (typeof capability === "string") return capability
-    capabilities.push(capability)
+    if (typeof capability !== "string") capabilities.push(capability)
+    // A session can do without any other capability, so a malformed one counts as absent. MetalLB reads only these two.
+    else if (code === capabilityCode.multiprotocol || code === capabilityCode.fourOctetAs) return capability
     at += 2 + length
   }
   return undefined

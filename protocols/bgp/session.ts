@@ -1,6 +1,7 @@
 import { computeBackoffMs } from "../../common/backoff.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type IpFamily, getIpFamily, type Ip } from "../ip.ts"
+import { type OfferFallback, reduceOffer, selectFallback } from "./fallback.ts"
 import { afiSafiToFamily } from "./family.ts"
 import { ceaseSubcode, errorCode, fsmSubcode, refreshSubtype } from "./iana.ts"
 import { acceptOpen, type NegotiatedBgpParameters, type ExpectedPeerAsn } from "./negotiation.ts"
@@ -64,6 +65,10 @@ export interface BgpSession {
   readonly failures: number
   /** True if the session has ever been established. If true, our OPEN does not set the Restart State bit (RFC 4724 §3). */
   readonly wasEstablished: boolean
+  /** Set if the peer has refused our OPEN. It lasts until the session is stopped. */
+  readonly fallback?: OfferFallback
+  /** True if this connection uses IPv6, and its interface also has an IPv4 address. */
+  readonly hasIpv4?: true
   /** Our BGP Identifier on this connection. */
   readonly identifier?: Ip
   /** The parameters from the OPEN exchange. They are present in the states `open-confirm` and `established`. */
@@ -95,10 +100,12 @@ export type BgpEvent =
   | { readonly kind: "protocol-error"; readonly error: ProtocolError }
 
 /** Returns the capabilities for our OPEN on this connection. */
-function buildOffer({ config, wasEstablished }: BgpSession): CapabilityOffer {
-  const { gracefulRestart, ...offer } = config.offer ?? defaultCapabilityOffer
-  if (gracefulRestart === undefined) return offer
-  return { ...offer, gracefulRestart: { seconds: gracefulRestart.seconds, restarting: !wasEstablished } }
+function buildOffer({ config, wasEstablished, fallback, hasIpv4 }: BgpSession): CapabilityOffer {
+  const { gracefulRestart, ...rest } = config.offer ?? defaultCapabilityOffer
+  const offer = gracefulRestart
+    ? { ...rest, gracefulRestart: { ...gracefulRestart, restarting: !wasEstablished } }
+    : rest
+  return fallback ? reduceOffer(offer, fallback, { myASN: config.myASN, hasIpv4: hasIpv4 === true }) : offer
 }
 
 /** The timers of a BGP session. `backoff-reset` fires when the session has been up long enough to count as stable. */
@@ -195,8 +202,13 @@ const connected = {
   "tcp-closed": (session, { error, errno }, random) =>
     closeAndRetry(session, "idle", omitUndefined({ kind: "connection-lost", error, errno }), random),
   // A NOTIFICATION is never answered (RFC 4271 §6).
-  notification: (session, event, random) =>
-    closeAndRetry(session, "idle", { kind: "notification-received", notification: event.notification }, random),
+  notification: (session, { notification }, random) => {
+    // FRR and BIRD also refuse an OPEN without a common family. Fewer capabilities would not help there.
+    const hasNoFamily = session.negotiated?.families.length === 0
+    const fallback = hasNoFamily ? session.fallback : selectFallback(session.fallback, notification)
+    const next = omitUndefined<BgpSession>({ ...session, fallback })
+    return closeAndRetry(next, "idle", { kind: "notification-received", notification }, random)
+  },
   "protocol-error": (session, { error }, random) =>
     notifyAndClose(session, createNotification(error.code, error.subcode, error.data), error.reason, random),
   stop: (session, { notification }) => {
@@ -343,11 +355,11 @@ function onTcpOpened(
     const error = "no router ID is configured, and there is no IPv4 address to use instead"
     return closeAndRetry(session, "active", { kind: "connect-failed", error }, random)
   }
-  const next: BgpSession = { ...session, state: "open-sent", identifier }
+  const next: BgpSession = { ...session, state: "open-sent", identifier, ...(interfaceIdentifier && { hasIpv4: true }) }
   return [
     next,
     [
-      { kind: "send", message: buildOpenMessage(myASN, holdSeconds, identifier, buildOffer(session)) },
+      { kind: "send", message: buildOpenMessage(myASN, holdSeconds, identifier, buildOffer(next)) },
       { kind: "set-timer", timer: "hold", afterMs: openWaitMs },
       buildStateChange(session, next),
     ],
@@ -401,8 +413,9 @@ function notifyAndClose(session: BgpSession, message: BgpNotification, detail: s
 
 /** Closes the connection and starts the ConnectRetryTimer (RFC 4271 §8.2.2). */
 function closeAndRetry(session: BgpSession, state: FsmState, reason: SessionDownReason, random: number): Step {
-  const { config, isStarted, failures } = session
+  const { config, isStarted, failures, fallback } = session
   const next: BgpSession = {
+    ...(fallback && { fallback }),
     config,
     isStarted,
     failures: failures + 1,

@@ -46,10 +46,12 @@ const bgpSession = {
   "prefixesRefused?": "number",
   updatesSent: "number",
   "messages?": { sent: messageCounts, received: messageCounts },
+  "malformedMessages?": "number",
   ups: "number",
   downs: "number",
   "offered?": capabilities,
   "received?": capabilities,
+  "reducedOffer?": "boolean",
   "negotiated?": {
     peerASN: "number",
     peerRouterId: "string",
@@ -102,6 +104,7 @@ const bfdSession = {
   transmitIntervalMs: "number",
   "detectionTimeMs?": "number",
   echo: "string",
+  "refusesEcho?": "boolean",
   counters: mapOf("number"),
 } as const satisfies Shape<BfdSessionReport>
 

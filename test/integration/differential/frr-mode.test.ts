@@ -6,6 +6,7 @@ import { getObjectAt } from "../../../common/json.ts"
 import { frrSidecar, vrfDevices } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { generateCases, type PeerCase, usesVrfs } from "./generate.ts"
+import { readHeaders } from "./headers.ts"
 import { knownDifferences } from "./known-differences.ts"
 import { type NeighborView, readRouter } from "./router.ts"
 import { Testbed } from "./testbed.ts"
@@ -58,10 +59,17 @@ type Expectation = (view: NeighborView, peerCase: PeerCase, backend: string) => 
 const isUp: Expectation = (view, { bfd }, backend) =>
   view["isEstablished"] === true &&
   view["prefixes"] !== "" &&
+  "headers.bgp.ttl" in view &&
   !Object.keys(view).some((property) => property.endsWith(".stale")) &&
   (bfd === undefined ||
     (backend === "frr" && bfd.passiveMode === true) ||
     (view["bfd.status"] === "up" && view["bfd.returnsEchoes"] !== view["bfd.multihop"]))
+
+const isLastResort: Expectation = (view, peerCase, backend) =>
+  isUp(view, peerCase, backend) &&
+  String(view["prefixes"])
+    .split(" ")
+    .every((prefix) => String(view[`routes.${prefix}.communities`]).includes("graceful-shutdown"))
 
 const isDown: Expectation = (view, { peer }) =>
   view["isEstablished"] === false &&
@@ -69,8 +77,8 @@ const isDown: Expectation = (view, { peer }) =>
   (view["prefixes"] !== "") === peer.enableGracefulRestart
 
 for (const seed of seeds) {
-  const test = usesVrfs(seed) ? requires(frrSidecar, vrfDevices).serial : requires(frrSidecar)
-  test(`seed ${seed}${usesVrfs(seed) ? " with VRFs" : ""}: the router sees the same before, during and after a restart`, async (t) => {
+  const test = usesVrfs(seed) ? requires(frrSidecar, "tcpdump", vrfDevices).serial : requires(frrSidecar, "tcpdump")
+  test(`seed ${seed}${usesVrfs(seed) ? " with VRFs" : ""}: the router sees the same before, during and after a restart, and in maintenance`, async (t) => {
     t.timeout(6 * convergenceMs)
     const cases = generateCases(seed)
     const frrTestbed = new Testbed("frr", seed)
@@ -83,7 +91,10 @@ for (const seed of seeds) {
       let problems: readonly string[]
       do {
         await setTimeout(pollMs)
-        const [native, frr] = await onBoth(({ routerDirectory }) => readRouter(routerDirectory, cases))
+        const [native, frr] = await onBoth(async (testbed) => {
+          const views = await readRouter(testbed.routerDirectory, cases)
+          return cases.map(({ name }, at) => ({ ...views[at], ...readHeaders(testbed.capture, name) }))
+        })
         problems = cases.flatMap((one, at) =>
           compare(one, native?.[at] ?? {}, frr?.[at] ?? {}, expectation, properties),
         )
@@ -100,6 +111,8 @@ for (const seed of seeds) {
     await converge(isDown, /^routes\./)
     await onBoth((testbed) => testbed.startPod())
     await converge(isUp)
+    for (const testbed of testbeds) testbed.startMaintenance()
+    await converge(isLastResort)
   })
 }
 

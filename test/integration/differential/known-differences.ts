@@ -14,6 +14,10 @@ export interface Difference extends PeerCase {
 export const knownDifferences: Readonly<Record<string, (difference: Difference) => boolean>> = {
   "Default hold time": ({ property, peer, native }) =>
     property === "bgpTimerHoldTimeMsecs" && (peer.holdTime ?? peer.keepaliveTime) === undefined && native === 90_000,
+  "TTL to a directly connected eBGP peer": ({ property, peer, native, frr }) =>
+    property === "headers.bgp.ttl" && peer.ebgpMultiHop !== true && native === "255" && frr === "1",
+  "LOCAL_PREF of a last-resort node": ({ property, native, frr }) =>
+    property.endsWith(".locPrf") && native === 0 && frr === 1,
   "Default MED": ({ property, native, frr }) => property.endsWith(".metric") && native === undefined && frr === 0,
   "Capabilities for received routes": ({ property, peer }) =>
     /^capabilities\.(addPath|longLivedGracefulRestart)/.test(property) ||
@@ -26,7 +30,7 @@ export const knownDifferences: Readonly<Record<string, (difference: Difference) 
   "IPv6 routes on an IPv4 session": ({ property, neighbor, native }) =>
     property.endsWith(".linkLocalNextHop") && neighbor.includes(".") && native === undefined,
   "BFD `passiveMode` with an FRR router": ({ property, bfd, frrView }) =>
-    property.startsWith("bfd.") && bfd?.passiveMode === true && frrView["bfd.status"] !== "up",
+    /^(headers\.)?bfd\./.test(property) && bfd?.passiveMode === true && frrView["bfd.status"] !== "up",
   "BFD Echo on a multihop session": ({ property, peer, native }) =>
     property === "bfd.remote-echo-receive-interval" && peer.ebgpMultiHop === true && native === 0,
 }

@@ -10,6 +10,7 @@ import { buildTroupeCommand } from "../../../lab/processes.ts"
 import { installNamespace } from "../../support/cli/small-cluster.ts"
 import { until } from "../../support/until.ts"
 import { generateCases, type PeerCase, routerAsnFor, routerPort } from "./generate.ts"
+import { captureCommand } from "./headers.ts"
 import { routerConfiguration } from "./router.ts"
 
 type Side = "node" | "router"
@@ -19,6 +20,8 @@ const sides = ["router", "node"] as const
 export class Testbed {
   /** Output of the speaker and of FRR's reloader. */
   log = ""
+  /** The output of `captureCommand` on the router. */
+  capture = ""
   readonly #directory = fs.mkdtempSync(path.join(tmpdir(), "troupe-test-"))
   /** Holds the VTY sockets of the router. */
   readonly routerDirectory = `${this.#directory}/router`
@@ -26,6 +29,7 @@ export class Testbed {
   readonly #seed: number
   readonly #processes: ChildProcess[] = []
   #pod: ChildProcess[] = []
+  #api: ChildProcess | undefined
 
   constructor(backend: "native" | "frr", seed: number) {
     this.#seed = seed
@@ -38,7 +42,13 @@ export class Testbed {
     fs.chmodSync(this.#directory, 0o755)
     this.#createLinks(cases)
     const api = fileURLToPath(new URL("api-program.ts", import.meta.url))
-    this.#spawn("node", process.execPath, api, String(seed), `${this.#directory}/kubeconfig`)
+    this.#api = this.#spawn("node", process.execPath, api, String(seed), `${this.#directory}/kubeconfig`)
+    const tcpdump = this.#spawn("router", ...captureCommand)
+    tcpdump.stdout?.removeAllListeners("data").on("data", (data: Buffer) => (this.capture += data.toString()))
+    await until(
+      () => this.log.includes("listening on"),
+      () => `tcpdump: ${this.log}`,
+    )
     await this.#startFrr("router", routerConfiguration(routerAsnFor(seed), cases))
     await this.#waitForFile("kubeconfig")
     await this.startPod()
@@ -48,13 +58,15 @@ export class Testbed {
     const directory = this.#directory
     if (this.#backend === "frr") {
       this.#pod.push(...(await this.#startFrr("node", {})))
-      const { command, args } = defineFrrReloader(`${directory}/node`, `${directory}/node`)
+      // As in the Pod, the speaker's file has its own directory. Each reload overwrites the frr.conf in FRR's.
+      fs.mkdirSync(`${directory}/node/shared`)
+      const { command, args } = defineFrrReloader(`${directory}/node/shared`, `${directory}/node`)
       this.#pod.push(this.#spawn("node", command, ...args))
-      await this.#waitForFile("node/lock")
+      await this.#waitForFile("node/shared/lock")
     }
     const variables = [
       `METALLB_BGP_TYPE=${this.#backend}`,
-      `FRR_CONFIG_FILE=${directory}/node/frr.conf`,
+      `FRR_CONFIG_FILE=${directory}/node/shared/frr.conf`,
       `FRR_VTY_DIRECTORY=${directory}/node`,
     ]
     const flags = [
@@ -68,6 +80,11 @@ export class Testbed {
     this.#pod.push(this.#spawn("node", "env", ...variables, command, ...args))
   }
 
+  /** Makes the node the last resort. */
+  startMaintenance(): void {
+    this.#api?.kill("SIGUSR2")
+  }
+
   /** Sends SIGTERM to the built-in speaker. MetalLB's Pod with FRR has no grace period, so that one is killed. */
   async stopPod(): Promise<void> {
     await terminate(this.#pod, this.#backend === "frr" ? "SIGKILL" : "SIGTERM")
@@ -77,9 +94,9 @@ export class Testbed {
   /** Returns the lines that frr-reload.py would remove from the node's FRR if it loaded the same file again. */
   async linesRemovedByReload(): Promise<readonly string[]> {
     const directory = `${this.#directory}/node`
-    await this.#waitForFile("node/.status")
+    await this.#waitForFile("node/shared/.status")
     const flags = ["--vty_socket", "--confdir", "--rundir"].flatMap((flag) => [flag, directory])
-    const test = ["/usr/lib/frr/frr-reload.py", "--test", ...flags, `${directory}/numbered.conf`]
+    const test = ["/usr/lib/frr/frr-reload.py", "--test", ...flags, `${directory}/shared/numbered.conf`]
     const { stdout } = await promisify(execFile)("python3", test)
     return stdout.split("Lines To Add")[0]?.match(/^ *no .*/gm) ?? []
   }

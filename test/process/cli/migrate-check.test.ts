@@ -354,6 +354,20 @@ test("behavior that changed since the installed version is reported where it aff
   t.true(check(...installedMetalLB({ version: "v0.15.3", bgp: "frr" }), ...overIpv6).ready)
 })
 
+test("an iBGP peer of the native speaker is named with the remedy, until each advertisement has a localPref", (t) => {
+  const describe = (spec: JsonObject) =>
+    check(
+      ...installedMetalLB(),
+      peer("tor", { myASN: 64512, peerASN: 64512 }),
+      resource("BGPAdvertisement", "all", spec),
+    )
+      .findings.filter(({ subject }) => subject === "BGPPeer tor")
+      .map(({ text }) => text)
+      .join()
+  t.regex(describe({}), /all traffic to the first node that runs Troupe.*set localPref in every BGPAdvertisement/)
+  t.notRegex(describe({ localPref: 100 }), /LOCAL_PREF/)
+})
+
 test("a preferred pool is named, because retention can send a new Service to another one", (t) => {
   const spec = { addresses: ["10.1.0.0/24"], serviceAllocation: { priority: 1, namespaces: ["shop"] } }
   t.deepEqual(changes(...installedMetalLB(), resource("IPAddressPool", "b", spec)), ["different IPAddressPool b"])

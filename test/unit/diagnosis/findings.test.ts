@@ -3,11 +3,13 @@ import fs from "node:fs"
 import test from "ava"
 import fc from "fast-check"
 import { parse } from "yaml"
+import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
 import type { ClusterState } from "../../../admin/health/cluster-state.ts"
 import { selectServices } from "../../../admin/connect/select-services.ts"
 import { buildDiagnosisIndex } from "../../../admin/diagnose/diagnosis-index.ts"
 import { checkWebhook } from "../../../admin/health/read.ts"
 import { findServiceFaults, groupServiceFaults } from "../../../admin/health/services.ts"
+import { listSessions } from "../../../admin/health/speakers.ts"
 import { describeFindings } from "../../../admin/health/text.ts"
 import { explainService } from "../../../admin/planning/explain.ts"
 import { describeExplanation } from "../../../cli/commands/explain.ts"
@@ -342,6 +344,14 @@ test("the dry run tells an unreachable webhook from a denial and from a missing 
   const forbidden = await check(403, "communities.metallb.io is forbidden")
   t.is(judgeFindings(forbidden).exitCode, 0)
   t.regex(describeFindings(forbidden, 80), /^Not checked with your permissions:\n {2}The webhook/)
+})
+
+test("diagnose names the port if a node does not return the router's BFD Echo packets", (t) => {
+  const bgp = { name: "tor", address: "192.0.2.1", state: "established", transport: {} }
+  const status = { node: "n2", sessions: [bgp], bfd: [{ peer: bgp.address, state: "up", refusesEcho: true }] }
+  const sessions = listSessions([status as unknown as SpeakerStatus], [])
+  const { warnings } = diagnose({ ...assess(healthy).input, sessions })
+  t.regex(warnings.join(), /n2 did not return the Echo packets of tor.*UDP port 3785/)
 })
 
 test("what has ended takes one line, and only what recurs is a warning, below the present faults", (t) => {

@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process"
 import test from "ava"
 import type { BfdSessionId } from "../../../../actors/bfd/messages.ts"
 import { until } from "../../../support/until.ts"
@@ -120,4 +121,15 @@ live("Echo works in both directions, and the session goes down when FRR's kernel
   // The session flaps, because control packets still arrive.
   const down = await net.reached(direct, ({ counters }) => counters.pathLosses > after.counters.pathLosses)
   t.is(down.lastDown?.diagnostic, "echo function failed")
+})
+
+live("a session settles without Echo if the node does not return FRR's Echo packets", async (t) => {
+  const net = network("noecho")
+  execFileSync("ip", ["netns", "exec", net.wire.host, "sysctl", "-qw", "net.ipv4.ip_forward=0"])
+  await net.frr("client", peer("detect-multiplier 20", "echo-mode", "echo transmit-interval 50"))
+  net.send({ kind: "sessions", sessions: [{ ...direct, profile: { ...profile, detectMultiplier: 20 } }] })
+  const before = await net.reached(direct, (it) => isUp(it) && it.counters.pathLosses >= 2)
+  const packets = before.counters.controlPacketInput + 60
+  const after = await net.reached(direct, ({ counters }) => counters.controlPacketInput > packets)
+  t.like(after, { state: "up", refusesEcho: true, counters: { pathLosses: 2 } })
 })

@@ -59,9 +59,11 @@ test("iBGP with BIRD on a custom port carries LOCAL_PREF, an empty AS path and t
   const speaker = startSpeaker()
   t.teardown(() => speaker.system.stop())
   const settings = { peerASN: 64512, port: 1790, routerId: "10.9.8.7" }
-  speaker.want(peer("bird", bird.link, [route("198.51.100.0/24", 250), route("203.0.113.0/24")], settings))
-  await until(() => bird.count() === 2, "both routes")
+  const lastResort = route("192.0.2.0/24", 0, ["65535:0"])
+  speaker.want(peer("bird", bird.link, [route("198.51.100.0/24", 250), route("203.0.113.0/24"), lastResort], settings))
+  await until(() => bird.count() === 3, "all routes")
   t.regex(bird.route("198.51.100.0/24"), /BGP\.local_pref: 250\n/)
+  t.regex(bird.route("192.0.2.0/24"), /BGP\.local_pref: 0\n/, "a last resort ranks below any localPref")
   t.regex(bird.route("203.0.113.0/24"), /BGP\.local_pref: 100\n/)
   t.regex(bird.route("203.0.113.0/24"), /BGP\.as_path: \n/)
   t.regex(bird.query("show", "protocols", "all", "speaker"), /Neighbor ID:\s+10\.9\.8\.7/)

@@ -2,8 +2,10 @@ import anyTest from "ava"
 import { execFileSync } from "node:child_process"
 import { networkInterfaces } from "node:os"
 import type { DesiredBgpPeer, BgpPeerSettings } from "../../../../actors/session/messages.ts"
+import type { SocketApi } from "../../../../supervision/environment.ts"
 import { birdRouter, vrfDevices } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
+import { startFakePeer } from "../../../support/session/fake-peer.ts"
 import { network } from "../../../support/session/network.ts"
 import { addLink, Bird, type BirdOptions, cleanUp } from "../../../support/session/routers.ts"
 import { type Speaker, startSpeaker } from "../../../support/session/system.ts"
@@ -43,6 +45,7 @@ for (const [title, extra, settings] of [
     { ttlSecurityHops: 2, password },
   ],
   ["multihop", "multihop;", {}],
+  ["TTL security on the router alone", "ttl security on;", {}],
 ] as const)
   test(`BIRD, ${title}: the session comes up`, async (t) => {
     const link = addLink()
@@ -92,36 +95,23 @@ for (const [title, extra, settings, hint] of [
     await bird.stop()
   })
 
-for (const [title, extra, settings, hint] of [
-  ["only the speaker has", "", { ttlSecurityHops: 1 }, /sent no OPEN; TTL security may be enabled on only one side/],
-  // BIRD enforces the TTL only after accepting the connection, so the first segment may still arrive.
-  [
-    "only BIRD has",
-    "ttl security on;",
-    {},
-    /no KEEPALIVE; TTL security may be enabled on only one side|peer sent NOTIFICATION Hold Timer Expired/,
-  ],
-] as const)
-  test(`TTL security that ${title}: the session fails and reports the probable cause`, async (t) => {
-    const link = addLink()
-    const bird = new Bird(link, { ...external, extra })
-    await bird.start()
-    const speaker = start()
-    speaker.want(peer("router", link.theirs, { holdSeconds: 3, ...settings }))
-    await until(
-      () => hint.test(lastError(speaker)),
-      () => `reason: ${lastError(speaker)}`,
-      30_000,
-    )
-    t.not(speaker.session("router")?.state, "established")
-    // In the reverse case BIRD also drops the NOTIFICATION, and keeps the old connection for minutes.
-    if (extra === "") {
-      speaker.want(peer("router", link.theirs))
-      await speaker.reached("router", "established")
-    }
-    await speaker.system.stop()
-    await bird.stop()
-  })
+test("TTL security that only the speaker has: the session fails and reports the probable cause", async (t) => {
+  const link = addLink()
+  const bird = new Bird(link, external)
+  await bird.start()
+  const speaker = start()
+  speaker.want(peer("router", link.theirs, { holdSeconds: 3, ttlSecurityHops: 1 }))
+  await until(
+    () => lastError(speaker).includes("sent no OPEN; TTL security may be enabled on only one side"),
+    () => `reason: ${lastError(speaker)}`,
+    30_000,
+  )
+  t.not(speaker.session("router")?.state, "established")
+  speaker.want(peer("router", link.theirs))
+  await speaker.reached("router", "established")
+  await speaker.system.stop()
+  await bird.stop()
+})
 
 test("a changed password restarts only that session", async (t) => {
   const [first, second] = [addLink(), addLink()]
@@ -305,4 +295,29 @@ withVrf("a peer in a VRF is reachable only through that VRF", async (t) => {
   } finally {
     ip("link", "del", vrf)
   }
+})
+
+test("a router that stops reading loses its session, although the waiting routes fit into the send buffer", async (t) => {
+  const router = await startFakePeer()
+  t.teardown(() => router.close())
+  // The kernel's eight minutes pass in a second.
+  const connectTcp: SocketApi["connectTcp"] = (to, on) =>
+    (network as SocketApi).connectTcp({ ...to, userTimeoutMs: (to.userTimeoutMs ?? 0) / 480 }, on)
+  const speaker = startSpeaker({ parts: { network: { ...network, connectTcp } } })
+  speakers.push(speaker)
+  const wanted = peer("router", "127.0.0.1", { port: router.port })
+  speaker.want(wanted)
+  await until(() => router.routes().length === 1, "the first route")
+  router.connections[0]?.socket.pause()
+  // 500 kB, which is more than the router's receive buffer holds.
+  const communities = Array.from({ length: 250 }, (_, i) => `65000:${i}`)
+  const many = Array.from({ length: 500 }, (_, i) => ({
+    localPref: 0,
+    med: i,
+    communities,
+    prefixes: [`10.0.${i >> 8}.${i & 255}/32`],
+  }))
+  speaker.want({ ...wanted, routes: many })
+  await until(() => lastError(speaker) !== "", "the end of the session")
+  t.is(lastError(speaker), "connection lost: the peer has not read any data for 8 minutes (Send Hold Timer Expired)")
 })

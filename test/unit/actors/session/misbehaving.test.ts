@@ -106,7 +106,8 @@ const misbehaviors: readonly Misbehavior[] = [
       /^the BGP header has an invalid marker; sent NOTIFICATION Message Header Error\/Connection Not Synchronized$/,
   },
   {
-    title: "an UPDATE with wrong lengths",
+    title: "an UPDATE with wrong lengths from a peer whose routes are imported",
+    settings: { import: { prefixes: ["0.0.0.0/0+"], maximum: 10, beyondMaximum: "warn", table: 1790 } },
     answer(message, connection) {
       onOpen(open({}), keepalive)(message, connection)
       if (message.kind === "keepalive") connection.socket.write(framed(2, [0xff, 0xff, 0, 0]))

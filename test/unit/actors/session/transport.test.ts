@@ -9,19 +9,18 @@ const settings: BgpPeerSettings = { myASN: 64512, peerASN: 64513, address: "192.
 
 const plan = (more: Partial<BgpPeerSettings>, network = able) =>
   resolveBgpSession({ ...settings, ...more }, defaultConnectBackoff, network)
-const target = { address: "192.0.2.1", port: 179, timeoutMs: 10_000 }
+const target = { address: "192.0.2.1", port: 179, timeoutMs: 10_000, ttl: 255, userTimeoutMs: 480_000 }
 const session = { myASN: 64512, peerASN: 64513, holdSeconds: 90, retry: defaultConnectBackoff }
 
 for (const [more, want] of [
-  // The system's TTL applies regardless of `ebgpMultiHop`.
   [{}, {}],
   [{ sourceAddress: "192.0.2.2" }, { sourceAddress: "192.0.2.2" }],
   [{ password: "x" }, { md5Password: "x" }],
   [{ vrf: "red" }, { device: "red" }],
   [{ vrf: "red", interface: "eth0" }, { device: "eth0" }],
   // RFC 5082 §3, counted as in FRR and BIRD: one hop is a neighbor on the link.
-  [{ ttlSecurityHops: 1 }, { ttl: 255, minimumTtl: 255 }],
-  [{ ttlSecurityHops: 3 }, { ttl: 255, minimumTtl: 253 }],
+  [{ ttlSecurityHops: 1 }, { minimumTtl: 255 }],
+  [{ ttlSecurityHops: 3 }, { minimumTtl: 253 }],
   [
     { address: "2001:db8::1", port: 1790 },
     { address: "2001:db8::1", port: 1790 },

@@ -100,3 +100,15 @@ test("a last-resort node keeps its routes, with the lowest preference for eBGP a
   ])
   t.is(configuration.routers[0]?.neighbors[0]?.routes[0]?.localPref, 1, "FRR would turn 0 into 100")
 })
+
+test("a last-resort node has a longer AS path than a backup site with many prepends", (t) => {
+  const bgpAdvertisements = [bgp(), bgp({ name: "backup", nodes: new Set(["alpha"]), prepend: 5 })]
+  const { decision } = decideBgp(
+    service(),
+    [ip("192.0.2.10")],
+    pool({ bgpAdvertisements }),
+    endpoints("alpha"),
+    view(mark("charlie")),
+  )
+  t.like(decision, { routes: [{ prepend: 8 }] })
+})

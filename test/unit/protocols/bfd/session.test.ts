@@ -377,3 +377,27 @@ test("for any events, one transmit timer runs unless the RFC forbids packets, an
   )
   t.pass()
 })
+
+const echoLoss = [receive("down", { diagnostic: 2 }), receive("init"), receive("up", { final: true })]
+const upFor = (seconds: number): BfdEvent[] => Array.from({ length: seconds * 10 }, () => receive("up"))
+
+for (const [title, events, intervalUs] of [
+  ["may go on after one loss", echoLoss, 50_000],
+  ["is told to stop after two losses in a row", [...echoLoss, ...upFor(5), ...echoLoss, ...upFor(120)], 0],
+  ["may go on after two losses that are a minute apart", [...echoLoss, ...upFor(61), ...echoLoss], 50_000],
+  [
+    "may go on after an outage that Control packets show too",
+    [1, 2].flatMap(() => [expire("detect"), ...echoLoss]),
+    50_000,
+  ],
+  [
+    "may go on after other failures",
+    [1, 2].flatMap(() => [receive("down", { diagnostic: 1 }), receive("init")]),
+    50_000,
+  ],
+] as const)
+  test(`a peer that sends Echo packets ${title}`, (t) => {
+    const { session } = run(up({ requiredMinEchoRxUs: 50_000 }), ...events)
+    const [, [sent]] = stepBfd(session, expire("transmit"), full)
+    t.like(sent, { packet: { state: "up", requiredMinEchoRxUs: intervalUs } })
+  })
