@@ -163,7 +163,7 @@ export class AddressOwnership {
     if (!isActive(entry)) return
     if (precedence === "not-announcing") {
       // The sender has yielded, but still elects itself. It may be unable to report that.
-      if (claimedMs > 0) this.#reportStale(ip, entry, from)
+      if (claimedMs !== 0) this.#reportStale(ip, entry, from)
     } else if (this.#isHeld && entry.isQuiet === true) {
       // The sender has replaced this node, and keeps the clients.
       this.#yield(ip, from, mac, true)
