@@ -16,7 +16,7 @@ import { checkFlapping, summarizePast } from "./flapping.ts"
 import type { DiagnosisInput } from "./input.ts"
 import { isAnnounced, planProbes, type ProbePlan } from "./plan.ts"
 import { isProbeInapplicable, getObservation, buildUnknownCheck } from "./checks.ts"
-import { preferReported } from "./reported.ts"
+import { findServiceReport, preferReported } from "./reported.ts"
 import { checkAddress } from "./steps/address.ts"
 import { checkAnnounced } from "./steps/announced.ts"
 import { describeMachine, listClientPorts } from "./connections.ts"
@@ -106,9 +106,11 @@ export function diagnose(input: DiagnosisInput): Diagnosis {
   }
   const unreached = checks.filter(({ isUnreached }) => isUnreached)
   // What the nodes have found stands above guesses about the client's network.
-  const known =
-    unreached[0] &&
-    checks.find(({ result, untestable, isUnreached }) => result === "unknown" && !untestable && !isUnreached)
+  const report = unreached[0] && findServiceReport(input, plan.announcers)
+  const known: Pick<StepCheck, "message" | "advice"> | undefined =
+    report ??
+    (unreached[0] &&
+      checks.find(({ result, untestable, isUnreached }) => result === "unknown" && !untestable && !isUnreached))
   const {
     candidates = [],
     fix = [],
@@ -117,8 +119,9 @@ export function diagnose(input: DiagnosisInput): Diagnosis {
   return omitUndefined({
     ...common,
     candidates: (known === undefined ? candidates : (known.advice?.candidates ?? [])).map(sanitize),
-    fix: fix.map(sanitize),
+    fix: [...(report?.fix ?? []), ...fix].map(sanitize),
     commands: commands.map(sanitize),
+    warnings: common.warnings.filter((warning) => warning !== report?.message),
     line:
       unreached.length > 0
         ? formatUnreachedLine(input, checks, unreached, known)
@@ -272,7 +275,7 @@ function formatUnreachedLine(
   input: DiagnosisInput,
   checks: readonly StepCheck[],
   unreached: readonly StepCheck[],
-  known: StepCheck | undefined,
+  known: Pick<StepCheck, "message"> | undefined,
 ) {
   const addresses = deduplicate(unreached.flatMap(({ address }) => address ?? []))
   const tried = listClientPorts(input)

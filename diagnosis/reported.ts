@@ -66,6 +66,10 @@ const explanations: readonly Explanation[] = [
   },
 ]
 
+/** Finds a fault that an announcing node reports for this very Service. It may be why a client gets no answer. */
+export const findServiceReport = (input: DiagnosisInput, announcers: readonly string[]): HealthFinding | undefined =>
+  selectPathFindings(input).find(({ services, nodes }) => services && nodes?.some((node) => announcers.includes(node)))
+
 /** Replaces the guesses about a failure with a fault that was reported for one of the `suspects`, if one can explain it. */
 export function preferReported(
   input: DiagnosisInput,

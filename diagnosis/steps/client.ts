@@ -79,11 +79,16 @@ function checkAccepted(
   // An XDP program takes a packet before a watch can see it. The MAC then tells where it went.
   const owner = findMacOwner(input, mac)
   const node = seen?.node ?? plan.announcers.find((name) => name === owner)
-  if (protocol === "UDP")
-    return buildPassedCheck(
-      omitUndefined({ ...subject, node }),
-      `${describeMachine(input)} gets a reply to a DNS query on UDP port ${port}`,
-    )
+  if (protocol === "UDP") {
+    const replied = `${describeMachine(input)} gets a reply to a DNS query on UDP port ${port}`
+    // No node watches for the query. Without a TCP port, only the MAC tells who has replied.
+    const hasTcp = input.service.ports.some((one) => one.protocol === "TCP")
+    const hasMacs = plan.announcers.every((name) => listNodeInterfaces(input, name).length > 0)
+    if (!mac || owner !== undefined || hasTcp || !hasMacs)
+      return buildPassedCheck(omitUndefined({ ...subject, node }), replied)
+    const { candidates = [] } = explainOtherHost(input, address, mac)
+    return buildUnknownCheck(subject, `${replied}, but from MAC ${mac}, which no announcing node has`, { candidates })
+  }
   if (node !== undefined) {
     const translated = seen === undefined || seen.source === source?.address ? "" : `, probably as ${seen.source}`
     return buildPassedCheck(

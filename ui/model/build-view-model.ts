@@ -21,7 +21,7 @@ import { getAddressBits, parsePrefix, prefixContains } from "../../protocols/pre
 import type { Layer2Announcer } from "./takeovers.ts"
 import type { ViewModel, NodeModel, PoolModel, RouterModel, ServiceModel, SessionModel } from "./view-model.ts"
 import { buildPoolModels } from "./pools.ts"
-import { assessHealth, isLarge, listFindings } from "./health.ts"
+import { assessHealth, isLarge, listFindings, markFaults } from "./health.ts"
 import type { PolledHealth } from "./poll.ts"
 import { getIngressAddresses } from "../../admin/connect/select-services.ts"
 import { memoize } from "../../common/collections.ts"
@@ -107,14 +107,16 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
   const all = buildServiceModels(listKind("Service"))
   const services = isInScope === undefined ? all : buildServiceModels(listKind("Service").filter(isInScope))
   const parts = { nodes, services, routers: buildRouterModels(parsedObjects), sessions }
+  const findings = options.isListing === true ? [] : getFindings(objects, listKind, parts, options)
   return {
     cluster,
     atMs,
     ...parts,
+    nodes: markFaults(nodes, findings),
     pools: getPoolModels(objects, [...configuration, ...all.map(({ addresses }) => addresses)], () =>
       buildPoolModels(parsedObjects.configuration, all),
     ),
-    health: assessHealth(parts, options.isListing === true ? [] : getFindings(objects, listKind, parts, options)),
+    health: assessHealth(parts, findings),
   }
 }
 

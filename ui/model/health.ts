@@ -5,7 +5,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { HealthFinding } from "../../diagnosis/health-finding.ts"
 import { judgeFindings, verdictScope } from "../../diagnosis/findings.ts"
 import { toSentence } from "../../diagnosis/text.ts"
-import type { ClusterHealth, HealthItem, ServiceModel, ViewModel } from "./view-model.ts"
+import type { ClusterHealth, HealthItem, NodeModel, ServiceModel, ViewModel } from "./view-model.ts"
 
 type HealthInput = Pick<ViewModel, "nodes" | "services" | "sessions">
 
@@ -38,6 +38,18 @@ function toFault({ key, addresses, problem }: ServiceModel, isIdle: (key: string
   const kind = addresses.length === 0 ? "service-waiting" : "service-broken"
   return [{ kind, result: "failed", service: key, line: `${key}: ${problem}`, reason: problem }]
 }
+
+const nodeFaults: Partial<Record<HealthFinding["kind"], string>> = {
+  "forwarding-off": "IP forwarding is off",
+  "kube-proxy-down": "kube-proxy is down",
+}
+
+/** Adds to each node the fault that the findings show for it. */
+export const markFaults = (nodes: readonly NodeModel[], findings: readonly HealthFinding[]): readonly NodeModel[] =>
+  nodes.map((node) => {
+    const found = findings.find(({ kind, nodes: names }) => kind in nodeFaults && names?.includes(node.name))
+    return found === undefined ? node : omitUndefined({ ...node, fault: nodeFaults[found.kind] })
+  })
 
 const severities = { works: "good", broken: "bad", unknown: "warn" } as const
 const maxProblems = 200

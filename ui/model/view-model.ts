@@ -69,6 +69,8 @@ export interface NodeModel {
     | "not-known"
   /** The reason why the node is not allowed to announce Service addresses. Absent if it is allowed to. */
   readonly problem?: string
+  /** A fault that keeps traffic from the Pods, although the speaker runs. */
+  readonly fault?: string
   /** The subnet of the node's address. Absent until its speaker reports it. */
   readonly segment?: string
 }

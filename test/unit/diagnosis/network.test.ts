@@ -874,6 +874,39 @@ test("a fault that a speaker reports replaces the guesses, if it is on that node
   }
 })
 
+test("a fault that is reported for the Service stands above guesses about a routed client's network", (t) => {
+  const input = {
+    ...withClient(knownOf(layer2), segment(), silent, []),
+    machine: { kind: "host", addresses: [] },
+  } as const
+  for (const kind of ["address-conflict", "forwarding-off"] as const) {
+    const judge = (node: string, key: string) =>
+      diagnose({
+        ...input,
+        findings: [
+          { kind, result: "warning", nodes: [node], services: [key], message: "reported", fix: [{ text: "Repair" }] },
+        ],
+      })
+    const found = judge(leader, "default/web")
+    t.like(found, { state: "unknown", fix: [{ text: "Repair" }] })
+    t.regex(found.line, /does not answer from this machine; .* but reported$/)
+    t.deepEqual([found.candidates, found.warnings], [[], []])
+    for (const other of [judge(one, "default/web"), judge(leader, "default/other")]) t.notRegex(other.line, /reported/)
+  }
+})
+
+test("a DNS reply from another host's MAC does not make a Service work", (t) => {
+  const dns = { protocol: "UDP", port: 53 } as const
+  const known = knownOf([...layer2, service("web", { ip: address, spec: { ports: [dns] } })])
+  const probed = segment({ ingress: { ...silent, ...dns }, own: interfaces(eth0({ mac: macOf(leader) })) })
+  function judge(mac: string) {
+    const input = withClient(known, probed, accepted, [], { ...dns, mac })
+    return diagnose(input).line
+  }
+  t.regex(judge(macOf(leader)), /works at \S+ from this machine/)
+  t.regex(judge(foreignReply.mac), /not fully tested .* but from MAC 5a:0c:1e:77:90:b2/)
+})
+
 test("each broken answer fits a terminal, with the fix above the evidence", (t) => {
   const findings = nodes.map((node) => ({ kind: "unchecked", result: "unknown", message: node.repeat(60) }) as const)
   for (const [, network] of Object.values(failures)) {

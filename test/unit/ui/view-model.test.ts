@@ -180,3 +180,13 @@ test("a Service is announced while a speaker says that it stands in", (t) => {
     t.like(buildViewModel(objects, { ...options, health }).services[0], { key: "default/web", problem: undefined })
   }
 })
+
+test("a node that does not forward has a fault, and the others have none", (t) => {
+  const findings = [{ kind: "forwarding-off", result: "failed", nodes: ["node-2"], message: "off" }] as const
+  const objects = createObjectSet([node("node-1"), node("node-2")], installNamespace)
+  const { nodes } = buildViewModel(objects, { ...rules, answering: new Map(), health: { findings } })
+  t.deepEqual(
+    nodes.map(({ fault }) => fault),
+    [undefined, "IP forwarding is off"],
+  )
+})

@@ -16,7 +16,7 @@ interface NodeProps {
   readonly children?: ComponentChildren
 }
 
-function describeNode({ node: { speaker, problem }, sessions }: NodeProps): {
+function describeNode({ node: { speaker, problem, fault }, sessions }: NodeProps): {
   readonly severity: string
   readonly text?: string
   /** The sessions that are down although the speaker runs. */
@@ -25,6 +25,7 @@ function describeNode({ node: { speaker, problem }, sessions }: NodeProps): {
   if (speaker === "none") return { severity: "idle", text: "No speaker" }
   if (speaker === "silent") return { severity: "bad", text: "Unreachable" }
   if (speaker === "not-ready") return { severity: "bad", text: "Speaker not ready" }
+  if (fault !== undefined) return { severity: "bad", text: fault }
   const down = sessions.flatMap(({ router, up }) => (up ? [] : router))
   if (problem !== undefined) return { severity: "idle", text: `Not announcing: ${problem}` }
   if (down.length > 0) return { severity: "warn", sessionText: `No session with ${down.join(", ")}` }
