@@ -172,8 +172,8 @@ export function* checkPodSpec(
       )
 }
 
-/** The minimum memory limit of the controller, which uses 42 to 65 MB. */
-const controllerMemoryMib = 96
+/** The minimum memory limit of the controller, which uses 42 to 65 MB. A flood of its webhook has driven it to 127 MiB. */
+const controllerMemoryMib = 192
 const unitBytes: Readonly<Record<string, number>> = {
   "": 1,
   m: 1e-3,

@@ -29,7 +29,7 @@ interface Job {
 export function computeReviewLimits(containerBytes: number): { readonly heapMib: number; readonly bodyBytes: number } {
   const share = (divisor: number, minMib: number, maxMib: number) =>
     Math.max(minMib, Math.min(maxMib, Math.floor((containerBytes || Infinity) / 2 ** 20 / divisor)))
-  return { heapMib: share(4, 32, 128), bodyBytes: share(64, 2, 16) * 2 ** 20 }
+  return { heapMib: share(6, 32, 128), bodyBytes: share(96, 2, 16) * 2 ** 20 }
 }
 
 export const reviewLimits = computeReviewLimits(process.constrainedMemory())

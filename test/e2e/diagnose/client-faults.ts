@@ -96,6 +96,10 @@ ip route add ${subnets.wan.cidr} dev vpn${id} table ${id}; ip rule add from ${ad
       },
     },
     "router-blocks-client": { verdict: "unknown", line: unreached, build: routed(block) },
+    "conflict-behind-router": {
+      verdict: "certain address-used-by-another-host",
+      build: routed((s) => sh(bridge, `ip address add ${s.address}/24 dev lan`)),
+    },
     "not-meant-for-client": { verdict: "works", from: "nodes", line: /from the nodes/, build: routed(block) },
     "dns-answers": { verdict: "works", line: /from the lab's client/, build: udp(53, true, []) },
     "dns-for-own-subnet": {

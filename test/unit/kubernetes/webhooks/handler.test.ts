@@ -350,8 +350,8 @@ test("deep nesting is refused before it is parsed, and brackets in a string do n
 
 test("the limits of a review follow the container's memory limit", (t) => {
   const mib = 2 ** 20
-  t.deepEqual(computeReviewLimits(128 * mib), { heapMib: 32, bodyBytes: 2 * mib })
-  t.deepEqual(computeReviewLimits(256 * mib), { heapMib: 64, bodyBytes: 4 * mib })
+  t.deepEqual(computeReviewLimits(192 * mib), { heapMib: 32, bodyBytes: 2 * mib })
+  t.deepEqual(computeReviewLimits(384 * mib), { heapMib: 64, bodyBytes: 4 * mib })
   for (const unlimited of [0, 2 ** 64])
     t.deepEqual(computeReviewLimits(unlimited), { heapMib: 128, bodyBytes: 16 * mib })
 })
