@@ -10,6 +10,7 @@ export function pathFaults({
   router,
   client,
   switch: bridge,
+  subnets,
 }: LabLayout): Readonly<Record<string, ReportedFault>> {
   const proxied = (change: (s: Fixture, endpoint: string) => Promise<void>) => async (s: Fixture) => {
     await change(s, await s.addProxy())
@@ -90,14 +91,13 @@ export function pathFaults({
         await sh(nodes.find((node) => node !== s.leader) ?? client, `ip address add ${s.address}/32 dev ${s.link}`)
       },
     },
-    "router-wants-ttl-255": {
+    "far-router-wants-ttl-255": {
       report: "metallb/metallb#3038",
       verdict: "probable bgp-session-down",
       async build(s) {
-        await sh(client, "ip address add 192.0.2.102/24 dev eth0")
         s.servers.push(await listen(client, 2_179))
         await s.filter(client, "tcp dport 2179 ip ttl != 255 drop")
-        await s.lab.kube.apply(peer(s.name, { peerAddress: "192.0.2.102", peerPort: 2_179 }))
+        await s.lab.kube.apply(peer(s.name, { peerAddress: subnets.wan.client, peerPort: 2_179 }))
         await s.announceByBgp(s.name)
       },
     },

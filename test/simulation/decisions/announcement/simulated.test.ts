@@ -118,14 +118,14 @@ test("sticky: both sides of a full partition answer, and one keeps the address a
     await speaker.sim.runFor(15_000)
     t.deepEqual((await speaker.client.resolve(web, speaker.sim)).toSorted(), ["bravo", "charlie"], `seed ${seed}`)
     speaker.sim.network.heal()
-    // Heartbeats settle it before gossip heals: bravo knows charlie's claim, and charlie knows only its own.
-    await speaker.answeredBy("charlie", 5000)
+    // Heartbeats settle it before gossip heals, and as gossip will: bravo's claim is the newer one.
+    await speaker.answeredBy("bravo", 5000)
     await speaker.sim.runFor(2000)
-    await stays(speaker, "charlie", 75_000)
+    await stays(speaker, "bravo", 75_000)
     for (const host of speaker.hosts) {
       t.true(
         (await reasons(speaker, host)).includes(
-          `charlie keeps ${web} because the sticky election policy prefers the node that announced it last (claim 1)`,
+          `bravo keeps ${web} because the sticky election policy prefers the node that announced it last (claim 2)`,
         ),
         `seed ${seed}`,
       )
