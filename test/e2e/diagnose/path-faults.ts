@@ -93,7 +93,7 @@ export function pathFaults({
     },
     "far-router-wants-ttl-255": {
       report: "metallb/metallb#3038",
-      verdict: "probable bgp-session-down",
+      verdict: "probable bgp-filtered",
       async build(s) {
         s.servers.push(await listen(client, 2_179))
         await s.filter(client, "tcp dport 2179 ip ttl != 255 drop")
