@@ -317,6 +317,7 @@ export class FailureDetector {
     const wasAbsent = this.#isAway() || (this.#hasLostContact() && peer.phase === "failed")
     const isReturn = wasAbsent || (ack.isReplaced && !peer.reportsReplaced)
     this.#recordContact(peer, nowMs)
+    // The ack may answer a ping from before the verdict. The peer would then never hear of it, and pull the clients back.
     if (wasSilent && this.#isReplaced(peer)) peer.replacedUntilMs = nowMs + maxAgeMs
     // The ack of a speaker that was paused says nothing about the network.
     if (!wasSilent || !peer.hasAcked) peer.addRoundTrip(ack.sentMs, nowMs)

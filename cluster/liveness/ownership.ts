@@ -69,6 +69,7 @@ export class AddressOwnership {
   }
 
   dependsOn(name: string): boolean {
+    // Without the queries, an elected node would miss the death of its holder.
     return this.#dependencies.has(name) || this.queries.has(name)
   }
 
@@ -167,6 +168,7 @@ export class AddressOwnership {
     } else if (this.#isHeld && entry.isQuiet === true) {
       // The sender has replaced this node, and keeps the clients.
       this.#yield(ip, from, mac, true)
+      // Further pings may name more addresses, whose clients a burst would pull back.
       this.#extendQuiet()
     } else if (precedence === "stopped-announcing") {
       // Clients may still use the sender's MAC. They do if it has announced last.
@@ -209,6 +211,7 @@ export class AddressOwnership {
       this.onSuccessor(ip, from, mac)
       return "settled"
     }
+    // An earlier holder's "no" would otherwise pull the clients away from the present one.
     if (entry?.state !== "yielded" || entry.holder !== from) return "settled"
     // A holder that has lost the API server may have lost its Pod too, and would never stop.
     const isOutdated = precedence === "may-rank-above-peer" && this.table.getRank(ip, from) === "ranks-above-peer"
@@ -226,6 +229,7 @@ export class AddressOwnership {
 
   /** Handles an ack of a node that has not taken over. The handover lasts while the successor says so, or nobody would answer. */
   #awaitSuccessor({ ip, elsewhere }: RankedAddress, entry: Handover, from: string): QueryOutcome {
+    // An ack from before the successor's announcement would keep both nodes answering for 10 s.
     if (from !== entry.to || entry.successor !== undefined) return "settled"
     if (elsewhere?.includes(from) === true) return "ask-again"
     const nowMs = this.#context.host.nowMs()

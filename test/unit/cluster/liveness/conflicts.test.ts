@@ -18,7 +18,7 @@ function start(change: Partial<SegmentConfig>, ahead: readonly string[] = []) {
   const host = new RecordingHost()
   const segment = new SegmentLiveness(host, { session: 1, clockOffsetMs: 0 })
   const addresses = [{ ip: address, role: "own", ahead } as const]
-  segment.update({
+  const config: SegmentConfig = {
     self: "self",
     mac: "02:00:00:00:00:01",
     members: [],
@@ -28,12 +28,14 @@ function start(change: Partial<SegmentConfig>, ahead: readonly string[] = []) {
     detectionMs: 1500,
     restartMs: 60_000,
     ...change,
-  })
+  }
+  const update = (next: Partial<SegmentConfig>) => segment.update({ ...config, ...next })
+  update({})
   const claim = (thenMs: number, gratuitous = true) => {
     segment.onClaim({ ip: address, mac, gratuitous })
     host.run(segment, thenMs)
   }
-  return { host, segment, claim, isAnswering: () => segment.answering.yielded.size === 0 }
+  return { host, segment, claim, update, isAnswering: () => segment.answering.yielded.size === 0 }
 }
 
 test("cease gives an address up at the second conflict, until the other host has been silent for a minute", (t) => {
@@ -144,4 +146,94 @@ test("a defense against a speaker does not make cease give the address up at the
   }
   claim(1000)
   t.deepEqual([conflict(), conflict()], [true, false])
+})
+
+test("a host that only replies for the address is a conflict too", (t) => {
+  const { host, claim } = start({})
+  claim(200, false)
+  t.deepEqual(host.announced, [address])
+})
+
+test("an address that is used again after cease is defended again", (t) => {
+  const { host, claim } = start({})
+  for (const thenMs of [1000, 61_000, 1000]) claim(thenMs)
+  t.deepEqual(host.announced, [address, address])
+})
+
+test("a conflict over another address does not make a node use a ceased one again", (t) => {
+  const other = ip("192.0.2.201")
+  const addresses = [address, other].map((each) => ({ ip: each, role: "own", ahead: [] }) as const)
+  const { host, segment, claim, isAnswering } = start({ addresses })
+  for (const thenMs of [1000, 1000]) claim(thenMs)
+  segment.onClaim({ ip: other, mac, gratuitous: true })
+  host.run(segment, 1000)
+  t.false(isAnswering())
+})
+
+test("a member that has used up the defenses is contradicted again after 10 s of calm", (t) => {
+  const { host, claim } = start({ members: [member] })
+  for (let i = 0; i < 16; i++) claim(1100)
+  for (const thenMs of [11_000, 1000]) claim(thenMs)
+  t.is(host.announced.length, 17)
+})
+
+test("beside MetalLB, the elected node does not yield to a higher rank that announces", (t) => {
+  const { host, claim, isAnswering } = start({ members: [member], liveness: false }, [member.name])
+  claim(300)
+  claim(0, false)
+  t.deepEqual([host.events, isAnswering()], [[], true])
+})
+
+test("a speaker that has joined since the last conflict does not make cease give the address up", (t) => {
+  const { claim, update, isAnswering } = start({})
+  claim(1000)
+  update({ members: [{ ...member, state: "alive" }] })
+  claim(1000)
+  t.true(isAnswering())
+})
+
+test("a MAC that was looked up counts as a speaker's for as long as that is a member, and no longer", (t) => {
+  const members = [{ ...member, macs: [], state: "alive" } as const]
+  const { host, segment, claim, update } = start({ members, liveness: false })
+  claim(160)
+  segment.onClaim({ ip: member.address, mac, gratuitous: false })
+  update({ members: [...members] })
+  claim(1000)
+  t.deepEqual([host.resolved, host.events], [[member.address], []])
+  update({ members: [] })
+  claim(1000)
+  t.like(host.events, [{ kind: "conflict" }])
+})
+
+test("neither a claim for a standby's address nor one of a known speaker causes lookups", (t) => {
+  const members = [{ ...member, name: "unknown", macs: [], state: "alive" } as const]
+  const standby = start({ members, addresses: [{ ip: address, role: "standby", ahead: ["unknown"] }] })
+  const leader = start({ members: [...members, member] })
+  for (const { host, claim } of [standby, leader]) {
+    claim(1000)
+    t.deepEqual(host.resolved, [])
+  }
+})
+
+test("a lasting conflict causes one lookup a minute of a dead member, which may be back with a new MAC", (t) => {
+  const { host, segment, claim } = start({ members: [{ ...member, macs: [] }], conflictPolicy: "defend" })
+  claim(160)
+  segment.onClaim({ ip: member.address, mac: "02:00:00:00:00:02", gratuitous: false })
+  for (let i = 0; i < 100; i++) claim(1000)
+  t.is(host.resolved.length, 2)
+})
+
+test("a speaker that announces two addresses is no foreign host for the second while its lookup is under way", (t) => {
+  const other = ip("192.0.2.201")
+  const addresses = [address, other].map((each) => ({ ip: each, role: "own", ahead: [] }) as const)
+  const { host, segment, claim } = start({ members: [{ ...member, macs: [] }], addresses, liveness: false })
+  segment.onClaim({ ip: other, mac, gratuitous: true })
+  claim(160)
+  t.deepEqual(host.events, [])
+})
+
+test("a node that starts among live speakers sends no burst while it listens", (t) => {
+  const { host, segment } = start({ members: [{ ...member, state: "alive" }] })
+  host.run(segment, 500)
+  t.deepEqual(host.announced, [])
 })

@@ -478,3 +478,15 @@ test("the controller learns which nodes answer, and their longest detection time
   t.like(scene.node(1).monitored, { responsive: ["node-0002"], silent: ["node-0000"] })
   t.like(scene.run(2000).node(1).monitored, { responsive: ["node-0002"], silent: [] })
 })
+
+test("of two nodes, one whose port returns first after an outage of the switch takes no clients", (t) => {
+  const scene = start({ nodes: 2 }).begin("gap-with-carrier", 0).suffer(3000, "gap-with-carrier", 1)
+  scene.setGateway(1, true).run(250).end("gap-with-carrier", 0)
+  t.deepEqual([scene.run(1000).moveCount, scene.reported("taken-over")], [0, []])
+})
+
+test("a leader whose machine was frozen is held down even if it first answers a ping from before that", (t) => {
+  const scene = start({ nodes: 2 }).runUntil({ kind: "ping", from: 1 }).begin("pause", 0).run(5)
+  scene.suffer(1900, "gap-with-carrier", 0).lose({ kind: "ack", to: 0 }).end("pause", 0).run(5).lose()
+  t.deepEqual([scene.run(3000).node(0).isHeld, scene.clientsOn, scene.moveCount], [true, 1, 1])
+})

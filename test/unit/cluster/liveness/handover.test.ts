@@ -159,7 +159,7 @@ test("a holder keeps the clients while it replies, for one request a second, and
 test("a holder is not given up for requests that this node could not send", (t) => {
   const scene = startWithHolder().run(100)
   Object.assign(scene.node(1), { resolve: () => "limited" })
-  t.is(scene.run(6000).clientsOn, 0)
+  t.deepEqual([scene.run(12_000).clientsOn, scene.moveCount], [0, 2])
 })
 
 test("a holder whose heartbeats return is no longer asked, and is replaced after the detection time", (t) => {
@@ -279,4 +279,127 @@ test("after a partition, one node answers even if no announcement is heard", (t)
   const scene = start({ nodes: 4 }).begin("partition", 0, 3).gossip("dead", 0, 1, 2).run(9000)
   for (const node of scene.nodes) node.drops.in.add("arp")
   t.is(scene.end("partition", 0, 3).run(3000).replies.length, 1)
+})
+
+test("clients do not wait for a hung node that gossip has given up when its successor dies", (t) => {
+  const scene = start().begin("pause", 0).gossip("dead", 0).run(3000)
+  between(t, scene.begin("power-off", 1).timeMove(), 1500, 1750)
+})
+
+test("beside MetalLB, a node that is not elected neither takes an address nor keeps one that it has taken", (t) => {
+  const standby = rank("standby", { ahead: ["node-0000"] })
+  t.deepEqual(start({ liveness: false }).set(1, standby).gossip("dead", 0).run(100).replies, [0])
+  const taken = start().begin("power-off", 0).run(2000).set(1, standby).gossip("dead", 0)
+  t.deepEqual(taken.set(1, { liveness: false }).set(2, { addresses: [] }).run(10_100).replies, [])
+})
+
+test("a node gives a taken address up when a MetalLB speaker appears, even if the members stay the same", (t) => {
+  const scene = start({ ranking: [0, 1] })
+  scene.set(1, { members: scene.members }).begin("power-off", 0).run(2000)
+  t.deepEqual(scene.set(1, { liveness: false }).run(10_100).replies, [])
+})
+
+test("an ack that was under way does not make the old leader answer beside its successor", (t) => {
+  const scene = start().gossip("held", 0, 0).run(500).runUntil({ kind: "ping", from: 0, to: 1 })
+  scene.node(1).announce(address, "once")
+  t.deepEqual(scene.run(2).gossip("held", 0).run(100).replies, [1])
+})
+
+test("during an upgrade, an older speaker's ack ends a handover whose announcements are lost", (t) => {
+  const scene = start()
+  scene.node(0).drops.in.add("arp")
+  scene.tap = (from, frame) => {
+    if (from.index === 1 && !("type" in frame))
+      for (const claim of frame.flatMap(({ addresses }) => addresses)) Reflect.deleteProperty(claim, "claimedMs")
+  }
+  t.deepEqual(scene.gossip("held", 0).run(400).replies, [1])
+})
+
+test("a handover that changes its successor does not blame the first one", (t) => {
+  const scene = start().set(0, rank("handing-over", { ahead: ["node-0001"] }))
+  scene.set(0, rank("handing-over", { ahead: ["node-0002"] })).run(11_000)
+  t.like(scene.reported("stale-view"), [{ node: "node-0002" }])
+  t.is(scene.reported("stale-view").length, 1)
+})
+
+test("a node that is drained of a taken address reports the handover, for which the drain waits", (t) => {
+  const scene = start().begin("power-off", 0).run(2000)
+  scene.set(1, rank("handing-over", { ahead: ["node-0002"] })).set(2, rank("own", {}))
+  t.like(scene.run(200).reported("handed-over"), [{ at: "node-0001", to: "node-0002" }])
+})
+
+test("the end of one handover neither ends nor prolongs another, and leaves no timer behind", (t) => {
+  const other = ip("192.0.2.2")
+  const behind = (each: typeof other) => ({ ip: each, role: "standby", ahead: ["node-0001"] }) as const
+  const scene = start({ liveness: false })
+  scene.set(0, { addresses: [behind(address), { ip: other, role: "own", ahead: [] }] }).run(2000)
+  scene.set(0, { addresses: [behind(address), behind(other)] })
+  t.deepEqual([scene.run(9000).answering(other), scene.run(1100).answering(other)], [[0], []])
+  t.is(scene.node(0).segment?.dueMs, Infinity)
+})
+
+test("clients of a taken address keep their answer when the handover of another address ends", (t) => {
+  const other = ip("192.0.2.2")
+  const rankings = new Map([
+    [address, [0, 1]],
+    [other, [1, 2]],
+  ])
+  const scene = start({ rankings }).begin("power-off", 0).run(2000)
+  t.deepEqual([scene.gossip("held", 1).run(200).answering(other), scene.replies], [[2], [1]])
+})
+
+test("clients of a taken address keep their answer when another interface reports a handover", (t) => {
+  const scene = start({ nodes: 2 }).begin("power-off", 0).run(3000)
+  scene.node(1).run((segment) => segment.onHandedOver(address))
+  t.deepEqual(scene.replies, [1])
+})
+
+test("a node that knows no other speaker announces without listening first", (t) => {
+  t.is(start().set(0, { members: [] }).suffer(10, "crash", 0).count(10, { kind: "announcement" }), 2)
+})
+
+test("a leader announces again in one burst only, not for a death, and not in another subnet", (t) => {
+  const count = (scene: Scene) => scene.count(7000, { kind: "announcement", from: 0 })
+  const startApart = () => start().begin("heartbeats-blocked", 1).run(3000).gossip("dead", 1, 0)
+  const scene = startApart()
+  t.deepEqual([count(scene), count(scene.gossip("alive", 1, 0))], [0, 10])
+  const offLink = startApart()
+  Object.assign(offLink.node(0), { isOnLink: () => false })
+  t.is(count(offLink.gossip("alive", 1, 0)), 0)
+})
+
+test("beside MetalLB, a handover ends soon if the successor has announced just before the election", (t) => {
+  const scene = start({ liveness: false }).gossip("held", 0, 1).run(50)
+  t.deepEqual(scene.gossip("held", 0).run(200).replies, [1])
+})
+
+test("a reply of an unknown host does not end a handover, which would leave clients without an answer", (t) => {
+  const scene = start()
+  const reply = () =>
+    scene.node(0).run((segment) => segment.onClaim({ ip: address, mac: "02:ee:00:00:00:01", gratuitous: false }))
+  reply()
+  scene.gossip("held", 0, 0)
+  reply()
+  t.deepEqual(scene.run(500).replies, [0])
+})
+
+test("a speaker whose new MAC only heartbeats have told is not taken for a foreign host", (t) => {
+  const scene = start().changeMac(1).run(1000)
+  scene.node(1).announce(address, "once")
+  t.deepEqual(scene.run(1000).reported("conflict"), [])
+})
+
+test("the status lists a silent speaker only until gossip gives it up", (t) => {
+  const scene = start().begin("power-off", 2).run(3000)
+  t.deepEqual(scene.node(0).segment?.heartbeats, { responsive: ["node-0001"], unresponsive: ["node-0002"] })
+  t.deepEqual(scene.gossip("dead", 2).node(0).segment?.heartbeats.unresponsive, [])
+})
+
+test("clients keep their answer when gossip lists a replaced leader again whose speaker still hangs", (t) => {
+  const scene = start({ ranking: [0, 1] })
+    .begin("pause", 0)
+    .run(3000)
+    .gossip("dead", 0)
+    .run(1000)
+  t.deepEqual(scene.gossip("alive", 0).run(11_000).replies, [1])
 })

@@ -282,3 +282,29 @@ test("neither rest nor a stand-in makes a node look at its addresses again and a
   t.is(looks, before)
   between(t, scene.begin("upgrade", 0).run(10_000).moveCount + looks - before, 1, 6)
 })
+
+test("a far standby that alone cannot hear the leader keeps pinging it, less and less often", (t) => {
+  const scene = start(farStandby).lose({ from: 3, to: 6 })
+  scene.node(6).drops.out.add("tcp")
+  // A new address makes it ping the leader.
+  scene.set(6, { addresses: [{ ip: ip("192.0.2.2"), role: "standby", ahead: ["node-0003"] }] }).run(3000)
+  between(t, scene.count(5000, { kind: "ping", from: 6, to: 3 }), 3, 6)
+})
+
+test("a far node gets no more pings once it has taken over", (t) => {
+  const scene = start({ nodes: 8, ranking: [3, 7] })
+    .gossip("held", 3)
+    .run(1500)
+  t.is(scene.count(1000, { kind: "ping", from: 3, to: 7 }), 0)
+})
+
+test("a far standby that misses the monitors' verdict asks them, but not before the detection time is over", (t) => {
+  const scene = start({ nodes: 10, ranking: [3, 7] })
+    .begin("power-off", 3)
+    .run(1400)
+  const countPings = (forMs: number) =>
+    scene.list({ kind: "ping", from: 7 }, forMs).filter(({ to }) => to === 1 || to === 2).length
+  t.is(countPings(1400), 0)
+  scene.lose({ kind: "suspect-node-alert" }).run(600)
+  between(t, countPings(600), 1, 10)
+})

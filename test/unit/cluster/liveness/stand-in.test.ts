@@ -165,3 +165,45 @@ test("a candidate that has died does not keep the next one from standing in", (t
 test("a stand-in that ends before the speaker is known to be gone is not reported", (t) => {
   t.deepEqual(start().begin("pause", 0).run(500).gossip("dead", 0).run(3000).reported("standing-in"), [])
 })
+
+test("an elected stand-in does not pull the clients away from a lower rank that has announced", (t) => {
+  const scene = start().begin("upgrade", 0).run(3000).gossip("dead", 0).run(100)
+  scene.set(2, { addresses: [{ ip: address, role: "own", ahead: [] }] }).run(3000)
+  t.deepEqual([scene.replies, scene.moveCount], [[2], 1])
+})
+
+test("new clients no longer get the owner's MAC once a node whose heartbeats do not arrive has announced", (t) => {
+  const scene = start().begin("upgrade", 0).begin("heartbeats-blocked", 2).run(4000)
+  scene.node(2).announce(address, "once")
+  t.false(scene.run(10).replies.includes(0))
+})
+
+test("a host outside the cluster does not end a stand-in by announcing the address", (t) => {
+  const scene = start().begin("upgrade", 0).run(3000)
+  scene.node(1).run((segment) => segment.onClaim({ ip: address, mac: "02:ee:00:00:00:01", gratuitous: true }))
+  t.deepEqual([scene.run(1000).replies, scene.moveCount], [[0], 0])
+})
+
+test("no client gets the MAC of a dead machine while the election lags behind gossip", (t) => {
+  const scene = start({ ranking: [0, 1] }).set(1, {
+    addresses: [{ ip: address, role: "standby", ahead: ["node-0000"] }],
+  })
+  scene.begin("upgrade", 0).run(3000).gossip("dead", 0).begin("power-off", 0)
+  t.false(scene.run(4000).replies.includes(0))
+})
+
+test("a node that has ceased to use an address does not answer for it as a stand-in", (t) => {
+  const scene = start({ conflictPolicy: "cease" }).begin("power-off", 0).gossip("dead", 0).run(3000)
+  for (let i = 0; i < 2; i++) {
+    scene.node(1).run((segment) => segment.onClaim({ ip: address, mac: "02:ee:00:00:00:01", gratuitous: true }))
+    scene.run(1000)
+  }
+  t.deepEqual(scene.end("power-off", 0).run(4000).begin("upgrade", 0).run(2000).replies, [])
+})
+
+test("a standby that starts while the leader is silent does not hand out that node's MAC on a guess", (t) => {
+  const scene = start(farStandby).suffer(100, "crash", 6).run(3000).begin("upgrade", 3)
+  const other = ip("192.0.2.2")
+  scene.set(6, { addresses: [{ ip: other, role: "standby", ahead: ["node-0003"] }] }).run(1000)
+  t.deepEqual(scene.answering(other), [])
+})

@@ -1,0 +1,80 @@
+// How two nodes that both answer for an address find that out, and what clients see until one has yielded. Node 0 leads.
+import test from "ava"
+import type { HeartbeatAddressState } from "../../../../protocols/heartbeat/message.ts"
+import { address, Scene, start } from "../../../support/liveness/scene.ts"
+
+const elected = { addresses: [{ ip: address, role: "own", ahead: [] }] } as const
+
+function dropArp(scene: Scene): Scene {
+  for (const node of scene.nodes) node.drops.in.add("arp")
+  return scene
+}
+
+/** Gives node 0 a ping that says this about the address. */
+const tellLeader = (scene: Scene, from: number, precedence: HeartbeatAddressState["precedence"]): Scene =>
+  scene.replay(0, { ...scene.findLast({ kind: "ping", from, to: 0 }), addresses: [{ ip: address, precedence }] })
+
+const countQueries = (scene: Scene, forMs: number): number =>
+  scene.list({ kind: "ping" }, forMs).filter(({ message }) => message?.addresses.length !== 0).length
+
+test("two nodes that elected themselves during a partition do not both answer afterwards, without any announcement", (t) => {
+  const scene = dropArp(start()).begin("partition", 0).run(3000).set(1, elected).run(6000)
+  t.deepEqual(scene.end("partition", 0).run(3000).replies, [1])
+})
+
+test("a node that has taken an address does not answer beside a new speaker whose announcements it misses", (t) => {
+  const scene = dropArp(new Scene({ nodes: 4, ranking: [0, 1] }).begin("power-off", 2)).run(1000)
+  scene.begin("power-off", 0).run(3000).set(2, elected).end("power-off", 2)
+  t.false(scene.run(2000).node(1).answers(address))
+})
+
+test("the leader asks neither a speaker that has just started nor one that falls silent about its addresses", (t) => {
+  const scene = start().begin("pause", 2).run(1000)
+  t.is(countQueries(scene, Infinity), 0)
+})
+
+test("a speaker that announces the leader's address is asked at once, and no longer when it has said no", (t) => {
+  const scene = start().runUntil({ kind: "ping", from: 0 }).run(50)
+  scene.node(1).announce(address, "once")
+  t.is(countQueries(scene.run(5), 5), 1)
+  t.is(countQueries(scene.run(2000), 1000), 0)
+})
+
+test("a stray announcement of a higher rank whose acks arrive does not make the elected node yield", (t) => {
+  const scene = start().set(0, { addresses: [] }).gossip("dead", 0, 1).run(6000)
+  scene.node(0).announce(address, "once")
+  t.deepEqual([scene.run(500).replies, scene.reported("yielded")], [[1], []])
+})
+
+test("clients return at once from a node that announced last and has stopped, and replays do not keep it announcing", (t) => {
+  const scene = new Scene().run(900)
+  scene.node(1).announce(address, "once")
+  t.is(tellLeader(scene.run(5), 1, "stopped-announcing").run(5).clientsOn, 0)
+  for (let i = 0; i < 10; i++) tellLeader(scene.run(200), 1, "stopped-announcing")
+  t.is(scene.list({ kind: "announcement" }, 1700).length, 2)
+})
+
+test("a node that is about to yield does not pull the clients back at news from gossip or at a third node's ack", (t) => {
+  const scene = start().set(1, elected).run(200)
+  t.is(scene.gossip("alive", 2).run(200).moveCount, 1)
+  t.is(tellLeader(scene, 2, "ranks-below-peer").run(400).moveCount, 1)
+})
+
+test("clients get two answers only for a moment from a rival that gossip calls dead, and no view is called stale", (t) => {
+  const scene = start().gossip("dead", 1, 0).set(1, elected).gossip("dead", 0, 1)
+  t.deepEqual(scene.run(200).replies, [1])
+  t.deepEqual(scene.run(3000).reported("stale-view"), [])
+})
+
+test("a contest is reported once, and not by a node that knows that it has lost the API server", (t) => {
+  const countReports = (scene: Scene) =>
+    tellLeader(dropArp(scene).set(1, elected), 1, "ranks-above-peer").run(2000).reported("contested").length
+  t.is(countReports(start()), 1)
+  t.is(countReports(start().set(0, { isStale: true })), 0)
+})
+
+test("of two nodes that hand an address to each other at the same moment, exactly one keeps answering", (t) => {
+  const behind = (name: string) => ({ addresses: [{ ip: address, role: "standby", ahead: [name] } as const] })
+  const scene = start().set(1, elected).set(1, behind("node-0000")).set(0, behind("node-0001"))
+  t.deepEqual([scene.run(1000).replies, scene.run(11_000).replies], [[1], [1]])
+})
