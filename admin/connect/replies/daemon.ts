@@ -16,7 +16,8 @@ const actor = {
   path: "string",
   kind: "string",
   thread: "string",
-  uid: "number",
+  // A thread's incarnations start at a random number of up to 52 bits, which is beyond the range of "number".
+  uid: (value: unknown) => (Number.isSafeInteger(value) ? undefined : " is not an integer"),
   status: "string",
   mailbox: { length: "number", capacity: "number", refused: "number" },
   handled: "number",
