@@ -34,7 +34,8 @@ export async function sendHoldPacket(
   const remote = getResumeState(report)
   if (!plan.ok || remote === undefined || report.sourcePort === undefined || desired.vrf !== undefined) return
   const { peer, local = peer.includes(":") ? "::" : "0.0.0.0", settings } = plan.value
-  const [session] = stepBfd(createBfdSession(settings, report.localDiscriminator), { kind: "resume", remote }, 0)
+  const resume = { kind: "resume", remote, refusesEcho: report.refusesEcho } as const
+  const [session] = stepBfd(createBfdSession(settings, report.localDiscriminator), resume, 0)
   // The dead thread's socket still has the session's port. This is another of those that `listSourcePorts` gives it.
   const at = { address: local, port: report.sourcePort ^ maxBfdSessions, ttl: 255 }
   const opened = await network.openUdp(at, { datagram: () => {}, error: () => {} })

@@ -177,7 +177,8 @@ function startSession(state: BfdSessionActorState, context: Self): BfdSessionAct
   const started = { ...rest, sender, session: createBfdSession(plan.settings, config.discriminator) }
   const remote = resumeFrom && getResumeState(resumeFrom)
   if (resumeFrom === undefined || remote === undefined) return advance(started, { kind: "enable" }, context)
-  return advance({ ...started, resumeFrom, sinceMs: resumeFrom.sinceMs }, { kind: "resume", remote }, context)
+  const { sinceMs, refusesEcho } = resumeFrom
+  return advance({ ...started, resumeFrom, sinceMs }, { kind: "resume", remote, refusesEcho }, context)
 }
 
 function openSender(

@@ -107,6 +107,7 @@ function createConnection(
 ): BgpConnection & { readonly buildOpenedEvent: () => BgpEvent | undefined } {
   const reader = new FrameReader()
   let fourOctet = false
+  let offersFourOctet = true
   let hasPeerOpen = false
   let isConnected = isOpen
   let ignoresInput = false
@@ -218,7 +219,7 @@ function createConnection(
       return isUpdate ? { kind: "update" } : type === messageType.keepalive ? { kind: "keepalive" } : undefined
     }
     if (message.value.kind === "open") {
-      fourOctet = supportsFourOctetAs(message.value)
+      fourOctet = offersFourOctet && supportsFourOctetAs(message.value)
       hasPeerOpen = true
     }
     if (message.value.kind === "update") {
@@ -241,7 +242,12 @@ function createConnection(
     get interfaceAddresses() {
       return tcp.interfaceAddresses ?? []
     },
-    send: (message) => writeBytes(encodeBgpMessage(message, { fourOctet })),
+    send(message) {
+      // Both OPENs must have the capability (RFC 6793 §4.1), and a bare one has not.
+      if (message.kind === "open") offersFourOctet = supportsFourOctetAs(message)
+      fourOctet &&= offersFourOctet
+      return writeBytes(encodeBgpMessage(message, { fourOctet }))
+    },
     write: writeBytes,
     acknowledge() {
       if (pendingChunks === maxPendingChunks) tcp.resume?.()

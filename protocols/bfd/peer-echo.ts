@@ -3,7 +3,7 @@ import type { BfdPacket } from "./packet.ts"
 import type { BfdSession } from "./state.ts"
 
 /** One loss can be a short outage, after which the peer should keep its faster detection. */
-const maxLosses = 2
+export const maxLosses = 2
 /** A session that stays Up this long shows that Echo packets do return. */
 const provenUs = 60_000_000
 

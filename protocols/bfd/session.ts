@@ -1,6 +1,6 @@
 import { bfdDiagnostics } from "./iana.ts"
 import type { BfdPacket, BfdState } from "./packet.ts"
-import { countEchoLosses, refusesEcho } from "./peer-echo.ts"
+import { countEchoLosses, maxLosses, refusesEcho } from "./peer-echo.ts"
 import type { RemoteState, BfdSession, BfdSettings } from "./state.ts"
 import {
   getSlowTxIntervalUs,
@@ -29,7 +29,7 @@ export type BfdEvent =
   /** Takes the session to AdminDown and signals that to the peer (RFC 5880 §6.8.16). */
   | { readonly kind: "disable" }
   /** Continues, in place of `enable`, a session that was Up when its owner crashed. The peer notices nothing. */
-  | { readonly kind: "resume"; readonly remote: RemoteState }
+  | { readonly kind: "resume"; readonly remote: RemoteState; readonly refusesEcho?: true | undefined }
   | { readonly kind: "settings"; readonly settings: BfdSettings }
   | { readonly kind: "received"; readonly packet: BfdPacket }
   | { readonly kind: "echo-received"; readonly sequence: number }
@@ -94,7 +94,12 @@ export function stepBfd(session: BfdSession, event: BfdEvent, random: number): S
     case "resume": {
       // This starts a Poll Sequence, in case the crash interrupted one.
       const { desiredMinTxUs, requiredMinRxUs } = session.settings
-      const up = advertise({ ...session, state: "up", remote: event.remote }, desiredMinTxUs, requiredMinRxUs)
+      const refusal = event.refusesEcho && { peerEcho: { losses: maxLosses, upUs: 0 } }
+      const up = advertise(
+        { ...session, ...refusal, state: "up", remote: event.remote },
+        desiredMinTxUs,
+        requiredMinRxUs,
+      )
       return chain(transmit(up, random), restartDetectionTimer, adjustEcho)
     }
     case "settings":

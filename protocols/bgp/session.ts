@@ -1,6 +1,6 @@
 import { computeBackoffMs } from "../../common/backoff.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { type IpFamily, getIpFamily, type Ip } from "../ip.ts"
+import { type IpFamily, getIpFamily, type Ip, isLinkLocal } from "../ip.ts"
 import { type OfferFallback, reduceOffer, selectFallback } from "./fallback.ts"
 import { afiSafiToFamily } from "./family.ts"
 import { ceaseSubcode, errorCode, fsmSubcode, refreshSubtype } from "./iana.ts"
@@ -355,7 +355,9 @@ function onTcpOpened(
     const error = "no router ID is configured, and there is no IPv4 address to use instead"
     return closeAndRetry(session, "active", { kind: "connect-failed", error }, random)
   }
-  const next: BgpSession = { ...session, state: "open-sent", identifier, ...(interfaceIdentifier && { hasIpv4: true }) }
+  // An unnumbered session needs its IPv6 next hop, even if the interface has borrowed an IPv4 address.
+  const hasIpv4 = interfaceIdentifier !== undefined && !isLinkLocal(interfaceIdentifier) && !isLinkLocal(local)
+  const next: BgpSession = { ...session, state: "open-sent", identifier, ...(hasIpv4 && { hasIpv4 }) }
   return [
     next,
     [

@@ -401,3 +401,13 @@ for (const [title, events, intervalUs] of [
     const [, [sent]] = stepBfd(session, expire("transmit"), full)
     t.like(sent, { packet: { state: "up", requiredMinEchoRxUs: intervalUs } })
   })
+
+test("a session that has refused the peer's Echo packets still does so after a crash", (t) => {
+  const { settings: kept, remote } = up({ requiredMinEchoRxUs: 50_000 })
+  if (remote === undefined) return t.fail("the session is not Up")
+  const resume = (refusesEcho?: true) =>
+    stepBfd(createBfdSession(kept, 1), { kind: "resume", remote, refusesEcho }, 0)[1].flatMap((effect) =>
+      effect.kind === "send" ? effect.packet.requiredMinEchoRxUs : [],
+    )
+  t.deepEqual([resume(), resume(true)], [[50_000], [0]])
+})

@@ -1,7 +1,7 @@
 import test from "ava"
 import fc from "fast-check"
 import { toProtocolFailure, createNotification } from "../../../../protocols/bgp/notification.ts"
-import { buildOpenMessage } from "../../../../protocols/bgp/open.ts"
+import { buildOpenMessage, findCapability } from "../../../../protocols/bgp/open.ts"
 import {
   type BgpEffect,
   type BgpEvent,
@@ -548,4 +548,17 @@ test("for any events, there is at most one connection, none leaks, and the sessi
     { numRuns: 2000 },
   )
   t.pass()
+})
+
+test("after a refused OPEN, an unnumbered session still offers its IPv6 next hop", (t) => {
+  const offer = { families: ["ipv4", "ipv6"], extendedNextHop: true } as const
+  const [connecting] = run([{ kind: "start" }], { ...createBgpSession({ ...config, offer }), fallback: "plain" })
+  const isOffered = (local: string) =>
+    stepBgp(connecting, { kind: "tcp-opened", local: ip(local), identifier: ip("192.0.2.1") }, full)[1].some(
+      (effect) =>
+        effect.kind === "send" &&
+        effect.message.kind === "open" &&
+        findCapability(effect.message, "extended-next-hop") !== undefined,
+    )
+  t.deepEqual([isOffered("fe80::1"), isOffered("2001:db8::1")], [true, false])
 })
