@@ -128,15 +128,14 @@ test("after a bare OPEN, AS paths have two octets, even if the router offers fou
   const { router, status } = await connect(t, (connection, codes) =>
     codes.length > 0 ? connection.send(createNotification(2, 4)) : accept(connection),
   )
-  // A valid UPDATE, and then a message whose count shows that both have been read.
-  for (const [type, body] of [
-    [2, "00000012 40010100 4002040201fc01 400304c0000202 180a0000"],
-    [6, "00"],
-  ] as const) {
+  const toMessage = (type: number, body: string) => {
     const message = Buffer.concat([Buffer.alloc(19), Buffer.from(body.replaceAll(" ", ""), "hex")])
     writeBgpHeader(message, type)
-    router.connections.at(-1)?.socket.write(message)
+    return message
   }
+  // The count of the second message shows that both have been read.
+  const update = toMessage(2, "00000012 40010100 4002040201fc01 400304c0000202 180a0000")
+  router.connections.at(-1)?.socket.write(Buffer.concat([update, toMessage(6, "00")]))
   await until(() => status().includes("skipped"), "a note")
   t.regex(status(), /skipped 1 malformed message /)
 })
