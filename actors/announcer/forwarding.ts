@@ -1,14 +1,22 @@
 import type { HostAddress, HostNetworkConfigReader } from "../../common/host-network.ts"
 import type { ServiceKey } from "../../config/objects.ts"
-import { listServingEndpoints } from "../../decisions/announcement/endpoints.ts"
+import { hasLocalTrafficPolicy, listServingEndpoints } from "../../decisions/announcement/endpoints.ts"
 import { type Announcement, listAnnouncedAddresses } from "../../decisions/announcement/transition.ts"
 import { getIpFamily, type IpFamily, parseIp } from "../../protocols/ip.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix.ts"
+import type { NodeHealth } from "../node-health/messages.ts"
 import type { PeersStatus } from "../peers/messages.ts"
 import { type AnnouncerCache, collectAnnouncements } from "./cache.ts"
 import type { ForwardingFault } from "./messages.ts"
 
 const maxServices = 200
+
+interface Inputs {
+  readonly config: { readonly nodeName: string }
+  readonly cache: AnnouncerCache
+  readonly bgp: PeersStatus
+  readonly health: NodeHealth | undefined
+}
 
 type Link = HostAddress & { readonly subnet: Prefix }
 
@@ -17,8 +25,8 @@ type Link = HostAddress & { readonly subnet: Prefix }
  * OpenShift. With `only`, it considers that Service alone.
  */
 export function findForwardingFaults(
-  { cache, bgp }: { readonly cache: AnnouncerCache; readonly bgp: PeersStatus },
-  host: HostNetworkConfigReader,
+  { config, cache, bgp, health }: Inputs,
+  host: Pick<HostNetworkConfigReader, "addresses" | "isForwarding">,
   only?: ServiceKey,
 ): readonly ForwardingFault[] {
   const links = host.addresses().flatMap((link) => {
@@ -30,18 +38,25 @@ export function findForwardingFaults(
   const listOff = (family: IpFamily) => new Set(devices.filter((name) => host.isForwarding(name, family) === false))
   const off = { ipv4: listOff("ipv4"), ipv6: listOff("ipv6") }
   const nodeIps = new Set<string>(cache.nodes.values().flatMap(({ internalIPs }) => internalIPs))
-  // A Pod in the host's network may be served without forwarding.
-  const hasPods = (key: ServiceKey) =>
-    listServingEndpoints(cache.endpoints.get(key)).some(
-      ({ nodeName, addresses: [address = ""] }) => nodeName !== undefined && !nodeIps.has(address),
-    )
+  const ownIps = new Set(links.map(({ address }) => address))
+  const hasKubeProxy = health?.isKubeProxyUp !== undefined
+  function needsForwarding(key: ServiceKey): boolean {
+    const { service } = cache.records.get(key) ?? {}
+    const isLocal = service !== undefined && hasLocalTrafficPolicy(service)
+    return listServingEndpoints(cache.endpoints.get(key)).some(({ nodeName, addresses: [address = ""] }) => {
+      if (nodeName === config.nodeName) return !nodeIps.has(address)
+      if (isLocal || ownIps.has(address)) return false
+      // kube-proxy forwards to other hosts too. Without it, the node itself may answer in their place.
+      return hasKubeProxy || (nodeName !== undefined && !nodeIps.has(address))
+    })
+  }
   const routers = bgp.sessions.flatMap(({ name, address, state }) => (state === "established" ? { name, address } : []))
   const faults = new Map<string, ForwardingFault & { services: ServiceKey[] }>()
   for (const [key, announcement] of collectAnnouncements(cache.records)) {
     if (key !== (only ?? key)) continue
     for (const { family, names } of listEntrances(announcement, links, routers)) {
       const [name] = names
-      if (name === undefined || !names.every((one) => off[family].has(one)) || !hasPods(key)) continue
+      if (name === undefined || !names.every((one) => off[family].has(one)) || !needsForwarding(key)) continue
       const fault = faults.get(`${family} ${name}`) ?? { interface: name, family, services: [] }
       faults.set(`${family} ${name}`, fault)
       if (fault.services.at(-1) !== key && fault.services.length < maxServices) fault.services.push(key)
