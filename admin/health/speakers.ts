@@ -190,6 +190,11 @@ export function checkSpeakers(
     const message = `the state of the BGP sessions on ${formatList(unsure)} is unknown`
     findings.push({ kind: "unchecked", result: "unknown", message, nodes: unsure })
   }
+  const older = statuses.flatMap(({ node, notForwarding, conflicts }) => (notForwarding && conflicts ? [] : node))
+  if (older.length > 0) {
+    const message = `the ${inflect(older, "speaker", "speakers")} on ${formatList(older)} ${inflect(older, "is", "are")} too old to report IP forwarding and address conflicts`
+    findings.push({ kind: "unchecked", result: "unknown", message, nodes: older })
+  }
   const mute = [...silent].filter(([node]) => !down.has(node) && !lost.includes(node))
   const nodes = mute.map(([node]) => node)
   if (mute[0] !== undefined)
