@@ -75,7 +75,7 @@ export async function gatherClusterState(
   return omitUndefined({
     objects: createObjectSet(listed.objects, installNamespace),
     hasAllPods: !listed.listErrors.has("pods"),
-    workloads: [...workloads, ...refusals],
+    workloads: [...workloads, ...refusals.events],
     installNamespace,
     loadBalancerClass: lbClass ?? findLoadBalancerClass(listed.objects, installNamespace),
     // If no speaker responds either, the fault lies in the way to the Pods.
@@ -84,7 +84,7 @@ export async function gatherClusterState(
     statuses: answers.map(({ status }) => status),
     silent,
     isForbidden,
-    findings: [...(tested ?? []), ...unread],
+    findings: [...(tested ?? []), ...unread, ...refusals.findings],
     histories: responses.map(({ history }) => history),
     missingHistories: [
       ...answers.flatMap(({ daemon }) => (responses.some((response) => response.daemon === daemon) ? [] : daemon.name)),

@@ -12,7 +12,7 @@ export interface ClusterState extends SpeakerAnswers {
   readonly objects: ObjectSet
   /** True if `objects` has all Pods of a live cluster. Otherwise, without any speaker Pod, each node is assumed to run one. */
   readonly hasAllPods?: boolean
-  /** The results of `readWorkloads` and `readRefusedWrites`. */
+  /** The objects from `readWorkloads` and `readRefusedWrites`. */
   readonly workloads?: readonly JsonObject[]
   /** The namespace in which Troupe is installed. */
   readonly installNamespace: string

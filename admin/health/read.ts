@@ -12,18 +12,21 @@ import { requestObject } from "../../kubernetes/client/connection/requests.ts"
 
 /** Reads the controller's Events about refused writes. A list of Events is costly, so only if a Service has no address. */
 export async function readRefusedWrites(
-  cluster: ApiClient,
+  cluster: Pick<ApiClient, "request">,
   objects: Iterable<JsonObject>,
-): Promise<readonly JsonObject[]> {
+): Promise<{ readonly events: readonly JsonObject[]; readonly findings: readonly HealthFinding[] }> {
   const isPending = (object: Service) =>
     object.kind === "Service" && object.spec?.type === "LoadBalancer" && !object.status?.loadBalancer?.ingress?.length
   const [first, ...others] = new Set(
     [...objects].filter(isPending).map(({ metadata }: Service) => asString(metadata?.namespace)),
   )
-  if (first === undefined) return []
+  if (first === undefined) return { events: [], findings: [] }
   const events = defineCollection("v1", "events", "Event", others.length === 0 ? first : undefined)
   const listed = await listCollection(cluster, { ...events, fieldSelector: `reason=${writeRefusedReason}` })
-  return "objects" in listed ? listed.objects : []
+  if ("objects" in listed) return { events: listed.objects, findings: [] }
+  const result = listed.failure.startsWith("forbidden") ? "forbidden" : "unknown"
+  const message = `the Events that tell of a refused status write could not be listed: ${listed.failure}`
+  return { events: [], findings: [{ kind: "unchecked", result, message }] }
 }
 
 /** Returns the message of the newest of those Events, by the UID of its Service. */

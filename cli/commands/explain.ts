@@ -74,7 +74,7 @@ async function explainOne(
   const reports = responses.map((response) => ("status" in response ? toSpeakerReport(response.status, key) : response))
   const isPending = explanation.addresses.length === 0 && options.state === undefined
   const workloads = isPending
-    ? await withCluster(options, (cluster) => readRefusedWrites(cluster, objects.values()))
+    ? (await withCluster(options, (cluster) => readRefusedWrites(cluster, objects.values()))).events
     : []
   const problem = findProblem(key, { objects, workloads, installNamespace, loadBalancerClass, statuses, hasAllPods })
   return omitUndefined({

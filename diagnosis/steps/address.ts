@@ -133,7 +133,7 @@ function explainUnwrittenStatus(
     reason: "the controller has not assigned an address yet",
     measured,
     evidence: [
-      "Assignment normally takes less than a second. The controller may be stuck, lack permissions, or not be the leader.",
+      "Assignment normally takes less than a second. The controller may be stuck or not be the leader, or its write may be refused.",
     ],
     fix: [
       {

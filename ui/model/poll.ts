@@ -55,8 +55,8 @@ export async function pollHealth(
       onResult(
         omitUndefined({
           polled,
-          workloads: [...workloads, ...refusals],
-          findings,
+          workloads: [...workloads, ...refusals.events],
+          findings: [...findings, ...refusals.findings],
           hasController,
           histories,
           leader: assessLeader(controller, responses),

@@ -7,7 +7,7 @@ import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
 import type { ClusterState } from "../../../admin/health/cluster-state.ts"
 import { selectServices } from "../../../admin/connect/select-services.ts"
 import { buildDiagnosisIndex } from "../../../admin/diagnose/diagnosis-index.ts"
-import { checkWebhook } from "../../../admin/health/read.ts"
+import { checkWebhook, readRefusedWrites } from "../../../admin/health/read.ts"
 import { findServiceFaults, groupServiceFaults } from "../../../admin/health/services.ts"
 import { listSessions } from "../../../admin/health/speakers.ts"
 import { describeFindings } from "../../../admin/health/text.ts"
@@ -344,6 +344,14 @@ test("the dry run tells an unreachable webhook from a denial and from a missing 
   const forbidden = await check(403, "communities.metallb.io is forbidden")
   t.is(judgeFindings(forbidden).exitCode, 0)
   t.regex(describeFindings(forbidden, 80), /^Not checked with your permissions:\n {2}The webhook/)
+})
+
+test("a user who may not list Events is told that a refused status write could not be checked", async (t) => {
+  const request: ApiClient["request"] = async () => err({ kind: "refused", status: 403, reason: "", message: "" })
+  const pending = { kind: "Service", metadata: { namespace: "shop" }, spec: { type: "LoadBalancer" } }
+  const { findings } = await readRefusedWrites({ request }, [pending])
+  t.regex(describeFindings(findings, 200), /^Not checked with your permissions:\n.*list events in namespace shop/)
+  t.deepEqual((await readRefusedWrites({ request }, [])).findings, [])
 })
 
 test("diagnose names the port if a node does not return the router's BFD Echo packets", (t) => {
