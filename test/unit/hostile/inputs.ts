@@ -23,6 +23,16 @@ import { answerReview } from "../../../kubernetes/webhooks/answer.ts"
 import { webhookRules } from "../../../kubernetes/webhooks/rules.ts"
 import { decodeAsPath } from "../../../protocols/bgp/as-path.ts"
 import { decodeUpdateBody } from "../../../protocols/bgp/update.ts"
+import { decodeDhcpFrame, encodeDhcpFrame } from "../../../protocols/dhcp/packet.ts"
+import { encodeFrame, etherTypes } from "../../../protocols/ethernet/frame.ts"
+import { decodeHeartbeats, deriveKeys, encodeHeartbeats } from "../../../protocols/heartbeat/frame.ts"
+import { type Ip, ipToBytes } from "../../../protocols/ip.ts"
+import { computeInternetChecksum } from "../../../protocols/checksum.ts"
+import { computeIcmpv6Checksum } from "../../../protocols/ndp/checksum.ts"
+import { decodeNdpClaim } from "../../../protocols/ndp/claim.ts"
+import { ndpMessageTypes } from "../../../protocols/ndp/iana.ts"
+import { decodeRouterFrame } from "../../../protocols/ndp/router-discovery.ts"
+import { decodeSolicitation } from "../../../protocols/ndp/solicitation.ts"
 import { encodeMessage } from "../../../protocols/memberlist/message.ts"
 import { decodePacket } from "../../../protocols/memberlist/packet.ts"
 import { encodeCompound, encodeCompressed } from "../../../protocols/memberlist/wrapping.ts"
@@ -128,6 +138,71 @@ const ofStrangers: Record<string, Row> = {
   "an AS path": (n) => {
     const bytes = Uint8Array.from(times(n, () => [2, 1, 0, 0, 0, 1]).flat())
     return () => accepted(decodeAsPath(bytes, true))
+  },
+}
+
+const mac = Uint8Array.of(2, 0, 0, 0, 0, 1)
+const toFrame = (etherType: number, payload: Uint8Array) =>
+  encodeFrame({ destination: mac, source: mac, etherType, payload })
+const uint16 = (value: number) => [value >> 8, value & 255]
+const toBytes = (address: string) => [...ipToBytes(address as Ip)]
+
+/** An IPv6 packet with an NDP message, behind a number of Destination Options headers. */
+function ndp(type: number, body: readonly number[], headers = 0): Uint8Array {
+  const [from, to] = [ipToBytes("fe80::1" as Ip), ipToBytes("fe80::2" as Ip)]
+  const message = Uint8Array.from([type, 0, 0, 0, 0, 0, 0, 0, ...body])
+  message.set(uint16(computeIcmpv6Checksum(from, to, message)), 2)
+  const [first, ...next] = [...times(headers, () => 60), 58]
+  const payload = [...next.flatMap((kind) => [kind, 0, 0, 0, 0, 0, 0, 0]), ...message]
+  return Uint8Array.from([6 << 4, 0, 0, 0, ...uint16(payload.length), first, 255, ...from, ...to, ...payload])
+}
+
+const neighbor = (type: number, n: number) =>
+  ndp(type, [...toBytes("2001:db8::1"), ...times(n, (i) => [1 + (i % 2), 1, ...mac]).flat()], n)
+
+const ofSegment: Record<string, Row> = {
+  "the options of a DHCP message": (n) => {
+    const offer = encodeDhcpFrame({ type: "offer", xid: 1, mac: "02:00:00:00:00:01" }, mac)
+    const options = [53, 1, 2, ...times(n, (i) => [1 + (i % 254), 4, 1, 1, 1, 1, 0]).flat()]
+    // The headers of Ethernet, IP and UDP, and the fixed fields.
+    const frame = Uint8Array.from([...offer.subarray(0, 14 + 20 + 8 + 240), ...options])
+    const packet = frame.subarray(14)
+    packet.set(uint16(packet.length), 2)
+    packet.set(uint16(packet.length - 20), 24)
+    packet.set(uint16(computeInternetChecksum(0, packet.fill(0, 10, 12).subarray(0, 20))), 10)
+    return () => accepted(decodeDhcpFrame(frame))
+  },
+  "the headers and options of a Neighbor Solicitation": (n) => {
+    const packet = neighbor(ndpMessageTypes.neighborSolicitation, n)
+    return () => accepted(decodeSolicitation(packet))
+  },
+  "the headers and options of a Neighbor Advertisement": (n) => {
+    const frame = toFrame(etherTypes.ipv6, neighbor(ndpMessageTypes.neighborAdvertisement, n))
+    return () => accepted(decodeNdpClaim(frame))
+  },
+  "the prefixes of a Router Advertisement": (n) => {
+    const prefixes = times(n, (i) => [3, 4, 64, 0x80, ...times(12, () => 1), ...toBytes(`2001:db8:${i}::`)])
+    const body = [...times(8, () => 0), ...prefixes.flat()]
+    const frame = toFrame(etherTypes.ipv6, ndp(ndpMessageTypes.routerAdvertisement, body))
+    return () => accepted(decodeRouterFrame(frame))
+  },
+  // Without a gossip key, anybody can sign. The larger frame is nearly full.
+  "the addresses and suspects of a heartbeat": (n) => {
+    const keys = deriveKeys([])
+    const sender = { from: "a", mac: "02:00:00:00:00:01", address: undefined, detectionMs: 1, session: 1, sentMs: 1 }
+    const addresses = times(n / 10, (i) => ({ ip: ip(i) as Ip, precedence: "not-announcing" as const }))
+    const suspects = times(n / 10, (i) => ({ name: String.fromCharCode(i + 1) }))
+    const ping = {
+      ...sender,
+      kind: "ping",
+      to: "b",
+      isReplaced: false,
+      sample: undefined,
+      addresses,
+      suspects,
+    } as const
+    const frame = encodeHeartbeats([ping], undefined, keys)
+    return () => accepted(decodeHeartbeats(frame, keys))
   },
 }
 
@@ -256,6 +331,7 @@ const ofNodes: Record<string, Row> = {
 
 export const inputs: Readonly<Record<string, Row>> = {
   ...ofStrangers,
+  ...ofSegment,
   ...ofTenants,
   ...ofNodes,
   "a stored pool": (n) => () =>
