@@ -8,13 +8,14 @@ import https from "node:https"
 import net from "node:net"
 import { loadavg, tmpdir } from "node:os"
 import path from "node:path"
+import { setTimeout as sleep } from "node:timers/promises"
 import tls from "node:tls"
 import { fileURLToPath } from "node:url"
 import * as actions from "../lab/actions.ts"
 import { checkPrerequisites } from "../lab/lock.ts"
 import { type TestLab, getTestLabNode, startTestLab } from "../lab/lab.ts"
 import { getKubeconfigPath, createLabLayout } from "../lab/layout.ts"
-import { systemNamespace } from "../lab/objects.ts"
+import { buildService, systemNamespace } from "../lab/objects.ts"
 import { buildTroupeCommand } from "../lab/processes.ts"
 import { runProgram } from "../lab/run.ts"
 import { pollUntil } from "../lab/wait.ts"
@@ -22,7 +23,7 @@ import { buildPoolReview } from "../test/support/kubernetes/hostile-reviews.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 
 const onSpeaker = ["none", "frames", "dead", "array", "names", "claims"] as const
-const onController = ["idle", "stalled", "bodies", "pools", "numbers", "objects"] as const
+const onController = ["none", "idle", "stalled", "bodies", "pools", "numbers", "objects"] as const
 const what: Readonly<Record<string, string>> = {
   none: "none",
   frames: "128 connections with unfinished frames of 20 MiB and 128 KiB",
@@ -39,7 +40,7 @@ const what: Readonly<Record<string, string>> = {
 }
 const { seconds, attacks, keys } = parseBenchOptions({
   seconds: 10,
-  attacks: [...onSpeaker, ...onController],
+  attacks: [...new Set([...onSpeaker, ...onController])],
   keys: ["with", "without"],
 })
 
@@ -89,16 +90,28 @@ async function attacked(
     probes++
     if (await probe()) answered++
     max = Math.max(max, memoryMiB(pid))
-    await new Promise((resolve) => setTimeout(resolve, 100))
+    await sleep(100)
   }
   const cpu = (cpuSeconds(pid) - beforeSeconds) / ((performance.now() - began) / 1000)
   await ended
   return { beforeMiB, growthMiB: max - beforeMiB, cpu, answered: `${answered} of ${probes}` }
 }
 
-function print(attack: string, key: string, { beforeMiB, growthMiB, cpu, answered }: Row): void {
+/** Creates and deletes Services for as long as an attack lasts, and tells how long the slowest waited for its address. */
+async function timeAssignments(lab: TestLab): Promise<string> {
+  const waitsMs: number[] = []
+  for (const endMs = performance.now() + seconds * 1000; performance.now() < endMs; await sleep(100)) {
+    const began = performance.now()
+    await actions.addService(lab, "late")
+    waitsMs.push(performance.now() - began)
+    await lab.kube.remove(buildService("late"))
+  }
+  return `${Math.max(...waitsMs).toFixed(0)} ms of ${waitsMs.length}`
+}
+
+function print(attack: string, key: string, { beforeMiB, growthMiB, cpu, answered }: Row, assigned = "–"): void {
   const cells = [what[attack], key, beforeMiB.toFixed(0), growthMiB.toFixed(0), `${(cpu * 100).toFixed(0)} %`, answered]
-  console.log(`| ${cells.join(" | ")} |`)
+  console.log(`| ${cells.join(" | ")} | ${assigned} |`)
 }
 
 async function speakerUnderAttack(key: "with" | "without"): Promise<void> {
@@ -141,26 +154,29 @@ async function controllerUnderAttack(lab: TestLab): Promise<void> {
   const flags = [
     `--kubeconfig=${getKubeconfigPath(lab.layout)}`,
     `--namespace=${systemNamespace}`,
-    "--webhook-mode=onlywebhook",
     `--webhook-port=${webhook}`,
     `--health-probe-port=${health}`,
     `--port=${metrics}`,
     "--leader-elect=false",
     "--exit-with-stdin=true",
   ]
+  await lab.processes.kill("controller")
   lab.processes.start({ name, ...buildTroupeCommand("controller", ...flags) })
   const healthy = () => answers(() => net.connect({ host: "127.0.0.1", port: health }), "/healthz")
   const isOpen = (port: number) =>
     answers(() => tls.connect({ host: "127.0.0.1", port, rejectUnauthorized: false }), "/")
   const isReady = async () => (await healthy()) && (await isOpen(webhook)) && (await isOpen(metrics))
   await pollUntil("waiting for the controller's ports", 60_000, isReady)
+  await actions.addService(lab, "first")
   for (const attack of onController) {
     if (!attacks.includes(attack)) continue
     const port = attack === "idle" ? health : attack === "stalled" ? metrics : webhook
-    const command = [process.execPath, attacker, attack, "127.0.0.1", `${port}`, `${seconds}`]
+    const command =
+      attack === "none" ? undefined : [process.execPath, attacker, attack, "127.0.0.1", `${port}`, `${seconds}`]
     const isServed = async () => (await Promise.all([healthy(), isReviewed(webhook)])).every(Boolean)
     const probe = port === health ? healthy : port === metrics ? () => isOpen(metrics) : isServed
-    print(attack, "–", await attacked(lab.processes.pid(name) ?? 0, command, probe))
+    const pid = lab.processes.pid(name) ?? 0
+    print(attack, "–", ...(await Promise.all([attacked(pid, command, probe), timeAssignments(lab)])))
   }
 }
 
@@ -206,7 +222,7 @@ async function freePort(): Promise<number> {
 await checkPrerequisites()
 console.log(`${seconds} s each; load average ${loadavg()[0]?.toFixed(1)}\n`)
 console.log(
-  "| attack | key | memory before, MiB | growth, MiB | CPU | test requests answered |\n|---|---|---|---|---|---|",
+  "| attack | key | memory before, MiB | growth, MiB | CPU | test requests answered | slowest assignment |\n|---|---|---|---|---|---|---|",
 )
 for (const key of ["with", "without"] as const) if (keys.includes(key)) await speakerUnderAttack(key)
 process.exit(0)
