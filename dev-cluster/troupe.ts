@@ -74,6 +74,8 @@ export function buildDemoDeployment(replicas: number, { name = "hello", graceSec
               topologyKey: "kubernetes.io/hostname",
               whenUnsatisfiable: "DoNotSchedule",
               labelSelector: { matchLabels: labels },
+              // Otherwise the old Pods count during a rollout, which can then leave a node without a Pod.
+              matchLabelKeys: ["pod-template-hash"],
             },
           ],
           securityContext: {
