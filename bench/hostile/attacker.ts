@@ -1,5 +1,5 @@
-// The attacker of bench/hostile.ts: `node attacker.ts KIND ADDRESS PORT SECONDS NODE… SERVICE_ADDRESS`. Each attack is
-// limited in time and rate. It accepts only loopback and lab addresses.
+// The attacker of bench/hostile.ts: `node attacker.ts KIND ADDRESS PORT SECONDS NODE… SERVICE_ADDRESS`, or for a controller
+// `… SECONDS [LARGEST_BODY_MIB]`. Each attack is limited in time and rate. It accepts only loopback and lab addresses.
 import dgram from "node:dgram"
 import net from "node:net"
 import tls from "node:tls"
@@ -20,6 +20,7 @@ import {
 const [kind = "", address = "", portText = "", secondsText = "", ...more] = process.argv.slice(2)
 const port = Number(portText)
 const names = more.slice(0, -1)
+const bodyMib = Number(more[0] ?? 16)
 if (!/^(127\.|192\.0\.2\.)/.test(address)) throw new Error(`not an address of the lab: ${address}`)
 const endMs = performance.now() + Math.min(60, Number(secondsText)) * 1000
 const lasts = (): boolean => performance.now() < endMs
@@ -131,7 +132,7 @@ const attacks: Readonly<Record<string, () => Promise<void>>> = {
   idle: () => connections(600, () => undefined),
   pools: () => reviews(8, buildPoolReview(1_000)),
   numbers: () => reviews(8, buildJsonBomb(2, "1")),
-  objects: () => reviews(2, buildJsonBomb(16, "{}")),
+  objects: () => reviews(2, buildJsonBomb(bodyMib, "{}")),
   async stalled() {
     let opened = 0
     const open = () => net.connect({ host: address, port, localAddress: `127.0.1.${1 + (opened++ % 44)}` })
@@ -141,7 +142,7 @@ const attacks: Readonly<Record<string, () => Promise<void>>> = {
     connections(
       200,
       (socket) => {
-        const bytes = 16 << 20
+        const bytes = bodyMib << 20
         socket.write(
           `POST /validate-metallb-io-v1beta1-ipaddresspool HTTP/1.1\r\nHost: a\r\nContent-Type: application/json\r\nContent-Length: ${bytes}\r\n\r\n`,
         )

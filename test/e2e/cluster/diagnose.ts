@@ -147,4 +147,7 @@ export async function checkRefusedWrite(t: ExecutionContext, cluster: DevCluster
   const words = /^default\/refused has no address: the API server refuses .* an owner label is required\n/
   t.regex(await assertExitCode(t, cluster, 2, "diagnose", "refused"), words)
   t.regex(await assertExitCode(t, cluster, 2, "explain", "service", "refused"), words)
+  // The viewer of `checkUserRoles` may not read this Event.
+  const viewer = { ...cluster, kubeconfig: `${cluster.kubeconfig}.viewer` }
+  t.regex(await assertExitCode(t, viewer, 2, "status"), /Not checked with your permissions:[^]*list\s+events/)
 }
