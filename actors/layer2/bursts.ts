@@ -47,6 +47,18 @@ export function queueBursts(bursts: AnnouncementBursts, ips: readonly Ip[]): Ann
   return next
 }
 
+/** Puts the next repeat for each address off until one interval from now. No announcement is dropped. */
+export function postponeBursts(bursts: AnnouncementBursts, ips: readonly Ip[], nowMs: number): AnnouncementBursts {
+  const next = new Map(bursts)
+  for (const ip of ips) {
+    const burst = bursts.get(ip)
+    // One that is due has not been sent yet, and clients may be waiting for it.
+    if (burst !== undefined && burst.dueMs > nowMs)
+      next.set(ip, { ...burst, dueMs: Math.max(burst.dueMs, nowMs + burstIntervalMs) })
+  }
+  return next
+}
+
 /**
  * Returns the addresses that are due for a gratuitous ARP or NDP packet, new addresses first, and the updated schedule.
  * Stops early if `trySend` returns false.

@@ -1,5 +1,5 @@
 import type { NetworkInterface } from "../../common/host-network.ts"
-import type { ElectionOverrides, RankedAddress } from "../../cluster/liveness/state.ts"
+import type { AnnounceMode, ElectionOverrides, RankedAddress } from "../../cluster/liveness/state.ts"
 import { setOrDelete } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatMac, areBytesEqual, parseMac } from "../../protocols/ethernet/mac.ts"
@@ -14,6 +14,7 @@ import {
   applyOverrides,
 } from "./answers.ts"
 import {
+  postponeBursts,
   queueBursts,
   restartBursts,
   type AnnouncementBursts,
@@ -306,11 +307,12 @@ function onOverrides(
     : reconcile(state, overrides, [], context)
 }
 
-function reannounce(state: InterfaceState, ips: readonly Ip[], mode: "burst" | "once", context: Self): InterfaceState {
+const schedulers = { burst: restartBursts, once: queueBursts, later: postponeBursts }
+
+function reannounce(state: InterfaceState, ips: readonly Ip[], mode: AnnounceMode, context: Self): InterfaceState {
   const announced = ips.filter((ip) => state.announced.has(ip))
   const nowMs = context.environment.clock.monotonicMs()
-  const bursts = mode === "burst" ? restartBursts(state.bursts, announced, nowMs) : queueBursts(state.bursts, announced)
-  return announce({ ...state, bursts }, context)
+  return announce({ ...state, bursts: schedulers[mode](state.bursts, announced, nowMs) }, context)
 }
 
 const tryAnnounce = ({ responders }: InterfaceState, ip: Ip): boolean =>

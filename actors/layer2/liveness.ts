@@ -5,6 +5,7 @@ import { type HeartbeatStatus, SegmentLiveness } from "../../cluster/liveness/se
 import type {
   ElectionOverrides,
   AddressClaim,
+  AnnounceMode,
   SegmentConfig,
   LivenessEvent,
   LivenessCounts,
@@ -40,7 +41,7 @@ export type LivenessActorReport = Layer2Event | LivenessCountsReport | Interface
 export type LivenessOutput =
   /** Lists the addresses that failover has moved to or from this node. */
   | { readonly kind: "overrides"; readonly observedGeneration: number; readonly state: ElectionOverrides }
-  | { readonly kind: "announce"; readonly ips: readonly Ip[]; readonly mode: "burst" | "once" }
+  | { readonly kind: "announce"; readonly ips: readonly Ip[]; readonly mode: AnnounceMode }
 
 /** The counters and the state of failure detection on one interface. */
 export interface LivenessCountsReport {
@@ -105,7 +106,7 @@ class LivenessState implements SegmentEnvironment {
   /** The number of pending TCP probes of other speakers' gossip ports. The Node.js event loop must run while any is pending. */
   #connections = 0
   readonly #events: LivenessEvent[] = []
-  readonly #announcements = { burst: [] as Ip[], once: [] as Ip[] }
+  readonly #announcements = { burst: [] as Ip[], once: [] as Ip[], later: [] as Ip[] }
   #dropped = new Map<string, number>()
   #nodes: MonitoredNodes = { responsive: [], silent: [] }
   #countDueMs = Infinity
@@ -153,7 +154,7 @@ class LivenessState implements SegmentEnvironment {
     const hasNews = this.#hasAnsweringChanged || this.#events.length + this.#announcements.burst.length > 0
     this.#countWithin(hasNews ? urgentReportMs : routineReportMs)
     if (this.#hasAnsweringChanged) this.#publishAnswering()
-    for (const mode of ["burst", "once"] as const) {
+    for (const mode of ["later", "burst", "once"] as const) {
       const ips = this.#announcements[mode].splice(0)
       if (ips.length > 0) this.#context.send(this.#config.parent, { kind: "announce", ips, mode })
     }
@@ -193,6 +194,10 @@ class LivenessState implements SegmentEnvironment {
 
   nowMs(): number {
     return this.#context.environment.clock.monotonicMs()
+  }
+
+  wallMs(): number {
+    return this.#context.environment.clock.wallMs()
   }
 
   send(messages: readonly Heartbeat[], mac: string | undefined): void {
@@ -274,7 +279,7 @@ class LivenessState implements SegmentEnvironment {
     return this.#config.resources.isOnLink(ip, this.#current?.link.name ?? "")
   }
 
-  announce(ip: Ip, mode: "burst" | "once"): void {
+  announce(ip: Ip, mode: AnnounceMode): void {
     this.#announcements[mode].push(ip)
     this.#scheduleFlush()
   }
@@ -386,7 +391,7 @@ class LivenessState implements SegmentEnvironment {
     const [{ name }, { mac }] = [this.#current.link, this.#current.desired]
     logLivenessEvent(event, { interface: name, ownMAC: mac }, this.#context.log)
     if (event.kind === "paused") return
-    const atMs = this.#context.environment.clock.wallMs()
+    const atMs = this.wallMs()
     this.#context.send(this.#config.reporter, { kind: "layer2-event", atMs, interface: name, mac, event })
   }
 }

@@ -140,13 +140,13 @@ export class AddressTable {
   }
 
   set(ip: Ip, entry: Entry | undefined): void {
-    const { host, clockOffsetMs } = this.#context
+    const { host } = this.#context
     const previous = this.entries.get(ip)
     const before = describeOverride(previous)
     setOrDelete(this.entries, ip, entry)
     if (entry === undefined) this.#claimedMs.delete(ip)
     else if (isClaiming(entry) && !isClaiming(previous))
-      this.#claimedMs.set(ip, Math.round(host.nowMs() + clockOffsetMs))
+      this.#claimedMs.set(ip, Math.round(host.wallMs()))
     if (isActive(entry)) entry.isQuiet = this.quietUntilMs !== undefined
     if (isActive(entry) && !isMuted(entry))
       this.announcers.set(ip, { name: this.#context.config.self, sinceMs: -Infinity })

@@ -69,7 +69,9 @@ export class ConflictHandler {
     dispute.claim = claim
     const earliestMs = name === undefined ? 0 : dispute.defendedMs + minDefenseIntervalMs
     // A silent speaker has not won an election. The short delay covers both packets of its announcement.
-    const delayMs = this.#detector.peers.get(name ?? "")?.isSilent === true ? 10 : graceMs
+    const isSilent = this.#detector.peers.get(name ?? "")?.isSilent === true
+    // If all are silent, this node may have been replaced while it was cut off. The first ack will tell.
+    const delayMs = isSilent && this.#detector.responsive.length > 0 ? 10 : graceMs
     dispute.dueMs = Math.max(this.#context.host.nowMs() + delayMs, earliestMs)
     this.#disputes.set(ip, dispute)
     this.dueMs = Math.min(this.dueMs, dispute.dueMs)

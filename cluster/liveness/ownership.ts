@@ -131,7 +131,9 @@ export class AddressOwnership {
     if (!isActive(entry)) return
     this.query(name, ip)
     this.#detector.probe(name)
-    if (isResponsive || !watched.ahead.includes(name)) return
+    // The address may have just moved. A repeat before the ack would pull the clients back.
+    if (isResponsive) return this.#context.host.announce(ip, "later")
+    if (!watched.ahead.includes(name)) return
     this.#yield(ip, name, mac, true)
     const isNewHolder = this.holders.add(name, ip, mac)
     if (isNewHolder) this.evaluateAll()

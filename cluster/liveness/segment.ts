@@ -46,8 +46,7 @@ export class SegmentLiveness {
       detectionMs: 0,
       restartMs: 0,
     } as const
-    const { clockOffsetMs } = options
-    this.#context = { host, clockOffsetMs, config, members: new Map(), counts: { ...noLivenessCounts } }
+    this.#context = { host, config, members: new Map(), counts: { ...noLivenessCounts } }
     this.#detector = new FailureDetector(this.#context, this.#createListener(), options)
     this.#ownership = new AddressOwnership(this.#context, this.#detector)
     this.#conflicts = new ConflictHandler(this.#context, this.#detector, this.#ownership)

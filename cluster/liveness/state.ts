@@ -65,9 +65,14 @@ export interface PortProbeResult {
   readonly port: "gossip" | "nothing"
 }
 
+/** `later` sends nothing, and puts the next repeat of a running burst off by one interval. */
+export type AnnounceMode = "burst" | "once" | "later"
+
 /** The clock, the network and the callbacks of a `SegmentLiveness`. The methods must not call it synchronously. */
 export interface SegmentEnvironment {
   nowMs(): number
+  /** The wall clock, which can jump. Only claims use it. */
+  wallMs(): number
   /** Sends one frame with these messages to `mac`, or broadcasts it. */
   send(messages: readonly Heartbeat[], mac: string | undefined): void
   countDrop(reason: "heartbeat-queue-full"): void
@@ -81,7 +86,7 @@ export interface SegmentEnvironment {
   receivedMs(): number
   /** Returns the earliest time of the next reachability check. All interfaces share one rate limit. */
   reserveCheckMs(): number
-  announce(ip: Ip, mode: "burst" | "once"): void
+  announce(ip: Ip, mode: AnnounceMode): void
   /** Returns true if the address is in a subnet of this interface, or in none of the node's subnets. */
   isOnLink(ip: Ip): boolean
   /** Called when `SegmentLiveness.answering` has changed. */
@@ -129,8 +134,6 @@ export interface LivenessCounts {
 /** The state that the parts of a `SegmentLiveness` share. */
 export interface SegmentContext {
   readonly host: SegmentEnvironment
-  /** The wall clock minus the monotonic clock. */
-  readonly clockOffsetMs: number
   readonly counts: { -readonly [Name in keyof LivenessCounts]: LivenessCounts[Name] }
   config: Omit<SegmentConfig, "members" | "addresses">
   members: ReadonlyMap<string, SegmentMember>

@@ -92,8 +92,7 @@ export function computeFailoverRank(
   const rank = (criteria: ElectionPrecedence): readonly string[] =>
     rankCandidates(eligible, ip, getScore, { ...preferred, ...criteria }).map(({ node }) => node)
   // Nodes that gossip reports as dead may still be running and announcing.
-  const canReuseElection = view.withoutDrainSupport === undefined && eligible.length === elected.length
-  const order = canReuseElection ? elected : rank(precedence)
+  const order = eligible.length === elected.length ? elected : rank(precedence)
   const ahead = listAhead(order, me, speakers)
   const listCovering = (name: string) => advertisements.filter(({ nodes }) => nodes.has(name))
   const limited = ahead.flatMap((name) => {

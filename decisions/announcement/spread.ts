@@ -1,3 +1,4 @@
+import { addToCache } from "../../common/cache.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { computeElectionDigest } from "./election.ts"
 
@@ -146,8 +147,7 @@ function getDistance(node: string, ip: Ip): number {
   const pair = `${node}#${ip}`
   const known = distances.get(pair)
   if (known !== undefined) return known
-  if (distances.size >= maxDistances) distances.clear()
   const distance = Number.parseInt(computeElectionDigest(node, ip).slice(0, 12), 16)
-  distances.set(pair, distance)
+  addToCache(distances, pair, distance, maxDistances)
   return distance
 }

@@ -4,6 +4,7 @@ import { extendHoldDown, type HoldDown } from "../../../actors/announcer/hold-do
 import { defaultDetectionMs, defaultRestartMs } from "../../../cluster/liveness/settings.ts"
 import { SegmentLiveness } from "../../../cluster/liveness/segment.ts"
 import type {
+  AnnounceMode,
   ElectionOverrides,
   LivenessEvent,
   MonitoredNodes,
@@ -50,6 +51,8 @@ export function randomFrom(seed: number): () => number {
 
 /** The kinds of traffic between speakers that a filter can drop. */
 export type Traffic = "heartbeats" | "arp" | "tcp" | "gossip"
+
+const epochMs = Date.UTC(2026, 0)
 
 export const nameOf = (index: number): string => `node-${String(index).padStart(4, "0")}`
 export const indexOf = (name: string): number => Number(name.slice("node-".length))
@@ -220,7 +223,7 @@ export class ModelNode implements SegmentEnvironment {
   view: readonly number[] | undefined
   /** The speaker knows that it has lost the API server. */
   isStale = false
-  /** How far its wall clock is ahead. It applies from the next `start`. */
+  /** How far its wall clock is ahead. */
   skewMs = 0
   /** Changes what this node's segment is told. Call `elect` after a change. */
   configure = (config: SegmentConfig): SegmentConfig => config
@@ -228,7 +231,7 @@ export class ModelNode implements SegmentEnvironment {
   #own = new Set<Ip>()
   #answering: ElectionOverrides = { taken: new Set(), yielded: new Set() }
   /** The running burst of each announced address. */
-  readonly #bursts = new Map<Ip, object>()
+  readonly #bursts = new Map<Ip, { left: number; dueMs: number }>()
   #backlog: ((segment: SegmentLiveness, node: ModelNode) => void)[] | undefined
   #hasChanged = false
   #timerMs = Infinity
@@ -356,6 +359,10 @@ export class ModelNode implements SegmentEnvironment {
     return this.#model.nowMs
   }
 
+  wallMs(): number {
+    return epochMs + this.nowMs() + this.skewMs
+  }
+
   send(messages: readonly Heartbeat[], mac: string | undefined): void {
     this.#model.tap?.(this, messages, mac)
     if (!this.canSend) return
@@ -390,16 +397,19 @@ export class ModelNode implements SegmentEnvironment {
     return "sent"
   }
 
-  announce(ip: Ip, how: "burst" | "once"): void {
+  announce(ip: Ip, how: AnnounceMode): void {
     const send = () => {
       for (let i = ip.includes(":") ? 1 : 2; i > 0; i--) this.#model.sendNeighborPacket(this, "announcement", ip)
     }
     if (!this.#bursts.has(ip) && this.#answering.unannounced?.has(ip) === true) return
     if (how === "once") return send()
-    const burst = { left: 5 }
+    const running = this.#bursts.get(ip)
+    if (how === "later") return void (running && running.left < 5 && (running.dueMs = this.nowMs() + 1100))
+    const burst = { left: 5, dueMs: 0 }
     this.#bursts.set(ip, burst)
     const repeat = () => {
       if (this.#bursts.get(ip) !== burst) return
+      if (this.nowMs() < burst.dueMs) return this.#model.after(burst.dueMs - this.nowMs(), () => this.run(repeat))
       send()
       if (--burst.left > 0) this.#model.after(1100, () => this.run(repeat))
     }

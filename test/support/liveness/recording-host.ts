@@ -1,5 +1,5 @@
 import type { SegmentLiveness } from "../../../cluster/liveness/segment.ts"
-import type { LivenessEvent, SegmentEnvironment } from "../../../cluster/liveness/state.ts"
+import type { AnnounceMode, LivenessEvent, SegmentEnvironment } from "../../../cluster/liveness/state.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 
 /** The host of a single `SegmentLiveness` that has no network. It records the effects. */
@@ -25,7 +25,8 @@ export class RecordingHost implements SegmentEnvironment {
   }
 
   nowMs = () => this.#nowMs
-  announce = (ip: Ip) => void this.announced.push(ip)
+  wallMs = () => this.#nowMs
+  announce = (ip: Ip, mode: AnnounceMode) => void (mode === "later" || this.announced.push(ip))
   report = (event: LivenessEvent) => void this.events.push(event)
   reserveCheckMs = () => Infinity
   isOnLink = () => true

@@ -1,5 +1,6 @@
 import test from "ava"
 import {
+  postponeBursts,
   queueBursts,
   type AnnouncementBursts,
   updateBursts,
@@ -32,6 +33,12 @@ function run(
     for (const ip of taken.due) sent.push(`${now} ${ip}`)
   }
 }
+
+test("postponing delays the repeats, but drops none and does not delay a first announcement", (t) => {
+  const [, running] = run(updateBursts(new Map(), set(), set(a), 1000), 1000, 4000)
+  const [sent] = run(postponeBursts(updateBursts(running, set(), set(b), 4000), [a, b], 4000), 4000, 6200)
+  t.deepEqual(sent, [`4000 ${b}`, `5100 ${a}`, `5100 ${b}`, `6200 ${a}`, `6200 ${b}`])
+})
 
 test("an extra announcement is sent at once, and neither shifts nor starts a burst", (t) => {
   const [, running] = run(updateBursts(new Map(), set(), set(a), 1000), 1000, 3300)

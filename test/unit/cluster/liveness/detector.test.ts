@@ -1,5 +1,6 @@
 // When a silent node is replaced. Unless a test says otherwise, node 0 leads, and node 1 is its standby.
 import test from "ava"
+import type { Ip } from "../../../../protocols/ip.ts"
 import { address, between, farStandby, Scene, start } from "../../../support/liveness/scene.ts"
 
 for (const nodes of [2, 3])
@@ -489,4 +490,20 @@ test("a leader whose machine was frozen is held down even if it first answers a 
   const scene = start({ nodes: 2 }).runUntil({ kind: "ping", from: 1 }).begin("pause", 0).run(5)
   scene.suffer(1900, "gap-with-carrier", 0).lose({ kind: "ack", to: 0 }).end("pause", 0).run(5).lose()
   t.deepEqual([scene.run(3000).node(0).isHeld, scene.clientsOn, scene.moveCount], [true, 1, 1])
+})
+
+test("a far standby replaces a leader that has died while no address depended on it", (t) => {
+  const behind = (ip: Ip, name: string) => ({ ip, role: "standby", ahead: [name] }) as const
+  const other = behind("192.0.2.2" as Ip, "node-0007")
+  const scene = start(farStandby)
+  // Without a new list of members, only the new address is evaluated.
+  scene.set(6, { members: [...scene.members], addresses: [other] }).run(1000)
+  scene.begin("power-off", 3).run(3000)
+  between(t, scene.set(6, { addresses: [other, behind(address, "node-0003")] }).timeMove(), 0, 2000)
+})
+
+test("a standby that was alone replaces a leader that it has never heard, once it has company again", (t) => {
+  const scene = new Scene({ ranking: [0, 1] }).begin("power-off", 0).gossip("forgotten", 0).run(3000)
+  scene.begin("power-off", 2).run(3000).gossip("alive", 0).run(11_000)
+  t.deepEqual(scene.end("power-off", 2).run(1000).gossip("alive", 2).run(4000).replies, [1])
 })

@@ -78,3 +78,30 @@ test("of two nodes that hand an address to each other at the same moment, exactl
   const scene = start().set(1, elected).set(1, behind("node-0000")).set(0, behind("node-0001"))
   t.deepEqual([scene.run(1000).replies, scene.run(11_000).replies], [[1], [1]])
 })
+
+test("the old leader's repeats do not pull the clients back after its successor has announced", (t) => {
+  const scene = new Scene().run(1000).runUntil({ kind: "announcement", from: 0 }).run(1050)
+  // The next repeat comes before any ack of the successor, and before the news of the move.
+  scene.lose({ kind: "ack", from: 1, to: 0 }).set(1, elected).run(60).lose().run(90)
+  scene.set(0, { addresses: [{ ip: address, role: "standby", ahead: ["node-0001"] }] })
+  t.like(scene.run(6000), { replies: [1], moveCount: 1 })
+})
+
+for (const nodes of [2, 3])
+  test(`${nodes} nodes: a replaced leader that hears its successor before any ack does not pull the clients back`, (t) => {
+    const scene = start({ nodes }).begin("gap-with-carrier", 0).runUntil({ kind: "announcement", from: 1 }).run(1095)
+    scene.end("gap-with-carrier", 0).lose({ to: 0 }).run(30).lose()
+    t.like(scene.run(3000), { clientsOn: 1, moveCount: 1 })
+  })
+
+test("a node that has yielded does not pull the clients away from a third node that displaces its holder", (t) => {
+  const scene = start().set(1, elected).run(6000)
+  t.like(scene.set(2, elected).run(6000), { replies: [2], moveCount: 2 })
+})
+
+test("a clock that was wrong when the speaker started does not keep the clients on a leader with old news", (t) => {
+  const scene = start()
+  scene.node(1).skewMs = -3_600_000
+  scene.suffer(100, "crash", 1).run(2000).node(1).skewMs = 0
+  t.like(scene.set(1, elected).run(3000), { replies: [1], moveCount: 1 })
+})

@@ -207,3 +207,14 @@ test("a standby that starts while the leader is silent does not hand out that no
   scene.set(6, { addresses: [{ ip: other, role: "standby", ahead: ["node-0003"] }] }).run(1000)
   t.deepEqual(scene.answering(other), [])
 })
+
+test("a standby that starts after a takeover stands in for the node that has the clients, not for the dead leader", (t) => {
+  const scene = start({ nodes: 4 }).begin("power-off", 0).run(8000).suffer(100, "crash", 2).run(4000)
+  t.like(scene.begin("upgrade", 1).run(3000), { replies: [1], moveCount: 1 })
+})
+
+test("an upgrade moves nothing although the standby, when it started, had elected itself for a moment", (t) => {
+  const scene = start().begin("crash", 1).gossip("dead", 0, 1).run(100).end("crash", 1)
+  scene.run(100).gossip("alive", 0, 1).run(3000)
+  t.like(scene.begin("upgrade", 0).run(3000), { replies: [0], moveCount: 0 })
+})

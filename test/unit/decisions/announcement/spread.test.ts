@@ -116,3 +116,9 @@ test("an upgrade moves no address: the layout is that of earlier speakers", (t) 
     )
   }
 })
+
+test("speakers agree on two addresses whose hashes for a node tie, whichever they have seen first", (t) => {
+  // With node-a, the first 48 bits of both hashes are 0c0ec35c6c6f. Both addresses rank that node first.
+  const entries = ["11.6.183.178", "11.113.231.69"].map((address) => entry(ip(address), nodesUpTo(2)))
+  t.deepEqual(Object.fromEntries(holders(entries)), Object.fromEntries(holders(entries.toReversed())))
+})
