@@ -59,6 +59,14 @@ export function postponeBursts(bursts: AnnouncementBursts, ips: readonly Ip[], n
   return next
 }
 
+/** Puts off every repeat, even one that is overdue. A new address is still announced at once. */
+export function postponeRepeats(bursts: AnnouncementBursts, nowMs: number): AnnouncementBursts {
+  const next = new Map(bursts)
+  for (const [ip, burst] of bursts)
+    if (burst.left < burstsPerAddress) next.set(ip, { ...burst, dueMs: Math.max(burst.dueMs, nowMs + burstIntervalMs) })
+  return next
+}
+
 /**
  * Returns the addresses that are due for a gratuitous ARP or NDP packet, new addresses first, and the updated schedule.
  * Stops early if `trySend` returns false.

@@ -1,4 +1,5 @@
 import type { NetworkInterface } from "../../common/host-network.ts"
+import { maxTimerLagMs } from "../../cluster/liveness/settings.ts"
 import type { AnnounceMode, ElectionOverrides, RankedAddress } from "../../cluster/liveness/state.ts"
 import { setOrDelete } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -15,6 +16,7 @@ import {
 } from "./answers.ts"
 import {
   postponeBursts,
+  postponeRepeats,
   queueBursts,
   restartBursts,
   type AnnouncementBursts,
@@ -105,6 +107,8 @@ export interface InterfaceState {
   /** The addresses that this interface announces. An address is listed only while its ARP or NDP socket is open. */
   readonly announced: Set<Ip>
   readonly bursts: AnnouncementBursts
+  /** When the timer for the next announcement should fire. */
+  readonly burstDueMs: number
   /**
    * This interface's name, set only while the layer 2 actor waits for the interface to hand its addresses over to other
    * nodes. When the handovers finish, the interface replies with this name, so that the layer 2 actor knows which one
@@ -150,6 +154,7 @@ export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMes
     responders: {},
     announced: new Set(),
     bursts: new Map(),
+    burstDueMs: Infinity,
   }),
   receive(state, message, context) {
     switch (message.kind) {
@@ -407,13 +412,16 @@ function ensureResponder(
 
 function announce(state: InterfaceState, context: Self): InterfaceState {
   const nowMs = context.environment.clock.monotonicMs()
-  const { bursts, isLimited } = takeDueAnnouncements(state.bursts, nowMs, state.config.settings.repeatMs, (ip) =>
+  // After a pause, another node may have the clients. A repeat would pull them back before the watch has heard of that.
+  const scheduled = nowMs - state.burstDueMs > maxTimerLagMs ? postponeRepeats(state.bursts, nowMs) : state.bursts
+  const { bursts, isLimited } = takeDueAnnouncements(scheduled, nowMs, state.config.settings.repeatMs, (ip) =>
     tryAnnounce(state, ip),
   )
-  const waitMs = isLimited ? limitRetryMs : getNextBurstDelayMs(bursts, context.environment.clock.monotonicMs())
+  const sentMs = context.environment.clock.monotonicMs()
+  const waitMs = isLimited ? limitRetryMs : getNextBurstDelayMs(bursts, sentMs)
   if (waitMs === undefined) context.timers.cancel("burst")
   else context.timers.set("burst", waitMs, { kind: "burst" })
-  return { ...state, bursts }
+  return { ...state, bursts, burstDueMs: sentMs + (waitMs ?? Infinity) }
 }
 
 function flush({ frameCounter, config }: InterfaceState, context: Self): void {

@@ -145,8 +145,7 @@ export class AddressTable {
     const before = describeOverride(previous)
     setOrDelete(this.entries, ip, entry)
     if (entry === undefined) this.#claimedMs.delete(ip)
-    else if (isClaiming(entry) && !isClaiming(previous))
-      this.#claimedMs.set(ip, Math.round(host.wallMs()))
+    else if (isClaiming(entry) && !isClaiming(previous)) this.#claimedMs.set(ip, Math.round(host.wallMs()))
     if (isActive(entry)) entry.isQuiet = this.quietUntilMs !== undefined
     if (isActive(entry) && !isMuted(entry))
       this.announcers.set(ip, { name: this.#context.config.self, sinceMs: -Infinity })

@@ -9,6 +9,7 @@ import {
   burstIntervalMs,
   discoveryMs,
   getPingIntervalMs,
+  maxTimerLagMs,
   minAckTimeoutMs,
   minPingIntervalMs,
   monitorsPerNode,
@@ -41,8 +42,6 @@ export interface FailureDetectorOptions {
 
 /** The age after which a heartbeat is no evidence. */
 const maxAgeMs = 2000
-/** A timer that is later than this shows that the process was paused. */
-const maxTimerLagMs = 100
 
 /** Finds the speakers of a segment that have been silent for their detection time. `peer.ts` draws their phases. */
 export class FailureDetector {

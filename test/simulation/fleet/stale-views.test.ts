@@ -93,6 +93,15 @@ const listCases = ([leader = "", standby = ""]: readonly string[]): readonly Cas
     moves: 2,
   },
   {
+    about: "a leader that was frozen between two announcements does not pull the clients back with the second",
+    faults: [
+      { kind: "unavailable", host: leader, atMs: 16_000, forMs: 1000 },
+      { kind: "suspend", host: leader, atMs: 18_000, forMs: 3700 },
+    ],
+    answers: [[23_000, standby]],
+    moves: 4,
+  },
+  {
     about: "an excluded node answers while its successor lacks the API server",
     faults: [
       { kind: "api-cut", host: standby, atMs: 16_000, forMs: 60_000 },

@@ -1,6 +1,7 @@
 import test from "ava"
 import {
   postponeBursts,
+  postponeRepeats,
   queueBursts,
   type AnnouncementBursts,
   updateBursts,
@@ -38,6 +39,12 @@ test("postponing delays the repeats, but drops none and does not delay a first a
   const [, running] = run(updateBursts(new Map(), set(), set(a), 1000), 1000, 4000)
   const [sent] = run(postponeBursts(updateBursts(running, set(), set(b), 4000), [a, b], 4000), 4000, 6200)
   t.deepEqual(sent, [`4000 ${b}`, `5100 ${a}`, `5100 ${b}`, `6200 ${a}`, `6200 ${b}`])
+})
+
+test("after a pause, an overdue repeat waits, but a first announcement does not", (t) => {
+  const [, running] = run(updateBursts(new Map(), set(), set(a), 1000), 1000, 4000)
+  const [sent] = run(postponeRepeats(updateBursts(running, set(), set(b), 4000), 9000), 9000, 10_100)
+  t.deepEqual(sent, [`9000 ${b}`, `10100 ${a}`, `10100 ${b}`])
 })
 
 test("an extra announcement is sent at once, and neither shifts nor starts a burst", (t) => {

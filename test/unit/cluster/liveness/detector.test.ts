@@ -1,6 +1,5 @@
 // When a silent node is replaced. Unless a test says otherwise, node 0 leads, and node 1 is its standby.
 import test from "ava"
-import type { Ip } from "../../../../protocols/ip.ts"
 import { address, between, farStandby, Scene, start } from "../../../support/liveness/scene.ts"
 
 for (const nodes of [2, 3])
@@ -493,13 +492,13 @@ test("a leader whose machine was frozen is held down even if it first answers a 
 })
 
 test("a far standby replaces a leader that has died while no address depended on it", (t) => {
-  const behind = (ip: Ip, name: string) => ({ ip, role: "standby", ahead: [name] }) as const
-  const other = behind("192.0.2.2" as Ip, "node-0007")
+  const behind = (name: string) => ({ addresses: [{ ip: address, role: "standby", ahead: [name] } as const] })
   const scene = start(farStandby)
-  // Without a new list of members, only the new address is evaluated.
-  scene.set(6, { members: [...scene.members], addresses: [other] }).run(1000)
-  scene.begin("power-off", 3).run(3000)
-  between(t, scene.set(6, { addresses: [other, behind(address, "node-0003")] }).timeMove(), 0, 2000)
+  // A new list of members evaluates all addresses. The later update evaluates only its own.
+  scene.set(6, { members: [...scene.members], ...behind("node-0007") }).run(1000)
+  // By then, no monitor asks the standby about the leader any more.
+  scene.begin("power-off", 3).run(6000)
+  between(t, scene.set(6, behind("node-0003")).timeMove(), 0, 2000)
 })
 
 test("a standby that was alone replaces a leader that it has never heard, once it has company again", (t) => {

@@ -308,3 +308,8 @@ test("a far standby that misses the monitors' verdict asks them, but not before 
   scene.lose({ kind: "suspect-node-alert" }).run(600)
   between(t, countPings(600), 1, 10)
 })
+
+test("a monitor pings a silent speaker no faster than a healthy one, until the last chance", (t) => {
+  const scene = start().begin("power-off", 0).runUntil({ kind: "suspect-node-alert", from: 1 })
+  t.is(scene.count(900, { kind: "ping", from: 1, to: 0 }), 6)
+})

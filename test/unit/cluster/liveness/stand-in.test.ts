@@ -215,6 +215,8 @@ test("a standby that starts after a takeover stands in for the node that has the
 
 test("an upgrade moves nothing although the standby, when it started, had elected itself for a moment", (t) => {
   const scene = start().begin("crash", 1).gossip("dead", 0, 1).run(100).end("crash", 1)
+  // The leader's next announcement would tell the standby who has the clients.
+  scene.node(1).drops.in.add("arp")
   scene.run(100).gossip("alive", 0, 1).run(3000)
   t.like(scene.begin("upgrade", 0).run(3000), { replies: [0], moveCount: 0 })
 })
