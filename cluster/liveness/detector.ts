@@ -56,7 +56,7 @@ export class FailureDetector {
   readonly #deferred = new Set<MonitoredPeer>()
   /** The peers that are suspect or silent. */
   readonly #suspects = new Set<MonitoredPeer>()
-  /** The times at which replaced peers are pinged once more. */
+  /** The times at which silent peers are pinged once more. */
   readonly #rechecks = new Map<MonitoredPeer, number[]>()
   readonly #ring = new Ring()
   #longestDetectionMs = 0
@@ -172,7 +172,7 @@ export class FailureDetector {
     if (nowMs >= this.#nextHelloMs) this.#sendHello(nowMs)
     for (const peer of this.#suspects)
       if (peer.suspicion !== undefined && nowMs >= peer.suspicion.dueMs) this.#investigate(peer, peer.suspicion, nowMs)
-    this.#pingReplaced(nowMs)
+    this.#pingAgain(nowMs)
     this.#testOwnLink(nowMs)
     for (const peer of this.machines.tick(wasPaused || this.link.isCutOff)) this.#listener.onPeerChange(peer)
     this.#pingDeferred()
@@ -191,7 +191,7 @@ export class FailureDetector {
     // A silent peer may have a new MAC. For any other, a replay could divert the pings.
     if (isNew || peer.isSilent) this.#learn(peer, message)
     if (isNew) this.#onChange(peer)
-    if (peer.isSilent) this.probe(peer.name)
+    if (peer.isSilent) this.#probeSoon(peer)
     else if (message.kind === "hello") peer.helloMs = this.#context.host.nowMs()
     else if (message.kind === "suspect-node-alert") this.#onAlert(peer, message.suspects)
     // The sender's ack would show that this node is not cut off.
@@ -214,7 +214,14 @@ export class FailureDetector {
       if (peer.isIdle) this.#defer(peer)
   }
 
-  #pingReplaced(nowMs: number): void {
+  /** Pings a silent peer as soon as the pause allows. After one lost ack, two nodes would otherwise answer until its next hello. */
+  #probeSoon(peer: MonitoredPeer): void {
+    const atMs = peer.pingedMs + minPingIntervalMs
+    if (this.#context.host.nowMs() >= atMs) return this.#ping(peer)
+    this.#rechecks.set(peer, [atMs, ...(this.#rechecks.get(peer) ?? []).filter((laterMs) => laterMs > atMs)])
+  }
+
+  #pingAgain(nowMs: number): void {
     for (const [peer, times] of this.#rechecks) {
       const [nextMs = Infinity] = times
       if (nowMs < nextMs) continue

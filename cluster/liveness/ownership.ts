@@ -15,7 +15,7 @@ import { isStronger } from "./claims.ts"
 import type { FailureDetector } from "./detector.ts"
 import { Holders } from "./holders.ts"
 import type { MonitoredPeer } from "./peer.ts"
-import { discoveryMs, gossipConvergenceMs, handoverTimeoutMs, minPingIntervalMs } from "./settings.ts"
+import { discoveryMs, gossipConvergenceMs, handoverTimeoutMs, minAckTimeoutMs, minPingIntervalMs } from "./settings.ts"
 import { StandIn } from "./stand-in.ts"
 import type { SegmentContext, RankedAddress } from "./state.ts"
 
@@ -225,7 +225,15 @@ export class AddressOwnership {
       this.#reportSplit(watched, entry, mac)
       return "ask-again"
     }
-    this.#succeed(watched, from, watched.ahead.indexOf(from) + 1)
+    // Both nodes find the leader dead at the same moment, so the holder's first "no" may cross its own takeover.
+    if (this.#context.host.nowMs() - entry.sinceMs < minAckTimeoutMs) return "ask-again"
+    // A holder that has answered for a while may be giving way to a higher rank that is back, so all are asked again.
+    const firstIndex = entry.isReported === true ? 0 : watched.ahead.indexOf(from)
+    this.#succeed(
+      watched,
+      from,
+      watched.ahead.filter((name, i) => i >= firstIndex && name !== from),
+    )
     return "settled"
   }
 
@@ -384,13 +392,11 @@ export class AddressOwnership {
     if (entry.state === "taken") this.#context.host.announce(ip, "burst")
   }
 
-  /** Starts answering, unless a node from `firstIndex` on ranks higher and is present although gossip calls it dead. */
-  #succeed(watched: RankedAddress, from: string | undefined, firstIndex = 0): void {
-    const { ip, role, ahead } = watched
+  /** Starts answering, unless one of the higher ranks in `unasked` is present although gossip calls it dead. */
+  #succeed(watched: RankedAddress, from: string | undefined, unasked = watched.ahead): void {
+    const { ip, role } = watched
     const { host, members } = this.#context
-    const holder = ahead.find(
-      (name, i) => i >= firstIndex && members.get(name)?.state === "dead" && this.isPresent(name),
-    )
+    const holder = unasked.find((name) => members.get(name)?.state === "dead" && this.isPresent(name))
     if (holder !== undefined) {
       this.#waitFor(holder, ip)
       return this.#detector.probe(holder)

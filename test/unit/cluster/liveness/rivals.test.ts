@@ -105,3 +105,29 @@ test("a clock that was wrong when the speaker started does not keep the clients 
   scene.suffer(100, "crash", 1).run(2000).node(1).skewMs = 0
   t.like(scene.set(1, elected).run(3000), { replies: [1], moveCount: 1 })
 })
+
+/** Node 2 has elected itself, because its gossip lists the others as dead. It has yielded to the leader. */
+const startWithoutGossip = () => start({ nodes: 4 }).gossip("dead", 0, 2).gossip("dead", 1, 2).run(6000)
+
+test("a node without gossip does not take the clients from a standby that replaces the leader at the same moment", (t) => {
+  const scene = startWithoutGossip().begin("power-off", 0)
+  t.like(scene.run(6000), { replies: [1], moveCount: 1 })
+})
+
+test("a node without gossip does not take the clients on their way back to the leader", (t) => {
+  const scene = startWithoutGossip()
+    .begin("crash", 0)
+    .gossip("dead", 0)
+    .run(8000)
+    .end("crash", 0)
+    .run(50)
+    .gossip("alive", 0, 1, 3)
+  t.like(scene.run(6000), { replies: [0], moveCount: 2 })
+})
+
+test("a lost ack does not keep a standby answering beside the leader that is back", (t) => {
+  const scene = start({ nodes: 8, ranking: [3, 2] })
+  scene.begin("crash", 3).gossip("dead", 3).run(12_000).gossip("alive", 3)
+  scene.lose({ kind: "ack", from: 3, to: 2 }).end("crash", 3).runUntil({ kind: "ping", from: 2, to: 3 }).run(100)
+  t.deepEqual(scene.lose({ kind: "hello", from: 3, to: 2 }).run(350).replies, [3])
+})
