@@ -29,7 +29,9 @@ export interface Yielded {
   readonly holder: string
   readonly sinceMs: number
   /** This node gave way without comparing claims, so it takes the address back once it ranks higher. */
-  readonly isProvisional: boolean
+  readonly isProvisional?: boolean
+  /** The holders before this one, latest first, until it has proved to be the winner. */
+  earlier?: readonly string[]
   isReported?: true
 }
 

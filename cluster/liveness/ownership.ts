@@ -127,7 +127,10 @@ export class AddressOwnership {
     if (this.holders.has(name)) this.holders.add(name, ip, mac)
     const isResponsive = this.#detector.peers.get(name)?.isResponsive === true
     // The holder is about to stop, and this node would then take the address from its successor.
-    if (entry?.state === "yielded" && entry.holder !== name && isResponsive) return this.#waitFor(name, ip)
+    if (entry?.state === "yielded" && entry.holder !== name && isResponsive)
+      return this.#waitFor(name, ip, {
+        earlier: [entry.holder, ...(entry.earlier ?? []).filter((each) => each !== name)],
+      })
     if (!isActive(entry)) return
     this.query(name, ip)
     this.#detector.probe(name)
@@ -227,6 +230,12 @@ export class AddressOwnership {
     }
     // Both nodes find the leader dead at the same moment, so the holder's first "no" may cross its own takeover.
     if (this.#context.host.nowMs() - entry.sinceMs < minAckTimeoutMs) return "ask-again"
+    // The holder may have lost to the one before it. Two nodes would otherwise challenge that one in turn, for ever.
+    const [next, ...earlier] = entry.earlier?.filter((name) => this.isPresent(name)) ?? []
+    if (next !== undefined) {
+      this.#waitFor(next, ip, { earlier })
+      return "settled"
+    }
     // A holder that has answered for a while may be giving way to a higher rank that is back, so all are asked again.
     const firstIndex = entry.isReported === true ? 0 : watched.ahead.indexOf(from)
     this.#succeed(
@@ -467,12 +476,12 @@ export class AddressOwnership {
   }
 
   #yield(ip: Ip, holder: string, mac: string, isProvisional = false): void {
-    this.#waitFor(holder, ip, isProvisional)
+    this.#waitFor(holder, ip, { isProvisional })
     this.#reportYield(ip, holder, mac)
   }
 
-  #waitFor(holder: string, ip: Ip, isProvisional = false): void {
-    this.table.set(ip, { state: "yielded", holder, sinceMs: this.#context.host.nowMs(), isProvisional })
+  #waitFor(holder: string, ip: Ip, details: Pick<Yielded, "isProvisional" | "earlier"> = {}): void {
+    this.table.set(ip, { state: "yielded", holder, sinceMs: this.#context.host.nowMs(), ...details })
     this.query(holder, ip)
   }
 
@@ -493,6 +502,7 @@ export class AddressOwnership {
     const { host, counts, members } = this.#context
     if (entry.isReported === true || this.#isHeld || host.nowMs() - entry.sinceMs < 1.5 * gossipConvergenceMs) return
     entry.isReported = true
+    entry.earlier = []
     if (role !== "own" || members.get(entry.holder)?.state === "alive") return
     counts.splits++
     host.report({ kind: "split-brain", ip, node: entry.holder, mac })

@@ -1,7 +1,7 @@
 // Gives the nodes every combination of elections, in every order, and runs the real rules until they come to rest.
 import test from "ava"
 import { ip } from "../../../support/announcer/objects.ts"
-import { Model } from "../../../support/liveness/model.ts"
+import { Model, randomFrom } from "../../../support/liveness/model.ts"
 
 const address = ip("192.0.2.1")
 
@@ -71,3 +71,14 @@ for (const hasGossip of [true, false])
     const choices = all.map((self) => listViews(self, all).map((view) => ({ view, hasGossip, isStale: false })))
     t.deepEqual(listFailures(choices, permute(all), [0, 1500]).slice(0, 5), [])
   })
+
+test("whatever five nodes believe, and whenever they learn it, one answers", (t) => {
+  const [all, random] = [[0, 1, 2, 3, 4], randomFrom(1)]
+  const orders = permute(all)
+  const shuffle = () => orders[Math.floor(random() * orders.length)] ?? all
+  const failures = Array.from({ length: 500 }).flatMap(() => {
+    const choices = all.map(() => [{ view: shuffle(), hasGossip: random() < 0.2, isStale: false }])
+    return listFailures(choices, [shuffle()], [Math.floor(random() * 2000)])
+  })
+  t.deepEqual(failures.slice(0, 5), [])
+})

@@ -1,7 +1,7 @@
 // How two nodes that both answer for an address find that out, and what clients see until one has yielded. Node 0 leads.
 import test from "ava"
 import type { HeartbeatAddressState } from "../../../../protocols/heartbeat/message.ts"
-import { address, Scene, start } from "../../../support/liveness/scene.ts"
+import { address, between, Scene, start } from "../../../support/liveness/scene.ts"
 
 const elected = { addresses: [{ ip: address, role: "own", ahead: [] }] } as const
 
@@ -130,4 +130,29 @@ test("a lost ack does not keep a standby answering beside the leader that is bac
   scene.begin("crash", 3).gossip("dead", 3).run(12_000).gossip("alive", 3)
   scene.lose({ kind: "ack", from: 3, to: 2 }).end("crash", 3).runUntil({ kind: "ping", from: 2, to: 3 }).run(100)
   t.deepEqual(scene.lose({ kind: "hello", from: 3, to: 2 }).run(350).replies, [3])
+})
+
+test("two nodes that have both lost to a third do not challenge it in turn", (t) => {
+  const scene = new Scene().run(800)
+  for (const [index, view] of [
+    [1, [2, 0, 1]],
+    [0, [0]],
+    [2, [1, 2]],
+  ] as const) {
+    for (const other of [0, 1, 2]) if (other !== index) scene.node(index).dead.add(other)
+    Object.assign(scene.node(index), { view }).elect()
+    scene.run(1500)
+  }
+  t.like(scene.run(6000), { replies: [2], moveCount: 3 })
+})
+
+test("clients move at once when a holder stops that has long since displaced another", (t) => {
+  const scene = start().set(1, elected).run(6000).set(2, elected).run(1000).set(1, { addresses: [] }).run(5000)
+  between(t, scene.runUntil({ kind: "ping", from: 0 }).run(5).set(2, { addresses: [] }).timeMove(), 0, 200)
+})
+
+test("a node that has yielded does not wait for an earlier holder that has died", (t) => {
+  const scene = start({ nodes: 4 }).set(1, elected).run(6000).begin("power-off", 1).run(1000)
+  scene.set(2, elected).run(1200).set(2, { addresses: [] })
+  t.deepEqual(scene.run(1000).replies, [0])
 })
