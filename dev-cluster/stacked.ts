@@ -34,9 +34,17 @@ export async function routeApiTraffic(cluster: ClusterLayout, sourceHost: Host, 
 export const deleteProxyRules =
   "for table in kube-proxy nat filter mangle; do nft delete table ip $table; nft delete table ip6 $table; done; true"
 
-/** Clears a node's sockets, conntrack entries and kube-proxy rules, as a reboot would. Killing processes leaves these behind. */
+/** A dead Pod's veth would answer for its address, which a new Pod gets. */
+const deletePodLinks =
+  "for port in $(ls /sys/class/net/cni0/brif); do ip link delete $port; done; ip neighbor flush dev cni0"
+
+/** Clears a node's sockets, Pod links, conntrack entries and rules, as a reboot would. Killing processes leaves these behind. */
 export async function resetNetworkState(host: Host): Promise<void> {
-  await runShellOnHost(host, `ss --kill --tcp; ${deleteProxyRules}; ! command -v conntrack || conntrack --flush`)
+  const deleteRules = `nft delete table ip troupe; nft delete table ip6 troupe; ${deleteProxyRules}`
+  await runShellOnHost(
+    host,
+    `ss --kill --tcp; ${deletePodLinks}; ${deleteRules}; ! command -v conntrack || conntrack --flush`,
+  )
 }
 
 /** Returns the etcd flags for `host` in the etcd cluster formed by `members`. The timers keep their defaults. */
