@@ -87,7 +87,8 @@ function buildLayer2Status(
   const wasAnnouncedLocally = ips.some(wasOwn) && (isDrained || !isDone)
   const isUnannounced = to === undefined && !isAnnouncedLocally && isOnlyDrained(now.layer2, nodeName)
   if (!isAnnouncedLocally && !wasAnnouncedLocally && !isUnannounced) return undefined
-  const localState = isDrained ? "retained" : "announced"
+  // Just after the drain, the Service's actor has not decided again yet.
+  const localState = !isDrained ? "announced" : now.layer2.decision.kind === "announce" ? "retained" : "handing-over"
   const state = isAnnouncedLocally ? localState : isUnannounced ? "unannounced" : isDone ? "moved" : "handing-over"
   return omitUndefined({
     service: service.key,

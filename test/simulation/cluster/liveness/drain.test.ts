@@ -45,6 +45,13 @@ const layer2Of = ({ services }: DrainStatus) => services.find(({ protocol }) => 
 
 const taint = (key: string): Partial<ParsedNode> => ({ taints: [{ key, value: "", effect: "NoSchedule" }] })
 
+test("the status right after a drain does not say that the address cannot move", async (t) => {
+  await bySeed({}, async (it) => {
+    it.drain("charlie", true)
+    t.not(layer2Of(await it.drainStatus("charlie"))?.state, "retained")
+  })
+})
+
 test("a stopping speaker answers until its successor has started", async (t) => {
   await bySeed({}, async (it, seed) => {
     const fromMs = it.sim.nowMs()
