@@ -2,10 +2,10 @@
 // power loss. Counts what a client with open connections sees, for layer 2 and BGP at the same time. bench/README.md has the
 // method. Needs the prerequisites of `npm run cluster` and Debian's `conntrack`. One run of one program takes about 5 minutes:
 //
-//     node bin/with-node.mjs bench/operations.ts [--runs 1] [--programs troupe,metallb] [--metallb DIRECTORY] [--logs DIRECTORY]
-//         [--events upgrade,local-roll-out,crash,pause,long-pause,flap,api-restart,drain,reboot,shutdown,killall,power-loss]
+//     node bin/with-node.mjs bench/operations.ts [--runs 1] [--programs troupe,draining,metallb] [--metallb DIRECTORY] [--logs DIRECTORY]
+//         [--events upgrade,local-roll-out,crash,pause,long-pause,flap,api-restart,troupe-drain,drain,reboot,shutdown,killall,power-loss]
 //
-// MetalLB is measured only with `--metallb`, a folder with its `controller` and `speaker`. It also needs
+// `draining` is Troupe with connection draining. MetalLB is measured only with `--metallb`, a folder with its `controller` and `speaker`. It also needs
 // Debian's `frr`. `--logs` keeps the first failures of each event and the logs of the speakers.
 import fs from "node:fs"
 import { setTimeout } from "node:timers/promises"
@@ -28,12 +28,12 @@ import { onClusters } from "./support/cluster.ts"
 
 const options = parseBenchOptions({
   runs: 1,
-  programs: ["troupe", "metallb"],
+  programs: ["troupe", "draining", "metallb"],
   metallb: "",
   logs: "",
   events: Object.keys(events),
 })
-const programs = options.programs.filter((name) => name === "troupe" || options.metallb !== "")
+const programs = options.programs.filter((name) => name !== "metallb" || options.metallb !== "")
 if (programs.length === 0) exitWithUsageError("--programs metallb needs --metallb DIRECTORY")
 
 const protocols = ["layer 2", "layer 2, IPv6", "BGP"]
@@ -49,7 +49,7 @@ interface Services extends Site {
 }
 
 async function addLocalServices(cluster: DevCluster): Promise<readonly string[]> {
-  await cluster.apply([buildDemoDeployment(2, { name: "local", graceSeconds: 5 })])
+  await cluster.apply([buildDemoDeployment(2, { name: "local", graceSeconds: 5, movesPods: true })])
   const web = await addClusterService(cluster, "local-web")
   const shop = await addClusterService(cluster, "local-shop", "routed")
   const patch = JSON.stringify({ spec: { selector: { app: "local" }, externalTrafficPolicy: "Local" } })
@@ -127,7 +127,9 @@ const worst: Summary = (values) => Math.max(...values)
 function formatCell(reports: readonly TrafficReport[], summarize = worst): string {
   if (reports.length === 0) return "-"
   const figure = (key: "broken" | "failed" | "longestGapMs") => summarize(reports.map((one) => one[key] ?? Number.NaN))
-  return `${figure("broken")} / ${figure("failed")} / ${(figure("longestGapMs") / 1000).toFixed(2)} s`
+  const resetsMs = reports.flatMap(({ slowestResetMs }) => slowestResetMs ?? [])
+  const reset = resetsMs.length === 0 ? "" : ` (${(summarize(resetsMs) / 1000).toFixed(1)} s)`
+  return `${figure("broken")}${reset} / ${figure("failed")} / ${(figure("longestGapMs") / 1000).toFixed(2)} s`
 }
 
 function printTable(title: string, summarize: Summary): void {
@@ -142,7 +144,9 @@ function printTable(title: string, summarize: Summary): void {
       )
     }),
   ])
-  console.log(`\nBroken connections / failed new connections / longest gap, ${title} of all runs:`)
+  console.log(
+    `\nBroken connections (longest wait for the reset) / failed new connections / longest gap, ${title} of all runs:`,
+  )
   const titles = (["protocol", "program"] as const).map((key) => ["", ...columns.map((column) => column[key])])
   console.log(formatTable([...titles, ...rows]))
 }
@@ -153,7 +157,7 @@ for (const program of programs) {
   const needs = { conntrack: "conntrack", ...(isMetallb && { vtysh: "frr" }) }
   isDone &&= await onClusters({ names: ["operations"], frr: isMetallb, needs }, async (clusters) => {
     for (const cluster of clusters) {
-      const services = await prepare(cluster, isMetallb ? metallb(options.metallb) : troupe)
+      const services = await prepare(cluster, isMetallb ? metallb(options.metallb) : troupe(program === "draining"))
       for (let run = 0; run < options.runs; run++)
         for (const event of options.events) await measure(services, program, event)
     }

@@ -58,6 +58,7 @@ const nightlyStages = {
   chaos: () => runScript("bin/troupe.mjs", "lab", "--name=nightly", "--script=chaos"),
   install: () => runScript("test/e2e/cluster/install-nightly.ts"),
   flood: () => runScript("test/e2e/cluster/flood-nightly.ts"),
+  draining: () => runScript("test/e2e/cluster/draining-nightly.ts"),
   "late-events": () => runScript("test/e2e/cluster/nightly.ts"),
   ...(process.env.TROUPE_TEST_METALLB_SOURCE && {
     "real-metallb": () => runScript("test/e2e/cluster/real-metallb.ts"),

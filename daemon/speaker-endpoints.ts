@@ -29,6 +29,8 @@ interface SpeakerParts {
   readonly takenOver: Promise<HandOver> | undefined
   readonly stepDowns: Readonly<Record<string, SharedArrayBuffer>>
   readonly captureHandler: HttpHandler
+  /** Undefined if connection draining is off. */
+  readonly countConnections: (() => Promise<number | "unknown">) | undefined
 }
 
 /** How long to wait for the results of diagnostic probes. This exceeds each probe's timeout, so a probe can report timing out. */
@@ -48,7 +50,13 @@ export const queryStatus = (system: ActorSystem, query: StatusQuery = { services
 /** Returns the speaker's readiness check, metrics and debug routes. */
 export function createSpeakerEndpoints({ context, system, cluster, api }: Daemon, parts: SpeakerParts): Endpoints {
   const bgpReadiness = createBgpReadiness(systemTime, parts.takenOver)
-  const queryDrainStatus = () => querySpeaker<DrainStatus>(system, (replyTo) => ({ kind: "drain-status", replyTo }))
+  const queryDrainStatus = async () => {
+    const [status, connections] = await Promise.all([
+      querySpeaker<DrainStatus>(system, (replyTo) => ({ kind: "drain-status", replyTo })),
+      parts.countConnections?.(),
+    ])
+    return status && omitUndefined<DrainStatus>({ ...status, connections })
+  }
   const probeEndpoint = new ProbeEndpoint((service, probeNames, targets) =>
     querySpeaker<ProbeReply>(
       system,

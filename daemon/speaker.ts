@@ -26,6 +26,7 @@ import { getThreadModule } from "./threads/thread.ts"
 import type { LogLevel } from "./logging.ts"
 import type { DaemonContext } from "./context.ts"
 import { selectBgpBackend, connectFrrSidecar, createFrrEntry } from "./bgp-backend.ts"
+import { configureDraining, countConnections, isTableWanted, removeTable } from "./draining.ts"
 import { readLivenessSettings } from "./liveness.ts"
 import { checkMemoryLimit } from "./memory-limit.ts"
 import { openWitness } from "./witness/open.ts"
@@ -70,6 +71,7 @@ export async function runSpeaker(context: DaemonContext<SpeakerFlags>): Promise<
     log.info("not starting fast dead node detection (memberlist), need ml-bindaddr / ml-labels config")
     log.info("when memberlist is disabled, the speaker pods must run on all nodes")
   }
+  const draining = configureDraining(context, gossip !== undefined)
   const cluster = await connectToCluster(context)
   const witness = openWitness(flags, process.env)
   // The gossip key may not be available yet. Only the gossip thread waits for it; the rest of the speaker starts now.
@@ -117,6 +119,7 @@ export async function runSpeaker(context: DaemonContext<SpeakerFlags>): Promise<
     threads: omitUndefined({
       ...threads,
       ...configureBgpThreads(frr, context.logLevel, takenOver),
+      draining: draining && createThreadEntry("draining", draining),
       gossip: gossip && createThreadEntry("gossip", gossipWithKey),
     }),
     frr: backend.kind === "native" ? undefined : { mode: backend.kind, secrets: backend.secrets },
@@ -142,9 +145,15 @@ export async function runSpeaker(context: DaemonContext<SpeakerFlags>): Promise<
   if (flags.boolean("address-sources") && !context.simulation)
     (await import("./source-agent.ts")).startSourceAgent(daemon, nodeName)
   const hasGossip = gossip !== undefined
-  const endpoints = createSpeakerEndpoints(daemon, { hasGossip, secret, takenOver, stepDowns, captureHandler })
+  const parts = { hasGossip, secret, takenOver, stepDowns, captureHandler }
+  const endpoints = createSpeakerEndpoints(daemon, {
+    ...parts,
+    countConnections: draining && (() => countConnections(system)),
+  })
   try {
     return await runUntilStopped(daemon, endpoints, async ({ reason }) => {
+      const isKept =
+        !draining || (reason === "SIGTERM" && (flags.boolean("assume-restart") || isTableWanted(cluster, namespace)))
       // A reboot sends SIGTERM too, but deletes no Pod.
       const isRestart = reason === "SIGTERM" ? flags.boolean("assume-restart") || (await isPodDeleted()) : undefined
       await querySpeaker<{ readonly kind: "shut-down" }>(system, (replyTo) => ({
@@ -152,6 +161,7 @@ export async function runSpeaker(context: DaemonContext<SpeakerFlags>): Promise<
         isRestart,
         replyTo,
       }))
+      if (!(await isKept)) await removeTable(system)
       await history.recordShutdown()
     })
   } finally {

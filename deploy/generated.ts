@@ -39,6 +39,11 @@ export function generateFiles(): ReadonlyMap<string, string> {
   files.set("chart/templates/fence-dead-nodes.yaml", toFenceRbacTemplate(readSource("fence-dead-nodes.yaml")))
   const hasSources = 'and .Values.rbac.create (include "troupe.hasAddressSources" .)'
   files.set("chart/templates/address-sources.yaml", toRolesTemplate(readSource("address-sources.yaml"), hasSources))
+  const hasDraining = "and .Values.rbac.create (.Values.speaker.connectionDraining).enabled"
+  files.set(
+    "chart/templates/connection-draining.yaml",
+    toRolesTemplate(readSource("connection-draining.yaml"), hasDraining),
+  )
   files.set("chart/templates/webhooks.yaml", toWebhooksTemplate(readSource("webhooks.yaml")))
   files.set("chart/templates/exclude-interfaces.yaml", toExcludeTemplate(readSource("exclude-interfaces.yaml")))
   return files

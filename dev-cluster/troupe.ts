@@ -54,8 +54,11 @@ require("node:http").createServer((_, answer) => {
   answer.end(process.env.NODE)
 }).listen(80, "::")`
 
-/** Returns a Deployment of web servers, one per node, that respond with their node's name. */
-export function buildDemoDeployment(replicas: number, { name = "hello", graceSeconds = 1 } = {}): LabObject {
+/** Returns a Deployment of web servers, one per node, that respond with their node's name. With `movesPods`, a rollout prefers free nodes. */
+export function buildDemoDeployment(
+  replicas: number,
+  { name = "hello", graceSeconds = 1, movesPods = false } = {},
+): LabObject {
   const labels = { app: name }
   return {
     apiVersion: "apps/v1",
@@ -74,8 +77,8 @@ export function buildDemoDeployment(replicas: number, { name = "hello", graceSec
               topologyKey: "kubernetes.io/hostname",
               whenUnsatisfiable: "DoNotSchedule",
               labelSelector: { matchLabels: labels },
-              // Otherwise the old Pods count during a rollout, which can then leave a node without a Pod.
-              matchLabelKeys: ["pod-template-hash"],
+              // The old Pods count during a rollout, which can then leave a node without a Pod.
+              ...(!movesPods && { matchLabelKeys: ["pod-template-hash"] }),
             },
           ],
           securityContext: {

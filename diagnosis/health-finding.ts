@@ -13,6 +13,7 @@ export const alertsByKind = {
   "api-unreachable": [],
   "gossip-cut": ["TroupeSpeakerCutOff"],
   "heartbeats-blocked": [],
+  "draining-inactive": [],
   "no-controller": ["TroupeControllerLeaders"],
   "controller-down": [],
   "webhook-unreachable": [],

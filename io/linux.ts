@@ -8,6 +8,7 @@ export const socketOption = {
   priority: 12,
   bindToDevice: 25,
   attachFilter: 26,
+  forceSendBuffer: 32,
 } as const
 export const packetOption = { addMembership: 1, dropMembership: 2, statistics: 6, qdiscBypass: 20 } as const
 export const packetMembership = { multicast: 0, promiscuous: 1, "all-multicast": 2 } as const
@@ -60,6 +61,7 @@ export const errno = {
 } as const
 
 export const netlinkRoute = 0
+export const netlinkNetfilter = 12
 export const netlinkOption = { strictCheck: 12 } as const
 export const netlinkGroup = { link: 1, ipv4Address: 0x10, ipv6Address: 0x100 } as const
 export const netlinkFlag = {

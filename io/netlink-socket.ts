@@ -10,7 +10,7 @@ import {
   socketType,
 } from "./linux.ts"
 import { readNetlinkError, splitNetlinkMessages, type NetlinkMessage } from "./netlink.ts"
-import { type SyscallResult, syscallError } from "./outcome.ts"
+import { type SyscallResult, syscallError, syscallSuccess } from "./outcome.ts"
 import { bind, closeDescriptor, receiveFromSocket, setsockopt, socket, sendOnSocket } from "./system-calls.ts"
 
 /** The size of the receive buffer. It is large enough for any datagram of a netlink dump. */
@@ -19,9 +19,9 @@ const buffer = new Uint8Array(netlinkBufferBytes)
 /** The maximum number of attempts at a netlink dump, which a concurrent change can interrupt. */
 const attempts = 5
 
-/** Opens an rtnetlink socket, calls `use` synchronously, and closes the socket. */
-export function withNetlinkSocket<T>(use: (fd: number) => SyscallResult<T>): SyscallResult<T> {
-  const fd = socket(addressFamily.netlink, socketType.raw | socketType.closeOnExec, netlinkRoute)
+/** Opens a netlink socket, calls `use` synchronously, and closes the socket. */
+export function withNetlinkSocket<T>(use: (fd: number) => SyscallResult<T>, protocol = netlinkRoute): SyscallResult<T> {
+  const fd = socket(addressFamily.netlink, socketType.raw | socketType.closeOnExec, protocol)
   if (fd < 0) return syscallError("cannot open a netlink socket", fd)
   try {
     const bound = bindNetlink(fd, 0)
@@ -91,20 +91,51 @@ export function queryNetlink(
   return syscallError(operation, answer === undefined ? errno.noEntry : readNetlinkError(answer.body))
 }
 
-/** Reads all parts of a response. It never blocks, because the kernel builds each part during the read. */
+/** Sends a dump request, and calls `visit` with each reply until it returns false. Unlike `dumpNetlink`, it keeps nothing. */
+export function scanNetlink(
+  fd: number,
+  request: Uint8Array,
+  visit: (body: DataView) => boolean,
+  subject: string,
+): SyscallResult<void> {
+  const sent = sendOnSocket(fd, request, request.length, messageFlag.noSignal)
+  if (sent < 0) return syscallError(`cannot request ${subject}`, sent)
+  const last = readUntil(
+    fd,
+    ({ type, body }) => type === netlinkType.done || type === netlinkType.error || !visit(body),
+    subject,
+  )
+  if (!last.ok) return last
+  const { type, body } = last.value
+  return type === netlinkType.error ? syscallError(`cannot read ${subject}`, readNetlinkError(body)) : syscallSuccess
+}
+
+/** Reads all parts of a response. */
 function readResponse(
   fd: number,
   isLast: (message: NetlinkMessage) => boolean,
   subject: string,
 ): SyscallResult<NetlinkMessage[]> {
   const all: NetlinkMessage[] = []
+  const collect = (message: NetlinkMessage) => {
+    all.push(message)
+    return isLast(message) || message.type === netlinkType.error
+  }
+  const last = readUntil(fd, collect, subject)
+  return last.ok ? { ok: true, value: all } : last
+}
+
+/** Returns the first message that `isLast` accepts. It never blocks, because the kernel builds each part during the read. */
+function readUntil(
+  fd: number,
+  isLast: (message: NetlinkMessage) => boolean,
+  subject: string,
+): SyscallResult<NetlinkMessage> {
   for (;;) {
     const length = receiveFromSocket(fd, buffer, netlinkBufferBytes, messageFlag.doNotWait)
     if (length === errno.intr) continue
     if (length < 0) return syscallError(`cannot read ${subject}`, length)
-    for (const message of splitNetlinkMessages(buffer.slice(0, length))) {
-      all.push(message)
-      if (isLast(message) || message.type === netlinkType.error) return { ok: true, value: all }
-    }
+    const last = splitNetlinkMessages(buffer.slice(0, length)).find(isLast)
+    if (last !== undefined) return { ok: true, value: last }
   }
 }

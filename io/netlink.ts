@@ -125,16 +125,28 @@ export function decodeAddress(body: DataView): LinkAddress | undefined {
 }
 
 /** Decodes rtattr attributes: length, type and payload, padded to four bytes. The payloads are views into `body`. */
-export function decodeNetlinkAttributes(body: DataView, offset: number): Map<number, Uint8Array> {
-  const found = new Map<number, Uint8Array>()
-  for (let at = offset; at + 4 <= body.byteLength; ) {
-    const length = body.getUint16(at, true)
-    if (length < 4 || at + length > body.byteLength) break
-    found.set(body.getUint16(at + 2, true) & 0x3fff, new Uint8Array(body.buffer, body.byteOffset + at + 4, length - 4))
+export const decodeNetlinkAttributes = (body: DataView, offset: number): Map<number, Uint8Array> =>
+  new Map(listNetlinkAttributes(new Uint8Array(body.buffer, body.byteOffset, body.byteLength).subarray(offset)))
+
+/** Like `decodeNetlinkAttributes`, but keeps the attributes of one type apart. */
+export function listNetlinkAttributes(bytes: Uint8Array = new Uint8Array()): [type: number, payload: Uint8Array][] {
+  const read16 = (at: number) => (bytes[at] ?? 0) | ((bytes[at + 1] ?? 0) << 8)
+  const found: [number, Uint8Array][] = []
+  for (let at = 0; at + 4 <= bytes.length; ) {
+    const length = read16(at)
+    if (length < 4 || at + length > bytes.length) break
+    found.push([read16(at + 2) & 0x3fff, bytes.subarray(at + 4, at + length)])
     at += align(length)
   }
   return found
 }
+
+/** Returns the payload at a path of attribute types. */
+export const readNestedAttribute = (bytes: Uint8Array, ...path: readonly number[]): Uint8Array | undefined =>
+  path.reduce<Uint8Array | undefined>(
+    (parent, wanted) => listNetlinkAttributes(parent).find(([type]) => type === wanted)?.[1],
+    bytes,
+  )
 
 function formatLinkAddress(bytes: Uint8Array | undefined): string | undefined {
   if (bytes?.length === 4) return bytes.join(".")

@@ -8,6 +8,7 @@ import { detectNamespaceAccess, restartInUserNamespace } from "./privileges.ts"
 import { runLabChaos } from "./chaos.ts"
 import { runLabDemo } from "./demo.ts"
 import { runDashboard } from "../ui/web/run.ts"
+import { canDrainConnections } from "./draining.ts"
 import { createFaultInjector } from "./experiments.ts"
 import { isFrrInstalled } from "./frr.ts"
 import { runInteractiveLab } from "./interact.ts"
@@ -61,6 +62,8 @@ export async function runLabCommand(options: LabOptions): Promise<number> {
   const { dhcp: hasDhcp = false } = options
   if (hasDhcp && advice !== undefined) throw new UserError(`--dhcp needs real packets: ${advice}.`)
   if (hasDhcp && !(await isInstalled("dnsmasq"))) throw new UserError("--dhcp needs dnsmasq (Debian: dnsmasq-base).")
+  if (advice === undefined && options.nodes > 1 && (await canDrainConnections()))
+    speakerFlags.push("--connection-draining")
   const plan = createLabLayout(options.name, options.nodes)
   const stopped = new AbortController()
   const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const
@@ -94,7 +97,7 @@ export async function runLabCommand(options: LabOptions): Promise<number> {
 }
 
 /** @throws {UserError} if a speaker would refuse them. */
-function buildSpeakerFlags({ detectionTime, restartTime }: LabOptions): readonly string[] {
+function buildSpeakerFlags({ detectionTime, restartTime }: LabOptions): string[] {
   const args = Object.entries({ "detection-time": detectionTime, "restart-time": restartTime }).flatMap(
     ([name, value]) => (value === undefined ? [] : [`--${name}=${value}`]),
   )

@@ -1,6 +1,7 @@
 import { UserError } from "../common/user-error.ts"
 import { killActor } from "../admin/connect/debug-client.ts"
 import * as actions from "./actions.ts"
+import { moveWithConnections } from "./draining.ts"
 import type { TestLab } from "./lab.ts"
 import { getDebugSocketPath } from "../admin/connect/local-labs.ts"
 import { buildService } from "./objects.ts"
@@ -41,6 +42,12 @@ export async function runLabDemo(lab: TestLab, report: (line: string) => void): 
   await runRequestSteps(lab, step, web, (ip) => `${verb} ${ip} from the client`)
   const leader = await step(`ARP responder for ${web.ipv4}`, () => actions.waitForArpReply(lab, web.ipv4))
   await step(`NDP responder for ${web.ipv6}`, () => actions.waitForArpReply(lab, web.ipv6))
+  if (lab.hasDraining)
+    await step(`drain and undrain ${leader} with connection draining`, async () => {
+      const { to, broken } = await moveWithConnections(lab, web.ipv4)
+      if (broken !== 0) throw new UserError(`${broken} open connections broke when ${web.ipv4} moved to ${to}`)
+      return `no open connection broke on the way to ${to} and back`
+    })
   await step(`crash the speaker's ARP and NDP thread on ${leader}`, async () => {
     await killActor(getDebugSocketPath(lab.layout, leader), "/speaker/layer2")
     return `${await actions.waitForNodeReply(lab, web.ipv4, leader)} answers again`

@@ -3,6 +3,7 @@ import { fetchActorTree, killActor } from "../admin/connect/debug-client.ts"
 import type { ActorTreeNode } from "../supervision/introspection.ts"
 import { type KeyboardShortcut, type LabScreenExtension, runTop } from "../ui/terminal/run.ts"
 import * as actions from "./actions.ts"
+import { moveWithConnections } from "./draining.ts"
 import type { TestLab } from "./lab.ts"
 import { getDebugSocketPath } from "../admin/connect/local-labs.ts"
 import { buildService, systemNamespace } from "./objects.ts"
@@ -27,7 +28,7 @@ export async function runInteractiveLab(
     await runTop(options, stopped, {
       observe: observeLab,
       keys: defineKeys(lab, []),
-      hints: [...keyHelp, "", ...listLabHints(lab)],
+      hints: [...keyHelp, ...(lab.hasDraining ? [drainingHelp] : []), "", ...listLabHints(lab)],
       ...screen,
     })
   } else await printChanges(lab, stopped)
@@ -94,6 +95,7 @@ const keyHelp = [
   "Press a to crash a random component of a speaker. The component then restarts.",
   "Press s to add a Service. Press d to delete the last added Service.",
 ]
+const drainingHelp = "Press m to move Service web away and back. Its connections stay open."
 
 function defineKeys(lab: TestLab, added: string[]): Readonly<Record<string, KeyboardShortcut>> {
   return {
@@ -119,6 +121,16 @@ function defineKeys(lab: TestLab, added: string[]): Readonly<Record<string, Keyb
           return `Cut the power of ${leader}. Failover to ${successor} took ${Math.round(performance.now() - lostMs)} ms.`
         }),
     },
+    ...(lab.hasDraining && {
+      m: {
+        label: "move",
+        act: () =>
+          withLeader(lab, async (leader, ip) => {
+            const { to, broken } = await moveWithConnections(lab, ip)
+            return `Moved web from ${leader} to ${to} and back. ${broken} open connections broke.`
+          }),
+      },
+    }),
     r: {
       label: "start",
       async act() {

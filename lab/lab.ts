@@ -24,6 +24,8 @@ export interface TestLab {
   readonly processes: ProcessSupervisor
   /** True if BIRD is running. */
   readonly hasRouter: boolean
+  /** True if the speakers run with connection draining. */
+  readonly hasDraining: boolean
   readonly bgp: LabBgpBackend
   /** Node names by MAC address. */
   readonly macs: ReadonlyMap<string, string>
@@ -115,7 +117,19 @@ export async function startTestLab(
       processes.start(bgp === "frr" ? withFrrMode(layout, program) : program)
     }
     for (const node of layout.nodes) startSpeaker(node.name)
-    return { layout, kube: cluster, processes, hasRouter, bgp, network, macs: network.macs, startSpeaker, stop }
+    const hasDraining = speakerFlags.includes("--connection-draining")
+    return {
+      layout,
+      kube: cluster,
+      processes,
+      hasRouter,
+      hasDraining,
+      bgp,
+      network,
+      macs: network.macs,
+      startSpeaker,
+      stop,
+    }
   } catch (error) {
     await stop()
     throw error

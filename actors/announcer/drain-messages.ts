@@ -21,6 +21,11 @@ export interface DrainStatus {
   readonly routes: Readonly<Record<string, number>>
   /** True if this node no longer announces anything. */
   readonly done: boolean
+  /**
+   * The clients' TCP connections that only this node can forward. The debug port adds it. Absent without connection
+   * draining, and `unknown` if they could not be counted.
+   */
+  readonly connections?: number | "unknown"
 }
 
 export interface DrainedService {

@@ -106,6 +106,9 @@ function queueAffected(state: AnnouncerState, before: ClusterView, view: Cluster
   for (const [key, record] of cache.records) {
     const { decided, requested } = record
     if (decided?.announcement?.bgp !== undefined && decided.leader === undefined) pending.reports.add(key)
+    // Other nodes may have begun or stopped to announce by BGP, which changes no decision of this one.
+    if (state.announcers !== undefined && decided?.announcement?.bgp !== undefined)
+      for (const ip of decided.ips) pending.addresses.add(ip)
     if (change === undefined || pending.due.has(key)) continue
     // A decision in progress uses the old view, so it is repeated.
     if (

@@ -41,6 +41,8 @@ export interface AnnouncementOutcome {
   readonly failoverRank: FailoverRank | undefined
   /** The node that answers ARP and NDP for the Service. */
   readonly leader: string | undefined
+  /** The candidate that ranks after the leader. */
+  readonly standby: string | undefined
   /** True if another node has won the election, and this node can keep answering ARP and NDP until that node takes over. */
   readonly canHandOver: boolean
   /** True if this node does not announce the Service in layer 2 because its speaker is stopping. */
@@ -122,6 +124,7 @@ function buildOutcome(
       advertisements &&
       computeFailoverRank(service, considered, advertisements, endpoints, view, { shared, shortlist }),
     leader: layer2 && findLayer2Leader(layer2),
+    standby: layer2?.reasons.find((reason) => reason.rule === "election")?.candidates[1]?.node,
     canHandOver: layer2 !== undefined && findSuccessor(layer2, view.nodeName) !== undefined,
     isStopping: layer2?.decision.kind === "withhold" && layer2.decision.reason === "speakerStopping",
     isProvisional: view.speakers === "unknown",

@@ -87,7 +87,7 @@ export class HandshakeProber {
     }
     const frame = isUdp
       ? buildEmptyUdpFrame(mac, this.#link.mac, segment)
-      : buildTcpFrame(mac, this.#link.mac, segment, dataBytes)
+      : buildTcpFrame(mac, this.#link.mac, segment, new Uint8Array(dataBytes ?? 0))
     const sentMs = clock.monotonicMs()
     const result = await new Promise<HandshakeResult>((resolve) => {
       const end = (outcome: Omit<HandshakeResult, "afterMs">) => {

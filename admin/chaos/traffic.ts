@@ -18,6 +18,8 @@ export interface TrafficReport extends Target {
   readonly failed: number
   /** Open connections that were reset, or silent for 10 s. Absent if the server kept no connection open. */
   readonly broken?: number
+  /** The longest that a request waited to learn that its open connection was broken. Absent if none broke. */
+  readonly slowestResetMs?: number
   /** The longest time without a response on any connection. */
   readonly longestGapMs: number
   /** The first 20 failures. `atMs` is when the request was sent, in Unix milliseconds. */
@@ -87,6 +89,7 @@ async function measure(
   const counts = { requests: 0, failed: 0, longestGapMs: 0 }
   const failures: TrafficReport["failures"][number][] = []
   let broken: number | undefined
+  let slowestResetMs: number | undefined
   let answeredMs = performance.now()
   const endGap = () => {
     counts.longestGapMs = Math.max(counts.longestGapMs, Math.round(performance.now() - answeredMs))
@@ -101,6 +104,7 @@ async function measure(
     if (agent === undefined) counts.requests++
     if (error === undefined) return stopped.aborted ? undefined : endGap()
     if (agent === undefined) counts.failed++
+    if (isOpen) slowestResetMs = Math.max(slowestResetMs ?? 0, Date.now() - atMs)
     // An attempt to replace a broken connection is not counted, so that the number of requests depends on the time alone.
     if ((isOpen || agent === undefined) && failures.length < maxFailures) failures.push({ atMs, isOpen, error })
   }
@@ -118,7 +122,7 @@ async function measure(
     await setTimeout(newConnection.everyMs)
   }
   await Promise.all(pending)
-  return omitUndefined({ ...target, ...counts, broken, failures })
+  return omitUndefined({ ...target, ...counts, broken, slowestResetMs, failures })
 }
 
 const sendRequest: Sender = ({ ip, port }, timeoutMs, agent) =>

@@ -11,6 +11,7 @@ import { deduplicate, formatList, formatSysctlName, inflect } from "../../diagno
 import { findGossipPartitions } from "../diagnose/speaker-views.ts"
 import type { ReportedSession } from "../manifests/reported-status.ts"
 import { listSessionViews } from "../status/bgp.ts"
+import { checkDraining } from "../status/draining.ts"
 import { checkConfiguration, groupByText } from "./components.ts"
 
 /** What the speakers said when they were asked. */
@@ -161,6 +162,7 @@ export function checkSpeakers(
     ...checkKubeProxy(statuses),
     ...checkForwarding(statuses),
     ...statuses.flatMap(checkConflicts),
+    ...checkDraining(statuses, down),
   ]
   const partitions = findGossipPartitions(statuses)
   if (partitions.length > 0)

@@ -17,7 +17,15 @@ export function describeDrain(status: DrainStatus): string {
   const notes = services.some(({ state }) => state === "retained")
     ? ["  some Services cannot move, because other speakers do not support troupe drain"]
     : []
-  return [describeNode(status), ...(rows.length === 0 ? [] : [formatTable(rows)]), ...notes, ...left].join("\n")
+  const table = rows.length === 0 ? [] : [formatTable(rows)]
+  return [describeNode(status), ...table, ...notes, ...left, ...describeConnections(status)].join("\n")
+}
+
+function describeConnections({ connections, ineligibleReason }: DrainStatus): readonly string[] {
+  if (connections === undefined || ineligibleReason === undefined) return []
+  if (connections === "unknown") return ["  the connections that depend on this node could not be counted"]
+  if (connections === 0) return ["  no connection depends on this node"]
+  return [`  ${connections} ${connections === 1 ? "connection" : "connections"} would break if this node went down`]
 }
 
 function describeNode({ node, ineligibleReason, done }: DrainStatus): string {

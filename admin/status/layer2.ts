@@ -5,6 +5,7 @@ import { describeIneligible } from "../../decisions/announcement/node-eligibilit
 import type { ServiceKey } from "../../config/objects.ts"
 import { listCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
 import { formatTable, toKeyValueTableRows } from "../table.ts"
+import { describeDraining } from "./draining.ts"
 
 /** Which nodes announce one Service by layer 2, or why none does, merged from the status of all speakers. */
 interface Layer2ServiceState {
@@ -100,6 +101,7 @@ export function describeSpeaker(status: SpeakerStatus): string {
         ]),
     ...(policies === undefined ? [] : toKeyValueTableRows("elections", describePolicies(policies))),
     ...(witness === undefined ? [] : toKeyValueTableRows("witness", describeWitness(witness))),
+    ...(status.draining === undefined ? [] : toKeyValueTableRows("draining", describeDraining(status.draining))),
     ["layer 2", `${counts.layer2} Services announced, interfaces ${status.interfaces.join(", ") || "none"}`],
     [
       "BGP",

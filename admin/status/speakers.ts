@@ -2,9 +2,11 @@ import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import { describeLastResort } from "../../decisions/announcement/last-resort-reason.ts"
 import { describeIneligible } from "../../decisions/announcement/node-eligibility.ts"
 import { formatTable } from "../table.ts"
+import { summarizeDraining } from "./draining.ts"
 
 /** Formats a table with one row for each speaker. Below the table, lists the nodes that are not allowed to announce Services. */
 export function formatSpeakerTable(statuses: readonly SpeakerStatus[]): string {
+  const hasDraining = statuses.some(({ draining }) => draining !== undefined)
   const rows = statuses.map((status) => {
     const { node, sessions, gossip } = status
     const up = sessions.filter(({ state }) => state === "established").length
@@ -18,14 +20,13 @@ export function formatSpeakerTable(statuses: readonly SpeakerStatus[]): string {
       String(status.counts.bgp),
       status.sessionsUnknown ? "unknown" : sessions.length === 0 ? "-" : `${up} of ${sessions.length} up`,
       String(aliveMembers),
+      ...(hasDraining ? [summarizeDraining(status.draining)] : []),
     ]
   })
   const notes = statuses.flatMap(({ node, ineligibleReason, lastResort }) => {
     if (ineligibleReason !== undefined) return `${node} announces nothing: ${describeIneligible(ineligibleReason)}`
     return lastResort === undefined ? [] : `${node} is the last resort: ${describeLastResort(lastResort)}`
   })
-  return [
-    formatTable([["NODE", "L2 SERVICES", "BGP SERVICES", "BGP SESSIONS", "GOSSIP MEMBERS"], ...rows]),
-    ...notes,
-  ].join("\n")
+  const titles = ["NODE", "L2 SERVICES", "BGP SERVICES", "BGP SESSIONS", "GOSSIP MEMBERS"]
+  return [formatTable([hasDraining ? [...titles, "DRAINING"] : titles, ...rows]), ...notes].join("\n")
 }

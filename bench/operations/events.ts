@@ -55,15 +55,14 @@ export const events = {
     const isReady = () => succeeds(cluster.kubectl(["get", "--raw=/readyz"]))
     await pollUntil("waiting for the API server", 120_000, isReady, 1_000)
   },
+  async "troupe-drain"(site) {
+    await moveAway(site)
+    await site.balancer.drain(site.cluster, site.node, false)
+  },
   async drain(site) {
     const { cluster, balancer, node } = site
     await cluster.kubectl(["drain", node, "--ignore-daemonsets", "--delete-emptydir-data", "--disable-eviction"])
-    await balancer.drain(cluster, node, true)
-    // An administrator would wait for the router, and frr-k8s needs several seconds to withdraw a route.
-    const isWithdrawn = async () =>
-      (await readRouterRoutes(cluster.layout)).every(({ nextHops }) => nextHops.length < 3)
-    await pollUntil("waiting for the router to drop the node", 60_000, isWithdrawn, 500)
-    await setTimeout(3_000)
+    await moveAway(site)
     await reboot(site)
     await waitForSpeaker(site)
     await balancer.drain(cluster, node, false)
@@ -90,6 +89,14 @@ export const events = {
   },
   "power-loss": powerCycle,
 } satisfies Record<string, (site: Site) => Promise<void>>
+
+async function moveAway({ cluster, balancer, node }: Site): Promise<void> {
+  await balancer.drain(cluster, node, true)
+  // An administrator would wait for the router, and frr-k8s needs several seconds to withdraw a route.
+  const isWithdrawn = async () => (await readRouterRoutes(cluster.layout)).every(({ nextHops }) => nextHops.length < 3)
+  await pollUntil("waiting for the router to drop the node", 60_000, isWithdrawn, 500)
+  await setTimeout(3_000)
+}
 
 async function pause(site: Site, seconds: number): Promise<void> {
   // The kernel of a paused machine does not answer either, but its link stays up. The set's timeout ends the silence on time.

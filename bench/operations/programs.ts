@@ -17,16 +17,17 @@ export interface Balancer {
   drain(cluster: DevCluster, node: string, isDrained: boolean): Promise<unknown>
 }
 
-/** Troupe with the defaults of its chart. */
-export const troupe: Balancer = {
-  install: (cluster) => installTroupe(cluster),
+/** Troupe with the defaults of its chart, except for connection draining. */
+export const troupe = (hasDraining: boolean): Balancer => ({
+  install: (cluster) => installTroupe(cluster, `--set=speaker.connectionDraining.enabled=${hasDraining}`),
   async drain({ kubeconfig }, node, isDrained) {
-    const words = isDrained ? ["drain", node, "--wait"] : ["undrain", node]
+    // The client never closes its connections, so with connection draining `--wait` would time out.
+    const words = isDrained ? ["drain", node, ...(hasDraining ? [] : ["--wait"])] : ["undrain", node]
     const { command, args } = buildTroupeCommand(...words, `--kubeconfig=${kubeconfig}`)
     const { code, out, error } = await runProgram(command, args, { timeoutMs: 60_000 })
     if (code !== 0) throw new Error(`troupe ${words.join(" ")}: ${out}${error}`)
   },
-}
+})
 
 /** MetalLB with frr-k8s, its default BGP backend. `directory` holds the programs `controller` and `speaker`. */
 export const metallb = (directory: string): Balancer => ({

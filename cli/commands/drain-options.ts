@@ -29,6 +29,8 @@ create pods/portforward). In a lab or with --socket, the speaker stays drained u
 Layer 2: the standby node announces each address before this node stops. This takes a few hundred milliseconds, and at most
 2 s. BGP: routes get the community GRACEFUL_SHUTDOWN (RFC 8326) and are withdrawn 300 ms later. Sessions stay up.
 
+With connection draining, open connections still pass through the node. --wait also waits until they have ended.
+
 ${codes}`)
     .action(async (words: string[], options) =>
       exit(await (await import("./drain.ts")).runDrainCommand(parseNodeName(words), options)),

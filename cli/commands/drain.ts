@@ -38,8 +38,10 @@ export async function runDrainCommand(nodeName: string | undefined, options: Dra
     const speaker = selectOnlySpeaker(daemons)
     const action = options.status === true ? "status" : options.undo === true ? "undo" : "drain"
     const initial = await applyAction(speaker, action, options)
-    const isDone = ({ command, ineligibleReason, done }: DrainStatus) =>
-      action === "undo" ? !command && ineligibleReason !== "drain-taint" : action === "status" || done
+    const isDone = ({ command, ineligibleReason, done, connections = 0 }: DrainStatus) =>
+      action === "undo"
+        ? !command && ineligibleReason !== "drain-taint"
+        : action === "status" || (done && connections === 0)
     const endMs = performance.now() + timeoutMs
     let status = initial
     while (options.wait === true && !isDone(status) && performance.now() < endMs) {

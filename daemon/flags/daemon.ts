@@ -208,6 +208,11 @@ const speakerOnly = defineFlags([
     help: "Treat each SIGTERM as a restart of the speaker (see --restart-time), even if its Pod was not deleted. It is for speakers that no kubelet runs. SIGINT still hands the addresses over.",
   },
   {
+    name: "connection-draining",
+    default: false,
+    help: "Keep TCP connections open when their address moves: this node passes packets that it does not know to the node that has their connection. It adds an nftables table, and needs NET_ADMIN and gossip. MetalLB has no such flag.",
+  },
+  {
     name: "layer2-conflicts",
     default: "defend",
     help: "Action when another host claims a Service address. `defend` announces the address again, at most every 10 s (RFC 5227 §2.4 c). `cease` stops announcing it.",

@@ -5,6 +5,7 @@ import { failureCauses } from "../../protocols/heartbeat/message.ts"
 import { exportBfdMetrics } from "./bfd.ts"
 import { exportBgpMetrics } from "./bgp.ts"
 import { apiGroup } from "../../common/api-group.ts"
+import { exportDrainingMetrics } from "./draining.ts"
 import { type MetricsExporter, toSingleSample, toSamplesByKey } from "./exporter.ts"
 import { exportRouteImportMetrics } from "./import.ts"
 import { exportClientMetrics } from "./metrics.ts"
@@ -118,6 +119,7 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
   if (liveness !== undefined) exportLivenessMetrics(exporter, liveness)
   if (metrics.policies !== undefined) exportPolicyMetrics(exporter, metrics.policies)
   exportWitnessMetrics(exporter, metrics.witness)
+  exportDrainingMetrics(exporter, metrics.draining)
   exportBgpMetrics(exporter, sessions)
   exportRouteImportMetrics(exporter, sessions, metrics)
   exportBfdMetrics(exporter, metrics.bfd)

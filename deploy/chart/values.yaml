@@ -195,6 +195,9 @@ speaker:
     repeatSeconds: 0
     # Limits ARP and NDP packets from each port, for switches with ARP inspection. Replies to clients come first. At least 3, or 0 for no limit.
     maxPacketsPerSecond: 0
+  connectionDraining:
+    # Keeps TCP connections open when an address moves: nodes pass packets to the node that has the connection. Adds the capability NET_ADMIN.
+    enabled: false
   # A Redis that all nodes reach. It shows when two nodes announce the same address because the network between them is cut.
   witness:
     # redis://HOST[:PORT][/DB], or rediss:// for TLS. Empty: no witness.

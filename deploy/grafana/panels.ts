@@ -312,6 +312,23 @@ export const dashboardRows: readonly DashboardRow[] = [
     ],
   },
   {
+    title: "Connection draining",
+    isCollapsed: true,
+    panels: [
+      {
+        title: "Passed packets",
+        description: "Packets per second that a node passes on, because another node had their address before.",
+        shows: "graph",
+        queries: query(
+          `sum by (node) (${withNode("rate(troupe_connection_draining_packets_total[$__rate_interval])")})`,
+          "{{node}}",
+        ),
+        emptyText: "Connection draining is off",
+        width: 24,
+      },
+    ],
+  },
+  {
     title: "BFD",
     isCollapsed: true,
     panels: [

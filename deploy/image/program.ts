@@ -37,6 +37,7 @@ const entries = [
   "daemon/threads/bfd.ts",
   "daemon/threads/probe.ts",
   "daemon/threads/capture.ts",
+  "daemon/threads/draining.ts",
   "daemon/threads/gossip.ts",
   "kubernetes/certificates/issue-process.ts",
   "kubernetes/webhooks/review-process.ts",

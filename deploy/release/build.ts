@@ -54,7 +54,7 @@ function write(name: string, content: string | Buffer): void {
 showStep("Packing the chart, the manifests and the command")
 write(`troupe-${version}.tgz`, await buildChartArchive(project, repository))
 write(`troupe-${version}.yaml`, renderManifests(project, repository))
-for (const name of ["address-sources.yaml", "fence-dead-nodes.yaml"]) {
+for (const name of ["address-sources.yaml", "connection-draining.yaml", "fence-dead-nodes.yaml"]) {
   write(`troupe-${version}-${name}`, fs.readFileSync(path.join(project, "deploy", name)))
 }
 write(`troupe-command-${version}.tgz`, await buildCommandArchive(project))

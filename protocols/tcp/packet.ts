@@ -25,14 +25,14 @@ export const tcpHeaderLength = 20
 const hopLimit = 255
 const window = 64_240
 
-/** Encodes a TCP segment in an Ethernet frame, with `dataBytes` zeros as its data. Both MACs are six bytes. */
+/** Encodes a TCP segment in an Ethernet frame. Both MACs are six bytes. */
 export function buildTcpFrame(
   destinationMac: Uint8Array,
   sourceMac: Uint8Array,
   segment: TcpSegment,
-  dataBytes = 0,
+  data: Uint8Array = new Uint8Array(),
 ): Uint8Array {
-  return buildIpFrame(destinationMac, sourceMac, segment, "tcp", (...parts) => encodeTcp(...parts, dataBytes))
+  return buildIpFrame(destinationMac, sourceMac, segment, "tcp", (...parts) => encodeTcp(...parts, data))
 }
 
 /** Encodes a frame with a UDP datagram without data (RFC 768), between the addresses and ports of `flow`. */
@@ -71,8 +71,9 @@ function buildIpFrame<Packet extends AddressesAndPorts>(
   })
 }
 
-function encodeTcp(segment: TcpSegment, source: Uint8Array, destination: Uint8Array, dataBytes: number): Uint8Array {
-  const bytes = new Uint8Array(tcpHeaderLength + dataBytes)
+function encodeTcp(segment: TcpSegment, source: Uint8Array, destination: Uint8Array, data: Uint8Array): Uint8Array {
+  const bytes = new Uint8Array(tcpHeaderLength + data.length)
+  bytes.set(data, tcpHeaderLength)
   const view = new DataView(bytes.buffer)
   view.setUint16(0, segment.sourcePort)
   view.setUint16(2, segment.destinationPort)

@@ -10,6 +10,7 @@ import { describeLayer2Reason } from "../../../decisions/announcement/layer2-rea
 import { describeIneligible } from "../../../decisions/announcement/node-eligibility.ts"
 import type { AdvertisedRoute } from "../../../decisions/announcement/route.ts"
 import { describeServiceReason } from "../../../decisions/announcement/service.ts"
+import { type DrainingStatus, describeDrainingProblem } from "../../../decisions/draining/status.ts"
 import { peersStatus } from "./sessions.ts"
 
 const names = ["string"] as const
@@ -92,6 +93,20 @@ const liveness = {
   "silentLeaders?": mapOf("string"),
 } as const satisfies Shape<LivenessReport>
 
+const draining = {
+  families: [
+    {
+      family: oneOf("ipv4", "ipv6"),
+      interface: "string",
+      "problem?": describable(describeDrainingProblem),
+      reachable: "number",
+      silent: names,
+      skipped: "number",
+      "passedPackets?": "number",
+    },
+  ],
+} as const satisfies Shape<DrainingStatus>
+
 export const speakerStatus = {
   ...peersStatus,
   node: "string",
@@ -118,6 +133,7 @@ export const speakerStatus = {
     conflicts: [{ ip: "string", node: "string", macs: names, epoch: "number", ownEpoch: "number" }],
     counts: { failures: "number", splits: "number" },
   },
+  "draining?": draining,
   counts: { services: "number", layer2: "number", bgp: "number" },
   services: [service],
   "continue?": "string",
@@ -139,4 +155,5 @@ export const drainStatus = {
   ],
   routes: mapOf("number"),
   done: "boolean",
+  "connections?": union((value) => (value === "unknown" ? "string" : "number")),
 } as const satisfies Shape<DrainStatus>

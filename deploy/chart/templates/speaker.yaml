@@ -95,6 +95,9 @@ spec:
             {{- with $speaker.layer2.repeatSeconds | default $speaker.gratuitousARPInterval | int }}
             - --layer2-repeat-seconds={{ . }}
             {{- end }}
+            {{- if ($speaker.connectionDraining).enabled }}
+            - --connection-draining
+            {{- end }}
             {{- with $witness.url }}
             - {{ printf "--witness=%s" . | quote }}
             - {{ printf "--witness-prefix=%s" $witness.prefix | quote }}
@@ -190,7 +193,7 @@ spec:
                 {{- if $frr }}
                 - DAC_OVERRIDE
                 {{- end }}
-                {{- if $speaker.routeImport }}
+                {{- if or $speaker.routeImport ($speaker.connectionDraining).enabled }}
                 - NET_ADMIN
                 {{- end }}
                 {{- if $speaker.realtimePriority }}

@@ -10,6 +10,7 @@ test("npm start -- --script demo passes every step and leaves nothing behind", a
   t.is(code, 0)
   t.regex(out, /ok {2}curl 192\.0\.2\.200 from the client: node-\d answers at 192\.0\.2\.200/)
   t.regex(out, /ok {2}a client that has forgotten 2001:db8:1::200 is still sent to node-\d/)
+  t.regex(out, /ok {2}drain and undrain node-\d with connection draining: no open connection broke/)
   t.regex(out, /address 192\.0\.2\.200 moved from node-\d to node-\d in \d+\.\d\d s/)
   t.regex(out, /ok {2}curl 2001:db8:1::200 from the client: node-\d answers at 2001:db8:1::200/)
   t.regex(out, /ok {2}the router has 198\.51\.100\.1\/32: node-1, node-2, node-3/)

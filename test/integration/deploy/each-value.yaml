@@ -602,6 +602,12 @@
 - values: {speaker: {routeImport: true}}
   changes:
     - "DaemonSet metallb-speaker: pod.containers[speaker].securityContext.capabilities.add NET_ADMIN new"
+- values: {speaker: {connectionDraining: {enabled: true}}}
+  changes:
+    - "DaemonSet metallb-speaker: pod.containers[speaker].args --connection-draining new"
+    - "DaemonSet metallb-speaker: pod.containers[speaker].securityContext.capabilities.add NET_ADMIN new"
+    - "new: Role metallb-connection-draining-speaker"
+    - "new: RoleBinding metallb-connection-draining-speaker"
 - values: {speaker: {realtimePriority: true}}
   changes:
     - "DaemonSet metallb-speaker: pod.containers[speaker].securityContext.capabilities.add SYS_NICE new"

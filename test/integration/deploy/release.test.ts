@@ -68,7 +68,7 @@ test("without apt, a release has all but the image, and its command runs where n
   })
   t.true(stderr.endsWith(`docker build --platform linux/arm64 --tag registry.example/troupe:${version} .\n`), stderr)
   const checked = await promisify(execFile)("sha256sum", ["--check", "SHA256SUMS"], { cwd: output })
-  t.regex(checked.stdout, /^(troupe-\S+\.(tgz|yaml|json): OK\n){6}$/)
+  t.regex(checked.stdout, /^(troupe-\S+\.(tgz|yaml|json): OK\n){7}$/)
 
   const packageDirectory = path.join(directory, "lib/node_modules/troupe")
   await unpack(fs.readFileSync(path.join(output, `troupe-command-${version}.tgz`)), path.join(directory, "unpacked"))

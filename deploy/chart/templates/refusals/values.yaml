@@ -27,6 +27,10 @@ deeper folders first, and of those the last by name. So these sentences come bef
 {{- fail "speaker.nodeSelector: must be empty when speaker.memberlist.enabled is false. Without gossip each speaker assumes that every node runs a speaker." }}
 {{- end }}
 
+{{- if and (not .Values.speaker.memberlist.enabled) (.Values.speaker.connectionDraining).enabled }}
+{{- fail "speaker.connectionDraining.enabled: needs speaker.memberlist.enabled=true. The speakers learn each other's MACs by gossip." }}
+{{- end }}
+
 {{- if and .Values.prometheus.podMonitor.enabled .Values.prometheus.serviceMonitor.enabled }}
 {{- fail "prometheus: podMonitor.enabled and serviceMonitor.enabled cannot both be true. Prometheus would count everything twice." }}
 {{- end }}

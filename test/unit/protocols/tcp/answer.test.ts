@@ -78,7 +78,7 @@ test("arbitrary bytes never throw, and a truncated frame is an error", (t) => {
 })
 
 test("a SYN can carry zeros, and the Maximum Segment Size is read from any place among the options", (t) => {
-  const frame = buildTcpFrame(them, us, syn(), 1_460)
+  const frame = buildTcpFrame(them, us, syn(), new Uint8Array(1_460))
   t.is(frame.length, 1_514)
   t.is(computeInternetChecksum(6 + 1_480, frame.subarray(26, 34), frame.subarray(34)), 0)
   const readMss = (...options: readonly number[]) => {

@@ -1,0 +1,68 @@
+import type { IpFamily } from "../../protocols/ip.ts"
+
+/** The state of connection draining on one node. */
+export interface DrainingStatus {
+  /** One entry for each family in which the node has an internal address. Empty until the speaker knows the other nodes. */
+  readonly families: readonly FamilyStatus[]
+}
+
+export interface FamilyStatus {
+  readonly family: IpFamily
+  /** The only interface on which packets are passed. */
+  readonly interface: string
+  /** Why no connection is saved. Absent if connection draining is active. */
+  readonly problem?: DrainingProblem
+  /** The number of nodes that return probes. */
+  readonly reachable: number
+  /** Up to ten live nodes of the segment that return none. A move from them breaks connections. */
+  readonly silent: readonly string[]
+  /** The number of addresses that too many nodes announce. A move breaks their connections. */
+  readonly skipped: number
+  /** The packets that this node has passed on. Absent without a table. */
+  readonly passedPackets?: number
+}
+
+export type DrainingProblem =
+  | { readonly rule: "starting" | "no-peers" | "no-reply" | "no-net-admin" }
+  | { readonly rule: "no-kernel-support" | "failed"; readonly error: string }
+  /** `device` is the interface that shows the data plane. */
+  | { readonly rule: "bypassed"; readonly device: string }
+
+/** Names the cause of a failed system call. The kernel reports a missing module as a missing object or operation. */
+export function classifyFailure({
+  code,
+  message,
+}: {
+  readonly code: string
+  readonly message: string
+}): DrainingProblem {
+  if (code === "EPERM") return { rule: "no-net-admin" }
+  const isMissing = ["ENOENT", "ENOTSUP", "EOPNOTSUPP", "EPROTONOSUPPORT", "EAFNOSUPPORT"].includes(code)
+  return { rule: isMissing ? "no-kernel-support" : "failed", error: message }
+}
+
+/** Returns an interface of a data plane that handles Services before netfilter. Calico's answers kube-proxy's health check. */
+export function findBypass(interfaces: readonly string[], isKubeProxyUp: boolean): string | undefined {
+  const signs = isKubeProxyUp ? ["bpfin.cali"] : ["bpfin.cali", "cilium_host", "ovs-system"]
+  return signs.find((name) => interfaces.includes(name))
+}
+
+/** Returns a clause that follows "because". */
+export function describeDrainingProblem(problem: DrainingProblem): string {
+  switch (problem.rule) {
+    case "starting":
+      return "the first probes are on their way"
+    case "no-peers":
+      return "no other live node is in this node's subnet"
+    case "no-reply":
+      return "no node returns its probes: the others lack the table, a switch checks source addresses, or a firewall drops untracked output"
+    case "no-net-admin":
+      return "the speaker lacks the capability NET_ADMIN"
+    case "no-kernel-support":
+      return `the kernel lacks nf_tables, nft_ct, nft_dup_ipv4 or nft_dup_ipv6 (${problem.error})`
+    case "failed":
+      return problem.error
+    case "bypassed":
+      return `the interface ${problem.device} shows a data plane that handles Services outside netfilter`
+  }
+}

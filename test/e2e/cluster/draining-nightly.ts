@@ -1,0 +1,117 @@
+// Takes connection draining through its life on a real cluster, with kube-proxy's nftables mode, while a client holds
+// connections open: on, a drain, an upgrade, chaos, off, and the uninstall.
+import assert from "node:assert/strict"
+import fs from "node:fs"
+import { setTimeout } from "node:timers/promises"
+import type { TrafficReport } from "../../../admin/chaos/traffic.ts"
+import { startCluster } from "../../../dev-cluster/cluster.ts"
+import { listDenied } from "../../../dev-cluster/firewall.ts"
+import { runShellOnHost } from "../../../dev-cluster/stacked.ts"
+import {
+  addClusterService,
+  buildDemoDeployment,
+  configureCluster,
+  installTroupe,
+  restartSpeakers,
+} from "../../../dev-cluster/troupe.ts"
+import { waitForArpReply, waitForEcmpRoute, waitForHttpResponse } from "../../../lab/actions.ts"
+import { setNeighborTimers } from "../../../lab/network.ts"
+import { systemNamespace } from "../../../lab/objects.ts"
+import { buildTroupeCommand } from "../../../lab/processes.ts"
+import { runProgram } from "../../../lab/run.ts"
+import { trafficInNamespace } from "../../../lab/traffic.ts"
+import { pollUntil } from "../../../lab/wait.ts"
+
+const stopped = new AbortController()
+for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => stopped.abort())
+const name = `draining${process.pid}`
+const cluster = await startCluster({ name, proxyMode: "nftables", onProgress: console.log, stopped: stopped.signal })
+const { client, nodes, directory } = cluster.layout
+
+// The command runs on the client, which reaches the API server as the nodes do.
+const kubeconfig = `${directory}/client.kubeconfig`
+const readJson = (file: string) => JSON.parse(fs.readFileSync(file, "utf8")) as { clusters: unknown }
+const { clusters } = readJson(`${directory}/node-1/kubeconfig`)
+fs.writeFileSync(kubeconfig, JSON.stringify({ ...readJson(cluster.kubeconfig), clusters }))
+
+async function run(...args: readonly string[]) {
+  const troupe = buildTroupeCommand(...args, `--kubeconfig=${kubeconfig}`)
+  const words = ["netns", "exec", client.namespace, troupe.command, ...troupe.args]
+  const ended = await runProgram("ip", words, { timeoutMs: 120_000 })
+  console.log(`$ troupe ${args.join(" ")}\n${ended.out}${ended.error}`)
+  return ended
+}
+
+const turn = (isOn: boolean) =>
+  installTroupe(cluster, `--set=chaos.enabled=true,speaker.connectionDraining.enabled=${isOn}`)
+const waitForActive = () =>
+  pollUntil("waiting for connection draining", 60_000, async () => {
+    const { out } = await run("status")
+    return out.match(/ active$/gm)?.length === nodes.length && !out.includes("connection draining")
+  })
+
+async function countTables(): Promise<number> {
+  const lists = await Promise.all(nodes.map((node) => runShellOnHost(node, "nft list tables")))
+  return lists.join("").match(/ troupe$/gm)?.length ?? 0
+}
+
+async function holding(title: string, ips: readonly string[], work: () => Promise<unknown>): Promise<void> {
+  const traffic = await trafficInNamespace(client.namespace)(ips.map((ip) => ({ ip, port: 80 })))
+  await work()
+  await setTimeout(2_000)
+  const reports: readonly TrafficReport[] = await traffic.stop()
+  console.log(`${title}: ${reports.map(({ broken }) => broken).join(" / ")} broken`)
+  assert.deepEqual(
+    reports.flatMap(({ failures }) => failures),
+    [],
+  )
+  stopped.signal.throwIfAborted()
+}
+
+try {
+  await setNeighborTimers(client, "linux")
+  await Promise.all([turn(false), cluster.apply([buildDemoDeployment(nodes.length)])])
+  await configureCluster(cluster)
+  const web = await addClusterService(cluster, "web")
+  const shop = await addClusterService(cluster, "shop", "routed")
+  const ips = [web.ipv4, web.ipv6, shop.ipv4, shop.ipv6]
+  for (const prefix of [`${shop.ipv4}/32`, `${shop.ipv6}/128`])
+    await waitForEcmpRoute(
+      cluster,
+      prefix,
+      nodes.map((node) => node.name),
+    )
+  for (const ip of ips) await waitForHttpResponse(cluster, ip, 60_000)
+  const leader = await waitForArpReply(cluster, web.ipv4)
+  assert.equal(await countTables(), 0)
+
+  await holding("on, a drain, an upgrade, chaos and an undrain", ips, async () => {
+    await turn(true)
+    await waitForActive()
+    const { code, out } = await run("drain", leader, "--wait", "--timeout=5s")
+    assert.equal(code, 2)
+    assert.match(out, /\d\d connections would break/)
+    await restartSpeakers(cluster)
+    assert.equal((await run("chaos", "web", "shop", "--namespace=default", "--duration=30s")).code, 0)
+    assert.equal((await run("undrain", leader, "--wait")).code, 0)
+    await waitForActive()
+  })
+  await run("status", `--node=${leader}`)
+  assert.equal((await run("diagnose", "web")).code, 0)
+  assert.equal((await run("drain", leader, "--wait")).code, 0)
+  assert.equal((await run("undrain", leader, "--wait")).code, 0)
+  await setTimeout(5_000)
+
+  await holding("off", ips, () => turn(false))
+  assert.equal(await countTables(), 0, "a table is left after the feature was turned off")
+
+  await turn(true)
+  await waitForActive()
+  assert.equal(await countTables(), 2 * nodes.length)
+  await cluster.helm(["uninstall", "metallb", `--namespace=${systemNamespace}`])
+  await pollUntil("waiting for the uninstall to remove the tables", 60_000, async () => (await countTables()) === 0)
+  assert.deepEqual(await listDenied(cluster.layout), [])
+  console.log("passed")
+} finally {
+  await cluster.stop()
+}
