@@ -58,8 +58,10 @@ export type Container = Wire<k8s.V1Container>
 export type ContainerStatus = Wire<k8s.V1ContainerStatus>
 export type LeaseSpec = Wire<k8s.V1LeaseSpec>
 export type ListMeta = Wire<k8s.V1ListMeta>
+export type ObjectMeta = Wire<k8s.V1ObjectMeta>
 export type OwnerReference = Wire<k8s.V1OwnerReference>
 export type PolicyRule = Wire<k8s.V1PolicyRule>
+export type ServiceIngress = Wire<k8s.V1LoadBalancerIngress>
 
 /** Returns the objects of one kind, in their original order. */
 export type KindLister = <Kind extends string>(kind: Kind) => readonly ObjectOf<Kind>[]

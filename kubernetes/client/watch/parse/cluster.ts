@@ -10,27 +10,27 @@ import {
   type Taint,
 } from "../../../../config/objects.ts"
 import { parseIp } from "../../../../protocols/ip.ts"
-import { type JsonObject, getObjectAt, asStringMap, asString, asObjectArray } from "../../../../common/json.ts"
+import { getObjectAt, asStringMap, asString, asObjectArray } from "../../../../common/json.ts"
 import { getName } from "../../connection/metadata.ts"
-import type { Pod } from "../../../objects.ts"
+import { type ApiObject, findCondition, type ObjectMeta, type ObjectOf, type Pod } from "../../../objects.ts"
 
 /** Extracts the fields that Troupe uses from a Node. Missing or malformed fields become empty values. */
-export function parseNode(node: JsonObject): ParsedNode {
-  const metadata = getObjectAt(node, "metadata")
-  const status = getObjectAt(node, "status")
+export function parseNode(node: ObjectOf<"Node">): ParsedNode {
+  const metadata = node.metadata ?? {}
+  const status = node.status ?? {}
   const getAddresses = (wanted: string) =>
-    asObjectArray(status["addresses"]).flatMap(({ type, address }) =>
+    asObjectArray(status.addresses).flatMap(({ type, address }) =>
       type === wanted ? (parseIp(asString(address)) ?? []) : [],
     )
   const externalIPs = getAddresses("ExternalIP")
-  const taints = readTaints(getObjectAt(node, "spec"))
-  const conditions = asObjectArray(status["conditions"])
+  const taints = readTaints(node)
+  const conditions = asObjectArray(status.conditions)
   const trueTypes = new Set(conditions.flatMap(({ type, status }) => (status === "True" ? [type] : [])))
   const ready = conditions.find(({ type, status }) => type === "Ready" && status === "False")
-  const notReady = ready && [ready["reason"], ready["message"]].map(asString).filter(Boolean).join(": ")
+  const notReady = ready && [ready.reason, ready.message].map(asString).filter(Boolean).join(": ")
   return omitUndefined({
-    name: asString(metadata["name"]),
-    labels: asStringMap(metadata["labels"]),
+    name: asString(metadata.name),
+    labels: asStringMap(metadata.labels),
     networkUnavailable: trueTypes.has("NetworkUnavailable"),
     notReady,
     departure: findDeparture(metadata, trueTypes, notReady),
@@ -44,20 +44,20 @@ export function parseNode(node: JsonObject): ParsedNode {
 const maintenanceTypes = ["DrainInProgress", "Drained", "MaintenanceInProgress"]
 
 function findDeparture(
-  metadata: JsonObject,
+  metadata: ObjectMeta,
   trueTypes: ReadonlySet<unknown>,
   notReady = "",
 ): NodeDeparture | undefined {
   // Before KEP-5683, kubelet reports a graceful shutdown only in this message.
   if (notReady.includes("node is shutting down") || trueTypes.has("GracefulNodeShutdownInProgress"))
     return "shutting-down"
-  if (asString(metadata["deletionTimestamp"]) !== "") return "deleting"
+  if (asString(metadata.deletionTimestamp) !== "") return "deleting"
   return maintenanceTypes.some((type) => trueTypes.has(type)) ? "maintenance" : undefined
 }
 
 /** Returns the taints sorted and without `timeAdded`. */
-function readTaints(spec: JsonObject): readonly Taint[] {
-  const taints = asObjectArray(spec["taints"]).map(({ key, value, effect }) => ({
+function readTaints({ spec }: ObjectOf<"Node">): readonly Taint[] {
+  const taints = asObjectArray(spec?.taints).map(({ key, value, effect }) => ({
     key: asString(key),
     value: asString(value),
     effect: asString(effect),
@@ -67,9 +67,9 @@ function readTaints(spec: JsonObject): readonly Taint[] {
 }
 
 /** Extracts the fields that Troupe uses from a Namespace. */
-export function parseNamespace(namespace: JsonObject): ParsedNamespace {
-  const metadata = getObjectAt(namespace, "metadata")
-  return { name: asString(metadata["name"]), labels: asStringMap(metadata["labels"]) }
+export function parseNamespace(namespace: ApiObject): ParsedNamespace {
+  const metadata = namespace.metadata ?? {}
+  return { name: asString(metadata.name), labels: asStringMap(metadata.labels) }
 }
 
 /** Extracts the name and the IP address of a speaker Pod. Returns undefined if the Pod has no IP address yet. */
@@ -83,12 +83,9 @@ export function parseSpeakerPod(pod: Pod): ParsedSpeakerPod | undefined {
 export const gatewayConditionType = `${apiGroup}/Gateways`
 
 /** Reads the gateways from a ConfigurationState. Returns undefined if it lists none. */
-export function parseGateways(state: JsonObject): NodeGateways | undefined {
-  const conditions = asObjectArray(getObjectAt(state, "status")["conditions"])
-  const listed = asString(conditions.find(({ type }) => type === gatewayConditionType)?.["message"]).split(
-    ",",
-    maxGateways,
-  )
+export function parseGateways(state: ApiObject): NodeGateways | undefined {
+  const condition = findCondition({ status: getObjectAt(state.status) }, gatewayConditionType)
+  const listed = asString(condition?.message).split(",", maxGateways)
   const addresses = listed.flatMap((text) => parseIp(text) ?? [])
   return addresses.length === 0 ? undefined : { node: getName(state).replace(/^speaker-/, ""), addresses }
 }

@@ -11,7 +11,7 @@ import type { ConfigurationKind } from "../../../../config/validation-error.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { type Collection, metallbCollection } from "../../connection/collections.ts"
 import type { Informer } from "../informer.ts"
-import type { JsonObject } from "../../../../common/json.ts"
+import type { ApiObject } from "../../../objects.ts"
 import { parseResource } from "./resource.ts"
 
 /** Returns the API collections of MetalLB's configuration resources. The keys match the fields of `ConfigResources`. */
@@ -37,7 +37,7 @@ export type ResourceInformers = { readonly [K in keyof Resources]: Informer<Pars
  * the errors and returns the last valid version.
  */
 export function createResourceParser({ kind }: Collection<ConfigurationKind>, log: Log) {
-  return (object: JsonObject, previous: ParsedResource | undefined): ParsedResource | undefined => {
+  return (object: ApiObject, previous: ParsedResource | undefined): ParsedResource | undefined => {
     const parsed = parseResource(object, kind)
     if (parsed.ok) return parsed.value
     for (const { message } of parsed.error.slice(0, 10))

@@ -1,6 +1,7 @@
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import type { EndpointSliceEntry, ServiceKey } from "../../../../config/objects.ts"
-import { type JsonObject, getObjectAt, asString, asStringArray, asObjectArray } from "../../../../common/json.ts"
+import { asString, asStringArray, asObjectArray } from "../../../../common/json.ts"
+import type { EndpointSlice } from "../../../objects.ts"
 
 /** The fields that Troupe uses from an EndpointSlice. */
 export interface ParsedEndpointSlice {
@@ -12,19 +13,19 @@ export interface ParsedEndpointSlice {
 const maxPorts = 128
 
 /** Extracts the fields that Troupe uses from an EndpointSlice. Returns undefined if it lacks the service-name label. */
-export function parseEndpointSlice(slice: JsonObject): ParsedEndpointSlice | undefined {
-  const metadata = getObjectAt(slice, "metadata")
-  const service = asString(getObjectAt(metadata, "labels")["kubernetes.io/service-name"])
+export function parseEndpointSlice(slice: EndpointSlice): ParsedEndpointSlice | undefined {
+  const metadata = slice.metadata ?? {}
+  const service = asString(metadata.labels?.["kubernetes.io/service-name"])
   if (service === "") return undefined
   // kube-proxy ignores a slice of names, and the API server does not check them. Without ports, no speaker connects to them.
-  const tcpPorts = slice["addressType"] === "FQDN" ? [] : readTcpPorts(slice).slice(0, maxPorts)
+  const tcpPorts = slice.addressType === "FQDN" ? [] : readTcpPorts(slice).slice(0, maxPorts)
   return {
-    service: `${asString(metadata["namespace"])}/${service}`,
-    endpoints: asObjectArray(slice["endpoints"]).map((endpoint) => {
-      const { ready, serving } = getObjectAt(endpoint, "conditions")
+    service: `${asString(metadata.namespace)}/${service}`,
+    endpoints: asObjectArray(slice.endpoints).map((endpoint) => {
+      const { ready, serving } = endpoint.conditions ?? {}
       return omitUndefined<EndpointSliceEntry>({
-        addresses: asStringArray(endpoint["addresses"]),
-        nodeName: asString(endpoint["nodeName"]) || undefined,
+        addresses: asStringArray(endpoint.addresses),
+        nodeName: asString(endpoint.nodeName) || undefined,
         tcpPorts: tcpPorts.length > 0 ? tcpPorts : undefined,
         ready: typeof ready === "boolean" ? ready : undefined,
         serving: typeof serving === "boolean" ? serving : undefined,
@@ -34,7 +35,7 @@ export function parseEndpointSlice(slice: JsonObject): ParsedEndpointSlice | und
 }
 
 /** Returns the slice's numbered TCP ports. The protocol defaults to TCP. */
-const readTcpPorts = (slice: JsonObject): readonly number[] =>
-  asObjectArray(slice["ports"])
+const readTcpPorts = (slice: EndpointSlice): readonly number[] =>
+  asObjectArray(slice.ports)
     .filter(({ protocol = "TCP" }) => protocol === "TCP")
     .flatMap(({ port }) => (typeof port === "number" ? [port] : []))

@@ -3,11 +3,11 @@ import type { FindingReason, ParsedSilentNodeReport, ReceivedServiceReport } fro
 import { validateSchema } from "../../../../config/resources/check.ts"
 import { serviceReportSpec } from "../../../resources/service-report.ts"
 import { silentNodeReportSpec } from "../../../resources/silent-node-report.ts"
-import type { JsonObject } from "../../../../common/json.ts"
+import type { ApiObject } from "../../../objects.ts"
 
 /** Parses a ServiceReport. Returns undefined if it violates the schema. */
-export function parseServiceReport(object: JsonObject): ReceivedServiceReport | undefined {
-  const spec = validateSchema(serviceReportSpec, object["spec"], "spec")
+export function parseServiceReport(object: ApiObject): ReceivedServiceReport | undefined {
+  const spec = validateSchema(serviceReportSpec, object.spec, "spec")
   if (!spec.ok) return undefined
   const { node, renewTime, findings } = spec.value
   return {
@@ -20,8 +20,8 @@ export function parseServiceReport(object: JsonObject): ReceivedServiceReport | 
 }
 
 /** Parses a SilentNodeReport. Returns undefined if it violates the schema. */
-export function parseSilentNodeReport(object: JsonObject): ParsedSilentNodeReport | undefined {
-  const spec = validateSchema(silentNodeReportSpec, object["spec"], "spec")
+export function parseSilentNodeReport(object: ApiObject): ParsedSilentNodeReport | undefined {
+  const spec = validateSchema(silentNodeReportSpec, object.spec, "spec")
   if (!spec.ok) return undefined
   const { node, renewTime, silent, answered } = spec.value
   const silentForMs = new Map(silent.map(({ node, forMilliseconds }) => [node, forMilliseconds]))

@@ -1,19 +1,20 @@
 import { setLruEntry } from "../../../../common/collections.ts"
 import type { ParsedSecret } from "../../../../config/objects.ts"
 import { SecretText } from "../../../../config/secret-text.ts"
-import { type JsonObject, getObjectAt, asString } from "../../../../common/json.ts"
+import { asString } from "../../../../common/json.ts"
 import { getName } from "../../connection/metadata.ts"
+import type { Secret } from "../../../objects.ts"
 
 const maxCachedPasswords = 1000
 
 /** Creates a parser that extracts the name, type and BGP password from a Kubernetes Secret. */
-export function createSecretParser(): (secret: JsonObject) => ParsedSecret {
+export function createSecretParser(): (secret: Secret) => ParsedSecret {
   const last = new Map<string, SecretText>()
   return (secret) => {
     const name = getName(secret)
-    const type = asString(secret["type"])
+    const type = asString(secret.type)
     if (type !== "kubernetes.io/basic-auth") return { name, type }
-    const encoded = getObjectAt(secret, "data")["password"]
+    const encoded = secret.data?.["password"]
     if (encoded === undefined) return { name, type }
     const text = Buffer.from(asString(encoded), "base64").toString()
     const before = last.get(name)

@@ -1,7 +1,6 @@
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import type { ServiceCondition, ParsedService } from "../../../../config/objects.ts"
 import {
-  type JsonObject,
   asArray,
   asNumber,
   getObjectAt,
@@ -10,44 +9,45 @@ import {
   asStringArray,
   asObjectArray,
 } from "../../../../common/json.ts"
+import type { ObjectMeta, Service, ServiceIngress } from "../../../objects.ts"
 
 /** The API server accepts 80,000, and the controller indexes them. */
 const maxExternalIPs = 256
 
 /** Extracts the fields that Troupe uses from a Service. Missing or malformed fields become empty values. */
-export function parseService(service: JsonObject): ParsedService {
-  const metadata = getObjectAt(service, "metadata")
-  const spec = getObjectAt(service, "spec")
-  const namespace = asString(metadata["namespace"])
-  const name = asString(metadata["name"])
-  const clusterIPs = asStringArray(spec["clusterIPs"])
-  const clusterIP = asString(spec["clusterIP"])
-  const externalIPs = asStringArray(asArray(spec["externalIPs"]).slice(0, maxExternalIPs))
-  const ingress = asObjectArray(getObjectAt(service, "status", "loadBalancer")["ingress"])
+export function parseService(service: Service): ParsedService {
+  const metadata = service.metadata ?? {}
+  const spec = service.spec ?? {}
+  const namespace = asString(metadata.namespace)
+  const name = asString(metadata.name)
+  const clusterIPs = asStringArray(spec.clusterIPs)
+  const clusterIP = asString(spec.clusterIP)
+  const externalIPs = asStringArray(asArray(spec.externalIPs).slice(0, maxExternalIPs))
+  const ingress = asObjectArray(service.status?.loadBalancer?.ingress)
   const conditions = readConditions(service)
   return omitUndefined({
     key: `${namespace}/${name}`,
     namespace,
     name,
-    uid: asString(metadata["uid"]),
-    resourceVersion: asString(metadata["resourceVersion"]),
-    labels: asStringMap(metadata["labels"]),
-    annotations: asStringMap(metadata["annotations"]),
-    type: asString(spec["type"]),
-    loadBalancerClass: asString(spec["loadBalancerClass"]) || undefined,
-    loadBalancerIP: asString(spec["loadBalancerIP"]) || undefined,
+    uid: asString(metadata.uid),
+    resourceVersion: asString(metadata.resourceVersion),
+    labels: asStringMap(metadata.labels),
+    annotations: asStringMap(metadata.annotations),
+    type: asString(spec.type),
+    loadBalancerClass: asString(spec.loadBalancerClass) || undefined,
+    loadBalancerIP: asString(spec.loadBalancerIP) || undefined,
     clusterIPs: clusterIPs.length > 0 || clusterIP === "" ? clusterIPs : [clusterIP],
     externalIPs: externalIPs.length > 0 ? externalIPs : undefined,
-    ipFamilies: asStringArray(spec["ipFamilies"]),
-    ipFamilyPolicy: asString(spec["ipFamilyPolicy"]),
-    externalTrafficPolicy: asString(spec["externalTrafficPolicy"]),
-    selector: asStringMap(spec["selector"]),
-    ports: asObjectArray(spec["ports"]).map((port) => ({
-      protocol: asString(port["protocol"]) || "TCP",
-      port: asNumber(port["port"]),
+    ipFamilies: asStringArray(spec.ipFamilies),
+    ipFamilyPolicy: asString(spec.ipFamilyPolicy),
+    externalTrafficPolicy: asString(spec.externalTrafficPolicy),
+    selector: asStringMap(spec.selector),
+    ports: asObjectArray(spec.ports).map((port) => ({
+      protocol: asString(port.protocol) || "TCP",
+      port: asNumber(port.port),
     })),
-    ingress: ingress.map((entry) => ({ ip: asString(entry["ip"]) })),
-    foreignStatusWriter: asString(listForeignWriters(metadata)[0]?.["manager"]) || undefined,
+    ingress: ingress.map((entry) => ({ ip: asString(entry.ip) })),
+    foreignStatusWriter: asString(listForeignWriters(metadata)[0]?.manager) || undefined,
     hasStrayFields: (!ingress.every(isPlainEntry) && !hasIngressOwner(metadata)) || undefined,
     conditions: Object.keys(conditions).length > 0 ? conditions : undefined,
   })
@@ -59,25 +59,25 @@ export function parseService(service: JsonObject): ParsedService {
  */
 const ownManagers = new Set(["troupe", "controller"])
 
-const listForeignWriters = ({ managedFields }: JsonObject): readonly JsonObject[] =>
+const listForeignWriters = ({ managedFields }: ObjectMeta) =>
   asObjectArray(managedFields).filter(
     (entry) =>
-      "f:ingress" in getObjectAt(entry, "fieldsV1", "f:status", "f:loadBalancer") &&
-      !ownManagers.has(asString(entry["manager"])),
+      "f:ingress" in getObjectAt(entry.fieldsV1, "f:status", "f:loadBalancer") &&
+      !ownManagers.has(asString(entry.manager)),
   )
 
 /** Returns true if another controller has claimed the ingress entries by server-side apply. kubectl is no controller. */
-export const hasIngressOwner = (metadata: JsonObject): boolean =>
+export const hasIngressOwner = (metadata: ObjectMeta): boolean =>
   listForeignWriters(metadata).some(
     ({ operation, manager }) => operation === "Apply" && !asString(manager).startsWith("kubectl"),
   )
 
 /** Returns true for an ingress entry with only an address and the API server's default. */
-export const isPlainEntry = ({ ip, ipMode = "VIP", hostname, ports }: JsonObject): boolean =>
+export const isPlainEntry = ({ ip, ipMode = "VIP", hostname, ports }: ServiceIngress): boolean =>
   asString(ip) !== "" && ipMode === "VIP" && asString(hostname) === "" && asArray(ports).length === 0
 
-function readConditions(service: JsonObject): Readonly<Record<string, ServiceCondition>> {
-  const found = asObjectArray(getObjectAt(service, "status")["conditions"])
+function readConditions(service: Service): Readonly<Record<string, ServiceCondition>> {
+  const found = asObjectArray(service.status?.conditions)
   return Object.fromEntries(
     found.flatMap(({ type, status, reason, message }) =>
       typeof type === "string" && (status === "True" || status === "False" || status === "Unknown")

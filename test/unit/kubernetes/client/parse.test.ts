@@ -100,7 +100,7 @@ test("a Node's facts have its labels, internal addresses and network availabilit
     externalIPs: ["203.0.113.1"],
   })
   t.false(node("False").networkUnavailable)
-  const tainted = (taints: unknown) => parseNode({ metadata: { name: "n1" }, spec: { taints } }).taints
+  const tainted = (taints: unknown) => parseNode({ metadata: { name: "n1" }, spec: { taints: taints as [] } }).taints
   t.is(tainted([]), undefined)
   t.deepEqual(
     tainted([
