@@ -1,3 +1,4 @@
+import { setImmediate } from "node:timers/promises"
 import type { DrainStatus } from "../actors/announcer/drain-messages.ts"
 import type { SpeakerMetrics, SpeakerStatus, StatusQuery } from "../actors/announcer/messages.ts"
 import type { ProbeReply } from "../actors/probe/messages.ts"
@@ -44,6 +45,20 @@ export const querySpeaker = <Reply>(
   timeoutMs?: number,
 ) => queryActor(system, speaker, createRequest, timeoutMs)
 
+/** Asks page by page, so that elections run in between. Undefined if a page is missing. */
+export async function queryMetrics(system: ActorSystem): Promise<SpeakerMetrics | undefined> {
+  const pages: SpeakerMetrics[] = []
+  for (let keys: SpeakerMetrics["remaining"]; ; await setImmediate()) {
+    const page = await querySpeaker<SpeakerMetrics>(system, (replyTo) => ({ kind: "metrics", keys, replyTo }))
+    if (page === undefined) return undefined
+    pages.push(page)
+    keys = page.remaining
+    if (keys !== undefined) continue
+    const unannounced = pages.flatMap((each) => each.unannounced ?? [])
+    return { ...page, announced: pages.flatMap((each) => each.announced), unannounced }
+  }
+}
+
 export const queryStatus = (system: ActorSystem, query: StatusQuery = { services: "none" }) =>
   querySpeaker<SpeakerStatus>(system, (replyTo) => ({ kind: "status", query, replyTo }))
 
@@ -80,7 +95,7 @@ export function createSpeakerEndpoints({ context, system, cluster, api }: Daemon
     },
     async exportMetrics(to) {
       probeEndpoint.metrics(to)
-      const metrics = await querySpeaker<SpeakerMetrics>(system, (replyTo) => ({ kind: "metrics", replyTo }))
+      const metrics = await queryMetrics(system)
       if (metrics) exportSpeakerMetrics(to, metrics)
       if (parts.hasGossip) {
         const counters = await querySpeaker<GossipCounters>(system, (replyTo) => ({ kind: "gossip-counters", replyTo }))

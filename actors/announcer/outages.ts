@@ -20,7 +20,7 @@ import type { Blocker, SpeakerMetrics, UnannouncedReason } from "./messages.ts"
 // What a speaker knows about the other nodes. The alerts use it to tell an outage from a Pod that Prometheus does not scrape.
 
 interface OutageInput {
-  readonly cache: AnnouncerCache
+  readonly cache: Pick<AnnouncerCache, "records" | "endpoints">
   readonly configuration: SpeakerConfiguration
   readonly layer2: Layer2TableState
 }

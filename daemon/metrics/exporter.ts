@@ -11,6 +11,7 @@ export interface MetricsExporter {
 
 type HistogramSamples = Iterable<readonly [labels: readonly string[], value: Histogram]>
 
+/** A scrape reads them later, in slices. So a long list should be an iterator. */
 export type MetricSamples = Iterable<readonly [labels: readonly string[], value: number]>
 
 /** Returns the sample of a metric without labels. A boolean becomes 1 or 0. */
@@ -20,10 +21,9 @@ export const toSingleSample = (value: number | boolean): MetricSamples => [[[], 
  * Returns one sample per entry of `counts`, for a metric with one label. Each of `keys` has a sample even without an entry,
  * because Prometheus sees no increase in a series that begins at 1.
  */
-export const toSamplesByKey = <Key extends string>(
+export function* toSamplesByKey<Key extends string>(
   counts: Readonly<Partial<Record<Key, number>>>,
   keys: readonly NoInfer<Key>[] = [],
-): MetricSamples =>
-  Object.entries<number | undefined>({ ...Object.fromEntries(keys.map((key) => [key, 0])), ...counts }).map(
-    ([key, count = 0]) => [[key], count],
-  )
+): MetricSamples {
+  for (const key of new Set([...keys, ...(Object.keys(counts) as Key[])])) yield [[key], counts[key] ?? 0]
+}

@@ -1,3 +1,4 @@
+import { setImmediate } from "node:timers/promises"
 import type { Metric } from "prom-client"
 import Registry from "prom-client/lib/registry.js"
 import type { Histogram } from "../../common/work-meter.ts"
@@ -13,38 +14,89 @@ interface Series {
   readonly value: number
 }
 
+interface Family {
+  readonly type: "gauge" | "counter" | "histogram"
+  readonly name: string
+  readonly help: string
+  readonly read: (step: Stepper) => Promise<Iterable<Series>>
+}
+
+/** Counts series, and lets the event loop run after each `sliceSeries` of them. */
+type Stepper = (series: number) => Promise<void> | undefined
+
+/** About 5 ms of work. The election and BGP's reaction to BFD wait for this thread. */
+const sliceSeries = 1_000
+
 /** Returns the metrics from `collect` and those of the process, in Prometheus' text format. */
 export async function scrape(collect: (exporter: MetricsExporter) => Promise<void> | void): Promise<string> {
-  const registry = new Registry()
-  // The values are known already. prom-client's Gauge and Counter would validate and hash each one again, which costs time and
-  // memory (docs/dependencies.md). Its Histogram accepts only single observations.
-  const register = (type: string, name: string, help: string, values: readonly Series[]) =>
-    registry.registerMetric({ name, get: () => ({ name, help, type, values }) } as unknown as Metric)
+  const families = new Map<string, Family>()
+  function add(family: Family): void {
+    if (families.has(family.name)) throw new Error(`internal error: the metric ${family.name} is exported twice`)
+    families.set(family.name, family)
+  }
+  const addSamples =
+    (type: "gauge" | "counter"): MetricsExporter["gauge"] =>
+    (name, help, labels, samples) =>
+      add({ type, name, help, read: (step) => toSeries(labels, samples, type === "counter", step) })
   const exporter: MetricsExporter = {
-    gauge: (name, help, labels, samples) => register("gauge", name, help, toSeries(labels, samples, false)),
-    counter: (name, help, labels, samples) => register("counter", name, help, toSeries(labels, samples, true)),
+    gauge: addSamples("gauge"),
+    counter: addSamples("counter"),
     histogram(name, help, labels, samples) {
       const series = [...samples].flatMap(([values, histogram]) => toBuckets(name, toLabels(labels, values), histogram))
-      register("histogram", name, help, series)
+      add({ type: "histogram", name, help, read: async () => series })
     },
   }
   await collect(exporter)
   exportProcessMetrics(exporter)
-  return registry.metrics()
+
+  let done = sliceSeries
+  const step: Stepper = (series) => {
+    done += series
+    if (done < sliceSeries) return undefined
+    done = 0
+    return setImmediate()
+  }
+  const texts: string[] = []
+  for (const family of families.values()) texts.push(await render(family, step))
+  return `${texts.join("\n\n")}\n`
+}
+
+async function render({ read, ...header }: Family, step: Stepper): Promise<string> {
+  const all = [...(await read(step))]
+  // The values are known already. prom-client's Gauge and Counter would validate and hash each one again, which costs time and
+  // memory (docs/dependencies.md). Its Histogram accepts only single observations.
+  const registry = new Registry()
+  const metric = { ...header, values: [] as readonly Series[] }
+  registry.registerMetric({ name: header.name, get: () => metric } as unknown as Metric)
+  const comments = await registry.getSingleMetricAsString(header.name)
+  const parts = [comments]
+  for (let at = 0; at < all.length; at += sliceSeries) {
+    metric.values = all.slice(at, at + sliceSeries)
+    parts.push((await registry.getSingleMetricAsString(header.name)).slice(comments.length))
+    await step(metric.values.length)
+  }
+  return parts.join("")
 }
 
 const toLabels = (names: readonly string[], values: readonly string[]): Labels =>
   Object.fromEntries(names.map((name, i) => [name, values[i] ?? ""]))
 
 /** Prometheus refuses a series that appears twice. So samples with equal labels are summed, or else the last one counts. */
-function toSeries(names: readonly string[], samples: MetricSamples, isSum: boolean): readonly Series[] {
+async function toSeries(
+  names: readonly string[],
+  samples: MetricSamples,
+  isSum: boolean,
+  step: Stepper,
+): Promise<Iterable<Series>> {
   const byLabels = new Map<string, Series>()
   for (const [values, value] of samples) {
     const key = values.join("\0")
     const earlier = isSum ? (byLabels.get(key)?.value ?? 0) : 0
     byLabels.set(key, { labels: toLabels(names, values), value: earlier + value })
+    const pause = step(1)
+    if (pause !== undefined) await pause
   }
-  return [...byLabels.values()]
+  return byLabels.values()
 }
 
 /** Prometheus' buckets are cumulative. */

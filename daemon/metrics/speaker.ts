@@ -51,21 +51,23 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
     "troupe_unannounced_address",
     "1 for each Service address that lacks an announcement, according to this speaker. The reason is no-node (an outage), no-endpoints, or no-layer2 or no-bgp if only the other protocol works",
     ["service", "ip", "reason"],
-    unannounced.map(({ service, ip, reason }) => [[service, ip, reason], 1]),
+    unannounced.values().map(({ service, ip, reason }) => [[service, ip, reason], 1]),
   )
   exporter.gauge(
     "troupe_blocked_announcement",
     "1 for each series of metallb_speaker_announced that reaches nobody. The reason is no-peer, no-interface or no-net-raw",
     ["service", "protocol", "node", "ip", "reason"],
-    announced.flatMap(({ service, protocol, ip, blocker }) =>
-      blocker === undefined ? [] : [[[service, protocol, node, ip, blocker], 1] as const],
-    ),
+    announced
+      .values()
+      .flatMap(({ service, protocol, ip, blocker }) =>
+        blocker === undefined ? [] : [[[service, protocol, node, ip, blocker], 1] as const],
+      ),
   )
   exporter.gauge(
     "metallb_speaker_announced",
     "Services being announced from this node. The metric shows the desired state, not whether the Services are reachable",
     ["service", "protocol", "node", "ip"],
-    announced.map(({ service, protocol, ip }) => [[service, protocol, node, ip], 1]),
+    announced.values().map(({ service, protocol, ip }) => [[service, protocol, node, ip], 1]),
   )
   exporter.counter(
     "metallb_layer2_requests_received",

@@ -33,3 +33,19 @@ test("the buckets of a histogram are cumulative", async (t) => {
     'demo_count{verb="get"} 3',
   ])
 })
+
+test("a large scrape lets other work run between its slices, and loses no series", async (t) => {
+  const samples = Array.from({ length: 25_000 }, (_, i) => [[`ip-${i}`], i] as const)
+  let turns = 0
+  let next = setImmediate(function count() {
+    turns++
+    next = setImmediate(count)
+  })
+  const lines = await linesOf((to) => to.gauge("demo", "help", ["ip"], samples))
+  clearImmediate(next)
+  t.true(turns >= 25, `the event loop ran ${turns} times`)
+  t.is(
+    lines.join("\n"),
+    ["# HELP demo help", "# TYPE demo gauge", ...samples.map(([[ip], i]) => `demo{ip="${ip}"} ${i}`)].join("\n"),
+  )
+})
