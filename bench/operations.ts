@@ -97,6 +97,9 @@ async function measure(services: Services, program: string, event: string): Prom
   const ips = event === "local-roll-out" ? services.localIps : services.ips
   // A node that booted may have had requests before kube-proxy's rules. For two minutes, their source ports would fail in later events.
   await cluster.inNode(node, "conntrack", ["--delete", "--reply-src", services.ips[2]])
+  // A node sends no reset for a port that it remembers from the previous event, which in real life is hours ago.
+  for (const { name } of cluster.layout.nodes)
+    await cluster.inNode(name, "conntrack", ["--delete", "--proto", "tcp", "--state", "TIME_WAIT"])
   const traffic = await trafficInNamespace(cluster.layout.client.namespace)(ips.map((ip) => ({ ip, port: 80 })))
   await setTimeout(1_000)
   const startMs = Date.now()
