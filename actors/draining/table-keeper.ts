@@ -124,7 +124,9 @@ export class TableKeeper {
 
   #listProbeDelays(nowMs: number) {
     const needed = this.#needed
-    return (this.#written === undefined ? [] : this.#listLivePeers()).map((peer) => ({
+    // Without a carrier, a probe would start an ARP request whose retry, a second later, all traffic to that node waits for.
+    const canProbe = this.#written !== undefined && this.#segment?.isUp === true
+    return (canProbe ? this.#listLivePeers() : []).map((peer) => ({
       peer,
       delayMs: getProbeDelayMs(peer, this.#getRecord(peer), needed === "all" || needed.has(peer.name), nowMs),
     }))

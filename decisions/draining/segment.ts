@@ -23,6 +23,7 @@ export interface Peer extends Omit<DrainingNode, "addresses"> {
 export interface Segment {
   readonly interfaceIndex: number
   readonly interfaceName: string
+  readonly isUp: boolean
   /** This node's addresses on the link. */
   readonly addresses: readonly Ip[]
   readonly peers: readonly Peer[]
@@ -51,6 +52,7 @@ export function findSegment(
   return {
     interfaceIndex: link.index,
     interfaceName: link.name,
+    isUp: link.up,
     addresses: listIps(link.addresses.map(({ address }) => address)),
     peers,
   }

@@ -37,9 +37,9 @@ function createSite(count: number, left?: PassTable) {
     keeper,
     kernel,
     silent,
-    setNodes(changes: Readonly<Record<string, Partial<DrainingNode>>> = {}) {
+    setNodes(changes: Readonly<Record<string, Partial<DrainingNode>>> = {}, up = true) {
       const nodes = listNames(count).map((name) => ({ ...toNode(name), ...changes[name] }))
-      keeper.setSegment(findSegment("ipv4", "n1", nodes, [eth0 as unknown as NetworkInterface]))
+      keeper.setSegment(findSegment("ipv4", "n1", nodes, [{ ...eth0, up } as unknown as NetworkInterface]))
     },
     run(ms: number) {
       for (const endMs = kernel.nowMs + ms; kernel.nowMs < endMs; ) {
@@ -134,6 +134,15 @@ test("a node that pauses for 3 s keeps its connections, and those of a dead one 
   t.deepEqual(site.listHops(), ["n2", "n3"])
   site.run(1_500)
   t.deepEqual(site.listHops(), ["n3"])
+})
+
+test("while its own link is down, a node sends no probe that would prolong the outage, and keeps its hops", (t) => {
+  const site = startSite(3, layer2("n1", "n2"))
+  site.setNodes({}, false)
+  site.kernel.probes = 0
+  site.run(10_000)
+  t.is(site.kernel.probes, 0)
+  t.deepEqual(site.listHops(), ["n2", "n3"])
 })
 
 test("a node that has said that it goes keeps its connections while it is there, and no longer", (t) => {
