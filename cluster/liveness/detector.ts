@@ -241,8 +241,10 @@ export class FailureDetector {
   #sendHello(nowMs: number): void {
     this.#send("hello", undefined, {})
     const hasFailures = this.#ring.size < this.peers.size
+    // A member that gossip has given up may be beyond a partition, and answer for the same addresses.
+    const isAlone = this.peers.size === 0 && this.#context.members.values().every(({ state }) => state !== "dead")
     // The whole segment carries at most about ten hellos a second.
-    const maxMs = this.peers.size === 0 ? 60_000 : Math.max(hasFailures ? 400 : 2000, 100 * this.peers.size)
+    const maxMs = isAlone ? 60_000 : Math.max(hasFailures ? 400 : 2000, 100 * this.peers.size)
     this.#helloIntervalMs = Math.min(maxMs, 2 * this.#helloIntervalMs)
     this.#nextHelloMs = nowMs + this.#helloIntervalMs
   }
@@ -458,7 +460,7 @@ export class FailureDetector {
     if (!suspicion.isOver(timing)) return undefined
     if (this.#context.members.get(peer.name)?.state !== "alive") return `gossip does not list ${peer.name} as alive`
     if (this.machines.get(peer)?.state === "up" && !this.link.isCutOff) return `the machine of ${peer.name} answers`
-    const isOnlyPeer = this.#ring.size === 1 && peer.hasAcked
+    const isOnlyPeer = this.#ring.size === 1 && peer.mac !== undefined
     return isOnlyPeer && this.link.isProven
       ? "this node still receives ARP or NDP packets, so its own network link works"
       : undefined

@@ -506,3 +506,14 @@ test("a standby that was alone replaces a leader that it has never heard, once i
   scene.begin("power-off", 2).run(3000).gossip("alive", 0).run(11_000)
   t.deepEqual(scene.end("power-off", 2).run(1000).gossip("alive", 2).run(4000).replies, [1])
 })
+
+test("of two nodes, one replaces a leader that has died before any of its acks arrived", (t) => {
+  const scene = new Scene({ nodes: 2 }).lose({ kind: "ack", from: 0 })
+  scene.node(1).drops.out.add("tcp")
+  between(t, scene.run(800).begin("power-off", 0).timeMove(), 0, 3500)
+})
+
+test("two nodes that have started in a long partition do not both answer for long after it", (t) => {
+  const scene = new Scene({ nodes: 2 }).begin("partition", 1).gossip("dead", 0).gossip("dead", 1).run(70_000)
+  t.is(scene.end("partition", 1).run(2500).replies.length, 1)
+})
