@@ -131,7 +131,7 @@ function formatCell(reports: readonly TrafficReport[], summarize = worst): strin
   if (reports.length === 0) return "-"
   const figure = (key: "broken" | "failed" | "longestGapMs") => summarize(reports.map((one) => one[key] ?? Number.NaN))
   const resetsMs = reports.flatMap(({ slowestResetMs }) => slowestResetMs ?? [])
-  const reset = resetsMs.length === 0 ? "" : ` (${(summarize(resetsMs) / 1000).toFixed(1)} s)`
+  const reset = !(figure("broken") > 0) ? "" : ` (${(summarize(resetsMs) / 1000).toFixed(1)} s)`
   return `${figure("broken")}${reset} / ${figure("failed")} / ${(figure("longestGapMs") / 1000).toFixed(2)} s`
 }
 
