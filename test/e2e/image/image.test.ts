@@ -49,7 +49,7 @@ live("a release names the given repository, and keeps other files in its output 
   t.regex(built.stderr, /^\[\d+ s\] Packing[^]* Bundling[^]* arm64 …/m, "it shows its progress")
   const shell = (script: string) => execFileSync("sh", ["-ec", script], { cwd: output, encoding: "utf8" })
   t.is(shell("cat notes.txt"), "mine")
-  t.regex(shell("sha256sum --check SHA256SUMS"), /^(troupe-\S+: OK\n){7}$/)
+  t.regex(shell("sha256sum --check SHA256SUMS"), /^(troupe-\S+: OK\n){8}$/)
   for (const script of ["cat *.yaml", "tar xzOf troupe-[0-9]*.tgz", "tar xOf *-image.tar index.json"]) {
     t.true(shell(script).includes(repository), script)
     t.false(shell(script).includes("troupe.invalid"), script)
@@ -81,6 +81,7 @@ for (const [architecture, triplet, loader, node] of [
         ...["index.js", "package.json", `linux_${node}/koffi.node`].map((file) => `${native}/${file}`),
         "app/address-probe.mjs",
         "app/connect-process.mjs",
+        "app/draining.mjs",
         "app/re2.mjs",
         "app/review-process.mjs",
         "app/address-source.mjs",
