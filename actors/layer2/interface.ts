@@ -95,8 +95,8 @@ export interface InterfaceState {
    * another.
    */
   readonly answers: Map<Ip, AnnouncementLocation>
-  /** The layer 2 election results that this node has received but not applied yet, by address. */
-  readonly waiting: Map<Ip, AnnouncementLocation> | undefined
+  /** The layer 2 election results that this node has received but not applied yet, oldest first. */
+  readonly waiting: readonly { readonly generation: number; readonly answers: ReadonlyMap<Ip, AnnouncementLocation> }[]
   /** The Service addresses that are monitored for failover and for address conflicts on this interface. */
   readonly watched: Set<Ip>
   readonly isWatchStarted: boolean
@@ -145,7 +145,7 @@ export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMes
     activity: new LinkActivity(),
     desired: undefined,
     answers: new Map(),
-    waiting: undefined,
+    waiting: [],
     watched: new Set(),
     isWatchStarted: false,
     watch: undefined,
@@ -166,7 +166,7 @@ export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMes
       case "liveness-late":
         return commit(state, state.overrides, context)
       case "overrides":
-        return onOverrides(state, message, context)
+        return state.watch === undefined ? state : commit(state, message.state, context, message.observedGeneration)
       case "announce":
         return reannounce(state, message.ips, message.mode, context)
       case "burst":
@@ -199,18 +199,18 @@ function applyDesired(before: InterfaceState, message: InterfaceDesiredState, co
   const changed = readsAll
     ? [...new Set([...config.table.keys(), ...answers.keys(), ...watched, ...message.changed])]
     : message.changed
-  const waiting = before.waiting ?? new Map<Ip, AnnouncementLocation>()
+  const results = new Map<Ip, AnnouncementLocation>()
   for (const ip of changed) {
     const address = config.table.get(ip)
-    const answer = getAnnouncementLocation(link.name, address)
-    if (answer === answers.get(ip)) waiting.delete(ip)
-    else waiting.set(ip, answer)
+    results.set(ip, getAnnouncementLocation(link.name, address))
     if (livenessConfig !== undefined && toRankedAddress(message, livenessConfig, ip, address) !== undefined)
       watched.add(ip)
     else watched.delete(ip)
   }
   if (changed.length === 0) before.responders.ndp?.retryGroups()
-  const state = { ...before, desired: { ...message, changed: [] }, waiting }
+  const generation = before.generation + 1
+  const waiting = [...before.waiting, { generation, answers: results }]
+  const state = { ...before, desired: { ...message, changed: [] }, waiting, generation }
   const isWatching =
     watched.size > 0 ||
     (livenessConfig?.liveness === true && includesInterface(livenessConfig.watchesNodesOn ?? [], link.name))
@@ -226,9 +226,9 @@ function applyDesired(before: InterfaceState, message: InterfaceDesiredState, co
     const overrides = message.watch === "frozen" ? state.overrides : noOverrides
     return commit({ ...state, watch: undefined, isWatchStarted: false }, overrides, context)
   }
-  const next = { ...state, watch: state.watch ?? spawnWatch(state, context), generation: state.generation + 1 }
+  const next = { ...state, watch: state.watch ?? spawnWatch(state, context) }
   // Limit how long new layer 2 election results can wait before they are applied.
-  if (before.waiting === undefined) context.timers.set("liveness-late", livenessTimeoutMs, { kind: "liveness-late" })
+  if (before.waiting.length === 0) context.timers.set("liveness-late", livenessTimeoutMs, { kind: "liveness-late" })
   // Send the new layer 2 election results to the failure detector, and apply them after it replies or times out.
   // Its reply lists the lost addresses for which this node must keep answering until their new node does.
   // Applying the results first would leave those addresses unanswered in the meantime.
@@ -242,11 +242,22 @@ function applyDesired(before: InterfaceState, message: InterfaceDesiredState, co
 const toSelectionKey = ({ arp, ndp, watch }: InterfaceDesiredState): string =>
   [arp, ndp, typeof watch === "object" ? watch.gossip !== undefined : watch].join()
 
-/** Makes the interface start or stop answering ARP and NDP for addresses, according to the latest election results. */
-function commit(state: InterfaceState, overrides: ElectionOverrides, context: Self): InterfaceState {
-  context.timers.cancel("liveness-late")
-  for (const [ip, answer] of state.waiting ?? []) setOrDelete(state.answers, ip, answer)
-  return reconcile({ ...state, waiting: undefined }, overrides, state.waiting?.keys() ?? [], context)
+/**
+ * Applies the overrides together with the election results up to `upTo`, on which they rest. With older results, a node
+ * that has yielded an address and then lost its election would announce it once more.
+ */
+function commit(
+  state: InterfaceState,
+  overrides: ElectionOverrides,
+  context: Self,
+  upTo = state.generation,
+): InterfaceState {
+  const waiting = state.waiting.filter(({ generation }) => generation > upTo)
+  if (waiting.length === 0) context.timers.cancel("liveness-late")
+  const due = state.waiting.flatMap(({ generation, answers }) => (generation > upTo ? [] : [...answers]))
+  const changed = due.filter(([ip, answer]) => answer !== state.answers.get(ip)).map(([ip]) => ip)
+  for (const [ip, answer] of due) setOrDelete(state.answers, ip, answer)
+  return reconcile({ ...state, waiting }, overrides, changed, context)
 }
 
 function spawnWatch(
@@ -299,17 +310,6 @@ function getInheritedOverrides(
     ...overrides,
     handingOver: new Set([...(overrides.handingOver ?? []), ...others.map(({ ip }) => ip)]),
   }
-}
-
-function onOverrides(
-  state: InterfaceState,
-  { observedGeneration, state: overrides }: Extract<LivenessOutput, { kind: "overrides" }>,
-  context: Self,
-): InterfaceState {
-  if (state.watch === undefined) return state
-  return observedGeneration === state.generation
-    ? commit(state, overrides, context)
-    : reconcile(state, overrides, [], context)
 }
 
 const schedulers = { burst: restartBursts, once: queueBursts, later: postponeBursts }
@@ -367,7 +367,7 @@ function reconcile(
 
 function reportHandoverEnd(state: InterfaceState, context: Self): InterfaceState {
   const { handingOver: name, waiting, overrides, ...rest } = state
-  if (name === undefined || waiting !== undefined || overrides.handingOver !== undefined) return state
+  if (name === undefined || waiting.length > 0 || overrides.handingOver !== undefined) return state
   context.send(state.config.parent, { kind: "address-hand-over-done", name })
   return { ...rest, waiting, overrides }
 }
