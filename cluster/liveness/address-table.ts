@@ -119,8 +119,12 @@ export class AddressTable {
     const [watched, entry] = this.get(ip)
     const isReleased = entry?.state === "handing-over" || (entry?.state === "yielded" && entry.isReported !== true)
     const precedence = isActive(entry) ? this.getRank(ip, peer) : isReleased ? "stopped-announcing" : "not-announcing"
-    const hasClaim = isAnswering(entry) || (entry?.state === "yielded" && !isReleased && watched?.role === "own")
-    const claimedMs = hasClaim ? this.#claimedMs.get(ip) : entry?.state === "standing-in" ? 0 : undefined
+    // Two nodes that hand an address to each other would both stop if one that is about to still showed its claim.
+    const isStaying = isActive(entry) || (entry?.state === "handing-over" && entry.successor === undefined)
+    const hasClaim = isStaying || (entry?.state === "yielded" && !isReleased && watched?.role === "own")
+    // The owner must not give way to its own stand-in, which ends with its next ack.
+    const standsIn = entry?.state === "standing-in" && entry.owner !== peer
+    const claimedMs = hasClaim ? this.#claimedMs.get(ip) : standsIn ? 0 : undefined
     return omitUndefined({ ip, precedence, claimedMs })
   }
 

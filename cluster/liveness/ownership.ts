@@ -211,7 +211,9 @@ export class AddressOwnership {
     }
     if (entry?.state === "handing-over") {
       // Each of two nodes can be waiting for the other.
-      const isAnswered = isAnnounced || (theirs.claimedMs !== undefined && !this.#wins(from, theirs))
+      const hasLost = theirs.claimedMs !== undefined && !this.#wins(from, theirs)
+      // A stand-in shows that another node has the clients.
+      const isAnswered = isAnnounced || hasLost || theirs.claimedMs === 0
       if (!isAnswered) return this.#awaitSuccessor(watched, entry, from)
       this.onSuccessor(ip, from, mac)
       return "settled"
@@ -246,14 +248,11 @@ export class AddressOwnership {
     return "settled"
   }
 
-  /** Handles an ack of a node that has not taken over. The handover lasts while the successor says so, or nobody would answer. */
+  /** Handles an ack of a node that has not taken over. */
   #awaitSuccessor({ ip, elsewhere }: RankedAddress, entry: Handover, from: string): QueryOutcome {
-    // An ack from before the successor's announcement would keep both nodes answering for 10 s.
     if (from !== entry.to || entry.successor !== undefined) return "settled"
-    if (elsewhere?.includes(from) === true) return "ask-again"
-    const nowMs = this.#context.host.nowMs()
-    entry.endMs = nowMs + handoverTimeoutMs
-    if (nowMs - entry.sinceMs >= handoverTimeoutMs) this.#reportStale(ip, entry, from)
+    const isOverdue = this.#context.host.nowMs() - entry.sinceMs >= handoverTimeoutMs
+    if (isOverdue && elsewhere?.includes(from) !== true) this.#reportStale(ip, entry, from)
     return "ask-again"
   }
 
@@ -330,6 +329,7 @@ export class AddressOwnership {
     this.#dueMs = Infinity
     for (const [ip, entry] of this.table.entries) {
       if (entry.state !== "handing-over") continue
+      if (nowMs >= entry.endMs && this.#expectsSuccessor(ip, entry)) entry.endMs = nowMs + handoverTimeoutMs
       if (nowMs < entry.endMs) this.#dueMs = Math.min(this.#dueMs, entry.endMs)
       else {
         this.table.set(ip, undefined)
@@ -337,6 +337,18 @@ export class AddressOwnership {
         else host.report({ kind: "handed-over", ip, afterMs: nowMs - entry.sinceMs, ...entry.successor })
       }
     }
+  }
+
+  /**
+   * Returns true if this node would hear its successor take over. Giving up could then leave nobody to answer, because
+   * a successor that has missed the news waits for this node, also when it returns from a fault.
+   */
+  #expectsSuccessor(ip: Ip, { to, successor }: Handover): boolean {
+    const { config, members } = this.#context
+    const { ahead = [], elsewhere = [] } = this.table.ranks.get(ip) ?? {}
+    if (successor !== undefined || !config.liveness) return false
+    if (to !== undefined) return this.#isReachable(to) && !elsewhere.includes(to)
+    return ahead.some((name) => (members.get(name)?.state ?? "left") !== "left")
   }
 
   /** Watches a node that gossip lists as alive. Returns false if heartbeats overrule gossip. */

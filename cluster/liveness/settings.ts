@@ -21,7 +21,7 @@ export const maxTimerLagMs = 100
 export const discoveryMs = 600
 /** The interval between the announcements of a burst, as in MetalLB. */
 export const burstIntervalMs = 1100
-/** How long a node keeps answering for an address that it has lost, without a word from its successor. That one may be starting. */
+/** How long a node keeps answering for an address that it has lost, if it cannot hear its successor take over. */
 export const handoverTimeoutMs = 10_000
 /** The time that gossip normally needs to reach all speakers. */
 export const gossipConvergenceMs = 1000

@@ -23,7 +23,7 @@ interface Case {
 const cutGossip = (host: string) =>
   ({ kind: "split", planes: ["tcp-udp"], groups: [[host], hostNames(3).filter((name) => name !== host)] }) as const
 
-const listCases = ([leader = "", standby = ""]: readonly string[]): readonly Case[] => [
+const listCases = ([leader = "", standby = "", last = ""]: readonly string[]): readonly Case[] => [
   {
     about: "clients go to the ready Pod when the leader loses the API server and its Pod",
     pods: [leader, standby],
@@ -108,6 +108,22 @@ const listCases = ([leader = "", standby = ""]: readonly string[]): readonly Cas
       { kind: "excluded", host: leader, atMs: 17_000, forMs: 65_000 },
     ],
     answers: [
+      [75_000, leader],
+      [77_000, standby],
+    ],
+    moves: 2,
+    stale: standby,
+  },
+  {
+    about: "so does a drained node while that successor hangs too",
+    faults: [
+      { kind: "api-cut", host: standby, atMs: 16_000, forMs: 60_000 },
+      { kind: "out-of-service", host: last, atMs: 16_500, forMs: 65_000 },
+      { kind: "drain-taint", host: leader, atMs: 17_000, forMs: 65_000 },
+      { kind: "hang", host: standby, atMs: 20_000, forMs: 20_000 },
+    ],
+    answers: [
+      [39_000, leader],
       [75_000, leader],
       [77_000, standby],
     ],

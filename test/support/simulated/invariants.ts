@@ -28,6 +28,12 @@ const bounds = {
   handoverMs: 4000,
 }
 
+/**
+ * How long memberlist can take to give up all others on a node that reaches none. It then probes one every 8 s, and the
+ * last one's turn may come at the end of the next round. Nobody confirms a suspicion, so each lasts its maximum.
+ */
+const getLoneVerdictsMs = (nodes: number): number => (2 * nodes - 3) * 8000 + 24_000 * Math.max(1, Math.log10(nodes))
+
 export interface Violation {
   readonly invariant: "heals" | "one" | "some" | "moves" | "only-candidates" | "crashed"
   readonly atMs: number
@@ -235,28 +241,37 @@ class AddressCheck {
   *#findDark(group: readonly string[]): Generator<Finding> {
     const [fleet, address, invariant] = [this.#fleet, this.#address, "some"] as const
     const able = group.filter((host) => this.#isAble(host))
+    const dark = `no node answers for ${address}`
+    for (const host of group.filter((each) => this.#lastAnswering.includes(each) && !fleet.condition(each).leaving))
+      if (getStanding(fleet, host, address, host) === "drained" && this.#hasSuccessor(host))
+        yield { invariant, text: `${dark}, because ${host} did not wait for its successor`, boundMs: bounds.wrongMs }
     if (able.length === 0) return
     const hasHungPeer = fleet.scenario.faults.some(
       ({ kind, atMs, forMs }) => kind === "hang" && fleet.nowMs() >= atMs && fleet.nowMs() <= atMs + forMs,
     )
-    const dark = `no node answers for ${address}`
     for (const host of group.filter((each) => fleet.isAlive(each) && !fleet.condition(each).leaving)) {
       const fromMs = hasHungPeer ? fleet.condition(host).startedMs + bounds.firstReplyMs : 0
       if (wouldMetallbAnswer(fleet, host, address))
         yield { invariant, text: `${dark}, where MetalLB on ${host} would`, boundMs: bounds.unansweredMs, fromMs }
-      const hasSuccessor = !this.#hasMetallb && able.some((other) => fleet.canCommunicate(host, other))
-      if (hasSuccessor && this.#lastAnswering.includes(host) && getStanding(fleet, host, address, host) === "drained")
-        yield { invariant, text: `${dark}, because ${host} did not wait for its successor`, boundMs: bounds.wrongMs }
     }
     // Gossip alone does not notice a link that is down, if it uses another network.
     if (!this.#areInformed(group) || (this.#hasMetallb && group.some((host) => !fleet.condition(host).link))) return
     // A further fault can hit the node that was about to take over.
     const fromMs = this.#causes.findLast(({ fault }) => fault.atMs <= fleet.nowMs())?.fault.atMs ?? 0
-    const boundMs = this.#isSimple() ? bounds.unansweredMs : bounds.unansweredByGossipMs
+    const byGossipMs = group.length > 1 ? bounds.unansweredByGossipMs : getLoneVerdictsMs(fleet.hosts.length)
+    const boundMs = this.#isSimple() ? bounds.unansweredMs : byGossipMs
     for (const host of able) {
       const into = host === able[0] ? this.#observed.unansweredMs : []
       yield { invariant, text: `${dark}, though ${host} could`, boundMs, fromMs, into }
     }
+  }
+
+  /** Returns true if the speaker knows of another candidate whose speaker runs. That one may hang or be cut off. */
+  #hasSuccessor(host: string): boolean {
+    const fleet = this.#fleet
+    const isRunning = (other: string) => fleet.condition(other).runs && !fleet.condition(other).leaving
+    const isEligible = (other: string) => getStanding(fleet, other, this.#address, host) === "eligible"
+    return !this.#hasMetallb && fleet.hosts.some((other) => isRunning(other) && isEligible(other))
   }
 
   /** Returns true if heartbeats alone can handle the recent faults, because they all concern one node or one Service. */
@@ -284,7 +299,8 @@ class AddressCheck {
     const others = fleet.hosts.filter((other) => other !== host)
     const isCandidate = (other: string) => getStanding(fleet, other, address, host) !== "barred"
     const isHeard = (other: string) => fleet.isAlive(other) && fleet.isOnSameSide("raw-ethernet", host, other)
-    if (standing === "drained" && !others.some((other) => isCandidate(other) && isHeard(other)))
+    // With heartbeats, it waits for a candidate that is away.
+    if (standing === "drained" && !others.some((other) => isCandidate(other) && (isHeard(other) || !this.#hasMetallb)))
       yield { invariant, text: `${answers} without a successor`, boundMs: handoverTimeoutMs + bounds.wrongMs }
     if (!this.#isSimple() || !others.some((other) => this.#isAble(other)) || !this.#areInformed(others)) return
     if (standing === "drained" || fleet.view(host).isLost)

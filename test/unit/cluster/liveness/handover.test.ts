@@ -52,6 +52,61 @@ test("a node answers for 10 s for a successor that is silent, and no longer", (t
   t.deepEqual(scene.list({ kind: "hello" }), [])
 })
 
+for (const [about, detectionMs] of [
+  ["has failed", 1500],
+  ["is only silent", 60_000],
+] as const)
+  test(`clients keep their answer if the successor ${about} during a drain, and has missed it`, (t) => {
+    const scene = start({ nodes: 2, detectionMs }).set(1, rank("standby", { ahead: ["node-0000"] }))
+    scene.set(0, rank("handing-over", { ahead: ["node-0001"] })).begin("pause", 1)
+    t.deepEqual(scene.run(30_000).replies, [0])
+    t.deepEqual(scene.end("pause", 1).run(30_000).replies, [0])
+    t.deepEqual(scene.set(1, rank("own", {})).run(2000).replies, [1])
+  })
+
+test("a drained node stops answering if its only successor has left, or no heartbeats can tell its return", (t) => {
+  const drain = (scene: Scene) => scene.set(0, rank("handing-over", { ahead: ["node-0001"] })).run(12_000).replies
+  t.deepEqual(drain(start({ nodes: 2 }).begin("power-off", 1).gossip("left", 1)), [])
+  t.deepEqual(drain(start({ nodes: 2, liveness: false }).begin("power-off", 1).gossip("dead", 1)), [])
+})
+
+test("clients keep their answer if the switch fails during a drain that the successor has missed", (t) => {
+  const scene = start({ nodes: 2 }).set(1, rank("standby", { ahead: ["node-0000"] }))
+  scene.set(0, rank("handing-over", { ahead: ["node-0001"] })).run(3000)
+  t.deepEqual(scene.suffer(15_000, "gap-with-carrier", 0, 1).run(5000).replies, [0])
+})
+
+test("a drained node that was cut off does not answer beside the stand-in of its successor", (t) => {
+  const scene = start()
+    .begin("partition", 0)
+    .set(0, rank("handing-over", { ahead: ["node-0001", "node-0002"] }))
+  scene.gossip("held", 0).run(15_000).begin("upgrade", 1).run(3000)
+  t.deepEqual(scene.end("partition", 0).run(3000).replies, [1])
+})
+
+test("a node keeps answering if it hands an address to one that is just ending its own handover", (t) => {
+  for (let afterMs = 0; afterMs < 150; afterMs += 20) {
+    const scene = start({ nodes: 2, ranking: [1, 0] }).set(0, rank("own", {}))
+    scene.set(0, rank("standby", { ahead: ["node-0001"] })).run(afterMs)
+    scene.node(1).announce(address, "once")
+    scene.run(2).set(1, rank("standby", { ahead: ["node-0000"] }))
+    t.is(scene.run(2000).replies.length, 1, `after ${afterMs} ms`)
+  }
+})
+
+test("a late successor that announces on another segment is not called stale", (t) => {
+  const scene = start().begin("power-off", 1)
+  scene.set(0, rank("handing-over", { ahead: ["node-0001"] })).set(2, { addresses: [] })
+  scene.run(12_000).set(0, rank("handing-over", { ahead: ["node-0002"], elsewhere: ["node-0002"] }))
+  t.deepEqual([scene.run(10_000).replies, scene.reported("stale-view")], [[], []])
+})
+
+test("a drain ends after 10 s on a segment where the successor has never been heard", (t) => {
+  const scene = new Scene({ nodes: 2 }).begin("heartbeats-blocked", 1).run(6000)
+  scene.set(1, { addresses: [] }).set(0, rank("handing-over", { ahead: ["node-0001"] }))
+  t.deepEqual([scene.run(9000).replies, scene.run(2000).replies], [[0], []])
+})
+
 test("a node does not answer for a successor that announces on another segment", (t) => {
   const elsewhere = rank("standby", { ahead: ["node-0002"], elsewhere: ["node-0002"] })
   const apart = new Scene().begin("power-off", 2).run(6000).set(0, elsewhere)
