@@ -413,8 +413,14 @@ export class AddressOwnership {
     if (entry.state === "taken") this.#context.host.announce(ip, "burst")
   }
 
-  /** Starts answering, unless one of the higher ranks in `unasked` is present although gossip calls it dead. */
-  #succeed(watched: RankedAddress, from: string | undefined, unasked = watched.ahead): void {
+  /** Lists the nodes that may have the clients. The last to announce can rank lower, and still be elected where gossip is split. */
+  #listRivals({ ip, ahead }: RankedAddress): readonly string[] {
+    const announcer = this.table.announcers.get(ip)?.name
+    return announcer === undefined ? ahead : [announcer, ...ahead]
+  }
+
+  /** Starts answering, unless one of the nodes in `unasked` is present although gossip calls it dead. */
+  #succeed(watched: RankedAddress, from: string | undefined, unasked = this.#listRivals(watched)): void {
     const { ip, role } = watched
     const { host, members } = this.#context
     const holder = unasked.find((name) => members.get(name)?.state === "dead" && this.isPresent(name))

@@ -139,11 +139,18 @@ test("two nodes that have both lost to a third do not challenge it in turn", (t)
     [0, [0]],
     [2, [1, 2]],
   ] as const) {
-    for (const other of [0, 1, 2]) if (other !== index) scene.node(index).dead.add(other)
+    for (const other of view) if (other !== index) scene.node(index).dead.add(other)
     Object.assign(scene.node(index), { view }).elect()
     scene.run(1500)
   }
   t.like(scene.run(6000), { replies: [2], moveCount: 3 })
+})
+
+test("a node that gossip has cut off leaves the clients with a lower rank that has announced, until that one stops", (t) => {
+  const scene = start().set(0, { addresses: [{ ip: address, role: "standby", ahead: ["node-0001"] }] })
+  scene.set(1, elected).run(6000).gossip("dead", 1, 0).set(0, elected)
+  t.like(scene.run(5000), { replies: [1], moveCount: 1 })
+  t.like(scene.set(1, { addresses: [] }).run(1000), { replies: [0], moveCount: 2 })
 })
 
 test("clients move at once when a holder stops that has long since displaced another", (t) => {
