@@ -9,7 +9,7 @@ const typesCache = ["--incremental", "--tsBuildInfoFile", "node_modules/.cache/t
 const checks = {
   types: ["node_modules/typescript/bin/tsc", "--noEmit", ...typesCache],
   // Only browser code may use the DOM types.
-  "types-in-browser": ["node_modules/typescript/bin/tsc", "--noEmit", "--project", "ui/web/page"],
+  "types-in-browser": ["node_modules/typescript/bin/tsc", "--noEmit", "--project", "command/ui/web/page"],
   lint: ["node_modules/oxlint/bin/oxlint", "--type-aware", "--deny-warnings"],
   format: ["node_modules/@biomejs/biome/bin/biome", "format", "."],
   "dead-code": ["node_modules/knip/bin/knip.js"],

@@ -3,4 +3,4 @@
 import { fileURLToPath } from "node:url"
 import { becomeNode } from "./with-node.mjs"
 
-becomeNode([fileURLToPath(new URL("../cli/main.ts", import.meta.url)), "__complete", ...process.argv.slice(2)])
+becomeNode([fileURLToPath(new URL("../command/cli/main.ts", import.meta.url)), "__complete", ...process.argv.slice(2)])

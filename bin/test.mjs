@@ -65,7 +65,7 @@ const nightlyStages = {
   }),
   "nftables-reject": () =>
     runScript(
-      "dev-cluster/command.ts",
+      "test/dev-cluster/command.ts",
       "--name=nightly",
       "--proxy-mode=nftables",
       "--firewall=reject",

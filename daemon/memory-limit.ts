@@ -1,5 +1,5 @@
 const mib = 2 ** 20
-/** The minimum memory limit, measured with 2,000 Services (bench/README.md). */
+/** The minimum memory limit, measured with 2,000 Services (test/bench/README.md). */
 const minMib = 128
 
 /** Returns the memory limit that a speaker needs for this many Services. */

@@ -28,7 +28,7 @@ jobs:
       - uses: actions/cache@0057852bfaa89a56745cba8c7296529d2fc39830 # v4.3.0
         with:
           path: ~/.cache/troupe
-          key: programs-${{ hashFiles('dev-cluster/programs/**', 'test/support/frr/frr-k8s/**') }}
+          key: programs-${{ hashFiles('test/dev-cluster/programs/**', 'test/support/frr/frr-k8s/**') }}
       - run: .ci/run
 
   dockerfile:

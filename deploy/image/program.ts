@@ -3,7 +3,7 @@ import { builtinModules } from "node:module"
 import path from "node:path"
 import { build, type BuildOptions, type Plugin } from "esbuild"
 import { callSitesFile } from "../../daemon/log-caller.ts"
-import { buildPageFiles } from "../../ui/web/page-files.ts"
+import { buildPageFiles } from "../../command/ui/web/page-files.ts"
 import type { LayerFile } from "./layer.ts"
 import { findLogCallSites } from "./log-call-sites.ts"
 import { fetchNpmFiles } from "./npm-package.ts"
@@ -26,8 +26,8 @@ export const entrypoint: readonly string[] = ["/start"]
 /** The entry points. Each is bundled separately, because loading shared chunks slowed a speaker's startup by a tenth. */
 const entries = [
   "actors/layer2/re2.ts",
-  "admin/diagnose/connect-process.ts",
-  "cli/main.ts",
+  "command/admin/diagnose/connect-process.ts",
+  "command/cli/main.ts",
   "daemon/programs/controller.ts",
   "daemon/programs/speaker.ts",
   "daemon/threads/address-probe.ts",

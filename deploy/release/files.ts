@@ -83,7 +83,10 @@ export async function buildCommandArchive(project: string): Promise<Buffer> {
   const files = new Map<string, string>([
     ["package.json", `${JSON.stringify(described, null, 2)}\n`],
     ...["LICENSE", "README.md", "CHANGELOG.md"].map((file): [string, string] => [file, readText(file)]),
-    ...programs.map((file): [string, string] => [file, readText(file).replaceAll("../cli/main.ts", "../app/main.mjs")]),
+    ...programs.map((file): [string, string] => [
+      file,
+      readText(file).replaceAll("../command/cli/main.ts", "../app/main.mjs"),
+    ]),
   ])
   return buildArchive([
     ...[...files].map(([file, content]) => ({

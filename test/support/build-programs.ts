@@ -1,5 +1,5 @@
 // A stage of `npm run test:all`: builds the Go programs that are not in the cache yet.
-import { kubernetesPrograms } from "../../dev-cluster/programs/build.ts"
+import { kubernetesPrograms } from "../dev-cluster/programs/build.ts"
 import { frrK8sPrograms } from "./frr/frr-k8s/build.ts"
 
 const builds = { "Kubernetes and Helm": kubernetesPrograms, "frr-k8s": frrK8sPrograms }

@@ -1,6 +1,6 @@
 import { spawnSync } from "node:child_process"
 import { networkInterfaces } from "node:os"
-import { areProgramsBuilt } from "../../dev-cluster/programs/build.ts"
+import { areProgramsBuilt } from "../dev-cluster/programs/build.ts"
 import { frrK8sPrograms } from "./frr/frr-k8s/build.ts"
 
 /**

@@ -5,12 +5,12 @@ import fs from "node:fs"
 import { setTimeout } from "node:timers/promises"
 import { parseArgs } from "node:util"
 import type { SourceStatus } from "../../../config/address-source/source.ts"
-import { startCluster } from "../../../dev-cluster/cluster.ts"
-import { buildDemoDeployment, installTroupe } from "../../../dev-cluster/troupe.ts"
-import { waitForHttpResponse } from "../../../lab/actions.ts"
-import { defineDhcpProgram } from "../../../lab/dhcp.ts"
-import { buildService, systemNamespace } from "../../../lab/objects.ts"
-import { pollUntil } from "../../../lab/wait.ts"
+import { startCluster } from "../../dev-cluster/cluster.ts"
+import { buildDemoDeployment, installTroupe } from "../../dev-cluster/troupe.ts"
+import { waitForHttpResponse } from "../../../command/lab/actions.ts"
+import { defineDhcpProgram } from "../../../command/lab/dhcp.ts"
+import { buildService, systemNamespace } from "../../../command/lab/objects.ts"
+import { pollUntil } from "../../../command/lab/wait.ts"
 
 const { values } = parseArgs({
   options: { periods: { type: "string", default: "20" }, name: { type: "string", default: "dhcp" } },

@@ -1,7 +1,7 @@
 import fs from "node:fs"
 import type { ExecutionContext } from "ava"
-import type { DevCluster } from "../../../dev-cluster/cluster.ts"
-import { systemNamespace } from "../../../lab/objects.ts"
+import type { DevCluster } from "../../dev-cluster/cluster.ts"
+import { systemNamespace } from "../../../command/lab/objects.ts"
 import { troupe } from "../../support/lab/support.ts"
 
 /** Runs `troupe chaos` against the Services `web` and `shop` as a user who gets the Role troupe-chaos only later. */

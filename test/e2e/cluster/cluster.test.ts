@@ -1,15 +1,15 @@
 import ava, { type ExecutionContext } from "ava"
-import * as actions from "../../../lab/actions.ts"
-import { setNeighborTimers } from "../../../lab/network.ts"
-import { systemNamespace } from "../../../lab/objects.ts"
-import { buildTroupeCommand } from "../../../lab/processes.ts"
-import { runProgram } from "../../../lab/run.ts"
-import { pollUntil } from "../../../lab/wait.ts"
+import * as actions from "../../../command/lab/actions.ts"
+import { setNeighborTimers } from "../../../command/lab/network.ts"
+import { systemNamespace } from "../../../command/lab/objects.ts"
+import { buildTroupeCommand } from "../../../command/lab/processes.ts"
+import { runProgram } from "../../../command/lab/run.ts"
+import { pollUntil } from "../../../command/lab/wait.ts"
 import { UserError } from "../../../common/user-error.ts"
-import { succeeds } from "../../../dev-cluster/administrator.ts"
-import { type DevCluster, startCluster } from "../../../dev-cluster/cluster.ts"
-import { waitForAllBackends } from "../../../dev-cluster/demo.ts"
-import { listDenied } from "../../../dev-cluster/firewall.ts"
+import { succeeds } from "../../dev-cluster/administrator.ts"
+import { type DevCluster, startCluster } from "../../dev-cluster/cluster.ts"
+import { waitForAllBackends } from "../../dev-cluster/demo.ts"
+import { listDenied } from "../../dev-cluster/firewall.ts"
 import { frrK8sBuild, frrSidecar, kubernetesBuild } from "../../support/prerequisites.ts"
 import { probe } from "../../support/lab/arp-watch.ts"
 import { isNightly, requires } from "../../support/requires.ts"
@@ -17,10 +17,10 @@ import { checkChaos } from "./chaos.ts"
 import { assertExitCode, checkForwardingOff, checkRefusedWrite, diagnoseHealthyServices } from "./diagnose.ts"
 import { frrK8sNamespace, installFrrK8s } from "./frr-k8s.ts"
 import { checkPods, checkUserRoles, runNotes, userRoleOptions } from "./operator.ts"
-import { findMissingRequirements } from "../../../dev-cluster/requirements.ts"
+import { findMissingRequirements } from "../../dev-cluster/requirements.ts"
 import { expectAlerts, expectCleanRecord, expectQuiet, startMonitoring, watchFailover } from "./monitoring.ts"
 import type { Prometheus } from "./prometheus.ts"
-import { type PollingClient, startPollingClient } from "../../../dev-cluster/polling-client.ts"
+import { type PollingClient, startPollingClient } from "../../dev-cluster/polling-client.ts"
 import {
   addClusterService,
   buildDemoDeployment,
@@ -28,8 +28,8 @@ import {
   installTroupe,
   restartSpeakers,
   runTroupe,
-} from "../../../dev-cluster/troupe.ts"
-import type { SessionView } from "../../../admin/status/bgp.ts"
+} from "../../dev-cluster/troupe.ts"
+import type { SessionView } from "../../../command/admin/status/bgp.ts"
 
 // All tests share one cluster and run in order. Each depends on the state that the previous one left.
 

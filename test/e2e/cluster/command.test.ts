@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs"
 import { leftovers } from "../../support/lab/support.ts"
-import { findMissingRequirements } from "../../../dev-cluster/requirements.ts"
+import { findMissingRequirements } from "../../dev-cluster/requirements.ts"
 import { kubernetesBuild, namespaces } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { startCommand } from "./command.ts"

@@ -1,11 +1,11 @@
 import { spawn } from "node:child_process"
 import { fileURLToPath } from "node:url"
-import { pollUntil } from "../../../lab/wait.ts"
+import { pollUntil } from "../../../command/lab/wait.ts"
 
 /** Starts `npm run cluster -- …`, and collects its output. */
 export function startCommand(...args: readonly string[]) {
   const child = spawn(process.execPath, [
-    fileURLToPath(new URL("../../../dev-cluster/command.ts", import.meta.url)),
+    fileURLToPath(new URL("../../dev-cluster/command.ts", import.meta.url)),
     ...args,
   ])
   let output = ""

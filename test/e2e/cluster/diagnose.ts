@@ -1,20 +1,20 @@
 import { fileURLToPath } from "node:url"
 import type { ExecutionContext } from "ava"
-import { selectCluster } from "../../../admin/connect/cluster.ts"
+import { selectCluster } from "../../../command/admin/connect/cluster.ts"
 import { getImageName } from "../../../deploy/image/image.ts"
-import { succeeds } from "../../../dev-cluster/administrator.ts"
-import type { DevCluster } from "../../../dev-cluster/cluster.ts"
-import { waitForAllBackends } from "../../../dev-cluster/demo.ts"
-import { listDenied } from "../../../dev-cluster/firewall.ts"
+import { succeeds } from "../../dev-cluster/administrator.ts"
+import type { DevCluster } from "../../dev-cluster/cluster.ts"
+import { waitForAllBackends } from "../../dev-cluster/demo.ts"
+import { listDenied } from "../../dev-cluster/firewall.ts"
 import { loadApiClient } from "../../../kubernetes/client/connection/load.ts"
-import { systemNamespace } from "../../../lab/objects.ts"
-import { watchCluster } from "../../../ui/model/cluster.ts"
-import * as actions from "../../../lab/actions.ts"
-import { runProgram } from "../../../lab/run.ts"
-import { pollUntil } from "../../../lab/wait.ts"
+import { systemNamespace } from "../../../command/lab/objects.ts"
+import { watchCluster } from "../../../command/ui/model/cluster.ts"
+import * as actions from "../../../command/lab/actions.ts"
+import { runProgram } from "../../../command/lab/run.ts"
+import { pollUntil } from "../../../command/lab/wait.ts"
 import { service } from "../diagnose/broken-services.ts"
 
-const command = fileURLToPath(new URL("../../../cli/main.ts", import.meta.url))
+const command = fileURLToPath(new URL("../../../command/cli/main.ts", import.meta.url))
 
 /** Runs a `troupe` command once, as an administrator, and asserts its exit code. Returns its output. */
 export async function assertExitCode(

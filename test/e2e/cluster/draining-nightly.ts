@@ -3,24 +3,24 @@
 import assert from "node:assert/strict"
 import fs from "node:fs"
 import { setTimeout } from "node:timers/promises"
-import type { TrafficReport } from "../../../admin/chaos/traffic.ts"
-import { startCluster } from "../../../dev-cluster/cluster.ts"
-import { listDenied } from "../../../dev-cluster/firewall.ts"
-import { runShellOnHost } from "../../../dev-cluster/stacked.ts"
+import type { TrafficReport } from "../../../command/admin/chaos/traffic.ts"
+import { startCluster } from "../../dev-cluster/cluster.ts"
+import { listDenied } from "../../dev-cluster/firewall.ts"
+import { runShellOnHost } from "../../dev-cluster/stacked.ts"
 import {
   addClusterService,
   buildDemoDeployment,
   configureCluster,
   installTroupe,
   restartSpeakers,
-} from "../../../dev-cluster/troupe.ts"
-import { waitForArpReply, waitForEcmpRoute, waitForHttpResponse } from "../../../lab/actions.ts"
-import { setNeighborTimers } from "../../../lab/network.ts"
-import { systemNamespace } from "../../../lab/objects.ts"
-import { buildTroupeCommand } from "../../../lab/processes.ts"
-import { runProgram } from "../../../lab/run.ts"
-import { trafficInNamespace } from "../../../lab/traffic.ts"
-import { pollUntil } from "../../../lab/wait.ts"
+} from "../../dev-cluster/troupe.ts"
+import { waitForArpReply, waitForEcmpRoute, waitForHttpResponse } from "../../../command/lab/actions.ts"
+import { setNeighborTimers } from "../../../command/lab/network.ts"
+import { systemNamespace } from "../../../command/lab/objects.ts"
+import { buildTroupeCommand } from "../../../command/lab/processes.ts"
+import { runProgram } from "../../../command/lab/run.ts"
+import { trafficInNamespace } from "../../../command/lab/traffic.ts"
+import { pollUntil } from "../../../command/lab/wait.ts"
 
 const stopped = new AbortController()
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => stopped.abort())

@@ -4,18 +4,18 @@ import assert from "node:assert/strict"
 import fs from "node:fs"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
-import { startCluster } from "../../../dev-cluster/cluster.ts"
-import { installTroupe } from "../../../dev-cluster/troupe.ts"
+import { startCluster } from "../../dev-cluster/cluster.ts"
+import { installTroupe } from "../../dev-cluster/troupe.ts"
 import { computeReviewLimits } from "../../../kubernetes/webhooks/review-queue.ts"
-import { buildService, systemNamespace } from "../../../lab/objects.ts"
-import { runProgram } from "../../../lab/run.ts"
-import { pollUntil } from "../../../lab/wait.ts"
+import { buildService, systemNamespace } from "../../../command/lab/objects.ts"
+import { runProgram } from "../../../command/lab/run.ts"
+import { pollUntil } from "../../../command/lab/wait.ts"
 
 const limitMib = 192
 const seconds = 15
 /** Larger bodies are refused unread. */
 const bodyMib = computeReviewLimits(limitMib * 2 ** 20).bodyBytes / 2 ** 20
-const attacker = fileURLToPath(new URL("../../../bench/hostile/attacker.ts", import.meta.url))
+const attacker = fileURLToPath(new URL("../../bench/hostile/attacker.ts", import.meta.url))
 const attacks = ["pools", "numbers", "objects", "bodies", "stalled"]
 
 const stopped = new AbortController()

@@ -1,7 +1,7 @@
 import path from "node:path"
 import { frrK8sPrograms } from "../../support/frr/frr-k8s/build.ts"
-import type { AdminClient } from "../../../dev-cluster/administrator.ts"
-import { frrImage } from "../../../dev-cluster/frr-image.ts"
+import type { AdminClient } from "../../dev-cluster/administrator.ts"
+import { frrImage } from "../../dev-cluster/frr-image.ts"
 
 export const frrK8sNamespace = "frr-k8s-system"
 

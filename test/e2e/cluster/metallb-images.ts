@@ -1,7 +1,7 @@
 import fs from "node:fs"
 import { buildLayerTar, type LayerFile } from "../../../deploy/image/layer.ts"
-import type { DevCluster } from "../../../dev-cluster/cluster.ts"
-import { buildFrrLayers } from "../../../dev-cluster/frr-image.ts"
+import type { DevCluster } from "../../dev-cluster/cluster.ts"
+import { buildFrrLayers } from "../../dev-cluster/frr-image.ts"
 import { writeArchive } from "../../../deploy/image/oci.ts"
 
 /**

@@ -1,10 +1,10 @@
 import { spawn } from "node:child_process"
 import { readFileSync } from "node:fs"
 import { createInterface } from "node:readline"
-import type { DevCluster } from "../../../dev-cluster/cluster.ts"
-import { killAndWait } from "../../../dev-cluster/process.ts"
-import { systemNamespace } from "../../../lab/objects.ts"
-import { getRouterLogPath } from "../../../lab/router.ts"
+import type { DevCluster } from "../../dev-cluster/cluster.ts"
+import { killAndWait } from "../../dev-cluster/process.ts"
+import { systemNamespace } from "../../../command/lab/objects.ts"
+import { getRouterLogPath } from "../../../command/lab/router.ts"
 
 /** Returns BIRD's log lines for each time that it lost the last route to an address. Unlike polling, this misses no gap. */
 export const listRouteLosses = ({ layout }: DevCluster, ip: string): readonly string[] =>

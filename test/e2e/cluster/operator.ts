@@ -1,9 +1,9 @@
 // What an operator does with an installed chart.
 import { writeFileSync } from "node:fs"
 import type { ExecutionContext } from "ava"
-import type { DevCluster } from "../../../dev-cluster/cluster.ts"
-import { systemNamespace } from "../../../lab/objects.ts"
-import { runProgram } from "../../../lab/run.ts"
+import type { DevCluster } from "../../dev-cluster/cluster.ts"
+import { systemNamespace } from "../../../command/lab/objects.ts"
+import { runProgram } from "../../../command/lab/run.ts"
 import { troupe } from "../../support/lab/support.ts"
 
 /** Helm options that bind the roles for people to the ServiceAccounts of `checkUserRoles`. */

@@ -1,11 +1,11 @@
 import fs from "node:fs"
 import { setTimeout } from "node:timers/promises"
 import { parse } from "yaml"
-import { systemNamespace } from "../../../lab/objects.ts"
-import { pollUntil } from "../../../lab/wait.ts"
-import type { DevCluster } from "../../../dev-cluster/cluster.ts"
-import { startNamespaceProxy } from "../../../dev-cluster/proxy.ts"
-import { withParentDeathSignal } from "../../../dev-cluster/process.ts"
+import { systemNamespace } from "../../../command/lab/objects.ts"
+import { pollUntil } from "../../../command/lab/wait.ts"
+import type { DevCluster } from "../../dev-cluster/cluster.ts"
+import { startNamespaceProxy } from "../../dev-cluster/proxy.ts"
+import { withParentDeathSignal } from "../../dev-cluster/process.ts"
 
 const read = (file: string) => fs.readFileSync(new URL(`../../../${file}`, import.meta.url), "utf8")
 const port = 9090

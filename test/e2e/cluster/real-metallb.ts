@@ -8,16 +8,16 @@ import { readFileSync, writeFileSync } from "node:fs"
 import path from "node:path"
 import { setTimeout } from "node:timers/promises"
 import { renderManifests } from "../../../deploy/release/files.ts"
-import { succeeds } from "../../../dev-cluster/administrator.ts"
-import { type DevCluster, startCluster } from "../../../dev-cluster/cluster.ts"
-import { waitForAllBackends } from "../../../dev-cluster/demo.ts"
-import { startPollingClient } from "../../../dev-cluster/polling-client.ts"
-import { runShellOnHost } from "../../../dev-cluster/stacked.ts"
-import { addClusterService, buildDemoDeployment, configureCluster } from "../../../dev-cluster/troupe.ts"
-import { systemNamespace } from "../../../lab/objects.ts"
-import { readKernelNextHops } from "../../../lab/router.ts"
-import { runProgram } from "../../../lab/run.ts"
-import { pollUntil } from "../../../lab/wait.ts"
+import { succeeds } from "../../dev-cluster/administrator.ts"
+import { type DevCluster, startCluster } from "../../dev-cluster/cluster.ts"
+import { waitForAllBackends } from "../../dev-cluster/demo.ts"
+import { startPollingClient } from "../../dev-cluster/polling-client.ts"
+import { runShellOnHost } from "../../dev-cluster/stacked.ts"
+import { addClusterService, buildDemoDeployment, configureCluster } from "../../dev-cluster/troupe.ts"
+import { systemNamespace } from "../../../command/lab/objects.ts"
+import { readKernelNextHops } from "../../../command/lab/router.ts"
+import { runProgram } from "../../../command/lab/run.ts"
+import { pollUntil } from "../../../command/lab/wait.ts"
 import { importMetallbImages } from "./metallb-images.ts"
 import { listRouteLosses, watchControllers } from "./migration-watch.ts"
 
@@ -48,7 +48,7 @@ const waitForRoutes = (ip: string, count = 2) =>
   )
 
 async function expectCheck(exitCode: number): Promise<void> {
-  const args = [`${project}/cli/main.ts`, "migrate", "check", `--kubeconfig=${cluster.kubeconfig}`]
+  const args = [`${project}/command/cli/main.ts`, "migrate", "check", `--kubeconfig=${cluster.kubeconfig}`]
   const { code, out, error } = await runProgram(process.execPath, args, { timeoutMs })
   say(out + error)
   assert.equal(code, exitCode)

@@ -2,15 +2,15 @@
 import { fileURLToPath } from "node:url"
 import type { ExecutionContext } from "ava"
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
-import { waitForHttpResponse } from "../../../lab/actions.ts"
-import type { TestLab } from "../../../lab/lab.ts"
-import { runProgram } from "../../../lab/run.ts"
-import { pollUntil } from "../../../lab/wait.ts"
+import { waitForHttpResponse } from "../../../command/lab/actions.ts"
+import type { TestLab } from "../../../command/lab/lab.ts"
+import { runProgram } from "../../../command/lab/run.ts"
+import { pollUntil } from "../../../command/lab/wait.ts"
 import { layer2, pool, service, slice } from "./broken-services.ts"
 import { diagnoseLab } from "./diagnose-lab.ts"
 import { sh } from "./injected-faults.ts"
 
-const main = fileURLToPath(new URL("../../../cli/main.ts", import.meta.url))
+const main = fileURLToPath(new URL("../../../command/cli/main.ts", import.meta.url))
 const address = "192.0.2.200"
 
 /** Breaks one Service again and again. `lab` has three nodes and no configuration. */

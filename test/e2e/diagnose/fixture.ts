@@ -1,8 +1,8 @@
 import { type ChildProcess, spawn } from "node:child_process"
 import { once } from "node:events"
-import type { TestLab } from "../../../lab/lab.ts"
-import type { LabObject } from "../../../lab/kube.ts"
-import type { Host } from "../../../lab/layout.ts"
+import type { TestLab } from "../../../command/lab/lab.ts"
+import type { LabObject } from "../../../command/lab/kube.ts"
+import type { Host } from "../../../command/lab/layout.ts"
 import { bgp, layer2, pool, service, slice } from "./broken-services.ts"
 import { rule, sh } from "./injected-faults.ts"
 

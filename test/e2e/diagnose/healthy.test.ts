@@ -1,16 +1,16 @@
 // Healthy clusters raise no alarm.
 import fs from "node:fs"
 import type { ExecutionContext } from "ava"
-import { diagnoseServices } from "../../../admin/diagnose/diagnose-services.ts"
+import { diagnoseServices } from "../../../command/admin/diagnose/diagnose-services.ts"
 import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
-import * as actions from "../../../lab/actions.ts"
-import type { LabObject } from "../../../lab/kube.ts"
-import { type TestLab, startTestLab } from "../../../lab/lab.ts"
-import { getDebugSocketPath, getLabNamespace } from "../../../admin/connect/local-labs.ts"
-import { createLabLayout } from "../../../lab/layout.ts"
-import { buildLayer2Pool, buildService, systemNamespace } from "../../../lab/objects.ts"
-import { runIpBatch, runProgram } from "../../../lab/run.ts"
-import { pollUntil } from "../../../lab/wait.ts"
+import * as actions from "../../../command/lab/actions.ts"
+import type { LabObject } from "../../../command/lab/kube.ts"
+import { type TestLab, startTestLab } from "../../../command/lab/lab.ts"
+import { getDebugSocketPath, getLabNamespace } from "../../../command/admin/connect/local-labs.ts"
+import { createLabLayout } from "../../../command/lab/layout.ts"
+import { buildLayer2Pool, buildService, systemNamespace } from "../../../command/lab/objects.ts"
+import { runIpBatch, runProgram } from "../../../command/lab/run.ts"
+import { pollUntil } from "../../../command/lab/wait.ts"
 import { podGateway } from "../../support/cli/pod-gateway.ts"
 import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { labTest, withoutStandIn } from "../../support/lab/support.ts"
@@ -132,7 +132,7 @@ async function isQuiet(
   t.deepEqual([...new Set(others)], warnings)
 }
 
-const command = fileURLToPath(new URL("../../../cli/main.ts", import.meta.url))
+const command = fileURLToPath(new URL("../../../command/cli/main.ts", import.meta.url))
 
 /** All Services are tested. Untested ones give exit code 1. */
 async function lastIsDead(t: ExecutionContext, lab: TestLab): Promise<void> {

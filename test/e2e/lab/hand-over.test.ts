@@ -1,19 +1,19 @@
 import { setTimeout } from "node:timers/promises"
 import { load } from "../../support/lab/load.ts"
-import { requestDrain, fetchSpeakerStatus } from "../../../admin/connect/debug-client.ts"
+import { requestDrain, fetchSpeakerStatus } from "../../../command/admin/connect/debug-client.ts"
 import {
   addService,
   applyConfiguration,
   waitForArpReply,
   waitForRoute,
   waitForConvergence,
-} from "../../../lab/actions.ts"
-import { setNeighborTimers } from "../../../lab/network.ts"
-import { buildSpeakerPod } from "../../../lab/objects.ts"
-import { getTestLabNode, startTestLab } from "../../../lab/lab.ts"
-import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
-import { createLabLayout } from "../../../lab/layout.ts"
-import { pollUntil } from "../../../lab/wait.ts"
+} from "../../../command/lab/actions.ts"
+import { setNeighborTimers } from "../../../command/lab/network.ts"
+import { buildSpeakerPod } from "../../../command/lab/objects.ts"
+import { getTestLabNode, startTestLab } from "../../../command/lab/lab.ts"
+import { getDebugSocketPath } from "../../../command/admin/connect/local-labs.ts"
+import { createLabLayout } from "../../../command/lab/layout.ts"
+import { pollUntil } from "../../../command/lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
 const test = labTest()

@@ -1,17 +1,17 @@
-import type { ViewModelUpdate } from "../../../ui/model/view-model.ts"
-import { startViewModelUpdates } from "../../../ui/web/updates.ts"
-import { serveDashboard } from "../../../ui/web/server.ts"
+import type { ViewModelUpdate } from "../../../command/ui/model/view-model.ts"
+import { startViewModelUpdates } from "../../../command/ui/web/updates.ts"
+import { serveDashboard } from "../../../command/ui/web/server.ts"
 import { labTest } from "../../support/lab/support.ts"
 import { noContent } from "../../support/dashboard/no-content.ts"
 import { accessibilityViolations, open, screenshot, startBrowser, workMeter } from "../../support/browser/chromium.ts"
 import { hostileMessage, scrollAndDraw, serveLargeClusterDashboard } from "../../support/browser/large-cluster.ts"
-import { toTimelineEvents } from "../../../ui/model/events.ts"
+import { toTimelineEvents } from "../../../command/ui/model/events.ts"
 import { productionHistory, productionModel } from "../../support/dashboard/production.ts"
 
 const test = labTest("chromium")
 const longPool = "datacenter-north-public"
 
-// This test counts the work of a change and of a frame. `bench/dashboard.ts` measures their time, which varies too much for a test.
+// This test counts the work of a change and of a frame. `test/bench/dashboard.ts` measures their time, which varies too much for a test.
 test("10,000 Services on 100 nodes render within 2 s, and a change or a scroll redraws only what it must", async (t) => {
   t.timeout(120_000)
   const [dashboard, browser] = [await serveLargeClusterDashboard(), await startBrowser()]

@@ -1,13 +1,13 @@
 // Runs the speakers' probes on a layer 2 Service and a BGP Service, in a healthy lab and with one fault at a time.
 import fs from "node:fs"
 import type { ObservationByProbe, ProbeName } from "../../../diagnosis/observations.ts"
-import { requestProbe } from "../../../admin/connect/debug-client.ts"
-import * as actions from "../../../lab/actions.ts"
-import { type TestLab, startTestLab } from "../../../lab/lab.ts"
-import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
-import { createLabLayout } from "../../../lab/layout.ts"
-import { runProgram } from "../../../lab/run.ts"
-import { pollUntil } from "../../../lab/wait.ts"
+import { requestProbe } from "../../../command/admin/connect/debug-client.ts"
+import * as actions from "../../../command/lab/actions.ts"
+import { type TestLab, startTestLab } from "../../../command/lab/lab.ts"
+import { getDebugSocketPath } from "../../../command/admin/connect/local-labs.ts"
+import { createLabLayout } from "../../../command/lab/layout.ts"
+import { runProgram } from "../../../command/lab/run.ts"
+import { pollUntil } from "../../../command/lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
 /** Use the full path, because an npm package shadows `nft` on the PATH. */

@@ -6,8 +6,8 @@ import { fileURLToPath } from "node:url"
 import type { ApiRequest, ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
 import { type JsonObject, asArray, getObjectAt, asString } from "../../../common/json.ts"
 import { loadApiClient } from "../../../kubernetes/client/connection/load.ts"
-import { type RunResult, runProgram } from "../../../lab/run.ts"
-import { pollUntil } from "../../../lab/wait.ts"
+import { type RunResult, runProgram } from "../../../command/lab/run.ts"
+import { pollUntil } from "../../../command/lab/wait.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { type Account, Daemons, timeoutMs } from "./daemons.ts"
 import { apps, installNamespace, team } from "./objects.ts"
@@ -15,7 +15,7 @@ import { type ServiceView, viewOf } from "./service-view.ts"
 import type { Server } from "./servers.ts"
 
 const deploy = (file: string) => fileURLToPath(new URL(`../../../deploy/${file}`, import.meta.url))
-const main = fileURLToPath(new URL("../../../cli/main.ts", import.meta.url))
+const main = fileURLToPath(new URL("../../../command/cli/main.ts", import.meta.url))
 
 /** A cluster with Troupe's CRDs and roles, kubectl, and a running controller. */
 export class ScenarioCluster {

@@ -1,5 +1,5 @@
-import type { Plan } from "../../../admin/planning/plan.ts"
-import type { ServiceExplanation } from "../../../admin/planning/explain.ts"
+import type { Plan } from "../../../command/admin/planning/plan.ts"
+import type { ServiceExplanation } from "../../../command/admin/planning/explain.ts"
 import { community, pool, service, team } from "./objects.ts"
 import type { Scenario } from "./scenario.ts"
 

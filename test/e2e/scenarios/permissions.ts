@@ -1,6 +1,6 @@
 import type { ExecutionContext } from "ava"
 import { asStringArray } from "../../../common/json.ts"
-import { isCallAllowed, type ApiCall, type GrantedRule, readGrantedRules } from "../../../dev-cluster/roles.ts"
+import { isCallAllowed, type ApiCall, type GrantedRule, readGrantedRules } from "../../dev-cluster/roles.ts"
 import { installNamespace } from "./objects.ts"
 
 /** Roles for MetalLB's own programs. `test/unit/kubernetes/roles.test.ts` checks them. */

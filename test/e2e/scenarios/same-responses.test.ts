@@ -1,6 +1,6 @@
 import { parse } from "yaml"
 import { Counterparts, differences } from "../../support/api-server/replay.ts"
-import { findApiServerBinaries, startKubeApiServer } from "../../../dev-cluster/programs/api-server.ts"
+import { findApiServerBinaries, startKubeApiServer } from "../../dev-cluster/programs/api-server.ts"
 import { kubeApiServerProgram } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { requests } from "./requests.ts"

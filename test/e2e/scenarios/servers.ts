@@ -1,10 +1,10 @@
-import { startEmbeddedApi } from "../../../api-server/index.ts"
+import { startEmbeddedApi } from "../../../command/lab/api-server/index.ts"
 import { convertersByCrdName } from "../../../kubernetes/resources/convert.ts"
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
-import type { ApiCall } from "../../../dev-cluster/roles.ts"
-import { findApiServerBinaries, startKubeApiServer } from "../../../dev-cluster/programs/api-server.ts"
+import type { ApiCall } from "../../dev-cluster/roles.ts"
+import { findApiServerBinaries, startKubeApiServer } from "../../dev-cluster/programs/api-server.ts"
 
 /** An API server to run the scenarios against. */
 export interface Server {

@@ -8,10 +8,10 @@ import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import ava from "ava"
 import { getObjectAt, asString } from "../../../common/json.ts"
-import { startEmbeddedApi } from "../../../api-server/index.ts"
+import { startEmbeddedApi } from "../../../command/lab/api-server/index.ts"
 import { crds } from "../../../kubernetes/resources/definitions.ts"
 import { webhookRules } from "../../../kubernetes/webhooks/rules.ts"
-import { pollUntil } from "../../../lab/wait.ts"
+import { pollUntil } from "../../../command/lab/wait.ts"
 import { peer } from "../../support/cli/small-cluster.ts"
 import { kubeconfig } from "../../support/kubernetes/client/fake-api.ts"
 import { requires } from "../../support/requires.ts"
@@ -19,7 +19,7 @@ import { requires } from "../../support/requires.ts"
 const test = requires("curl", "openssl")
 
 const run = promisify(execFile)
-const main = fileURLToPath(new URL("../../../cli/main.ts", import.meta.url))
+const main = fileURLToPath(new URL("../../../command/cli/main.ts", import.meta.url))
 const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-webhooks-"))
 const children = new Set<ChildProcess>()
 ava.after.always(() => {

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
 import { stringify } from "yaml"
-import { kubernetesVersion, getProgramPath } from "../../../dev-cluster/programs/build.ts"
+import { kubernetesVersion, getProgramPath } from "../../dev-cluster/programs/build.ts"
 import { helmProgram, unmet } from "../../support/prerequisites.ts"
 import { type Manifest, manifestsIn } from "./manifests.ts"
 

@@ -1,5 +1,5 @@
 import { writeFileSync } from "node:fs"
-import { startEmbeddedApi } from "../../../api-server/index.ts"
+import { startEmbeddedApi } from "../../../command/lab/api-server/index.ts"
 import { crds } from "../../../kubernetes/resources/definitions.ts"
 import { node } from "../../support/cli/small-cluster.ts"
 import { kubeconfig } from "../../support/kubernetes/client/fake-api.ts"

@@ -6,19 +6,19 @@ import os from "node:os"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
 import test from "ava"
-import { fetchActorTree } from "../../../admin/connect/debug-client.ts"
-import { startEmbeddedApi } from "../../../api-server/index.ts"
+import { fetchActorTree } from "../../../command/admin/connect/debug-client.ts"
+import { startEmbeddedApi } from "../../../command/lab/api-server/index.ts"
 import { crds } from "../../../kubernetes/resources/definitions.ts"
-import { createKubeClient } from "../../../lab/kube.ts"
-import * as objects from "../../../lab/objects.ts"
-import { pollUntil } from "../../../lab/wait.ts"
+import { createKubeClient } from "../../../command/lab/kube.ts"
+import * as objects from "../../../command/lab/objects.ts"
+import { pollUntil } from "../../../command/lab/wait.ts"
 import { childEnvironment } from "../../support/child-environment.ts"
 import { frrK8sDefinitions } from "../../support/frr/kinds.ts"
 import { get } from "../../support/cli/get.ts"
 import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 
-const main = fileURLToPath(new URL("../../../cli/main.ts", import.meta.url))
+const main = fileURLToPath(new URL("../../../command/cli/main.ts", import.meta.url))
 const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-daemon-"))
 test.after.always(() => fs.rmSync(directory, { recursive: true }))
 

@@ -1,9 +1,9 @@
 import type { JSHandle } from "playwright-core"
-import { createObjectSet } from "../../../admin/manifests/objects.ts"
+import { createObjectSet } from "../../../command/admin/manifests/objects.ts"
 import type { JsonObject } from "../../../common/json.ts"
-import { buildViewModel } from "../../../ui/model/build-view-model.ts"
-import { serveDashboard } from "../../../ui/web/server.ts"
-import { startViewModelUpdates } from "../../../ui/web/updates.ts"
+import { buildViewModel } from "../../../command/ui/model/build-view-model.ts"
+import { serveDashboard } from "../../../command/ui/web/server.ts"
+import { startViewModelUpdates } from "../../../command/ui/web/updates.ts"
 import { noContent } from "../dashboard/no-content.ts"
 
 const installNamespace = "metallb-system"

@@ -1,5 +1,5 @@
-import { createObjectSet, type ObjectSet } from "../../../admin/manifests/objects.ts"
-import type { Manifest } from "../../../admin/manifests/parse.ts"
+import { createObjectSet, type ObjectSet } from "../../../command/admin/manifests/objects.ts"
+import type { Manifest } from "../../../command/admin/manifests/parse.ts"
 import type { JsonObject } from "../../../common/json.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 

@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url"
 import { childEnvironment } from "../child-environment.ts"
 import { get } from "../cli/get.ts"
 
-const main = fileURLToPath(new URL("../../../cli/main.ts", import.meta.url))
+const main = fileURLToPath(new URL("../../../command/cli/main.ts", import.meta.url))
 
 export interface Daemon {
   readonly child: ChildProcess

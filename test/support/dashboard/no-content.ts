@@ -1,4 +1,4 @@
-import type { DashboardContent } from "../../../ui/web/server.ts"
+import type { DashboardContent } from "../../../command/ui/web/server.ts"
 
 /** The content for a cluster without any data. */
 export const noContent: DashboardContent = {

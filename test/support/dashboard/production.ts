@@ -1,7 +1,7 @@
 import type { SourcedHistoryEntry } from "../../../actors/history/merge.ts"
-import { createObjectSet } from "../../../admin/manifests/objects.ts"
+import { createObjectSet } from "../../../command/admin/manifests/objects.ts"
 import type { JsonObject } from "../../../common/json.ts"
-import { buildViewModel } from "../../../ui/model/build-view-model.ts"
+import { buildViewModel } from "../../../command/ui/model/build-view-model.ts"
 
 /** Not the default, so that commands have to find it. */
 export const installNamespace = "load-balancer"

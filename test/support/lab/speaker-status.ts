@@ -1,7 +1,7 @@
 import http from "node:http"
 import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
-import type { TestLab } from "../../../lab/lab.ts"
-import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
+import type { TestLab } from "../../../command/lab/lab.ts"
+import { getDebugSocketPath } from "../../../command/admin/connect/local-labs.ts"
 
 /** Returns undefined if the speaker does not respond. */
 export function debugStatus(lab: TestLab, node: string): Promise<ReturnType<typeof read>> {

@@ -11,7 +11,7 @@ test("a shell takes each value of a printed command as one argument", (t) => {
 })
 
 test("no advice puts a value into a command without quoting it", (t) => {
-  const files = fs.globSync("{diagnosis,admin,ui}/**/*.ts")
+  const files = fs.globSync("{diagnosis,command/admin,command/ui}/**/*.ts")
   const unquoted = /(?:\brun:\s+`|[=(,]\s+`(?:kubectl|ip|sysctl|tcpdump) )[^`]*\$\{.*/g
   t.true(files.length > 0)
   t.deepEqual(

@@ -11,7 +11,7 @@ test("the manifests and the chart default to an image that no registry can serve
 })
 
 test("only one source file spells out the API group", (t) => {
-  const sources = fs.globSync("!(node_modules|test|bench)/**/*.ts")
+  const sources = fs.globSync(["!(node_modules|test)/**/*.ts", "test/dev-cluster/**/*.ts"])
   const withoutComments = (file: string) => read(file).replaceAll(/^\s*(\/\/|\/?\*).*/gm, "")
   t.deepEqual(
     sources.filter((file) => withoutComments(file).includes(apiGroup)),

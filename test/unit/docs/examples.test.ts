@@ -1,7 +1,7 @@
 import fs from "node:fs"
 import test from "ava"
 import { parseAllDocuments } from "yaml"
-import { planChanges } from "../../../admin/planning/plan.ts"
+import { planChanges } from "../../../command/admin/planning/plan.ts"
 import type { JsonObject } from "../../../common/json.ts"
 import { installNamespace, plannedCluster } from "../../support/cli/planned-cluster.ts"
 

@@ -1,5 +1,5 @@
 import test from "ava"
-import { isCallAllowed, type ApiCall, readGrantedRules } from "../../../dev-cluster/roles.ts"
+import { isCallAllowed, type ApiCall, readGrantedRules } from "../../dev-cluster/roles.ts"
 
 /**
  * The API calls of MetalLB's own programs. "all" means all namespaces or a cluster-scoped object, and the programs exit if

@@ -2,7 +2,7 @@ import { execFile, execFileSync, spawn } from "node:child_process"
 import { writeFileSync } from "node:fs"
 import path from "node:path"
 import { promisify } from "node:util"
-import { startEmbeddedApi } from "../../../../api-server/index.ts"
+import { startEmbeddedApi } from "../../../../command/lab/api-server/index.ts"
 import { kubeconfig, temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
 import { frrSidecar } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
@@ -10,7 +10,7 @@ import { until } from "../../../support/until.ts"
 import { frrAndRouter } from "../../../support/frr/network.ts"
 
 const test = requires(frrSidecar)
-const main = path.resolve(import.meta.dirname, "../../../../cli/main.ts")
+const main = path.resolve(import.meta.dirname, "../../../../command/cli/main.ts")
 
 test("troupe frr-metrics serves FRR's counters under MetalLB's names to authorized clients", async (t) => {
   t.timeout(180_000)

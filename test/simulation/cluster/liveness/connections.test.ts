@@ -1,6 +1,6 @@
 // Everyday disturbances, with whole speakers and the default settings. A move of an address resets its open connections.
 import test from "ava"
-import { checkStatuses } from "../../../../admin/health/speakers.ts"
+import { checkStatuses } from "../../../../command/admin/health/speakers.ts"
 import { endpoints, ip } from "../../../support/announcer/objects.ts"
 import { cluster } from "../../../support/liveness/cluster.ts"
 import { type NetworkOptions, switchedNetwork } from "../../../support/liveness/switched-network.ts"

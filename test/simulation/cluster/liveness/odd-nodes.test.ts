@@ -1,6 +1,6 @@
 // Whole speakers on nodes that lose kube-proxy, have a tunnel, cannot answer NDP, or are slow.
 import test from "ava"
-import { checkStatuses } from "../../../../admin/health/speakers.ts"
+import { checkStatuses } from "../../../../command/admin/health/speakers.ts"
 import { ok } from "../../../../common/result.ts"
 import { rankCandidates } from "../../../../decisions/announcement/election.ts"
 import type { Ip } from "../../../../protocols/ip.ts"

@@ -7,7 +7,7 @@ import {
   findGoBinary,
   getGoEnvironment,
   defineGoPrograms,
-} from "../../../../dev-cluster/programs/go-build.ts"
+} from "../../../dev-cluster/programs/go-build.ts"
 
 /** Builds the frr-k8s version that MetalLB installs: its programs, its reloader, and its CRDs in `definitions`. */
 export const frrK8sPrograms = defineGoPrograms({

@@ -11,7 +11,7 @@ import { PoolAllocator } from "../../../../decisions/allocation/pool-allocator.t
 import type { SharingConstraints } from "../../../../decisions/allocation/sharing-constraints.ts"
 import type { AllocationReason } from "../../../../decisions/allocation/reasons.ts"
 import { onAddressReleased, onReconciled } from "../../../../actors/allocator/reconcile.ts"
-import { AllocationSimulator } from "../../../../admin/planning/allocation.ts"
+import { AllocationSimulator } from "../../../../command/admin/planning/allocation.ts"
 import type { ParsedService } from "../../../../config/objects.ts"
 import type { IpFamily } from "../../../../protocols/ip.ts"
 import { nothing } from "../../../support/configuration.ts"

@@ -1,7 +1,7 @@
 // Routers that keep a session with MetalLB although they bend the RFCs.
 import test, { type ExecutionContext } from "ava"
 import type { BgpPeerSettings } from "../../../../actors/session/messages.ts"
-import { describeSessions } from "../../../../admin/status/bgp.ts"
+import { describeSessions } from "../../../../command/admin/status/bgp.ts"
 import { type BgpCapability, getCapabilityCode } from "../../../../protocols/bgp/capability.ts"
 import { createNotification } from "../../../../protocols/bgp/notification.ts"
 import { buildOpenMessage } from "../../../../protocols/bgp/open.ts"

@@ -1,6 +1,6 @@
 import test from "ava"
 import type { SpeakerMessage } from "../../../../actors/speaker.ts"
-import { checkStatuses } from "../../../../admin/health/speakers.ts"
+import { checkStatuses } from "../../../../command/admin/health/speakers.ts"
 import { endpoints, node, service } from "../../../support/announcer/objects.ts"
 import { bgpNamed, l2Named, peerNamed, poolNamed } from "../../../support/configuration.ts"
 import { member, plain, pods, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"

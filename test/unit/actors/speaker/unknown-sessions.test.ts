@@ -1,8 +1,8 @@
 import test from "ava"
 import type { DrainStatus } from "../../../../actors/announcer/drain-messages.ts"
 import type { SpeakerMessage } from "../../../../actors/speaker.ts"
-import { checkStatuses } from "../../../../admin/health/speakers.ts"
-import { formatSpeakerTable } from "../../../../admin/status/speakers.ts"
+import { checkStatuses } from "../../../../command/admin/health/speakers.ts"
+import { formatSpeakerTable } from "../../../../command/admin/status/speakers.ts"
 import { speaker } from "../../../support/speaker/harness.ts"
 
 test("while the peers actor is down, the sessions are unknown and no drain is done", async (t) => {

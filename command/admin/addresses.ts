@@ -1,0 +1,107 @@
+import { noLog } from "../../common/log.ts"
+import { UserError } from "../../common/user-error.ts"
+import {
+  type AddressRecords,
+  formatAddressRecords,
+  maxRecordBytes,
+  parseAddressRecords,
+  retentionConfigMap,
+} from "../../config/address-records.ts"
+import type { ConfigMapStore } from "../../config/config-map-store.ts"
+import type { ServiceKey } from "../../config/objects.ts"
+import { hasSameAddresses } from "../../decisions/allocation/families.ts"
+import { parseCurrentAddresses } from "../../decisions/allocation/request.ts"
+import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
+import { serviceCollection } from "../../kubernetes/client/connection/collections.ts"
+import { openConfigMapStore } from "../../kubernetes/client/writers/config-map-store.ts"
+import { parseService } from "../../kubernetes/client/watch/parse/service.ts"
+import type { Ip } from "../../protocols/ip.ts"
+import { listCollection } from "./manifests/cluster.ts"
+
+const maxAttempts = 5
+
+/**
+ * Returns the addresses of all LoadBalancer Services, and the addresses that are still reserved for deleted Services. Also works
+ * on a cluster that runs MetalLB.
+ * @throws {UserError} if the cluster cannot be read.
+ */
+export async function exportAddresses(cluster: ApiClient, namespace: string): Promise<AddressRecords> {
+  const { records } = await readRecords(openConfigMapStore(cluster, namespace, retentionConfigMap, noLog))
+  for (const [key, addresses] of await listAssignments(cluster)) records.set(key, { addresses })
+  return records
+}
+
+/**
+ * Reserves the IP addresses in `backup` for their Services.
+ * Returns a message for each Service skipped because of a conflict.
+ * @throws {UserError} if retention is off, the records are too large, or the cluster cannot be read or written.
+ */
+export async function importAddresses(
+  cluster: ApiClient,
+  namespace: string,
+  backup: AddressRecords,
+  /** The current time, in Unix milliseconds. The expiry of each restored address reservation counts from this time. */
+  nowMs: number,
+): Promise<readonly string[]> {
+  const assigned = await listAssignments(cluster)
+  const conflicts = findConflicts(backup, assigned)
+  const accepted = [...backup].filter(([key]) => !conflicts.has(key) && !assigned.has(key))
+  const claimed = new Set(accepted.flatMap(([, { addresses }]) => addresses))
+  // The import writes only the ConfigMap of reserved addresses. It never modifies a Service.
+  const store = openConfigMapStore(cluster, namespace, retentionConfigMap, noLog)
+  for (let attempt = 1; ; attempt++) {
+    const { records, stored } = await readRecords(store)
+    if (stored?.data["retention"] === "0s")
+      throw new UserError(
+        "Nothing was imported. The controller runs with --address-retention=0, so it does not reserve addresses for Services.",
+      )
+    for (const [key, { addresses }] of records)
+      if (!assigned.has(key) && addresses.some((ip) => claimed.has(ip))) records.delete(key)
+    for (const [key, { addresses }] of accepted) records.set(key, { addresses, releasedAtMs: nowMs })
+    const assignments = formatAddressRecords(records)
+    if (assignments.length > maxRecordBytes)
+      throw new UserError(
+        `Nothing was imported. The address reservations would not fit into ConfigMap ${namespace}/${retentionConfigMap} (limit: ${maxRecordBytes} bytes).`,
+      )
+    const written = await store.apply({ ...stored?.data, assignments }, stored?.resourceVersion)
+    if (written.ok) return [...conflicts.values()]
+    if (written.error !== "conflict" || attempt === maxAttempts)
+      throw new UserError(`Cannot write ConfigMap ${namespace}/${retentionConfigMap}: ${written.error}`)
+  }
+}
+
+function findConflicts(imported: AddressRecords, assigned: ReadonlyMap<ServiceKey, readonly Ip[]>) {
+  // Map each address to the Service that currently has it, to detect conflicts with the backup that is being imported.
+  const holders = new Map<Ip, ServiceKey>()
+  // Skip an address if the backup gives it to that same Service.
+  // Any other Service with that address in the backup then shares the address, which is no conflict.
+  for (const [key, addresses] of assigned)
+    for (const ip of addresses) if (!imported.get(key)?.addresses.includes(ip)) holders.set(ip, key)
+  const conflicts = new Map<ServiceKey, string>()
+  for (const [key, { addresses }] of imported) {
+    const current = assigned.get(key)
+    const taken = addresses.find((ip) => holders.has(ip))
+    if (current !== undefined && !hasSameAddresses(current, addresses))
+      conflicts.set(key, `Skipped ${key}: it already has ${current.join(", ")}, not ${addresses.join(", ")}.`)
+    else if (current === undefined && taken !== undefined)
+      conflicts.set(key, `Skipped ${key}: ${taken} is assigned to ${holders.get(taken)}.`)
+  }
+  return conflicts
+}
+
+async function readRecords(store: ConfigMapStore) {
+  const result = await store.read()
+  if (!result.ok) throw new UserError(`Cannot read ConfigMap ${retentionConfigMap}: ${result.error}`)
+  return {
+    stored: result.value,
+    records: new Map(parseAddressRecords(result.value?.data["assignments"] ?? "").records),
+  }
+}
+
+async function listAssignments(cluster: ApiClient): Promise<ReadonlyMap<ServiceKey, readonly Ip[]>> {
+  const result = await listCollection(cluster, serviceCollection)
+  if ("failure" in result) throw new UserError(`Cannot list Services: ${result.failure}`)
+  const all = result.objects.map(parseService).map((service) => [service.key, parseCurrentAddresses(service)] as const)
+  // Troupe assigns at most two addresses, so a Service with more belongs to another load balancer.
+  return new Map(all.filter(([, { length }]) => length === 1 || length === 2))
+}

@@ -1,0 +1,193 @@
+import fs from "node:fs"
+import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
+import { podCollection } from "../../../kubernetes/client/connection/collections.ts"
+import { debugAccount, requestDebugToken } from "../../../kubernetes/client/connection/debug-token.ts"
+import { readPodToken } from "../../../kubernetes/client/connection/service-account.ts"
+import { findDefaultKubeconfig } from "../../../kubernetes/client/connection/default-config.ts"
+import { getDebugSocketPath, getLabDirectory, formatLabTitle } from "./local-labs.ts"
+import { type DaemonPod, selectDaemonPods } from "./pods.ts"
+import { ForbiddenError, UserError } from "../../../common/user-error.ts"
+import type { DebugEndpoint, TokenSource } from "./debug-client.ts"
+import { listCollection } from "../manifests/cluster.ts"
+import { type ClusterOptions, type ClusterSelection, selectCluster, withCluster } from "./cluster.ts"
+import { defaultInstallNamespace } from "./troupe-namespace.ts"
+
+/** A controller or speaker process, and the endpoint at which it serves debug requests. */
+export interface Daemon {
+  /** The speaker's node name or the controller's Pod name. Empty for a direct connection, such as with `--socket`. */
+  readonly name: string
+  readonly component?: "controller" | "speaker"
+  readonly at: DebugEndpoint
+}
+
+/** The flags that select daemons. */
+export interface DaemonOptions extends ClusterOptions {
+  readonly troupeNamespace?: string
+  /** The name of a node. If set, only the speaker on that node is selected. */
+  readonly node?: string
+  readonly socket?: string
+  readonly address?: string
+  /** The ServiceAccount whose token authorizes the requests. Default: `debugAccount`. */
+  readonly account?: string
+}
+
+/** The controllers and speakers that a CLI command talks to. `lab` is the name of their local test cluster, if any. */
+export interface FoundDaemons {
+  readonly daemons: readonly Daemon[]
+  /** One message for each Pod that is not running. */
+  readonly missing: readonly string[]
+  readonly lab?: string
+}
+
+/**
+ * Finds the controllers and speakers that the command-line flags select, and passes them to the callback `use`.
+ * @throws {UserError} if no controller or speaker is found.
+ */
+export async function withDaemons<T>(options: DaemonOptions, use: (found: FoundDaemons) => Promise<T>): Promise<T> {
+  const { socket, address, node } = options
+  if (socket !== undefined || address !== undefined) {
+    if (node !== undefined) throw new UserError("--node cannot be combined with --socket or --address.")
+    return use({ daemons: [{ name: "", at: socket ?? parseHostPort(address ?? "") }], missing: [] })
+  }
+  const selection = await selectCluster(options)
+  if (selection.lab !== undefined) {
+    const daemons = filterByNode(node, listLabDaemons(selection.lab), formatLabTitle(selection.lab))
+    return use({ daemons, missing: [], lab: selection.lab })
+  }
+  // If no flag or kubeconfig file selects a cluster, use the speaker on this machine. In a Pod, `~/.kube/config` is ignored.
+  if (isLocalSpeaker(options, selection)) {
+    if (node !== undefined)
+      throw new UserError(`--node ${node} needs a cluster. Select one with --kubeconfig, --context or --lab.`)
+    const token = async () => (await readTokenFromEnvironment()) ?? readPodToken()
+    return use({ daemons: [{ name: "", at: { host: "127.0.0.1", port: 17472, token } }], missing: [] })
+  }
+  return withCluster(options, async (cluster) => use(await listClusterDaemons(cluster, options)))
+}
+
+/** Returns true if the command should talk to the speaker on this machine, because no cluster is selected. */
+function isLocalSpeaker({ kubeconfig, context, lab }: DaemonOptions, selection: ClusterSelection): boolean {
+  const defaultFiles = findDefaultKubeconfig()
+  const isNamed = [kubeconfig, context, lab, selection.kubeconfig, selection.lab].some((option) => option !== undefined)
+  // Inside a Pod, prefer the local speaker even though the service account gives access to the cluster.
+  return !isNamed && (defaultFiles === undefined || defaultFiles === "in-cluster")
+}
+
+/** Returns true if the options select all daemons of a cluster or lab. Returns false if they select one daemon or node. */
+export const selectsAllDaemons = async (options: DaemonOptions): Promise<boolean> =>
+  (options.socket ?? options.address ?? options.node) === undefined &&
+  !isLocalSpeaker(options, await selectCluster(options))
+
+/**
+ * Finds the controllers and speakers by listing their Pods. In a local test cluster (`troupe lab`), uses their Unix sockets.
+ * @throws {UserError} if no Pod is found.
+ */
+export const findDaemons = async (
+  cluster: ApiClient,
+  selection: ClusterSelection,
+  options: DaemonOptions,
+): Promise<FoundDaemons> =>
+  selection.lab === undefined
+    ? listClusterDaemons(cluster, options)
+    : {
+        daemons: filterByNode(options.node, listLabDaemons(selection.lab), formatLabTitle(selection.lab)),
+        missing: [],
+        lab: selection.lab,
+      }
+
+async function listClusterDaemons(
+  cluster: ApiClient,
+  { troupeNamespace: namespace = defaultInstallNamespace, node, account = debugAccount }: DaemonOptions,
+): Promise<FoundDaemons> {
+  const location = `namespace ${namespace} of ${cluster.context || cluster.server}`
+  const listed = await listCollection(cluster, podCollection(namespace))
+  if ("failure" in listed) throw new UserError(`cannot list the Pods of ${location}: ${listed.failure}`)
+  const all = selectDaemonPods(listed.objects)
+  if (all.length === 0)
+    throw new UserError(`No controller or speaker found in ${location}. Use --troupe-namespace for another namespace.`)
+  const token = createDebugTokenSource(cluster, namespace, account)
+  const toDaemon = (pod: DaemonPod): Daemon => ({
+    name: getDaemonName(pod),
+    component: pod.component,
+    at: {
+      name: `Pod ${pod.name}`,
+      token,
+      async connect() {
+        const forwarded = await cluster.forward({ namespace, pod: pod.name, port: pod.healthPort })
+        if (forwarded.ok) return forwarded.value
+        const message = `Pod ${pod.name} cannot be reached: ${forwarded.error.message}`
+        throw forwarded.error.kind === "refused" ? new ForbiddenError(message) : new UserError(message)
+      },
+    },
+  })
+  const wanted = filterByNode(
+    node,
+    all.map((pod) => ({ name: getDaemonName(pod), component: pod.component, pod })),
+    location,
+  )
+  const { running = [], stopped = [] } = Object.groupBy(wanted, ({ pod }) => (pod.isRunning ? "running" : "stopped"))
+  return {
+    daemons: running.map(({ pod }) => toDaemon(pod)).toSorted(compareByName),
+    missing: stopped.map(({ name, component }) => `${name}: the ${component} Pod is not running`),
+  }
+}
+
+const readTokenFromEnvironment: TokenSource = async () => process.env["TROUPE_TOKEN"]
+
+const tokenReuseMs = 60_000
+
+/** Returns a function that requests a bearer token for the speakers' debug endpoints. The token is cached for a minute. */
+function createDebugTokenSource(cluster: ApiClient, namespace: string, account: string): TokenSource {
+  let cached: { readonly atMs: number; readonly token: ReturnType<typeof requestDebugToken> } | undefined
+  return async () => {
+    if (cached === undefined || Date.now() - cached.atMs > tokenReuseMs)
+      cached = { atMs: Date.now(), token: requestDebugToken(cluster, namespace, account) }
+    const token = await cached.token
+    if (!token.ok) throw new UserError(token.error)
+    return token.value
+  }
+}
+
+const getDaemonName = ({ component, name, node }: DaemonPod): string =>
+  component === "speaker" && node !== "" ? node : name
+const compareByName = (a: Daemon, b: Daemon): number => (a.name < b.name ? -1 : 1)
+
+/**
+ * Returns the speaker on `node`. If `node` is undefined, returns all daemons.
+ * @throws {UserError} if the node has no speaker.
+ */
+function filterByNode<T extends Pick<Daemon, "name" | "component">>(
+  node: string | undefined,
+  all: readonly T[],
+  location: string,
+): readonly T[] {
+  if (node === undefined) return all
+  const speakers = all.filter(({ component }) => component === "speaker")
+  const found = speakers.filter(({ name }) => name === node)
+  if (found.length > 0) return found
+  const names = speakers.map(({ name }) => name).sort()
+  const available =
+    names.length > 10 ? `${names.slice(0, 10).join(", ")} and ${names.length - 10} more` : names.join(", ")
+  throw new UserError(`No speaker found on node ${node} in ${location}. Available: ${available || "none"}.`)
+}
+
+const socketEnding = ".debug.sock"
+
+function listLabDaemons(lab: string): readonly Daemon[] {
+  return fs
+    .readdirSync(getLabDirectory(lab))
+    .filter((file) => file.endsWith(socketEnding))
+    .sort()
+    .map((file) => file.slice(0, -socketEnding.length))
+    .map((name) => ({
+      name,
+      component: name === "controller" ? "controller" : "speaker",
+      at: getDebugSocketPath({ directory: getLabDirectory(lab) }, name),
+    }))
+}
+
+function parseHostPort(text: string): DebugEndpoint {
+  const [, host = "", digits = ""] = /^(.*):(\d{1,5})$/.exec(text) ?? []
+  const port = Number(digits)
+  if (port < 1 || port > 65_535) throw new UserError(`--address ${text}: expected HOST:PORT`)
+  return { host: host.replace(/^\[(.*)\]$/, "$1") || "127.0.0.1", port, token: readTokenFromEnvironment }
+}

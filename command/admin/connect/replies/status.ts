@@ -1,0 +1,159 @@
+import type { DrainStatus } from "../../../../actors/announcer/drain-messages.ts"
+import type { ServiceStatus, SpeakerStatus } from "../../../../actors/announcer/messages.ts"
+import type { LivenessReport } from "../../../../actors/layer2/messages.ts"
+import type { Member } from "../../../../cluster/messages.ts"
+import { getObjectAt } from "../../../../common/json.ts"
+import { type AnyShape, describable, mapOf, oneOf, type Shape, union } from "../../../../common/shape.ts"
+import { describeBgpReason } from "../../../../decisions/announcement/bgp.ts"
+import { describeLastResort } from "../../../../decisions/announcement/last-resort-reason.ts"
+import { describeLayer2Reason } from "../../../../decisions/announcement/layer2-reasons.ts"
+import { describeIneligible } from "../../../../decisions/announcement/node-eligibility.ts"
+import type { AdvertisedRoute } from "../../../../decisions/announcement/route.ts"
+import { describeServiceReason } from "../../../../decisions/announcement/service.ts"
+import { type DrainingStatus, describeDrainingProblem } from "../../../../decisions/draining/status.ts"
+import { peersStatus } from "./sessions.ts"
+
+const names = ["string"] as const
+const interfaces = union((value) => (value === "all" ? "string" : names))
+const onOrOff = { state: oneOf("on", "off"), "reason?": "string" } as const
+const subnet = { interface: "number", prefix: "string" } as const
+
+const route = {
+  prefix: "string",
+  localPref: "number",
+  communities: names,
+  "med?": "number",
+  "prepend?": "number",
+  peers: names,
+} as const satisfies Shape<AdvertisedRoute>
+
+/** Has the fields of `cases[kind]`. */
+const byKind = (cases: Readonly<Record<string, AnyShape>>) =>
+  union(
+    (value) => Object.entries(cases).find(([kind]) => kind === getObjectAt(value)["kind"])?.[1] ?? { kind: oneOf() },
+  )
+
+const verdict = {
+  reasons: [describable(describeServiceReason)],
+  decision: byKind({
+    ignored: {},
+    stopped: { reason: "string" },
+    considered: {
+      pool: "string",
+      ips: names,
+      "layer2Ips?": names,
+      bgp: {
+        reasons: [describable(describeBgpReason)],
+        decision: byKind({ announce: { routes: [route] }, withhold: { reason: "string" } }),
+      },
+      layer2: {
+        reasons: [describable(describeLayer2Reason)],
+        decision: byKind({ announce: { interfaces }, withhold: { reason: "string" }, undecided: {} }),
+      },
+    },
+  }),
+} as const
+
+const protocolStatus = { announced: "boolean", "withheld?": "string", reasons: names } as const
+
+const service = {
+  key: "string",
+  ips: names,
+  "pool?": "string",
+  reasons: names,
+  bgp: protocolStatus,
+  layer2: { ...protocolStatus, "interfaces?": interfaces, "leader?": "string" },
+  verdict,
+} as const satisfies Shape<ServiceStatus>
+
+const member = {
+  name: "string",
+  address: "string",
+  port: "number",
+  state: oneOf("alive", "suspect", "dead", "left"),
+  // Commands read only the subnets.
+  "nodeMeta?": union(() => ({ "subnets?": { list: [subnet], complete: "boolean" } })),
+} as const satisfies Shape<Member>
+
+const gossip = {
+  members: [member],
+  "omitted?": { members: "number", alive: "number" },
+  speakers: names,
+  settled: "boolean",
+} as const satisfies Shape<Exclude<SpeakerStatus["gossip"], string>>
+
+const liveness = {
+  counts: mapOf(union((value) => (typeof value === "number" ? "number" : mapOf("number")))),
+  "heartbeats?": mapOf({ responsive: names, unresponsive: names }),
+  "unheardLeaders?": names,
+  taken: names,
+  yielded: names,
+  "handingOver?": names,
+  "standingIn?": names,
+  "silentLeaders?": mapOf("string"),
+} as const satisfies Shape<LivenessReport>
+
+const draining = {
+  families: [
+    {
+      family: oneOf("ipv4", "ipv6"),
+      interface: "string",
+      "problem?": describable(describeDrainingProblem),
+      reachable: "number",
+      silent: names,
+      skipped: "number",
+      "passedPackets?": "number",
+    },
+  ],
+} as const satisfies Shape<DrainingStatus>
+
+export const speakerStatus = {
+  ...peersStatus,
+  node: "string",
+  "nowMs?": "number",
+  synced: "boolean",
+  "ineligibleReason?": describable(describeIneligible),
+  "lastResort?": describable(describeLastResort),
+  "kubeProxyUp?": "boolean",
+  "notForwarding?": [{ interface: "string", family: oneOf("ipv4", "ipv6"), services: names }],
+  "conflicts?": [{ ip: "string", mac: "string", agoMs: "number", services: names }],
+  "connection?": { connected: "boolean", reason: "string" },
+  configuration: { loaded: "boolean", stale: "boolean", errors: names },
+  gossip: union((value) => (typeof value === "string" ? oneOf("off", "unknown") : gossip)),
+  "missingToJoin?": "string",
+  interfaces: names,
+  "lacksNetRaw?": "boolean",
+  "liveness?": { ...onOrOff, "report?": liveness },
+  "policies?": { ...onOrOff, claims: "number" },
+  "witness?": {
+    displayUrl: "string",
+    "up?": "boolean",
+    claims: "number",
+    unclaimed: "number",
+    conflicts: [{ ip: "string", node: "string", macs: names, epoch: "number", ownEpoch: "number" }],
+    counts: { failures: "number", splits: "number" },
+  },
+  "draining?": draining,
+  counts: { services: "number", layer2: "number", bgp: "number" },
+  services: [service],
+  "continue?": "string",
+} as const satisfies Shape<SpeakerStatus>
+
+export const drainStatus = {
+  node: "string",
+  command: "boolean",
+  "ineligibleReason?": describable(describeIneligible),
+  services: [
+    {
+      service: "string",
+      protocol: oneOf("layer2", "bgp"),
+      ips: names,
+      state: oneOf("announced", "handing-over", "moved", "retained", "unannounced"),
+      "to?": "string",
+      isOnlyCandidate: "boolean",
+    },
+  ],
+  routes: mapOf("number"),
+  done: "boolean",
+  "connections?": union((value) => (value === "unknown" ? "string" : "number")),
+} as const satisfies Shape<DrainStatus>

@@ -1,0 +1,64 @@
+import { spawn } from "node:child_process"
+import path from "node:path"
+import type { ClientConnection, ClientMachine, ClientTarget } from "../../../diagnosis/input.ts"
+import { findDefaultKubeconfig } from "../../../kubernetes/client/connection/default-config.ts"
+import type { ClusterSelection } from "../connect/cluster.ts"
+import { findLabByKubeconfig, getLabNamespace } from "../connect/local-labs.ts"
+import { connectOnce, listOwnAddresses } from "./connect.ts"
+
+/** In the bundle, the extension differs. */
+const connectProgram = path.join(import.meta.dirname, `connect-process${path.extname(import.meta.filename)}`)
+
+/** The place from which `troupe diagnose` connects to Services. */
+export interface TestClient {
+  readonly machine: ClientMachine
+  /** Resolves to undefined if the attempt could not be made. */
+  connect(target: ClientTarget): Promise<ClientConnection | undefined>
+  close(): void
+}
+
+/**
+ * Returns this machine, the client of a local cluster, or the network namespace that `TROUPE_CLIENT_NETNS` names.
+ * Returns undefined if the namespace cannot be entered: outside it, the addresses would belong to strangers.
+ */
+export async function openTestClient({ kubeconfig }: ClusterSelection): Promise<TestClient | undefined> {
+  const files = kubeconfig === undefined ? findDefaultKubeconfig() : [kubeconfig]
+  // A kubeconfig beside the lab's own is that of another of its users.
+  const labs = (files === "in-cluster" ? [] : (files ?? [])).map((file) =>
+    findLabByKubeconfig(path.join(path.dirname(file), "kubeconfig")),
+  )
+  const [lab] = labs
+  // Merged files do not tell whose network the addresses belong to.
+  if (labs.some((other) => other !== lab)) return undefined
+  if (lab !== undefined) return enterNamespace(getLabNamespace(lab, "client"), "lab")
+  const namespace = process.env["TROUPE_CLIENT_NETNS"]
+  if (namespace) return enterNamespace(namespace, "host")
+  const kind = files === "in-cluster" ? "pod" : "host"
+  return { machine: { kind, addresses: listOwnAddresses() }, connect: connectOnce, close: () => undefined }
+}
+
+async function enterNamespace(namespace: string, kind: ClientMachine["kind"]): Promise<TestClient | undefined> {
+  const child = spawn("ip", ["netns", "exec", namespace, process.execPath, connectProgram], {
+    stdio: ["ignore", "ignore", "ignore", "ipc"],
+  })
+  const ended = new Promise<undefined>((resolve) => {
+    for (const event of ["error", "exit"]) child.on(event, () => resolve(undefined))
+  })
+  const addresses = await Promise.race([ended, new Promise<string[]>((resolve) => child.once("message", resolve))])
+  if (addresses === undefined) return undefined
+  const waiting = new Map<number, (connection: ClientConnection) => void>()
+  let nextId = 0
+  child.on("message", ({ id, connection }: { id: number; connection: ClientConnection }) => {
+    waiting.get(id)?.(connection)
+    waiting.delete(id)
+  })
+  return {
+    machine: { kind, addresses },
+    connect(target) {
+      const id = nextId++
+      child.send({ id, target })
+      return Promise.race([ended, new Promise<ClientConnection>((resolve) => waiting.set(id, resolve))])
+    },
+    close: () => void child.kill(),
+  }
+}

@@ -1,0 +1,120 @@
+import { setMaxListeners } from "node:events"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { UserError } from "../../../common/user-error.ts"
+import type { ServiceKey } from "../../../config/objects.ts"
+import { combineAttempts, isDiagnosisConclusive } from "../../../diagnosis/attempts.ts"
+import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
+import { diagnose } from "../../../diagnosis/diagnose.ts"
+import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
+import type { DiagnosisInput } from "../../../diagnosis/input.ts"
+import { planProbes } from "../../../diagnosis/plan.ts"
+import { parseIp } from "../../../protocols/ip.ts"
+import { type ClusterOptions, selectCluster, withCluster } from "../connect/cluster.ts"
+import { parseServiceName } from "../connect/service-name.ts"
+import { checkWebhook } from "../health/read.ts"
+import { findServiceFaults, groupServiceFaults } from "../health/services.ts"
+import { openTestClient } from "./client.ts"
+import { gatherClusterState } from "./gather.ts"
+import { buildDiagnosisIndex } from "./diagnosis-index.ts"
+import { SpeakerProber } from "./prober.ts"
+
+/** Selects the cluster and the Services to diagnose, and controls the probes. */
+export interface DiagnoseRequest extends ClusterOptions {
+  /** The namespace of the Services. */
+  readonly namespace?: string
+  /** Restricts the diagnosis to these Services. */
+  readonly only?: ReadonlySet<ServiceKey>
+  readonly troupeNamespace: string
+  readonly lbClass?: string
+  /** `here`, the default, connects from this machine. `nodes` does not, and a client's IP address checks the routes back to it. */
+  readonly from?: string
+  /** Whether to probe the network. If it is false, the diagnosis only reads the cluster's state. */
+  readonly probe?: boolean
+  /** Cancels the network probes. Services that have not been probed yet get the state `unknown`. */
+  readonly signal?: AbortSignal
+  readonly onProgress?: (done: number, total: number) => void
+}
+
+/** The diagnoses of the selected Services, and the findings that they do not already report as their own failure. */
+export interface DiagnoseResult {
+  readonly diagnoses: readonly Diagnosis[]
+  readonly findings: readonly HealthFinding[]
+}
+
+/**
+ * Checks whether clients can reach the named Service, or each LoadBalancer Service if no name is given.
+ * @throws {UserError} if the cluster cannot be read, or the Service or namespace does not exist.
+ */
+export async function diagnoseServices(name: string | undefined, request: DiagnoseRequest): Promise<DiagnoseResult> {
+  const { namespace, only, from = "here", lbClass, signal = new AbortController().signal } = request
+  const installNamespace = request.troupeNamespace
+  const parsedName = name === undefined ? undefined : parseServiceName(name, namespace)
+  const client = parseIp(from)
+  const isFromNodes = from === "nodes"
+  if (client === undefined && !isFromNodes && from !== "here")
+    throw new UserError(`--from ${from} is not "here", "nodes" or an IP address`)
+  setMaxListeners(0, signal)
+  const selection = await selectCluster(request)
+  const opening = request.probe === false || from !== "here" ? undefined : openTestClient(selection)
+  return withCluster(request, async (cluster) => {
+    const service = parsedName?.toNamespacedName(cluster.namespace ?? "default")
+    const isSelected = (key: ServiceKey) => namespace === undefined || key.startsWith(`${namespace}/`)
+    const attempts = new Map<ServiceKey, readonly Diagnosis[]>()
+    const webhook = request.probe === false ? undefined : checkWebhook(cluster, installNamespace)
+    let findings: readonly HealthFinding[] = []
+    let pending: Set<ServiceKey> | undefined
+    // Test failing Services again, so that a lost packet, a rollout or a failover is not reported as a lasting failure.
+    do {
+      const gathered = await gatherClusterState(cluster, selection, {
+        installNamespace,
+        lbClass,
+        client,
+        service,
+        webhook,
+      })
+      const index = buildDiagnosisIndex(gathered)
+      if (namespace !== undefined && !index.hasNamespace(namespace))
+        throw new UserError(`Namespace ${namespace} not found.`)
+      const keys = (pending ??= new Set(
+        service === undefined ? (only ?? index.services.filter(isSelected)) : [service],
+      ))
+      const skipped = request.probe === false ? "--no-probe" : gathered.unreachable
+      const testClient = await opening
+      const origin = omitUndefined({ isFromNodes, machine: testClient?.machine })
+      const prober = new SpeakerProber(gathered.speakers, testClient, signal)
+      for (const key of keys) attempts.set(key, attempts.get(key) ?? [])
+      const tests = [...keys].map(async (key) => {
+        const input = index.getInput(key)
+        if (input === undefined && key === service) throw new UserError(`there is no Service ${key}`)
+        // Skip a Service that has been deleted since the diagnosis began.
+        if (input === undefined) return void (attempts.delete(key) && keys.delete(key))
+        const earlier = attempts.get(key) ?? []
+        const found =
+          skipped === undefined
+            ? await probeAndDiagnose({ ...input, ...origin }, prober, earlier.at(-1))
+            : diagnose({ ...input, network: { kind: "skipped", reason: skipped } })
+        const all = [...earlier, found]
+        attempts.set(key, all)
+        if (skipped !== undefined || isDiagnosisConclusive(all)) keys.delete(key)
+        request.onProgress?.(attempts.size - keys.size, attempts.size)
+      })
+      await Promise.all(tests)
+      const unmanaged = [...attempts].flatMap(([key, [first]]) => (first?.state === "unmanaged" ? key : []))
+      findings = [...index.findings, ...groupServiceFaults(findServiceFaults(index, unmanaged))]
+    } while (pending.size > 0 && !signal.aborted)
+    return { diagnoses: [...attempts.values()].map((all) => all.reduce(combineAttempts)), findings }
+  }).finally(() => void opening?.then((opened) => opened?.close()))
+}
+
+async function probeAndDiagnose(
+  input: DiagnosisInput,
+  prober: SpeakerProber,
+  previous: Diagnosis | undefined,
+): Promise<Diagnosis> {
+  const fromState = diagnose(input)
+  if (fromState.state === "unmanaged" || planProbes(input).probeNames.size === 0) return fromState
+  return diagnose({
+    ...input,
+    network: await prober.probe(input, previous?.cause?.startsWith("arp-") === true),
+  })
+}

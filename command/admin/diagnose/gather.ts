@@ -1,0 +1,123 @@
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { UserError } from "../../../common/user-error.ts"
+import type { ServiceKey } from "../../../config/objects.ts"
+import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
+import { flappingWindowMs } from "../../../diagnosis/flapping.ts"
+import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
+import { configurationCollections } from "../../../kubernetes/client/watch/parse/configuration.ts"
+import type { Ip } from "../../../protocols/ip.ts"
+import type { ClusterSelection } from "../connect/cluster.ts"
+import { type Daemon, findDaemons, type FoundDaemons } from "../connect/daemons.ts"
+import { readRefusedWrites, readWorkloads } from "../health/read.ts"
+import { assessLeader, fetchHistories } from "../history.ts"
+import { listCollection, listClusterObjects } from "../manifests/cluster.ts"
+import { findLoadBalancerClass } from "../manifests/load-balancer-class.ts"
+import { getObjectId, createObjectSet } from "../manifests/objects.ts"
+import { listHealthCollections } from "../manifests/reported-status.ts"
+import { readSpeakerStatuses } from "../status/read.ts"
+import type { ClusterState } from "../health/cluster-state.ts"
+
+/** The maximum number of speakers from which `troupe diagnose` fetches the full list of Services. */
+const maxFullStatuses = 8
+
+/** Options that tell `gatherClusterState` which Troupe installation and which Services to read. */
+export interface GatherClusterOptions {
+  /** The namespace in which Troupe is installed. */
+  readonly installNamespace: string
+  readonly lbClass?: string | undefined
+  readonly client?: Ip | undefined
+  /** If set, the speakers are asked only about this Service. */
+  readonly service?: ServiceKey | undefined
+  /** The result of `checkWebhook`, which callers share between repeated reads. */
+  readonly webhook?: Promise<readonly HealthFinding[]> | undefined
+}
+
+/** The state of a cluster, with the speakers that can run probes. */
+export interface GatheredClusterState extends ClusterState {
+  readonly speakers: readonly Daemon[]
+  /** Why no speaker could be reached. */
+  readonly unreachable?: string
+}
+
+/**
+ * Reads the cluster's objects, the status of every speaker, and the recent history of every daemon.
+ * @throws {UserError} if essential objects cannot be listed.
+ */
+export async function gatherClusterState(
+  cluster: ApiClient,
+  selection: ClusterSelection,
+  { installNamespace, lbClass, client, service, webhook }: GatherClusterOptions,
+): Promise<GatheredClusterState> {
+  // The dry run can take 10 s. The objects are read after it, so that they are fresh.
+  const tested = await webhook
+  const [listed, found, misplaced, workloads] = await Promise.all([
+    listClusterObjects(cluster, installNamespace, "everything", listHealthCollections(installNamespace)),
+    findDaemons(cluster, selection, { troupeNamespace: installNamespace }).catch(toMissingDaemons),
+    listMisplacedResources(cluster, installNamespace),
+    readWorkloads(cluster, installNamespace),
+  ])
+  const speakers = found.daemons.filter(({ component }) => component === "speaker")
+  const [{ answers, silent, isForbidden }, { responses }, refusals] = await Promise.all([
+    readSpeakerStatuses(speakers, (daemon) =>
+      // Fetch the full list of Services from only the first few speakers.
+      // The diagnosis computes what the other speakers announce.
+      service === undefined ? { services: speakers.indexOf(daemon) < maxFullStatuses ? "all" : "none" } : { service },
+    ),
+    fetchHistories(found.daemons, { subjects: [], sinceMs: Date.now() - flappingWindowMs }),
+    readRefusedWrites(cluster, listed.objects),
+  ])
+  const hasController = responses.some(({ history }) => history.component === "controller")
+  const isControllerSilent =
+    !hasController && answers.length > 0 && found.lab === undefined && speakers.length < found.daemons.length
+  const unread = [...listed.listErrors].flatMap(([resource, message]): readonly HealthFinding[] =>
+    isRelevant(resource, answers.length > 0) ? [{ kind: "unchecked", result: "unknown", message }] : [],
+  )
+  return omitUndefined({
+    objects: createObjectSet(listed.objects, installNamespace),
+    hasAllPods: !listed.listErrors.has("pods"),
+    workloads: [...workloads, ...refusals.events],
+    installNamespace,
+    loadBalancerClass: lbClass ?? findLoadBalancerClass(listed.objects, installNamespace),
+    // If no speaker responds either, the fault lies in the way to the Pods.
+    hasController: hasController || answers.length > 0 || found.lab !== undefined ? hasController : undefined,
+    leader: assessLeader(found.daemons, responses),
+    statuses: answers.map(({ status }) => status),
+    silent,
+    isForbidden,
+    findings: [...(tested ?? []), ...unread, ...refusals.findings],
+    histories: responses.map(({ history }) => history),
+    missingHistories: [
+      ...answers.flatMap(({ daemon }) => (responses.some((response) => response.daemon === daemon) ? [] : daemon.name)),
+      ...(isControllerSilent ? ["the controller"] : []),
+    ],
+    misplaced,
+    nowMs: Date.now(),
+    client,
+    speakers,
+    unreachable:
+      answers.length > 0 ? undefined : ([...silent.values(), ...found.missing][0] ?? "no speaker is running"),
+  })
+}
+
+/** Returns true if the verdict depends on a resource. Status objects matter only if no speaker has answered. */
+const isRelevant = (resource: string, hasStatuses: boolean): boolean =>
+  resource === "pods" || (!hasStatuses && resource !== "servicecidrs" && resource !== "configmaps")
+
+function toMissingDaemons(thrown: unknown): FoundDaemons {
+  if (!(thrown instanceof UserError)) throw thrown
+  return { daemons: [], missing: [thrown.message] }
+}
+
+/** Lists configuration resources outside Troupe's namespace, as far as the user may list them. */
+async function listMisplacedResources(cluster: ApiClient, installNamespace: string) {
+  const lists = Object.values(configurationCollections(installNamespace)).map((collection) =>
+    listCollection(cluster, {
+      ...collection,
+      path: collection.path.replace(`/namespaces/${installNamespace}/`, "/"),
+    }),
+  )
+  return (await Promise.all(lists))
+    .flatMap((listed) => ("objects" in listed ? listed.objects : []))
+    .map((object) => getObjectId(object, installNamespace))
+    .filter(({ namespace }) => namespace !== installNamespace)
+}

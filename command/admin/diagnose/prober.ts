@@ -1,0 +1,158 @@
+import { setTimeout } from "node:timers/promises"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { UserError } from "../../../common/user-error.ts"
+import { planConnections } from "../../../diagnosis/connections.ts"
+import type { DiagnosisInput, NetworkEvidence } from "../../../diagnosis/input.ts"
+import type { Observations, ProbeTargets, ProbeName } from "../../../diagnosis/observations.ts"
+import { isAnnounced, planProbes } from "../../../diagnosis/plan.ts"
+import { listServiceAddresses } from "../../../diagnosis/text.ts"
+import type { Daemon } from "../connect/daemons.ts"
+import { RateLimitError, requestProbe } from "../connect/debug-client.ts"
+import type { TestClient } from "./client.ts"
+
+/** The pause per ARP or NDP probe that keeps `troupe diagnose` below a speaker's limit of 10 requests per second. */
+const packetIntervalMs = 150
+/** The pause for a node that also watches a connection, and so gets three requests. */
+const watchIntervalMs = 340
+/** The maximum number of Services that one speaker probes at a time. More would only wait for the speaker's rate limit. */
+const maxServicesPerNode = 4
+const maxBusyRetries = 5
+
+const timedOut = "--timeout was reached"
+
+/** Asks the speakers to run the network probes for Services, and paces the requests to stay within the speakers' rate limits. */
+export class SpeakerProber {
+  readonly #speakers: readonly Daemon[]
+  readonly #client: TestClient | undefined
+  readonly #signal: AbortSignal
+  readonly #freeAtMs = new Map<string, number>()
+  readonly #running = new Map<Promise<unknown>, readonly string[]>()
+  #queue: Promise<unknown> = Promise.resolve()
+
+  constructor(speakers: readonly Daemon[], client: TestClient | undefined, signal: AbortSignal) {
+    this.#client = client
+    this.#speakers = speakers
+    this.#signal = signal
+  }
+
+  /**
+   * Runs the network probes for one Service, as soon as the speakers' rate and concurrency limits allow.
+   * @param shouldCountRequests If true, also asks the announcing node how many ARP and NDP requests it received.
+   */
+  async probe(input: DiagnosisInput, shouldCountRequests: boolean): Promise<NetworkEvidence> {
+    const finished = Promise.withResolvers<void>()
+    this.#queue = this.#queue.then(() => this.#admit(input, finished.promise))
+    await this.#queue
+    try {
+      if (this.#signal.aborted) return { kind: "skipped", reason: timedOut }
+      const [probed, { watched, connections }] = await Promise.all([
+        this.#run(input, shouldCountRequests),
+        this.#connect(input),
+      ])
+      return { kind: "probed", observations: [...probed, ...watched], connections }
+    } finally {
+      this.#running.delete(finished.promise)
+      finished.resolve()
+    }
+  }
+
+  async #admit(input: DiagnosisInput, finished: Promise<void>): Promise<void> {
+    const { probeNames, leader, resolvers, announcers } = planProbes(input)
+    const watchers = planConnections(input).length > 0 ? announcers : []
+    const nodes = [...probeNames.keys()]
+    const isBusy = (node: string) =>
+      [...this.#running.values()].filter((used) => used.includes(node)).length >= maxServicesPerNode
+    while (nodes.some(isBusy)) await Promise.race(this.#running.keys())
+    await this.#sleep(Math.max(0, ...nodes.map((node) => (this.#freeAtMs.get(node) ?? 0) - performance.now())))
+    for (const node of nodes) {
+      const packets =
+        listServiceAddresses(input).length * (node === leader ? resolvers.length : Number(resolvers.includes(node)))
+      const minMs = watchers.includes(node) ? watchIntervalMs : packetIntervalMs
+      this.#freeAtMs.set(node, performance.now() + Math.max(minMs, packets * packetIntervalMs))
+    }
+    this.#running.set(finished, nodes)
+  }
+
+  #sleep(ms: number): Promise<void> {
+    return setTimeout(ms, undefined, { signal: this.#signal }).catch(() => undefined)
+  }
+
+  /** Connects to the Service as a client, while the announcing nodes watch. */
+  async #connect(input: DiagnosisInput) {
+    const [client, plan, targets] = [this.#client, planProbes(input), planConnections(input)]
+    if (client === undefined || targets.length === 0 || !isAnnounced(plan)) return { watched: [], connections: [] }
+    const started = await Promise.all(plan.announcers.map((node) => this.#request(input, node, ["watch"], {})))
+    const connections = this.#signal.aborted ? [] : await Promise.all(targets.map((target) => client.connect(target)))
+    const ended = started.flatMap(({ node, answers: { watch } }) =>
+      watch && "observation" in watch ? [this.#request(input, node, ["handshakes"], { watch: watch.observation })] : [],
+    )
+    return { watched: await Promise.all(ended), connections: connections.filter((made) => made !== undefined) }
+  }
+
+  async #run(input: DiagnosisInput, shouldCountRequests: boolean): Promise<readonly Observations[]> {
+    const { probeNames, leader, nextHops } = planProbes(input)
+    const { interfaces } = input.announced.layer2 ?? {}
+    const getTargets = (node: string): ProbeTargets =>
+      omitUndefined({
+        leader,
+        interfaces: interfaces === "all" ? undefined : interfaces,
+        nextHop: nextHops.find(({ prober }) => prober === node)?.node,
+      })
+    const runAll = () =>
+      Promise.all([...probeNames].map(([node, names]) => this.#request(input, node, names, getTargets(node))))
+    if (leader === undefined || !shouldCountRequests) return runAll()
+    const before = await this.#request(input, leader, ["receivedRequests"], {})
+    const observations = await runAll()
+    return [...observations, ...subtractCounters(before, await this.#request(input, leader, ["receivedRequests"], {}))]
+  }
+
+  async #request(
+    input: DiagnosisInput,
+    node: string,
+    probeNames: readonly ProbeName[],
+    targets: ProbeTargets,
+  ): Promise<Observations> {
+    const service = input.service.key
+    const buildFailure = (message: string): Observations => {
+      const answers = Object.fromEntries(probeNames.map((name) => [name, { error: { reason: "failed", message } }]))
+      return { service, node, atMs: Date.now(), durationMs: 0, answers }
+    }
+    const speaker = this.#speakers.find(({ name }) => name === node)
+    if (speaker === undefined || input.silentSpeakers.has(node)) return buildFailure("the speaker does not respond")
+    for (let retries = 0; ; retries++) {
+      try {
+        // A speaker reports only for its own node.
+        return { ...(await requestProbe(speaker.at, service, probeNames, targets, this.#signal)), service, node }
+      } catch (thrown) {
+        if (!(thrown instanceof UserError)) throw thrown
+        if (this.#signal.aborted) return buildFailure(timedOut)
+        // Retry if the speaker's rate limit rejected the request. Other clients may be using up the same limit.
+        if (retries === maxBusyRetries || !(thrown instanceof RateLimitError)) return buildFailure(thrown.message)
+        await this.#sleep(500)
+      }
+    }
+  }
+}
+
+/** Subtracts two readings of a node's ARP and NDP probe counters. Returns an empty list if either reading is missing. */
+function subtractCounters(before: Observations, after: Observations): readonly Observations[] {
+  const [old, now] = [before.answers.receivedRequests, after.answers.receivedRequests]
+  if (old === undefined || now === undefined || !("observation" in old) || !("observation" in now)) return []
+  const observation = now.observation.map((counts) => ({
+    ...counts,
+    probes: counts.probes.map((count) => {
+      const earlier = old.observation
+        .find(({ address }) => address === counts.address)
+        ?.probes.find((probe) => probe.mac === count.mac && probe.interface === count.interface)
+      // Use the later packet count as it is if there is no earlier count, or if the speaker has reset the counter.
+      if (earlier === undefined || earlier.byBroadcast > count.byBroadcast) return count
+      return {
+        ...count,
+        byBroadcast: count.byBroadcast - earlier.byBroadcast,
+        unicastToThisNode: count.unicastToThisNode - earlier.unicastToThisNode,
+        repliesSent: count.repliesSent - earlier.repliesSent,
+      }
+    }),
+  }))
+  return [{ ...after, answers: { receivedRequests: { observation } } }]
+}

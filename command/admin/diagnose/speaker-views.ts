@@ -1,0 +1,58 @@
+import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
+import type { ParsedService } from "../../../config/objects.ts"
+import { selectorsAllow } from "../../../config/selector.ts"
+import type { Pool } from "../../../config/snapshot.ts"
+import { mergeInterfaces } from "../../../decisions/announcement/interfaces.ts"
+import type { ServiceAnnouncers, DiagnosisInput } from "../../../diagnosis/input.ts"
+import { listServiceAddresses } from "../../../diagnosis/text.ts"
+
+const listAliveMembers = ({ gossip }: SpeakerStatus): readonly string[] =>
+  typeof gossip === "string" ? [] : gossip.speakers
+
+/** Finds the pairs of speakers in which at least one does not list the other as a live gossip member. */
+export function findGossipPartitions(statuses: readonly SpeakerStatus[]): DiagnosisInput["gossipPartitions"] {
+  const views = statuses
+    .filter(({ gossip }) => typeof gossip !== "string")
+    .map((status) => ({ node: status.node, alive: new Set(listAliveMembers(status)) }))
+  return views.flatMap((a, i) =>
+    views.slice(i + 1).flatMap((b) => (a.alive.has(b.node) && b.alive.has(a.node) ? [] : [[a.node, b.node] as const])),
+  )
+}
+
+/**
+ * Replaces the computed winner of a Service's layer 2 election with the node that the speakers report.
+ * The two can differ after a failover.
+ */
+export function withObservedLeader(
+  prediction: ServiceAnnouncers,
+  service: ParsedService,
+  pool: Pool | undefined,
+  statuses: readonly SpeakerStatus[],
+  /** The nodes in the Service's ServiceL2Statuses, which count if no speaker responded. */
+  written: readonly string[],
+): ServiceAnnouncers {
+  const [address] = listServiceAddresses({ service })
+  const standIn = statuses.find(({ liveness }) => liveness?.report?.standingIn?.some((ip) => ip === address))
+  if (standIn !== undefined)
+    return { ...prediction, layer2: { interfaces: "all", ...prediction.layer2, node: standIn.node }, isStandIn: true }
+  const hasTaken = ({ liveness }: SpeakerStatus) => liveness?.report?.taken.some((ip) => ip === address) === true
+  function isElected({ node, liveness }: SpeakerStatus): boolean {
+    const decision = prediction.verdicts.get(node)?.decision
+    const hasYielded = liveness?.report?.yielded.some((ip) => ip === address) === true
+    return decision?.kind === "considered" && decision.layer2.decision.kind === "announce" && !hasYielded
+  }
+  const claimants = [...statuses.filter(hasTaken), ...statuses.filter(isElected)]
+  // If several nodes announce the address, gossip may be partitioned. Choose the node that sees the most live members.
+  const node =
+    statuses.length === 0
+      ? written[0]
+      : claimants.toSorted((a, b) => listAliveMembers(b).length - listAliveMembers(a).length)[0]?.node
+  if (node === undefined || prediction.layer2 === undefined || node === prediction.layer2.node) return prediction
+  const covering = pool?.l2Advertisements.filter(
+    ({ nodes, serviceSelectors }) => nodes.has(node) && selectorsAllow(serviceSelectors, service.labels),
+  )
+  return {
+    ...prediction,
+    layer2: { node, interfaces: covering?.length ? mergeInterfaces(covering) : "all" },
+  }
+}

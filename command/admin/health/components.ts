@@ -1,0 +1,160 @@
+import { shell } from "../../../common/plain-text.ts"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+import type { ParsedSilentNodeReport } from "../../../config/cluster-api.ts"
+import type { ParsedNode } from "../../../config/objects.ts"
+import { describeIneligible, findIneligibleReason } from "../../../decisions/announcement/node-eligibility.ts"
+import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
+import type { DiagnosisInput } from "../../../diagnosis/input.ts"
+import { formatList, inflect, pluralize } from "../../../diagnosis/text.ts"
+import { type JsonObject, asNumber, asString } from "../../../common/json.ts"
+import { parseSilentNodeReport } from "../../../kubernetes/client/watch/parse/reports.ts"
+import type { LeaderState } from "../history.ts"
+import { type DaemonClocks, explainMissingPods, type PodHealth, selectWorkloads } from "./pods.ts"
+import { type KindLister, findCondition } from "../../../kubernetes/objects.ts"
+import { getName } from "../../../kubernetes/client/connection/metadata.ts"
+
+/** What the API objects say about the installation. */
+export interface Installation extends Pick<DiagnosisInput, "installNamespace" | "controller"> {
+  readonly clocks: DaemonClocks
+  readonly leader: LeaderState | undefined
+  readonly listKind: KindLister
+  readonly nodes: ReadonlyMap<string, ParsedNode>
+  readonly pods: readonly PodHealth[]
+  /** The nodes whose speakers are ready or respond. Undefined if unknown. */
+  readonly running: ReadonlySet<string> | undefined
+}
+
+const because = (reason: string | undefined): string => (reason === undefined ? "" : ` because ${reason}`)
+
+/** Reports each node with a speaker at most once, by its most basic fault. */
+export function checkNodes(installation: Installation): readonly HealthFinding[] {
+  const { listKind, nodes, pods, running, clocks, installNamespace } = installation
+  const speakers = pods.filter(({ component }) => component === "speaker")
+  const [daemonSet] = selectWorkloads(listKind("DaemonSet"), "speaker")
+  const whyMissing = daemonSet && explainMissingPods(daemonSet, listKind("Event"))
+  const fix = [{ text: "Check the speaker Pods", run: shell`kubectl -n ${installNamespace} describe daemonsets,pods` }]
+  if (running?.size === 0) {
+    const reason = speakers.length === 0 ? whyMissing : speakers.find((pod) => pod.reason !== undefined)?.reason
+    return [{ kind: "no-speaker", result: "failed", message: `no speaker is ready${because(reason)}`, fix }]
+  }
+  const silent = findSilentNodes(listKind("SilentNodeReport"), pods, clocks)
+  // `ParsedNode.notReady` leaves out a Node whose kubelet is silent.
+  const notReady = new Map(
+    listKind("Node").flatMap((node) => {
+      const { status = "True", reason, message } = findCondition(node, "Ready") ?? {}
+      const why = asString(message) || asString(reason)
+      return status === "True" ? [] : [[getName(node), why] as const]
+    }),
+  )
+  const podsByNode = Map.groupBy(speakers, ({ node }) => node)
+  function findFault(node: string): readonly [HealthFinding["kind"], string] | undefined {
+    const own = podsByNode.get(node) ?? []
+    const ineligible = findIneligibleReason({ nodes, nodeName: "", ignoreExcludeLoadBalancer: true }, node)
+    const crashing = own.find(({ isCrashing }) => isCrashing)
+    const why = notReady.get(node)
+    if (why !== undefined) return ["node-down", `the Node is NotReady${why === "" ? "" : ` (${why})`}`]
+    if (ineligible === "network-unavailable" || ineligible === "out-of-service")
+      return ["node-down", `nothing is announced because ${describeIneligible(ineligible)}`]
+    if (crashing !== undefined) return ["speaker-crashes", `the speaker is in a crash loop (${crashing.reason})`]
+    if (own.length > 0 && !own.some(({ isReady }) => isReady))
+      return ["speaker-down", `the speaker is not ready${because(own[0]?.reason)}`]
+    return silent.has(node) ? ["speaker-down", "other nodes get no response from it"] : undefined
+  }
+  // A node without a speaker counts too if it is NotReady, because it may hold endpoints.
+  const faults = [...new Set([...podsByNode.keys(), ...(running ?? []), ...notReady.keys()])]
+    .toSorted()
+    .flatMap((node) => {
+      const [kind, text] = findFault(node) ?? []
+      return kind === undefined || text === undefined ? [] : [{ node: node || "a node", kind, text }]
+    })
+  const { desiredNumberScheduled: desired, currentNumberScheduled: current } = daemonSet?.status ?? {}
+  const lacking = asNumber(desired) - asNumber(current)
+  const missing = `${pluralize(lacking, "speaker Pod")} ${lacking === 1 ? "is" : "are"} missing${because(whyMissing)}`
+  return [
+    ...groupByText(faults).map((finding) => (finding.kind === "node-down" ? finding : { ...finding, fix })),
+    ...(lacking > 0 ? [{ kind: "speaker-missing", result: "failed", message: missing, fix } as const] : []),
+  ]
+}
+
+/** Makes one finding of the faults that have the same text on several nodes. */
+export const groupByText = (
+  faults: readonly { readonly node: string; readonly kind: HealthFinding["kind"]; readonly text: string }[],
+): readonly HealthFinding[] =>
+  [...Map.groupBy(faults, ({ text }) => text)].flatMap(([text, all]) => {
+    const nodes = all.map(({ node }) => node)
+    return all
+      .slice(0, 1)
+      .map(({ kind }): HealthFinding => ({ kind, result: "failed", message: `${formatList(nodes)}: ${text}`, nodes }))
+  })
+
+/** Checks that a controller runs and leads, and that the other replicas are ready. */
+export function checkController({
+  listKind,
+  pods,
+  controller,
+  installNamespace,
+  leader,
+}: Installation): readonly HealthFinding[] {
+  const own = pods.filter(({ component }) => component === "controller")
+  const bad = own.filter(({ isReady, isCrashing }) => !isReady || isCrashing)
+  const fix = [
+    { text: "Check the controller Pods", run: shell`kubectl -n ${installNamespace} describe deployments,pods` },
+  ]
+  const [deployment] = selectWorkloads(listKind("Deployment"), "controller")
+  const reason = own.length === 0 ? deployment && explainMissingPods(deployment, listKind("Event")) : bad[0]?.reason
+  const fail = (kind: HealthFinding["kind"], message: string) => [
+    omitUndefined<HealthFinding>({ kind, result: "failed", message, fix }),
+  ]
+  if (controller === "does-not-run")
+    return fail("no-controller", `no controller is ${own.length === 0 ? "running" : "ready"}${because(reason)}`)
+  if (leader === "none")
+    return fail("no-controller", "no controller leads: each one waits for the Lease troupe-controller")
+  if (bad.length > 0) {
+    const names = formatList(bad.map(({ name }) => name))
+    return fail(
+      "controller-down",
+      `the controller ${inflect(bad, `${names} is`, `Pods ${names} are`)} not healthy${because(reason)}`,
+    )
+  }
+  if (leader === "unconfirmed")
+    return [{ kind: "unchecked", result: "unknown", message: "only standby controllers responded", fix }]
+  return controller === "not-known"
+    ? [{ kind: "unchecked", result: "unknown", message: "no controller responded" }]
+    : []
+}
+
+/** Older reports are ignored, because by then the Node's own status shows the failure. */
+const freshMs = 60_000
+
+/** Returns the nodes that working speakers report as unreachable. A powered-off Node stays Ready for another 40 s. */
+export function findSilentNodes(
+  reports: readonly JsonObject[],
+  pods: readonly PodHealth[],
+  clocks: DaemonClocks,
+): ReadonlySet<string> {
+  const writers = new Map(pods.flatMap((pod) => (pod.component === "speaker" && pod.isReady ? [[pod.node, pod]] : [])))
+  const hasClocks = writers.keys().some((node) => clocks.has(node))
+  function isFresh({ nodeName, renewed }: ParsedSilentNodeReport): boolean {
+    const [nowMs, writer] = [clocks.get(nodeName), writers.get(nodeName)]
+    if (nowMs !== undefined) return nowMs - Date.parse(renewed) < freshMs
+    // If no speaker could be asked, a report counts as long as the process that wrote it is ready.
+    return !hasClocks && writer !== undefined && Date.parse(renewed) >= (writer.startedMs ?? 0)
+  }
+  const freshReports = reports.flatMap((report) => parseSilentNodeReport(report) ?? []).filter(isFresh)
+  const silent = new Set(
+    freshReports.flatMap(({ silentForMs, answered }) => (answered.length > 0 ? [...silentForMs.keys()] : [])),
+  )
+  // Ignore reports from speakers that are cut off themselves.
+  const liveReports = freshReports.filter(({ nodeName, answered }) => answered.length > 0 && !silent.has(nodeName))
+  return new Set(liveReports.flatMap(({ silentForMs }) => [...silentForMs.keys()]))
+}
+
+/** Makes one finding of the configuration's errors, which the daemons word differently. */
+export function checkConfiguration(errors: readonly string[]): readonly HealthFinding[] {
+  const [first, ...others] = new Set(errors)
+  if (first === undefined) return []
+  const more = others.length === 0 ? "" : `, and ${pluralize(others.length, "more error")}`
+  const message = `the configuration is invalid (${first}${more}). The last valid configuration stays active`
+  const fix = [{ text: "Show the errors", run: "kubectl get configurationstates -A" }]
+  return [{ kind: "configuration-invalid", result: "failed", message, fix }]
+}

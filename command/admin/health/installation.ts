@@ -1,0 +1,80 @@
+import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
+import { asString, getObjectAt } from "../../../common/json.ts"
+import { checkSources, listSources } from "../address-sources.ts"
+import { collectClocks } from "./clocks.ts"
+import type { ClusterState } from "./cluster-state.ts"
+import type { ParsedCluster } from "../manifests/parse-objects.ts"
+import { checkConfiguration, checkController, checkNodes, type Installation } from "./components.ts"
+import { type PodHealth, readPodHealth } from "./pods.ts"
+import { checkSessions, checkSpeakers, type SessionHealth } from "./speakers.ts"
+
+/** Lists the findings about Troupe itself, its nodes and its sessions, causes before their effects. */
+export function assessInstallation(
+  state: ClusterState,
+  cluster: ParsedCluster,
+  listKind: Installation["listKind"],
+  sessions: readonly SessionHealth[],
+  configurationErrors: readonly string[],
+): Pick<Installation, "running" | "controller"> & { readonly findings: readonly HealthFinding[] } {
+  const { nodes, configuration } = cluster
+  const { installNamespace, statuses, hasAllPods = false, leader } = state
+  const clocks = collectClocks(state)
+  const pods = readPodHealth(listKind("Pod"), listKind("Event"), clocks)
+  const speakers = pods.filter(({ component }) => component === "speaker")
+  const seen = new Set([...speakers.filter(({ isReady }) => isReady), ...statuses].map(({ node }) => node))
+  const running = hasAllPods || speakers.length + seen.size > 0 ? seen : undefined
+  const controller = assessController(state, pods)
+  const installation = { installNamespace, clocks, leader, listKind, nodes, pods, running, controller }
+  const byNodes = checkNodes(installation)
+  const noSpeaker = running?.size === 0
+  const down = new Set(noSpeaker ? nodes.keys() : byNodes.flatMap((finding) => finding.nodes ?? []))
+  // The BGPSessionStates and ConfigurationStates of a speaker that is down are stale.
+  const isCurrent = (node: string) =>
+    statuses.some((status) => status.node === node) || (!down.has(node) && (running?.has(node) ?? true))
+  const reported = listKind("ConfigurationState").flatMap((object) => {
+    const node = asString(object.metadata?.labels?.["metallb.io/node-name"])
+    return node === "" || isCurrent(node)
+      ? asString(getObjectAt(object, "status")["errorSummary"]).split("\n").filter(Boolean)
+      : []
+  })
+  const isExpected = (running?.size ?? 0) > 0 && reported.length + configurationErrors.length === 0
+  const unreported = configuration.peers
+    .filter(
+      ({ name, spec }) => isExpected && !spec.nodeSelectors?.length && !sessions.some(({ peer }) => peer === name),
+    )
+    .map(
+      ({ name: peer }): HealthFinding => ({
+        kind: "unchecked",
+        result: "unknown",
+        message: `no speaker reports a BGP session to ${peer}`,
+        peer,
+      }),
+    )
+  const findings = [
+    ...checkController(installation),
+    ...byNodes,
+    ...(state.findings ?? []).map((finding) =>
+      finding.kind === "webhook-unreachable" && controller === "does-not-run"
+        ? { ...finding, fix: [{ text: "The controller serves the webhook, so repair the controller first" }] }
+        : finding,
+    ),
+    ...checkConfiguration(reported.length > 0 ? reported : configurationErrors),
+    ...checkSpeakers(state.polled ?? state, down),
+    ...checkSessions(sessions.filter(({ node }) => isCurrent(node))),
+    ...checkSources(listSources(listKind("AddressSource"), installNamespace), cluster, installNamespace),
+    ...unreported,
+  ]
+  return { findings, running, controller }
+}
+
+function assessController(
+  { hasController, hasAllPods }: ClusterState,
+  pods: readonly PodHealth[],
+): Installation["controller"] {
+  const own = pods.filter(({ component }) => component === "controller")
+  const isReady = own.some((pod) => pod.isReady)
+  // A lab's controller has no Pod.
+  if (hasController === true && own.length === 0) return "runs"
+  if (isReady) return hasController === false ? "not-known" : "runs"
+  return hasAllPods === true || hasController === false ? "does-not-run" : "not-known"
+}

@@ -1,0 +1,66 @@
+import type { ServiceKey } from "../../../config/objects.ts"
+import { diagnose } from "../../../diagnosis/diagnose.ts"
+import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
+import { findIgnoredRequests } from "../../../diagnosis/ignored.ts"
+import { formatList, listServiceAddresses } from "../../../diagnosis/text.ts"
+import type { DiagnosisIndex } from "../diagnose/diagnosis-index.ts"
+
+/** What is wrong with one Service. `line` names it, and `reason` does not. */
+export interface ServiceFault extends Pick<HealthFinding, "kind" | "result" | "fix"> {
+  readonly service: ServiceKey
+  readonly line: string
+  readonly reason: string
+}
+
+/** Diagnoses the Services without probes. */
+export function findServiceFaults({ getInput }: DiagnosisIndex, keys: readonly ServiceKey[]): readonly ServiceFault[] {
+  return keys.flatMap((service): readonly ServiceFault[] => {
+    const input = getInput(service)
+    if (input === undefined) return []
+    const { state, line, reason = "", cause, fix } = diagnose(input)
+    const ignored = findIgnoredRequests(input).flatMap((request): readonly ServiceFault[] =>
+      request.isForTroupe
+        ? [
+            {
+              kind: "service-ignored",
+              result: "warning",
+              service,
+              line: `${service}: ${request.message}`,
+              reason: request.message,
+              fix: request.fix,
+            },
+          ]
+        : [],
+    )
+    if (cause === "no-endpoint") return [toIdleFault(service), ...ignored]
+    // A crash loop has a finding of its own.
+    if (state === "broken" && cause !== "speaker-crashes") {
+      const kind = listServiceAddresses(input).length === 0 ? "service-waiting" : "service-broken"
+      return [{ kind, result: "failed", service, line, reason, fix }, ...ignored]
+    }
+    if (state !== "unknown" || input.isConfirmed) return ignored
+    const doubt = "no speaker confirms the announcement"
+    return [{ kind: "unchecked", result: "unknown", service, line: `${service}: ${doubt}`, reason: doubt }, ...ignored]
+  })
+}
+
+/** A Service without any endpoint is only a warning, because its workload may be scaled to zero on purpose. */
+export function toIdleFault(service: ServiceKey): ServiceFault {
+  const reason = "not announced, because there are no endpoints"
+  const fix = [
+    { text: "Unless the workload is scaled to zero on purpose, check that spec.selector matches running Pods" },
+  ]
+  return { kind: "service-idle", result: "warning", service, line: `${service}: ${reason}`, reason, fix }
+}
+
+/** Makes one finding of the Services that have the same fault. */
+export const groupServiceFaults = (faults: readonly ServiceFault[]): readonly HealthFinding[] =>
+  [...Map.groupBy(faults, ({ reason }) => reason).values()].flatMap((all) => {
+    const services = all.map(({ service }) => service)
+    const names = formatList(services, 3)
+    return all.slice(0, 1).map(({ kind, result, fix = [], line, reason }) => {
+      const shared =
+        result === "failed" ? `${all.length} Services are broken because ${reason} (${names})` : `${names}: ${reason}`
+      return { kind, result, fix, services, message: all.length === 1 ? line : shared }
+    })
+  })

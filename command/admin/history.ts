@@ -1,0 +1,83 @@
+import type { FetchedHistory, SourcedHistoryEntry } from "../../actors/history/merge.ts"
+import type { History } from "../../actors/history/messages.ts"
+import { UserError } from "../../common/user-error.ts"
+import { fetchHistory, type HistoryFetchOptions } from "./connect/debug-client.ts"
+import type { Daemon } from "./connect/daemons.ts"
+import { mentionsAny } from "../../actors/history/entry.ts"
+
+/** The event history fetched from one daemon, with the times at which the fetch started and ended. */
+export interface HistoryResponse extends FetchedHistory {
+  readonly daemon: Daemon
+  readonly history: History
+}
+
+/** The event histories fetched from controllers and speakers, and an error for each daemon that did not respond. */
+export interface Histories {
+  readonly responses: readonly HistoryResponse[]
+  /** One error for each daemon that did not respond. */
+  readonly silent: readonly string[]
+}
+
+/** Limits concurrent requests, because each needs its own connection through the API server. */
+const batchSize = 16
+/** The maximum number of names in the filter of a history request. With more, the CLI fetches all entries and filters them. */
+const maxNamesInUrl = 40
+
+/** Fetches the entries for `troupe history` from each daemon. Also returns an error message for each daemon that fails. */
+export async function fetchHistories(daemons: readonly Daemon[], query: HistoryFetchOptions): Promise<Histories> {
+  const responses: HistoryResponse[] = []
+  const silent: string[] = []
+  for (let from = 0; from < daemons.length; from += batchSize) {
+    const batch = daemons.slice(from, from + batchSize)
+    for (const answer of await Promise.all(batch.map((daemon) => tryFetchHistory(daemon, query))))
+      if (typeof answer === "string") silent.push(answer)
+      else responses.push(answer)
+  }
+  return { responses, silent }
+}
+
+/** Whether a controller leads. It is `unconfirmed` if only standbys have responded, but not every controller has. */
+export type LeaderState = "leads" | "none" | "unconfirmed"
+
+/** Combines what the controllers among `daemons` say about themselves. Returns undefined if none says anything. */
+export function assessLeader(
+  daemons: readonly Daemon[],
+  responses: readonly HistoryResponse[],
+): LeaderState | undefined {
+  const answers = responses.flatMap(({ history }) => history.leader ?? [])
+  if (answers.length === 0) return undefined
+  if (answers.includes(true)) return "leads"
+  return answers.length === daemons.filter(({ component }) => component === "controller").length
+    ? "none"
+    : "unconfirmed"
+}
+
+/** Reads one daemon's history. Returns an error message if that fails. */
+export async function tryFetchHistory(daemon: Daemon, query: HistoryFetchOptions): Promise<HistoryResponse | string> {
+  try {
+    if (query.subjects.length <= maxNamesInUrl) return { daemon, ...(await fetchHistory(daemon.at, query)) }
+    const all = await fetchHistory(daemon.at, { ...query, subjects: [] })
+    const entries = all.history.entries.filter((entry) => mentionsAny(entry, query.subjects))
+    return { daemon, ...all, history: { ...all.history, entries } }
+  } catch (thrown) {
+    if (!(thrown instanceof UserError)) throw thrown
+    return `${daemon.name || "the daemon"}: ${thrown.message}`
+  }
+}
+
+/** Returns `name` and the IP addresses of the Service with that name, as search terms for the event history. */
+export function expandSubjectToAddresses(name: string, entries: readonly SourcedHistoryEntry[]): readonly string[] {
+  // Collect the Service's addresses, because layer 2 events mention only the address and not the Service.
+  const ips = entries.flatMap((entry) =>
+    "service" in entry && isService(entry.service, name) && "ips" in entry ? entry.ips : [],
+  )
+  return [...new Set([name, ...ips])]
+}
+
+/** Keeps the history entries that are about the Service `name` or about no Service. Drops the entries of other Services. */
+export const filterByService = (
+  name: string,
+  entries: readonly SourcedHistoryEntry[],
+): readonly SourcedHistoryEntry[] => entries.filter((entry) => !("service" in entry) || isService(entry.service, name))
+
+const isService = (key: string, name: string): boolean => key === name || key.endsWith(`/${name}`)

@@ -1,0 +1,208 @@
+import { compileConfiguration } from "../../../config/compile.ts"
+import type { ConfigResources, ParsedNode } from "../../../config/objects.ts"
+import type { ValidationError } from "../../../config/validation-error.ts"
+import { type BgpMode, findModeWarnings } from "../../../config/modes.ts"
+import { getObjectAt, asString } from "../../../common/json.ts"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { listSources } from "../address-sources.ts"
+import { checkNamespace, checkObject } from "./check-object.ts"
+import { parseClusterObjects } from "./parse-objects.ts"
+import { getObjectId, formatObjectId, isMetalLBResource, toObjectKey, type ObjectId } from "./objects.ts"
+import type { Manifest, ParsedManifests } from "./parse.ts"
+import type { UnrenderedDocument } from "./unrendered.ts"
+import { findConfigWarnings } from "./warnings.ts"
+
+/** An error or warning of `troupe config check`. */
+export interface ManifestFinding {
+  readonly severity: "error" | "warning"
+  /** The file that contains the object. Absent for an object from the cluster. */
+  readonly file?: string
+  readonly line?: number
+  /** The affected object, such as `IPAddressPool metallb-system/blue`. */
+  readonly object?: string
+  readonly field?: string
+  /** The error or warning message. If MetalLB has the same validation rule, the message is MetalLB's. */
+  readonly text: string
+}
+
+/** The result of `troupe config check`. */
+export interface ManifestReport {
+  readonly valid: boolean
+  readonly mode: BgpMode
+  /** How many resources of `metallb.io` were checked. */
+  readonly resources: number
+  /** The number of manifests that could not be checked fully, because they are kustomize patches or contain variables. */
+  readonly unrendered: number
+  /** The errors and warnings, in the order of files and lines. */
+  readonly findings: readonly ManifestFinding[]
+}
+
+/** Options for validating Kubernetes manifests, including the settings of the Troupe installation that will use them. */
+export interface ManifestCheckOptions {
+  readonly mode: BgpMode
+  /** The namespace of the installation. */
+  readonly installNamespace: string
+  /** True if the objects to validate include every object that MetalLB resources can refer to, such as Secrets. */
+  readonly isComplete: boolean
+  /**
+   * Manifests that cannot be checked fully because they are patches or templates. If there are any, references to missing objects
+   * are not reported.
+   */
+  readonly unrendered?: readonly UnrenderedDocument[]
+}
+
+/** An object with its source location. Objects from the cluster have no file. */
+export type ObjectWithSource = Omit<Manifest, "file"> & { readonly file?: string }
+
+/**
+ * Validates each object as the API server would, and the whole configuration as the daemons would. The report includes
+ * the parse errors.
+ */
+export function checkManifests(
+  manifests: readonly ObjectWithSource[],
+  errors: ParsedManifests["errors"],
+  { mode, installNamespace, isComplete, unrendered = [] }: ManifestCheckOptions,
+): ManifestReport {
+  const findings: ManifestFinding[] = errors.map((error) => ({ severity: "error", ...error }))
+  for (const { errors, ...warning } of unrendered)
+    findings.push(
+      { severity: "warning", ...warning },
+      ...errors.map((error): ManifestFinding => ({ severity: "error", ...error })),
+    )
+  const isPartial = unrendered.length > 0
+  const known = new Map<string, ObjectWithSource>()
+  const add = (severity: ManifestFinding["severity"], manifest: ObjectWithSource, field: string, text: string) =>
+    findings.push(createFinding(severity, manifest, installNamespace, field, text))
+  for (const manifest of manifests) {
+    const key = toObjectKey(getObjectId(manifest.object, installNamespace))
+    const { errors, warnings, isReadable } = checkObject(manifest.object)
+    for (const { path, text } of errors) add("error", manifest, path, text)
+    for (const { path, text } of warnings) add("warning", manifest, path, text)
+    for (const { path, text } of checkNamespace(manifest.object, installNamespace)) add("error", manifest, path, text)
+    const before = known.get(key)
+    if (before !== undefined && isMetalLBResource(manifest.object)) {
+      const location = before.file === undefined ? "" : `, first at ${before.file}:${before.findLine("")}`
+      add("error", manifest, "", `defined twice${location}`)
+    }
+    if (isReadable) known.set(key, manifest)
+  }
+  const resources = parseClusterObjects(
+    new Map([...known].map(([key, { object }]) => [key, object])),
+    installNamespace,
+    true,
+  ).configuration
+  const findManifest = (id: ObjectId) => known.get(toObjectKey(id))
+  for (const error of compileErrors(resources, mode, installNamespace))
+    if (!(isPartial && error.isTransient))
+      findings.push(toConfigurationFinding(error, findManifest, installNamespace, isComplete))
+  const sources = listSources(
+    [...known.values()].map(({ object }) => object),
+    installNamespace,
+  )
+  const warnings = [...(isPartial ? [] : findConfigWarnings(resources, sources)), ...findModeWarnings(mode, resources)]
+  for (const { object, field, text } of warnings) {
+    const manifest = findManifest({ ...object, namespace: installNamespace })
+    findings.push(createFinding("warning", manifest, installNamespace, field, text, object, toFieldPath(field)))
+  }
+  for (const manifest of manifests)
+    if (isOldConfiguration(manifest)) {
+      const text =
+        "Troupe does not read the ConfigMap format of MetalLB before 0.13. Convert it with MetalLB's tool configmaptocrs"
+      add("warning", manifest, "", text)
+    } else if (isBgpExtras(manifest, installNamespace) && mode !== "frr")
+      add("warning", manifest, "data.extras", "this FRR configuration is ignored unless the BGP mode is frr")
+  return {
+    valid: findings.every(({ severity }) => severity === "warning"),
+    mode,
+    resources: manifests.filter(({ object }) => isMetalLBResource(object) && object["kind"] !== "ConfigurationState")
+      .length,
+    unrendered: unrendered.length,
+    findings: findings.toSorted(compareByLocation),
+  }
+}
+
+function toConfigurationFinding(
+  error: ValidationError,
+  findManifest: (id: ObjectId) => ObjectWithSource | undefined,
+  installNamespace: string,
+  isComplete: boolean,
+): ManifestFinding {
+  const { object, field, text, isTransient = false, other } = error
+  const isMissing = isTransient && !isComplete
+  const hint = isMissing
+    ? "\nThe referenced object is not in the checked files. Add --kubeconfig to include the cluster's objects."
+    : ""
+  // A missing Secret is only a warning, because users seldom keep Secrets in the same files as their manifests.
+  const isSecretReference = field === "passwordSecret" || field === "metadata.annotations"
+  const severity = isMissing && isSecretReference ? "warning" : "error"
+  const located = findManifest({ ...object, namespace: installNamespace })
+  if (other === undefined)
+    return createFinding(severity, located, installNamespace, field ?? "", `${text}${hint}`, object, toFieldPath(field))
+  // If only one of two conflicting objects comes from a manifest file, report the error on that one, which the user can edit.
+  const second = findManifest({ kind: object.kind, namespace: installNamespace, name: other })
+  const [first, rest] =
+    located?.file === undefined && second?.file !== undefined ? [second, located] : [located, second]
+  const named = rest === undefined ? { ...object, name: other } : getObjectId(rest.object, installNamespace)
+  const location = rest?.file === undefined ? "in the cluster" : `${rest.file}:${rest.findLine(toFieldPath(field))}`
+  const both = `${text}\nit conflicts with ${formatObjectId({ ...named, namespace: installNamespace })}, ${location}`
+  return createFinding(severity, first, installNamespace, field ?? "", both, object, toFieldPath(field))
+}
+
+/** Compiles the MetalLB resources and returns their validation errors, without duplicates. */
+function compileErrors(resources: ConfigResources, mode: BgpMode, namespace: string): readonly ValidationError[] {
+  const nodes: readonly ParsedNode[] = [{ name: "any", labels: {}, networkUnavailable: false, internalIPs: [] }]
+  const first = compileConfiguration(resources, { mode, namespace })
+  // Conflicts between advertisements are found per node. So add a dummy Node if the manifests contain none.
+  const second = resources.nodes.length > 0 ? first : compileConfiguration({ ...resources, nodes }, { mode, namespace })
+  const found = [...(first.ok ? [] : first.error), ...(second.ok ? [] : second.error)]
+  const seen = new Set<string>()
+  return found.filter(({ object, text }) => {
+    const key = `${object.kind} ${object.name} ${text}`
+    return seen.size !== seen.add(key).size
+  })
+}
+
+function toFieldPath(field = ""): string {
+  if (field === "name") return "metadata.name"
+  return field === "" || field.startsWith("metadata.") ? field : `spec.${field}`
+}
+
+function createFinding(
+  severity: ManifestFinding["severity"],
+  manifest: ObjectWithSource | undefined,
+  installNamespace: string,
+  field: string,
+  text: string,
+  named?: { readonly kind: string; readonly name: string },
+  path = field,
+): ManifestFinding {
+  const id = manifest
+    ? getObjectId(manifest.object, installNamespace)
+    : named && { ...named, namespace: installNamespace }
+  const file = manifest?.file
+  return omitUndefined({
+    severity,
+    file,
+    line: file === undefined ? undefined : (manifest?.findLine(path) ?? 1),
+    object: id && formatObjectId(id),
+    field: field === "" ? undefined : path,
+    text,
+  })
+}
+
+function isOldConfiguration({ object }: ObjectWithSource): boolean {
+  const config = asString(getObjectAt(object, "data")["config"])
+  return object["kind"] === "ConfigMap" && /^[ \t]*address-pools:/m.test(config)
+}
+
+/** Returns true for a non-empty ConfigMap `bgpextras`, which only FRR mode reads. */
+function isBgpExtras({ object }: ObjectWithSource, installNamespace: string): boolean {
+  const { kind, namespace, name } = getObjectId(object, installNamespace)
+  if (kind !== "ConfigMap" || name !== "bgpextras" || namespace !== installNamespace) return false
+  return asString(getObjectAt(object, "data")["extras"]).trim() !== ""
+}
+
+function compareByLocation(a: ManifestFinding, b: ManifestFinding): number {
+  const [fileA = "", fileB = ""] = [a.file, b.file]
+  return fileA === fileB ? (a.line ?? 0) - (b.line ?? 0) : fileA < fileB ? -1 : 1
+}

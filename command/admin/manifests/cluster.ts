@@ -1,0 +1,161 @@
+import { UserError } from "../../../common/user-error.ts"
+import { sourceLabel } from "../../../config/pools.ts"
+import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
+import {
+  addressSourceCollection,
+  type Collection,
+  configStateCollection,
+  endpointSliceCollection,
+  namespaceCollection,
+  nodeCollection,
+  podCollection,
+  secretCollection,
+  serviceCollection,
+  defineCollection,
+} from "../../../kubernetes/client/connection/collections.ts"
+import { configurationCollections } from "../../../kubernetes/client/watch/parse/configuration.ts"
+import type { JsonObject } from "../../../common/json.ts"
+import { type ClusterOptions, withCluster } from "../connect/cluster.ts"
+import { controllerConfigMaps } from "../../../kubernetes/client/writers/config-map-store.ts"
+import type { ObjectOf } from "../../../kubernetes/objects.ts"
+import { requestList } from "../../../kubernetes/client/connection/requests.ts"
+
+/** The objects that were read from a cluster. */
+export interface ClusterObjects {
+  /** The default namespace of the kubeconfig's context. */
+  readonly namespace: string
+  readonly objects: readonly JsonObject[]
+  /** The error message for each optional collection that could not be listed, by resource name such as `pods`. */
+  readonly listErrors: ReadonlyMap<string, string>
+}
+
+/** The ServiceCIDR collection, which shows the cluster's IP families. It exists since Kubernetes 1.33. */
+const serviceCidrs = defineCollection("networking.k8s.io/v1", "servicecidrs", "ServiceCIDR")
+
+const pageSize = 500
+const maxPages = 400
+
+/**
+ * Connects to the cluster, and lists the objects that address allocation and announcement depend on. Also tries to list
+ * `extraCollections`, but does not fail if it cannot.
+ * @throws {UserError} if the connection or an essential list fails.
+ */
+export const readCluster = (
+  options: ClusterOptions,
+  installNamespace: string,
+  scope: "everything" | "configuration",
+  extraCollections: readonly Collection[] = [],
+): Promise<ClusterObjects> =>
+  withCluster(options, (cluster) => listClusterObjects(cluster, installNamespace, scope, extraCollections))
+
+/**
+ * Returns the API collections to read in order to predict address allocation and announcements. The `essential` collections are
+ * required, and the `useful` ones are optional.
+ */
+export function listCollectionsToRead(installNamespace: string, scope: "everything" | "configuration") {
+  const resources = Object.values(configurationCollections(installNamespace))
+  const states = configStateCollection(installNamespace)
+  const sources = addressSourceCollection(installNamespace)
+  return scope === "everything"
+    ? {
+        essential: [serviceCollection, endpointSliceCollection, nodeCollection, namespaceCollection, ...resources],
+        useful: [
+          podCollection(installNamespace),
+          serviceCidrs,
+          controllerConfigMaps(installNamespace),
+          states,
+          sources,
+        ],
+      }
+    : {
+        essential: [nodeCollection, namespaceCollection, ...resources],
+        useful: [secretCollection(installNamespace), states, sources],
+      }
+}
+
+/**
+ * Lists the objects that address allocation and announcement depend on, over an existing connection to the cluster.
+ * @throws {UserError} if an essential list fails.
+ */
+export async function listClusterObjects(
+  cluster: ApiClient,
+  installNamespace: string,
+  scope: "everything" | "configuration",
+  extraCollections: readonly Collection[] = [],
+): Promise<ClusterObjects> {
+  const { essential, useful: optional } = listCollectionsToRead(installNamespace, scope)
+  const useful = [...optional, ...extraCollections]
+  const listAll = (collections: readonly Collection[]) =>
+    Promise.all(collections.map((collection) => listCollection(cluster, collection)))
+  const [needed, others] = await Promise.all([listAll(essential), listAll(useful)])
+  const failed = needed.filter((found) => "failure" in found)
+  const forbidden = failed.filter(({ failure }) => failure.startsWith("forbidden"))
+  // Report all missing RBAC permissions together. Of other errors, report only the first, since they usually share a cause.
+  const errors = (forbidden.length > 0 ? forbidden : failed.slice(0, 1)).map(
+    ({ resource, failure }) => `cannot list ${resource}: ${failure}`,
+  )
+  if (forbidden.length > 0) errors.push("`troupe get services` needs fewer RBAC permissions than this command.")
+  if (errors.length > 0) throw new UserError(errors.join("\n"))
+  const objects = needed.flatMap((found) => ("objects" in found ? found.objects : []))
+  const listErrors = new Map<string, string>()
+  for (const found of others)
+    if ("failure" in found) listErrors.set(found.resource, `cannot list ${found.resource}: ${found.failure}`)
+    else objects.push(...found.objects)
+  // Whoever uses no AddressSource needs no permission to list them.
+  if (!objects.some((object) => sourceLabel in (object.metadata?.labels ?? {}))) listErrors.delete("addresssources")
+  return { namespace: cluster.namespace ?? "default", objects, listErrors }
+}
+
+/** The objects of a collection, or the error that prevented listing it. */
+export type CollectionListing<Kind extends string = string> =
+  | { readonly objects: readonly ObjectOf<Kind>[] }
+  | { readonly resource: string; readonly failure: string }
+
+/**
+ * Lists all objects of an API collection, following pagination. The list is empty if the resource's CRD is not installed. With
+ * `hasExactIntegers`, integers that are too large for a JavaScript number become BigInt.
+ */
+export async function listCollection<Kind extends string>(
+  cluster: Pick<ApiClient, "request">,
+  collection: Collection<Kind>,
+  hasExactIntegers = false,
+): Promise<CollectionListing<Kind>> {
+  const { resource, kind, apiVersion } = collection
+  const objects: ObjectOf<Kind>[] = []
+  let next: string | undefined
+  for (let page = 0; page < maxPages; page++) {
+    const query = { limit: pageSize, continue: next }
+    const answer = await requestList(cluster, collection, { query, hasExactIntegers })
+    if (!answer.ok && answer.error.kind === "refused" && answer.error.status === 404) return { objects }
+    if (!answer.ok && answer.error.kind === "refused" && answer.error.status === 403)
+      return { resource, failure: `forbidden (missing permission: ${describeListPermission(collection)})` }
+    if (!answer.ok) return { resource, failure: answer.error.message }
+    objects.push(...answer.value.items.map((item) => ({ ...item, apiVersion, kind })))
+    next = answer.value.next
+    if (next === undefined) return { objects }
+  }
+  return {
+    resource,
+    failure: `the cluster has too many ${kind} objects. This command reads at most ${maxPages * pageSize}`,
+  }
+}
+
+/**
+ * Lists all objects of a collection.
+ * @throws {UserError} if the list fails.
+ */
+export async function requireCollection<Kind extends string>(
+  cluster: Pick<ApiClient, "request">,
+  collection: Collection<Kind>,
+): Promise<readonly ObjectOf<Kind>[]> {
+  const listed = await listCollection(cluster, collection)
+  if ("failure" in listed) throw new UserError(`cannot list ${listed.resource}: ${listed.failure}`)
+  return listed.objects
+}
+
+/** Describes the RBAC permission needed to list a collection, such as "list ipaddresspools.metallb.io in namespace lb". */
+function describeListPermission({ path, resource, apiVersion }: Collection): string {
+  const group = apiVersion.split("/").slice(0, -1)
+  const namespace = /\/namespaces\/([^/]+)\//.exec(path)?.[1]
+  return `list ${[resource, ...group].join(".")} ${namespace === undefined ? "cluster-wide" : `in namespace ${namespace}`}`
+}

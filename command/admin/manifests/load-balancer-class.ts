@@ -1,0 +1,40 @@
+import { asStringArray } from "../../../common/json.ts"
+import { defaultLastResortTaints, parseTaintKeys } from "../../../decisions/announcement/last-resort.ts"
+import { readPodFlag } from "../connect/pods.ts"
+import { type ApiObject, type Container, listContainers } from "../../../kubernetes/objects.ts"
+
+/** Returns the controller's `--lb-class` from its Pod or Deployment, or an empty string if it has none or is not found. */
+export function findLoadBalancerClass(objects: Iterable<ApiObject>, installNamespace: string): string {
+  return (
+    listDaemonContainers(objects, installNamespace, "controller").flatMap(
+      (container) => readPodFlag(container, "lb-class") ?? [],
+    )[0] ?? ""
+  )
+}
+
+/** Returns true if a speaker Pod or DaemonSet in the namespace has `--ignore-exclude-lb`. */
+export const ignoresExcludeLabel = (objects: Iterable<ApiObject>, installNamespace: string): boolean =>
+  listDaemonContainers(objects, installNamespace, "speaker").some(({ command, args }) =>
+    [...asStringArray(command), ...asStringArray(args)].some((word) =>
+      /^--?ignore-exclude-lb(=(1|t|true))?$/i.test(word),
+    ),
+  )
+
+/** Returns the speakers' `--last-resort-taints`, or the default. */
+export function findLastResortTaints(objects: Iterable<ApiObject>, installNamespace: string): readonly string[] {
+  const [text] = listDaemonContainers(objects, installNamespace, "speaker").flatMap(
+    (container) => readPodFlag(container, "last-resort-taints") ?? [],
+  )
+  return text === undefined ? defaultLastResortTaints : parseTaintKeys(text)
+}
+
+function listDaemonContainers(
+  objects: Iterable<ApiObject>,
+  installNamespace: string,
+  component: string,
+): readonly Container[] {
+  return [...objects]
+    .filter((object) => object.metadata?.namespace === installNamespace)
+    .flatMap(listContainers)
+    .filter(({ name }) => name === component || name === `metallb-${component}`)
+}

@@ -1,0 +1,55 @@
+import { apiGroup } from "../../../common/api-group.ts"
+import { metallbApiGroup } from "../../../kubernetes/resources/kind.ts"
+import { type JsonObject, getObjectAt, asString } from "../../../common/json.ts"
+
+/** Identifies an object regardless of its API version. */
+export interface ObjectId {
+  readonly kind: string
+  /** The object's namespace. It is empty for cluster-scoped kinds. */
+  readonly namespace: string
+  readonly name: string
+}
+
+const clusterScoped = new Set(["Node", "Namespace", "ServiceCIDR"])
+
+/**
+ * Returns an object's ID. The namespace defaults to `installNamespace` for MetalLB resources and Secrets, and to
+ * `default` otherwise.
+ */
+export function getObjectId(object: JsonObject, installNamespace: string): ObjectId {
+  const metadata = getObjectAt(object, "metadata")
+  const kind = asString(object["kind"])
+  const declared = asString(metadata["namespace"])
+  const fallback = isMetalLBResource(object) || kind === "Secret" ? installNamespace : "default"
+  return { kind, namespace: clusterScoped.has(kind) ? "" : declared || fallback, name: asString(metadata["name"]) }
+}
+
+/** Returns the key of an object in a `ObjectSet`. */
+export const toObjectKey = ({ kind, namespace, name }: ObjectId): string => `${kind} ${namespace}/${name}`
+
+/** Formats an ID for output: `IPAddressPool metallb-system/blue`. */
+export const formatObjectId = ({ kind, namespace, name }: ObjectId): string =>
+  `${kind} ${namespace === "" ? name : `${namespace}/${name}`}`
+
+/** Returns the API group, which is empty for the core group. */
+const getApiGroup = ({ apiVersion }: JsonObject): string => {
+  const [group = "", version] = asString(apiVersion).split("/")
+  return version === undefined ? "" : group
+}
+
+/** Returns true for an object of the group `metallb.io`, and for an AddressSource, which stands for a pool. */
+export const isMetalLBResource = (object: JsonObject): boolean =>
+  getApiGroup(object) === metallbApiGroup || (getApiGroup(object) === apiGroup && object["kind"] === "AddressSource")
+
+/** The objects of a cluster, by `toObjectKey`. */
+export type ObjectSet = ReadonlyMap<string, JsonObject>
+
+/** Indexes objects by `toObjectKey`. The last of two duplicates wins. */
+export const createObjectSet = (objects: Iterable<JsonObject>, installNamespace: string): ObjectSet =>
+  new Map([...objects].map((object) => [toObjectKey(getObjectId(object, installNamespace)), object]))
+
+/** Returns the namespace of the MetalLB resources, or undefined if none has one. Among several, metallb-system wins. */
+export function inferInstallNamespace(objects: readonly JsonObject[]): string | undefined {
+  const namespaces = objects.filter(isMetalLBResource).map((object) => getObjectId(object, "").namespace)
+  return namespaces.includes("metallb-system") ? "metallb-system" : namespaces.find((name) => name !== "")
+}

@@ -1,0 +1,134 @@
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+import type {
+  ConfigResources,
+  NodeGateways,
+  EndpointSliceEntry,
+  ServiceEndpoints,
+  ParsedNamespace,
+  ParsedNode,
+  ParsedResource,
+  ParsedSecret,
+  ParsedService,
+  ServiceKey,
+} from "../../../config/objects.ts"
+import { parseGateways, parseNamespace, parseNode } from "../../../kubernetes/client/watch/parse/cluster.ts"
+import { configurationCollections } from "../../../kubernetes/client/watch/parse/configuration.ts"
+import { parseEndpointSlice } from "../../../kubernetes/client/watch/parse/endpoints.ts"
+import { parseResource } from "../../../kubernetes/client/watch/parse/resource.ts"
+import { createSecretParser } from "../../../kubernetes/client/watch/parse/secret.ts"
+import { parseService } from "../../../kubernetes/client/watch/parse/service.ts"
+import { type JsonObject, getObjectAt, asStringMap, asString } from "../../../common/json.ts"
+import { convertBGPPeer } from "../../../kubernetes/resources/convert.ts"
+import { findLastResortTaints, ignoresExcludeLabel } from "./load-balancer-class.ts"
+import { getObjectId, isMetalLBResource, type ObjectId, type ObjectSet } from "./objects.ts"
+import { listAnnotationKeys, withAnnotations } from "../../../config/peer-sources.ts"
+
+/** A snapshot of the cluster data that determines which addresses Services get and which nodes announce them. */
+export interface ParsedCluster {
+  readonly services: ReadonlyMap<ServiceKey, ParsedService>
+  readonly endpoints: ReadonlyMap<ServiceKey, ServiceEndpoints>
+  readonly nodes: ReadonlyMap<string, ParsedNode>
+  readonly configuration: ConfigResources
+  /**
+   * The nodes that have a speaker Pod with an IP address.
+   * "off" means that none was found, so every node is assumed to run a speaker.
+   */
+  readonly speakers: ReadonlySet<string> | "off"
+  /** True if the speakers run with `--ignore-exclude-lb`. */
+  readonly ignoresExcludeLabel: boolean
+  readonly lastResortTaints: readonly string[]
+  /** Resources that fail schema validation, and are ignored. */
+  readonly unreadable: readonly { readonly id: ObjectId; readonly text: string }[]
+}
+
+/** Extracts the inputs of allocation and announcement decisions from Kubernetes objects, with the same code as the daemons. */
+export function parseClusterObjects(
+  objects: ObjectSet,
+  installNamespace: string,
+  includesSecrets = false,
+): ParsedCluster {
+  const services = new Map<ServiceKey, ParsedService>()
+  const endpoints = new Map<ServiceKey, EndpointSliceEntry[]>()
+  const nodes = new Map<string, ParsedNode>()
+  const namespaces: ParsedNamespace[] = []
+  const secrets: ParsedSecret[] = []
+  const speakers = new Set<string>()
+  const gateways: NodeGateways[] = []
+  const readSecret = createSecretParser()
+  const { configuration, unreadable } = readResources(objects, installNamespace)
+  const keys = listAnnotationKeys(configuration.peers)
+  for (const object of objects.values()) {
+    const { kind, namespace, name } = getObjectId(object, installNamespace)
+    const whole = { ...object, metadata: { ...getObjectAt(object, "metadata"), namespace } }
+    if (kind === "ConfigurationState" && namespace === installNamespace)
+      gateways.push(...[parseGateways(object) ?? []].flat())
+    if (isMetalLBResource(object)) continue
+    if (kind === "Service") services.set(`${namespace}/${name}`, parseService(whole))
+    else if (kind === "EndpointSlice") {
+      const slice = parseEndpointSlice(whole)
+      if (slice) endpoints.set(slice.service, [...(endpoints.get(slice.service) ?? []), ...slice.endpoints])
+    } else if (kind === "Node")
+      nodes.set(
+        name,
+        withAnnotations(parseNode(object), asStringMap(getObjectAt(object, "metadata")["annotations"]), keys),
+      )
+    else if (kind === "Namespace") namespaces.push(parseNamespace(object))
+    else if (kind === "Secret" && namespace === installNamespace) secrets.push(readSecret(encodePassword(object)))
+    else if (kind === "Pod" && namespace === installNamespace && isSpeaker(object))
+      speakers.add(asString(getObjectAt(object, "spec")["nodeName"]))
+  }
+  return {
+    services,
+    endpoints: new Map([...endpoints].map(([key, all]) => [key, { key, endpoints: all }])),
+    nodes,
+    configuration: omitUndefined({
+      ...configuration,
+      passwordSecrets: includesSecrets ? secrets : undefined,
+      nodes: [...nodes.values()],
+      namespaces,
+      gateways: gateways.length > 0 ? gateways : undefined,
+    }),
+    speakers: speakers.size === 0 ? "off" : speakers,
+    ignoresExcludeLabel: ignoresExcludeLabel(objects.values(), installNamespace),
+    lastResortTaints: findLastResortTaints(objects.values(), installNamespace),
+    unreadable,
+  }
+}
+
+type Resources = Omit<ConfigResources, "nodes" | "namespaces" | "passwordSecrets">
+
+function readResources(objects: ObjectSet, installNamespace: string) {
+  const unreadable: { readonly id: ObjectId; readonly text: string }[] = []
+  const found: Record<string, ParsedResource[]> = {}
+  for (const [list, { kind }] of Object.entries(configurationCollections(installNamespace))) {
+    const all: ParsedResource[] = []
+    found[list] = all
+    for (const object of objects.values()) {
+      const id = getObjectId(object, installNamespace)
+      if (!isMetalLBResource(object) || id.kind !== kind || id.namespace !== installNamespace) continue
+      const current = kind === "BGPPeer" ? convertBGPPeer(object, "v1beta2") : object
+      const parsed = parseResource(current, kind)
+      if (parsed.ok) all.push(parsed.value)
+      else unreadable.push({ id, text: parsed.error.map(({ message }) => message).join("; ") })
+    }
+  }
+  // `parseResource` has validated each spec against the schema of its kind.
+  return { configuration: found as unknown as Resources, unreadable }
+}
+
+/** Returns true for a Pod that has an IP address and whose `app.kubernetes.io/component` or `component` label is `speaker`. */
+function isSpeaker(pod: JsonObject): boolean {
+  const labels = asStringMap(getObjectAt(pod, "metadata")["labels"])
+  const component = labels["app.kubernetes.io/component"] ?? labels["component"]
+  return component === "speaker" && asString(getObjectAt(pod, "status")["podIP"]) !== ""
+}
+
+/** Moves a password from `stringData` to `data`, as the API server does. */
+function encodePassword(secret: JsonObject): JsonObject {
+  const { password } = getObjectAt(secret, "stringData")
+  if (typeof password !== "string" && password !== null) return secret
+  return {
+    ...secret,
+    data: { ...getObjectAt(secret, "data"), password: Buffer.from(password ?? "").toString("base64") },
+  }
+}

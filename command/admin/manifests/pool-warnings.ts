@@ -1,0 +1,47 @@
+import { describeHostBits, findHostBits } from "../../../config/host-bits.ts"
+import type { ConfigResources } from "../../../config/objects.ts"
+import { excludeAnnotation, listBlocks, parsePools, splitExcluded } from "../../../config/pools.ts"
+import { isBuggyAddress } from "../../../decisions/allocation/capacity.ts"
+import { findConfiguredAddresses } from "../../../decisions/allocation/addresses-in-use.ts"
+import { getIpFamily, type Ip, ipToNumber } from "../../../protocols/ip.ts"
+import { type Prefix, prefixContains } from "../../../protocols/prefix.ts"
+
+const maxListed = 5
+
+const contains = (prefixes: readonly Prefix[], ip: Ip) => prefixes.some((prefix) => prefixContains(prefix, ip))
+
+/** Warns of a CIDR with host bits, a node's or router's address in a pool, and `troupe.dev/exclude` outside the pool. */
+export function* findPoolWarnings(resources: ConfigResources) {
+  const uses = [...findConfiguredAddresses(resources)]
+  const exclusions = new Map(resources.pools.map(({ name, annotations }) => [name, annotations?.[excludeAnnotation]]))
+  for (const pool of parsePools(resources.pools, resources.namespaces, []).values()) {
+    const { name, entries, excluded = [], avoidBuggyIPs } = pool
+    const blocks = listBlocks(pool)
+    const object = { kind: "IPAddressPool", name } as const
+    for (const cidr of findHostBits(entries.map(({ text }) => text)))
+      yield { object, field: "addresses", text: describeHostBits(cidr) }
+    for (const cidr of findHostBits(splitExcluded(exclusions.get(name) ?? "")))
+      yield { object, field: "metadata.annotations", text: `in ${excludeAnnotation}, ${describeHostBits(cidr)}` }
+    const inUse = uses
+      .filter(([ip]) => contains(blocks, ip) && !contains(excluded, ip))
+      .filter(([ip]) => !(avoidBuggyIPs && isBuggyAddress(ipToNumber(ip), getIpFamily(ip))))
+    if (inUse.length > 0) {
+      const lines = inUse.slice(0, maxListed).map(([, use]) => `${use.text}.`)
+      if (inUse.length > maxListed) lines.push(`There are ${inUse.length - maxListed} more.`)
+      lines.push(
+        "Troupe never assigns a router's address, and a node's only on request or if no other address is free.",
+      )
+      lines.push(`To keep an address from being assigned, list it in the annotation ${excludeAnnotation}.`)
+      yield { object, field: "addresses", text: lines.join("\n") }
+    }
+    const outside = excluded.find(
+      (prefix) => !contains(blocks, prefix.address) && !blocks.some(({ address }) => prefixContains(prefix, address)),
+    )
+    if (outside !== undefined)
+      yield {
+        object,
+        field: "metadata.annotations",
+        text: `${excludeAnnotation} lists ${outside.text}, which is not in this pool`,
+      }
+  }
+}

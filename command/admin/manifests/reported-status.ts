@@ -1,0 +1,140 @@
+import type { ServiceKey } from "../../../config/objects.ts"
+import {
+  type Collection,
+  metallbCollection,
+  sessionStateCollection,
+  silentNodeCollection,
+} from "../../../kubernetes/client/connection/collections.ts"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+import {
+  type BlockedFamily,
+  failureKinds,
+  familyObstacles,
+  type SessionFailure,
+} from "../../../protocols/bgp/failure.ts"
+import {
+  type JsonObject,
+  getObjectAt,
+  asArray,
+  asNumber,
+  asString,
+  asStringArray,
+  isObject,
+} from "../../../common/json.ts"
+
+/**
+ * The BGP sessions and announcements that speakers report in status resources. They reflect the configuration that the speakers
+ * use, which may be older than the one in the cluster.
+ */
+export interface ReportedStatus {
+  readonly sessions: readonly ReportedSession[]
+  readonly announced: ReadonlyMap<ServiceKey, ReportedAnnouncements>
+}
+
+/** A BGP session as its BGPSessionState reports it. */
+export interface ReportedSession {
+  readonly node: string
+  /** Name of the BGPPeer. */
+  readonly peer: string
+  readonly address: string
+  /** The state as in BGPSessionState, such as `Established`. */
+  readonly state: string
+  readonly lastError: string
+  readonly bfd: string
+  readonly failure?: SessionFailure
+  readonly blockedFamilies: readonly BlockedFamily[]
+}
+
+/** The nodes that report announcing a Service. */
+export interface ReportedAnnouncements {
+  /** The nodes that answer ARP and NDP for the Service's addresses. There is usually one. */
+  readonly layer2: readonly string[]
+  readonly bgp: readonly { readonly node: string; readonly peers: readonly string[] }[]
+}
+
+/** Returns the API collections of the status resources that speakers write, such as BGPSessionState. */
+export const listStatusCollections = (installNamespace: string): readonly Collection[] => [
+  sessionStateCollection(installNamespace),
+  metallbCollection(installNamespace, "servicel2statuses", "ServiceL2Status"),
+  metallbCollection(installNamespace, "servicebgpstatuses", "ServiceBGPStatus"),
+]
+
+/** Returns the status resources, and the reports that show failed nodes and an invalid configuration. */
+export const listHealthCollections = (installNamespace: string): readonly Collection[] => [
+  ...listStatusCollections(installNamespace),
+  silentNodeCollection(installNamespace),
+]
+
+/** Collects sessions and announcements from status objects. Other kinds are ignored. */
+export function readReportedStatus(objects: Iterable<JsonObject>): ReportedStatus {
+  const sessions: ReportedSession[] = []
+  const announced = new Map<ServiceKey, ReportedAnnouncements>()
+  for (const object of objects) {
+    const { kind } = object
+    if (kind === "BGPSessionState") sessions.push(readSession(getObjectAt(object, "status")))
+    else if (kind === "ServiceL2Status" || kind === "ServiceBGPStatus") {
+      const { key, reported } = readAnnouncement(object)
+      const others = announced.get(key)
+      announced.set(key, others === undefined ? reported : mergeAnnouncements(others, reported))
+    }
+  }
+  return { sessions, announced }
+}
+
+interface ServiceEntry {
+  readonly key: ServiceKey
+  readonly reported: ReportedAnnouncements
+}
+
+/** Caches parsed status objects by identity. The dashboard rereads up to ten thousand objects after each change. */
+const known = new WeakMap<JsonObject, ServiceEntry>()
+
+function readAnnouncement(object: JsonObject): ServiceEntry {
+  const before = known.get(object)
+  if (before !== undefined) return before
+  const { node: name, serviceNamespace, serviceName, peers } = getObjectAt(object, "status")
+  const node = asString(name)
+  const reported: ReportedAnnouncements =
+    object["kind"] === "ServiceL2Status"
+      ? { layer2: [node], bgp: [] }
+      : { layer2: [], bgp: [{ node, peers: asStringArray(peers) }] }
+  const entry = { key: `${asString(serviceNamespace)}/${asString(serviceName)}`, reported }
+  known.set(object, entry)
+  return entry
+}
+
+const mergeAnnouncements = (a: ReportedAnnouncements, b: ReportedAnnouncements): ReportedAnnouncements => ({
+  layer2: [...a.layer2, ...b.layer2].sort(),
+  bgp: [...a.bgp, ...b.bgp],
+})
+
+const readSession = (status: JsonObject): ReportedSession =>
+  omitUndefined({
+    node: asString(status["node"]),
+    peer: asString(status["peerName"]),
+    address: asString(status["peer"]),
+    state: asString(status["bgpStatus"]),
+    lastError: asString(status["lastError"]),
+    bfd: asString(status["bfdStatus"]),
+    failure: readFailure(status),
+    blockedFamilies: asArray(status["blockedFamilies"])
+      .filter(isObject)
+      .flatMap(({ family, reason: given }): readonly BlockedFamily[] => {
+        const reason = familyObstacles.find((known) => known === given)
+        return reason && (family === "ipv4" || family === "ipv6") ? [{ family, reason }] : []
+      }),
+  })
+
+function readFailure({ failure, notification, notificationTime }: JsonObject): SessionFailure | undefined {
+  const kind = failureKinds.find((known) => known === failure)
+  if (kind === undefined || !isObject(notification)) return kind && { kind }
+  return {
+    kind,
+    notification: omitUndefined({
+      direction: notification["direction"] === "sent" ? "sent" : "received",
+      code: asNumber(notification["code"]),
+      subcode: asNumber(notification["subcode"]),
+      atMs: Date.parse(asString(notificationTime)) || undefined,
+    }),
+  }
+}

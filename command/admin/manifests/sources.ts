@@ -1,0 +1,84 @@
+import fs from "node:fs"
+import path from "node:path"
+import { UserError } from "../../../common/user-error.ts"
+import { describeSystemError } from "../../../common/output.ts"
+import { parseManifests, type ManifestSource } from "./parse.ts"
+import { type ClassifiedManifests, classifyManifests } from "./unrendered.ts"
+
+const maxBytes = 64 * 1024 * 1024
+const maxFiles = 10_000
+
+/**
+ * Reads files and directories as `kubectl -f` does. `-` is standard input.
+ * @throws {UserError} if a path cannot be read or a size limit is exceeded.
+ */
+export async function readManifestSources(paths: readonly string[], isRecursive: boolean): Promise<ManifestSource[]> {
+  const sources: ManifestSource[] = []
+  let left = maxBytes
+  for (const file of paths.flatMap((argument) => listFiles(argument, isRecursive))) {
+    const name = file === "-" ? "standard input" : file
+    const text = file === "-" ? await readStandardInput(left) : readOrThrow(name, () => fs.readFileSync(file, "utf8"))
+    left -= Buffer.byteLength(text)
+    if (left < 0) throw new UserError(`The manifests exceed ${maxBytes / 1024 / 1024} MiB (while reading ${name}).`)
+    sources.push({ name, text })
+    if (sources.length > maxFiles) throw new UserError(`The input has more than ${maxFiles} files.`)
+  }
+  return sources
+}
+
+/**
+ * Reads, parses and classifies manifests. Also reads nearby kustomization files to find out which manifests are patches.
+ * @throws {UserError} if a file cannot be read.
+ */
+export async function loadManifests(paths: readonly string[], isRecursive: boolean): Promise<ClassifiedManifests> {
+  const sources = await readManifestSources(paths, isRecursive)
+  const candidates = sources.flatMap(({ name }) =>
+    ["kustomization.yaml", "kustomization.yml", "../kustomization.yaml"].map((file) =>
+      path.join(path.dirname(name), file),
+    ),
+  )
+  const nearby = await readManifestSources(
+    [...new Set(candidates)].filter((file) => fs.existsSync(file)),
+    false,
+  )
+  return classifyManifests(parseManifests(sources), parseManifests(nearby).manifests)
+}
+
+/**
+ * Reads standard input as a stream, because a synchronous read of an empty pipe fails with EAGAIN. Stops soon after
+ * `limitBytes`.
+ */
+async function readStandardInput(limitBytes: number): Promise<string> {
+  const chunks: Buffer[] = []
+  let bytes = 0
+  try {
+    for await (const chunk of process.stdin as AsyncIterable<Buffer>) {
+      chunks.push(chunk)
+      bytes += chunk.length
+      if (bytes > limitBytes) break
+    }
+  } catch (thrown) {
+    throw new UserError(`standard input cannot be read: ${describeSystemError(thrown)}`)
+  }
+  return Buffer.concat(chunks).toString("utf8")
+}
+
+function listFiles(argument: string, isRecursive: boolean): readonly string[] {
+  if (argument === "-") return [argument]
+  if (!readOrThrow(argument, () => fs.statSync(argument)).isDirectory()) return [argument]
+  const inside = readOrThrow(argument, () => fs.readdirSync(argument, { withFileTypes: true, recursive: isRecursive }))
+  const files = inside
+    .filter((entry) => entry.isFile() && /\.(?:ya?ml|json)$/i.test(entry.name))
+    .map((entry) => path.join(entry.parentPath, entry.name))
+    .sort()
+  if (files.length === 0) throw new UserError(`The directory ${argument} contains no .yaml, .yml or .json file.`)
+  return files
+}
+
+function readOrThrow<T>(name: string, read: () => T): T {
+  try {
+    return read()
+  } catch (thrown) {
+    throw new UserError(`${name} cannot be read: ${describeSystemError(thrown)}`)
+  }
+}

@@ -1,0 +1,218 @@
+import { isDeepStrictEqual } from "node:util"
+import { orderAdoptions } from "../../../actors/allocator/allocator-state.ts"
+import { needsReconcile } from "../../../actors/allocator/allocator.ts"
+import { readAssignment } from "../../../actors/allocator/service.ts"
+import { parseDurationMs } from "../../../common/duration.ts"
+import { decodeProbeConflicts, probeConfigMap } from "../../../config/address-probes.ts"
+import { parseAddressRecords, retentionConfigMap } from "../../../config/address-records.ts"
+import { compileConfiguration, omitSpeakerConfig } from "../../../config/compile.ts"
+import type { ConfigResources, ParsedService, ServiceKey } from "../../../config/objects.ts"
+import type { ValidationError } from "../../../config/validation-error.ts"
+import type { Pool } from "../../../config/snapshot.ts"
+import { AllocationTable } from "../../../decisions/allocation/allocation-table.ts"
+import { findPools } from "../../../decisions/allocation/assign.ts"
+import { decideAllocation } from "../../../decisions/allocation/decide.ts"
+import { releasesAddress } from "../../../decisions/allocation/sharing.ts"
+import { buildDesiredStatus, applyPendingWrite } from "../../../decisions/allocation/pending-write.ts"
+import { findConfiguredAddresses, findServiceAddresses } from "../../../decisions/allocation/addresses-in-use.ts"
+import type { AllocationVerdict } from "../../../decisions/allocation/outcome.ts"
+import { ReconcileQueue } from "../../../decisions/allocation/reconcile-queue.ts"
+import { parseCurrentAddresses } from "../../../decisions/allocation/request.ts"
+import { Reservations } from "../../../decisions/allocation/reservations.ts"
+import { asStringMap } from "../../../common/json.ts"
+import { toObjectKey, type ObjectSet } from "../manifests/objects.ts"
+
+/** The controller's allocation decision from one simulated reconcile of a Service. */
+export interface SimulatedReconcile {
+  readonly key: ServiceKey
+  readonly verdict: AllocationVerdict
+}
+
+interface SimulatedService {
+  /** The Service, with the status and annotations from its latest simulated reconcile. */
+  service: ParsedService
+  last: AllocationVerdict | undefined
+}
+
+interface SimulationOptions {
+  readonly loadBalancerClass: string
+  readonly namespace: string
+  /** The cluster's objects, including the controller's ConfigMaps of reserved and conflicting addresses. */
+  readonly objects?: ObjectSet
+}
+
+/** The maximum number of reconciles per Service in a simulated allocation, so that Services cannot requeue each other forever. */
+const maxReconcilesPerService = 50
+/** The clock of the allocation dry run. It is far in the future, so simulated events sort after all real events. */
+const nowMs = Number.MAX_SAFE_INTEGER
+
+/**
+ * Simulates the controller's IP address allocation in memory. It calls the controller's own allocation functions in the same
+ * order.
+ */
+export class AllocationSimulator {
+  readonly #services = new Map<ServiceKey, SimulatedService>()
+  readonly #options: SimulationOptions
+  readonly #reservations: Reservations
+  readonly #queue: ReconcileQueue
+  readonly #holding = new Set<ServiceKey>()
+  #pools: ReadonlyMap<string, Pool> | undefined
+  #table = new AllocationTable(new Map())
+
+  constructor(options: SimulationOptions) {
+    const { namespace, objects } = options
+    const readConfigMap = (name: string) =>
+      asStringMap(objects?.get(toObjectKey({ kind: "ConfigMap", namespace, name }))?.["data"])
+    // Read the controller's address reservations.
+    // `troupe addresses import` stores no retention period, so assume the controller's default of 7 days.
+    const { assignments = "", retention = assignments === "" ? "0" : "168h" } = readConfigMap(retentionConfigMap)
+    this.#options = options
+    this.#reservations = new Reservations(parseDurationMs(retention) ?? 0)
+    this.#reservations.retention.merge(new Map(), parseAddressRecords(assignments).records, nowMs)
+    for (const [address, mac] of decodeProbeConflicts(readConfigMap(probeConfigMap)))
+      this.#reservations.setProbeStatus(address, { kind: "conflict", mac })
+    this.#queue = new ReconcileQueue(this.#reservations.retention)
+  }
+
+  /** Loads the Services and the configuration, as the controller does at startup. Returns the validation errors of the pools. */
+  start(services: Iterable<ParsedService>, configuration: ConfigResources): readonly ValidationError[] {
+    for (const service of services) this.updateService(service)
+    return this.configure(configuration)
+  }
+
+  /** Applies a configuration. If the pools are invalid, returns their errors and keeps the previous pools. */
+  configure(configuration: ConfigResources): readonly ValidationError[] {
+    this.#reservations.setKnownUses("configuration", findConfiguredAddresses(configuration))
+    const compiled = compileConfiguration(omitSpeakerConfig(configuration), {
+      namespace: this.#options.namespace,
+    })
+    if (!compiled.ok) return compiled.error
+    if (!isDeepStrictEqual(this.#pools, compiled.value.pools)) this.#replacePools(compiled.value.pools)
+    return []
+  }
+
+  /** Adds or updates a Service in the simulation, and queues it. The next call of `settle` reconciles it. */
+  updateService(service: ParsedService): void {
+    const { key } = service
+    const { loadBalancerClass } = this.#options
+    const entry = this.#services.get(key)
+    this.#reservations.setKnownUses(key, findServiceAddresses(service, loadBalancerClass))
+    if ((service.loadBalancerClass ?? "") !== loadBalancerClass || (entry === undefined && !needsReconcile(service))) {
+      this.#services.delete(key)
+      this.#reservations.retention.release(key, nowMs)
+      if (this.#table.release(key)) this.#requeueWaiting()
+      return
+    }
+    this.#services.set(key, { service, last: entry?.last })
+    this.#queue.add(service)
+  }
+
+  /**
+   * Allocates addresses to the queued Services, and returns the decisions.
+   * @param options.expectsPools True if the caller may add more IPAddressPools later.
+   */
+  settle({ expectsPools = false } = {}): readonly SimulatedReconcile[] {
+    const results: SimulatedReconcile[] = []
+    const deferred: ParsedService[] = []
+    const pools = this.#pools
+    if (pools === undefined) return results
+    for (let remaining = maxReconcilesPerService * (this.#services.size + 1); remaining > 0; remaining--) {
+      if (this.#queue[Symbol.iterator]().next().done) this.#confirmWrites()
+      const [key] = this.#queue
+      if (key === undefined) break
+      this.#queue.delete(key)
+      const entry = this.#services.get(key)
+      if (entry === undefined) continue
+      // No pool contains the Service's previous address. A later manifest may add such a pool, so allocate later.
+      if (expectsPools && this.#reservations.isRetainedPoolMissing(entry.service, pools)) {
+        deferred.push(entry.service)
+        continue
+      }
+      const before = this.#table.getAssignment(key)
+      const verdict = this.#decide(entry.service)
+      this.#holdLost(entry.service)
+      entry.last = verdict
+      entry.service = applyVerdict(entry.service, verdict)
+      this.#reservations.retention.update(entry.service, parseCurrentAddresses(entry.service), pools, nowMs)
+      results.push({ key, verdict })
+      if (releasesAddress(before, this.#table.getAssignment(key))) this.#requeueWaiting()
+    }
+    for (const service of deferred) this.#queue.add(service)
+    return results
+  }
+
+  /** Returns the addresses that the controller would allocate to a Service, with the reasons. The allocation is not kept. */
+  preview(service: ParsedService): AllocationVerdict {
+    const assignment = this.#table.getAssignment(service.key)
+    const verdict = this.#decide(service)
+    this.#table.release(service.key)
+    if (assignment !== undefined) this.#table.adopt(assignment)
+    return verdict
+  }
+
+  /** The active pools by name. Undefined until a configuration is valid. */
+  get pools(): ReadonlyMap<string, Pool> | undefined {
+    return this.#pools
+  }
+
+  keys(): Iterable<ServiceKey> {
+    return this.#services.keys()
+  }
+
+  /** Returns the Service's current state in the allocation simulation, or undefined if the controller does not manage it. */
+  service(key: ServiceKey): ParsedService | undefined {
+    return this.#services.get(key)?.service
+  }
+
+  #decide(service: ParsedService): AllocationVerdict {
+    this.#table.reserve(this.#reservations.takeChanges(this.#table.pools))
+    return decideAllocation(service, this.#table, this.#reservations.getHints(service, this.#table.pools))
+  }
+
+  /** An address stays unavailable until its holder's status is written. The controller decides faster than it writes. */
+  #holdLost(service: ParsedService): void {
+    const assigned = this.#table.getAssignment(service.key)?.addresses ?? []
+    const shown = parseCurrentAddresses(service)
+    if (shown.every((address) => assigned.includes(address))) return
+    this.#reservations.hold(service, shown, assigned, this.#table.pools)
+    this.#holding.add(service.key)
+  }
+
+  #confirmWrites(): void {
+    const released = [...this.#holding].filter((key) => this.#reservations.unhold(key))
+    this.#holding.clear()
+    if (released.length > 0) this.#requeueWaiting()
+  }
+
+  #requeueWaiting(): void {
+    const waiting = [...this.#services.values()].filter(({ last }) => last?.decision.isWaitingForRelease)
+    for (const { service } of waiting.sort((a, b) => (a.service.key < b.service.key ? -1 : 1))) this.#queue.add(service)
+  }
+
+  /** Switches to new pools. Keeps the existing address assignments, and queues every Service for a reconcile. */
+  #replacePools(pools: ReadonlyMap<string, Pool>): void {
+    const before = this.#table
+    this.#table = new AllocationTable(pools)
+    this.#pools = pools
+    this.#reservations.markAllChanged()
+    this.#queue.clear()
+    for (const key of orderAdoptions(
+      [...this.#services].map(([key, { service }]) => [
+        key,
+        { service, last: { assignment: before.getAssignment(key) } },
+      ]),
+    )) {
+      const service = this.service(key)
+      if (service === undefined) continue
+      this.#queue.add(service)
+      const assignment = before.getAssignment(key) ?? readAssignment(service)
+      if (assignment !== undefined && findPools(service, pools, assignment.addresses).ok) this.#table.adopt(assignment)
+      this.#holdLost(service)
+    }
+  }
+}
+
+function applyVerdict(service: ParsedService, { decision }: AllocationVerdict): ParsedService {
+  const desired = decision.hasChanged ? buildDesiredStatus(service, service, decision, false) : undefined
+  return desired === undefined ? service : applyPendingWrite(service, { desired })
+}

@@ -1,0 +1,103 @@
+import { describeBgpReason } from "../../../decisions/announcement/bgp.ts"
+import { describeLayer2Reason, type Layer2Reason } from "../../../decisions/announcement/layer2-reasons.ts"
+import { describeServiceReason } from "../../../decisions/announcement/service.ts"
+import type { ServiceAnnouncers } from "../../../diagnosis/input.ts"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { findBgpLastResort, listBgpReasons, listLayer2Reasons } from "../../../diagnosis/steps/unannounced/reasons.ts"
+import { deduplicate } from "../../../diagnosis/text.ts"
+
+/** How new manifests would change one Service's announcing node (layer 2) and BGP routes. `changes` is true if either differs. */
+export interface AnnouncementChange {
+  readonly changes: boolean
+  readonly layer2: { readonly before?: string; readonly after?: string; readonly reasons: readonly string[] }
+  readonly bgp: {
+    readonly starts: readonly PlannedRoute[]
+    readonly stops: readonly PlannedRoute[]
+    /** The nodes that keep their routes, but become or stop being the last resort. Absent if there are none. */
+    readonly preferences?: readonly { readonly node: string; readonly preference: "lowest" | "usual" }[]
+    readonly reasons: readonly string[]
+  }
+}
+
+/** A prefix that several nodes advertise to the same peers. */
+export interface PlannedRoute {
+  readonly prefix: string
+  readonly peers: readonly string[]
+  readonly nodes: readonly string[]
+}
+
+/** Compares the announcements of one Service before and after a change, and gives the reasons for each difference. */
+export function compareAnnouncements(before: ServiceAnnouncers, after: ServiceAnnouncers): AnnouncementChange {
+  const starts = subtractRoutes(after.bgp, before.bgp)
+  const stops = subtractRoutes(before.bgp, after.bgp)
+  const [oldLeader, newLeader] = [before.layer2?.node, after.layer2?.node]
+  const hasMoved = oldLeader !== newLeader
+  const preferences = comparePreferences(before, after)
+  const changed = new Set([...starts, ...stops, ...preferences].map(({ node }) => node))
+  return {
+    changes: hasMoved || changed.size > 0,
+    layer2: omitUndefined({
+      before: oldLeader,
+      after: newLeader,
+      reasons: hasMoved ? describeLayer2Reasons(after) : [],
+    }),
+    bgp: {
+      starts: groupRoutes(starts),
+      stops: groupRoutes(stops),
+      ...(preferences.length > 0 && { preferences }),
+      reasons: deduplicate(
+        [...changed].flatMap(
+          (node) => describeRejection(after, node) ?? listBgpReasons(after.verdicts.get(node)).map(describeBgpReason),
+        ),
+      ),
+    },
+  }
+}
+
+function comparePreferences(before: ServiceAnnouncers, after: ServiceAnnouncers) {
+  const getPreference = ({ verdicts }: ServiceAnnouncers, node: string): "usual" | "lowest" =>
+    findBgpLastResort(verdicts.get(node)) === undefined ? "usual" : "lowest"
+  const listNodes = ({ bgp }: ServiceAnnouncers) => new Set(bgp.map(({ node }) => node))
+  return [...listNodes(after).intersection(listNodes(before))]
+    .map((node) => ({ node, preference: getPreference(after, node) }))
+    .filter(({ node, preference }) => preference !== getPreference(before, node))
+}
+
+type Routes = ServiceAnnouncers["bgp"]
+
+/** Returns the BGP routes that are in `routes` but not in `others`. A route is identified by its node, prefix and peer. */
+const subtractRoutes = (routes: Routes, others: Routes): Routes => {
+  const toKey = ({ node, prefix }: Routes[number], peer: string) => `${node} ${prefix} ${peer}`
+  const known = new Set(others.flatMap((route) => route.peers.map((peer) => toKey(route, peer))))
+  return routes.flatMap((route) => {
+    const peers = route.peers.filter((peer) => !known.has(toKey(route, peer)))
+    return peers.length === 0 ? [] : [{ ...route, peers }]
+  })
+}
+
+const groupRoutes = (routes: Routes): readonly PlannedRoute[] =>
+  [...Map.groupBy(routes, ({ prefix, peers }) => `${prefix} ${peers.join(",")}`).values()].flatMap((same) => {
+    const [first] = same
+    return first ? [{ prefix: first.prefix, peers: first.peers, nodes: same.map(({ node }) => node) }] : []
+  })
+
+/** Explains the layer 2 election: why the winner announces the address or, without a winner, why no node does. */
+function describeLayer2Reasons(after: ServiceAnnouncers): readonly string[] {
+  const leader = after.layer2?.node
+  if (leader !== undefined) return listLayer2Reasons(after.verdicts.get(leader)).map(describeLayer2Reason)
+  const describeKnown = (reason: Layer2Reason) =>
+    reason.rule === "members-unknown" ? [] : [describeLayer2Reason(reason)]
+  return deduplicate(
+    [...after.verdicts.keys()].flatMap(
+      (node) => describeRejection(after, node) ?? listLayer2Reasons(after.verdicts.get(node)).flatMap(describeKnown),
+    ),
+  )
+}
+
+/** Returns the protocol-independent reasons why a node does not announce the Service, or undefined if there are none. */
+function describeRejection({ verdicts }: ServiceAnnouncers, node: string): readonly string[] | undefined {
+  const verdict = verdicts.get(node)
+  return verdict === undefined || verdict.decision.kind === "considered"
+    ? undefined
+    : verdict.reasons.map(describeServiceReason)
+}

@@ -1,0 +1,50 @@
+import type { DrainedService, DrainStatus } from "../../../actors/announcer/drain-messages.ts"
+import { describeIneligible } from "../../../decisions/announcement/node-eligibility.ts"
+import { formatTable } from "../table.ts"
+
+/** Formats the progress of a drain: the node, each Service and protocol, and the routes that are not withdrawn yet. */
+export function describeDrain(status: DrainStatus): string {
+  const { services, routes } = status
+  const rows = services.map((drained) => [
+    `  ${drained.service}`,
+    drained.protocol,
+    drained.ips.join(", "),
+    describe(drained),
+  ])
+  const left = Object.entries(routes).map(
+    ([peer, count]) => `  peer ${peer} still has ${count} prefixes from this node`,
+  )
+  const notes = services.some(({ state }) => state === "retained")
+    ? ["  some Services cannot move, because other speakers do not support troupe drain"]
+    : []
+  const table = rows.length === 0 ? [] : [formatTable(rows)]
+  return [describeNode(status), ...table, ...notes, ...left, ...describeConnections(status)].join("\n")
+}
+
+function describeConnections({ connections, ineligibleReason }: DrainStatus): readonly string[] {
+  if (connections === undefined || ineligibleReason === undefined) return []
+  if (connections === "unknown") return ["  the connections that depend on this node could not be counted"]
+  if (connections === 0) return ["  no connection depends on this node"]
+  return [`  ${connections} ${connections === 1 ? "connection" : "connections"} would break if this node went down`]
+}
+
+function describeNode({ node, ineligibleReason, done }: DrainStatus): string {
+  if (ineligibleReason === undefined) return `${node} is not drained and may announce Services`
+  const reason = describeIneligible(ineligibleReason)
+  return done ? `${node} announces nothing: ${reason}` : `${node} is moving its Services to other nodes: ${reason}`
+}
+
+function describe({ state, to, isOnlyCandidate }: DrainedService): string {
+  switch (state) {
+    case "announced":
+      return isOnlyCandidate ? "only this node can announce the Service" : `would move to ${to ?? "other nodes"}`
+    case "handing-over":
+      return `the Service is moving to ${to ?? "another node"}`
+    case "moved":
+      return to === undefined ? "other nodes announce the Service" : `node ${to} announces the Service`
+    case "retained":
+      return "this node still announces the Service"
+    case "unannounced":
+      return "no node announces the Service"
+  }
+}

@@ -1,0 +1,164 @@
+import type { HeartbeatStatus } from "../../../cluster/liveness/segment.ts"
+import type { ElectionPoliciesStatus, SpeakerStatus, WitnessStatus } from "../../../actors/announcer/messages.ts"
+import { describeLastResort } from "../../../decisions/announcement/last-resort-reason.ts"
+import { describeIneligible } from "../../../decisions/announcement/node-eligibility.ts"
+import type { ServiceKey } from "../../../config/objects.ts"
+import { listCandidates } from "../../../diagnosis/steps/unannounced/reasons.ts"
+import { formatTable, toKeyValueTableRows } from "../table.ts"
+import { describeDraining } from "./draining.ts"
+
+/** Which nodes announce one Service by layer 2, or why none does, merged from the status of all speakers. */
+interface Layer2ServiceState {
+  readonly service: ServiceKey
+  readonly ips: readonly string[]
+  /**
+   * The nodes whose speakers report that they announce the Service. If there are none, the elected node is listed
+   * instead, because its speaker's status may be missing.
+   */
+  readonly nodes: readonly string[]
+  readonly interfaces: string
+  readonly next: readonly string[]
+  /** The reasons why no node announces the Service. The list is empty if one does. */
+  readonly reasons: readonly string[]
+}
+
+/** Formats a table of layer 2 addresses, followed by the reasons for unannounced ones. Omits Services that use BGP only. */
+export function describeLayer2(statuses: readonly SpeakerStatus[]): string {
+  const byBgp = new Set(
+    statuses.flatMap(({ services }) => services.flatMap(({ key, bgp }) => (bgp.announced ? key : []))),
+  )
+  const all = mergeLayer2States(statuses).filter(({ service, nodes }) => nodes.length > 0 || !byBgp.has(service))
+  if (all.length === 0) return "No address is announced by layer 2."
+  const head = ["SERVICE", "ADDRESS", "NODE", "INTERFACES", "STANDBY"]
+  const standIns = new Map(
+    statuses.flatMap(
+      ({ node, liveness }) => liveness?.report?.standingIn?.map((ip) => [ip, `${node} (stand-in)`] as const) ?? [],
+    ),
+  )
+  const rows = all.flatMap(({ service, ips, nodes, interfaces, next }) =>
+    ips.map((ip) => [
+      service,
+      ip,
+      standIns.get(ip) ?? (nodes.join(", ") || "<none>"),
+      interfaces,
+      next.slice(0, 2).join(", ") || "-",
+    ]),
+  )
+  const silent = all.flatMap(({ service, reasons }) => reasons.map((reason) => `${service}: ${reason}`))
+  return [formatTable([head, ...rows]), ...(silent.length === 0 ? [] : ["", ...silent])].join("\n")
+}
+
+function mergeLayer2States(statuses: readonly SpeakerStatus[]): readonly Layer2ServiceState[] {
+  const reported = statuses.flatMap(({ node, services }) => services.map((service) => ({ node, service })))
+  return [...Map.groupBy(reported, ({ service }) => service.key)]
+    .map(([service, views]): Layer2ServiceState => {
+      const announcing = views.filter((view) => view.service.layer2.announced)
+      const leaders = views.flatMap((view) => view.service.layer2.leader ?? [])
+      const nodes = announcing.length > 0 ? announcing.map(({ node }) => node) : [...new Set(leaders)]
+      const { interfaces } = announcing[0]?.service.layer2 ?? {}
+      const order =
+        views.map((view) => listCandidates(view.service.verdict)).find((candidates) => candidates.length > 0) ?? []
+      return {
+        service,
+        ips: views[0]?.service.ips ?? [],
+        nodes: nodes.toSorted(),
+        interfaces: interfaces === undefined ? "-" : interfaces === "all" ? "all" : interfaces.join(", "),
+        next: order.filter((node) => !nodes.includes(node)),
+        reasons: nodes.length > 0 ? [] : [...new Set(views.flatMap((view) => view.service.layer2.reasons))],
+      }
+    })
+    .toSorted((a, b) => (a.service < b.service ? -1 : 1))
+}
+
+/** Formats the status of one speaker. */
+export function describeSpeaker(status: SpeakerStatus): string {
+  const { node, synced, connection, configuration, gossip, counts, sessions, liveness, policies, witness } = status
+  const configured = configuration.loaded
+    ? configuration.stale
+      ? "the new configuration is invalid; the old one is used"
+      : "valid"
+    : "not loaded yet"
+  const up = sessions.filter(({ state }) => state === "established").length
+  const items = [
+    ["API server", describeConnection(synced, connection)],
+    ...(status.ineligibleReason === undefined
+      ? []
+      : [["announces", `no: ${describeIneligible(status.ineligibleReason)}`]]),
+    ...(status.lastResort === undefined ? [] : [["last resort", describeLastResort(status.lastResort)]]),
+    ["configuration", [configured, ...configuration.errors].join("; ")],
+    ["gossip", describeGossip(gossip)],
+    ["liveness", liveness === undefined ? "disabled" : [liveness.state, liveness.reason].filter(Boolean).join(": ")],
+    ...(liveness?.state === "on"
+      ? toKeyValueTableRows("heartbeats", describeHeartbeats(liveness.report?.heartbeats ?? {}))
+      : []),
+    ...(liveness?.report?.standingIn === undefined
+      ? []
+      : [
+          [
+            "stands in",
+            `for ${liveness.report.standingIn.length} addresses, with the MAC of a node whose speaker is gone`,
+          ],
+        ]),
+    ...(policies === undefined ? [] : toKeyValueTableRows("elections", describePolicies(policies))),
+    ...(witness === undefined ? [] : toKeyValueTableRows("witness", describeWitness(witness))),
+    ...(status.draining === undefined ? [] : toKeyValueTableRows("draining", describeDraining(status.draining))),
+    ["layer 2", `${counts.layer2} Services announced, interfaces ${status.interfaces.join(", ") || "none"}`],
+    [
+      "BGP",
+      `${counts.bgp} Services announced, ${status.sessionsUnknown ? "sessions unknown" : `${up} of ${sessions.length} sessions established`}`,
+    ],
+    [
+      "BFD",
+      status.sessionsUnknown
+        ? "unknown"
+        : `${status.bfd.filter(({ state }) => state === "up").length} of ${status.bfd.length} sessions up`,
+    ],
+  ]
+  return `${node}\n${formatTable(items.map(([label = "", text = ""]) => [`  ${label}`, text]))}`
+}
+
+function describeHeartbeats(interfaces: Readonly<Record<string, HeartbeatStatus>>): string[] {
+  const lines = Object.entries(interfaces).flatMap(([name, { responsive, unresponsive }]) => {
+    if (responsive.length === 0)
+      return [
+        `no other speaker answers heartbeats on interface ${name}`,
+        `without heartbeats, a failover on ${name} takes seconds`,
+      ]
+    return [
+      `heartbeats on interface ${name} reach ${responsive.join(", ")}`,
+      ...(unresponsive.length === 0
+        ? []
+        : [`heartbeats on interface ${name} get no reply from ${unresponsive.join(", ")}`]),
+    ]
+  })
+  return lines.length > 0 ? lines : ["none are exchanged with other speakers"]
+}
+
+function describePolicies({ state, reason, claims }: ElectionPoliciesStatus): string[] {
+  if (state === "off") return [`election policies (sticky, spread, subnet-aware) are off: ${reason}`]
+  return [
+    "election policies (sticky, spread, subnet-aware) are on",
+    `the "sticky" policy (no failback) keeps ${claims} IPs on this node`,
+  ]
+}
+
+function describeWitness({ displayUrl, up, claims, conflicts }: WitnessStatus): string[] {
+  if (up === undefined) return [`Redis has not answered yet at ${displayUrl}`]
+  if (!up) return [`Redis does not answer at ${displayUrl}`]
+  return [
+    `Redis is reachable at ${displayUrl}`,
+    `this node records ${claims} IPs in Redis to detect split brains`,
+    ...conflicts.map(({ ip, node }) => `node ${node} also announces ${ip}`),
+  ]
+}
+
+function describeConnection(synced: boolean, connection: SpeakerStatus["connection"]): string {
+  if (connection?.connected === false) return `unreachable (${connection.reason})`
+  return synced ? "connected" : "the speaker is still loading the cluster's objects"
+}
+
+function describeGossip(gossip: SpeakerStatus["gossip"]): string {
+  if (typeof gossip === "string") return gossip
+  const others = gossip.members.map(({ name, state }) => (state === "alive" ? name : `${name} (${state})`))
+  return others.join(", ") + (gossip.omitted === undefined ? "" : ` and ${gossip.omitted.members} more`)
+}

@@ -1,0 +1,41 @@
+import type { SpeakerStatus, StatusQuery } from "../../../actors/announcer/messages.ts"
+import { ForbiddenError, UserError } from "../../../common/user-error.ts"
+import type { Daemon } from "../connect/daemons.ts"
+import { fetchSpeakerStatus } from "../connect/debug-client.ts"
+
+/** The status of each speaker that responded, and the error of each speaker that did not. */
+export interface SpeakerStatuses {
+  readonly answers: readonly { readonly daemon: Daemon; readonly status: SpeakerStatus }[]
+  /** The error of each speaker that did not respond, by node. */
+  readonly silent: ReadonlyMap<string, string>
+  /** True if the user may not forward ports to the speakers. */
+  readonly isForbidden: boolean
+}
+
+/** The maximum number of speakers to query at once. Each query needs its own connection through the API server. */
+const batchSize = 16
+
+/** Reads the status of each speaker. The answers are in the order of `speakers`. */
+export async function readSpeakerStatuses(
+  speakers: readonly Daemon[],
+  getQuery?: (daemon: Daemon) => StatusQuery | undefined,
+): Promise<SpeakerStatuses> {
+  const answers: SpeakerStatuses["answers"][number][] = []
+  const silent = new Map<string, string>()
+  let isForbidden = false
+  async function read(daemon: Daemon) {
+    try {
+      const status = await fetchSpeakerStatus(daemon.at, getQuery?.(daemon), daemon.name)
+      if (status !== null) return [{ daemon, status }]
+      silent.set(daemon.name, `${daemon.name || "the speaker"} did not respond in time`)
+    } catch (thrown) {
+      if (!(thrown instanceof UserError)) throw thrown
+      isForbidden ||= thrown instanceof ForbiddenError
+      silent.set(daemon.name, thrown.message)
+    }
+    return []
+  }
+  for (let from = 0; from < speakers.length; from += batchSize)
+    answers.push(...(await Promise.all(speakers.slice(from, from + batchSize).map(read))).flat())
+  return { answers, silent, isForbidden }
+}

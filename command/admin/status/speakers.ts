@@ -1,0 +1,32 @@
+import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
+import { describeLastResort } from "../../../decisions/announcement/last-resort-reason.ts"
+import { describeIneligible } from "../../../decisions/announcement/node-eligibility.ts"
+import { formatTable } from "../table.ts"
+import { summarizeDraining } from "./draining.ts"
+
+/** Formats a table with one row for each speaker. Below the table, lists the nodes that are not allowed to announce Services. */
+export function formatSpeakerTable(statuses: readonly SpeakerStatus[]): string {
+  const hasDraining = statuses.some(({ draining }) => draining !== undefined)
+  const rows = statuses.map((status) => {
+    const { node, sessions, gossip } = status
+    const up = sessions.filter(({ state }) => state === "established").length
+    const aliveMembers =
+      typeof gossip === "string"
+        ? gossip
+        : gossip.members.filter(({ state }) => state === "alive").length + (gossip.omitted?.alive ?? 0)
+    return [
+      node,
+      String(status.counts.layer2),
+      String(status.counts.bgp),
+      status.sessionsUnknown ? "unknown" : sessions.length === 0 ? "-" : `${up} of ${sessions.length} up`,
+      String(aliveMembers),
+      ...(hasDraining ? [summarizeDraining(status.draining)] : []),
+    ]
+  })
+  const notes = statuses.flatMap(({ node, ineligibleReason, lastResort }) => {
+    if (ineligibleReason !== undefined) return `${node} announces nothing: ${describeIneligible(ineligibleReason)}`
+    return lastResort === undefined ? [] : `${node} is the last resort: ${describeLastResort(lastResort)}`
+  })
+  const titles = ["NODE", "L2 SERVICES", "BGP SERVICES", "BGP SESSIONS", "GOSSIP MEMBERS"]
+  return [formatTable([hasDraining ? [...titles, "DRAINING"] : titles, ...rows]), ...notes].join("\n")
+}

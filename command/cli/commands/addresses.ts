@@ -1,0 +1,41 @@
+import { exportAddresses, importAddresses } from "../../admin/addresses.ts"
+import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
+import { readManifestSources } from "../../admin/manifests/sources.ts"
+import { exitCode } from "../../../common/exit-code.ts"
+import { print } from "../../../common/output.ts"
+import { UserError } from "../../../common/user-error.ts"
+import { formatAddressRecords, parseAddressRecords } from "../../../config/address-records.ts"
+
+interface AddressesOptions extends ClusterOptions {
+  readonly troupeNamespace: string
+}
+
+/**
+ * Runs `troupe addresses export` and returns the exit code.
+ * @throws {UserError} if the cluster cannot be read.
+ */
+export async function runExportCommand(options: AddressesOptions): Promise<number> {
+  const records = await withCluster(options, (cluster) => exportAddresses(cluster, options.troupeNamespace))
+  print(`# SERVICE ADDRESSES [RELEASED]\n${formatAddressRecords(records)}`.trimEnd())
+  return exitCode.ok
+}
+
+/**
+ * Runs `troupe addresses import` and returns the exit code.
+ * @throws {UserError} if the file is invalid, or the cluster cannot be updated.
+ */
+export async function runImportCommand(options: AddressesOptions & { readonly filename: string }): Promise<number> {
+  const [source] = await readManifestSources([options.filename], false)
+  const { name, text } = source ?? { name: options.filename, text: "" }
+  const { records, invalidLines } = parseAddressRecords(text)
+  if (invalidLines.length > 0)
+    throw new UserError(
+      `${name}:${invalidLines[0]}: Expected NAMESPACE/NAME ADDRESS[,ADDRESS] [TIME]. Nothing was imported.`,
+    )
+  if (records.size === 0) throw new UserError(`${name} contains no assignments.`)
+  const skipped = await withCluster(options, (cluster) =>
+    importAddresses(cluster, options.troupeNamespace, records, Date.now()),
+  )
+  print([...skipped, `Imported ${records.size - skipped.length} of ${records.size} assignments.`].join("\n"))
+  return skipped.length === 0 ? exitCode.ok : exitCode.failed
+}

@@ -1,0 +1,327 @@
+import fs from "node:fs"
+import { stringify } from "yaml"
+import pkg from "../../../package.json" with { type: "json" }
+import { parseDurationMs } from "../../../common/duration.ts"
+import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
+import { stringifyExactJson } from "../../../common/exact-json.ts"
+import type { JsonObject } from "../../../common/json.ts"
+import { loadApiClient } from "../../../kubernetes/client/connection/load.ts"
+import { getLabDirectory } from "../../admin/connect/local-labs.ts"
+import { pluralize } from "../../../diagnosis/text.ts"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { type SupportArchive, startSupportArchive } from "../collect/archive.ts"
+import {
+  collectDaemon,
+  createTcpTransport,
+  createForwardTransport,
+  createProxyTransport,
+  createSocketTransport,
+  type DaemonToCollect,
+} from "../collect/daemons.ts"
+import { explainAllServices } from "../collect/explanations.ts"
+import { readLocalFiles } from "../collect/local.ts"
+import { readTail, withTruncationNote } from "../../admin/connect/log-text.ts"
+import { type DaemonPod, selectDaemonPods, readLog } from "../../admin/connect/pods.ts"
+import { redactObject, redactText } from "../collect/redact.ts"
+import { SecretScrubber } from "../collect/scrub.ts"
+import { listArchivedCollections } from "../collect/collections.ts"
+import { UserError } from "../../../common/user-error.ts"
+import { listCollection } from "../../admin/manifests/cluster.ts"
+import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
+import { printError, describeSystemError } from "../../../common/output.ts"
+import { type ClusterOptions, type ClusterSelection, selectCluster } from "../../admin/connect/cluster.ts"
+import { exitCode } from "../../../common/exit-code.ts"
+
+export interface CollectOptions extends ClusterOptions {
+  readonly troupeNamespace: string
+  readonly out?: string
+  readonly since?: string
+  readonly maxLogSize: string
+  readonly maxSize: string
+  readonly socket?: readonly string[]
+  readonly local?: boolean
+}
+
+interface CollectContext {
+  readonly archive: SupportArchive
+  readonly scrubber: SecretScrubber
+  readonly errors: string[]
+  readonly namespace: string
+  readonly sinceSeconds: number | undefined
+  readonly logLimitBytes: number
+}
+
+/**
+ * Runs `troupe collect` and returns the exit code. The command succeeds even if some data cannot be collected.
+ * @throws {UserError} if a flag is invalid, or the archive cannot be written.
+ */
+export async function runCollectCommand(options: CollectOptions): Promise<number> {
+  const sinceSeconds = parseSinceSeconds(options.since)
+  const logLimitBytes = parseMibAsBytes("--max-log-size", options.maxLogSize)
+  const limitBytes = parseMibAsBytes("--max-size", options.maxSize)
+  const now = new Date()
+  const directory = `troupe-collect-${now.toISOString().slice(0, 19).replaceAll(/[-:]/g, "").replace("T", "-")}`
+  const selection = await selectCluster(options)
+  const lab = selection.lab === undefined ? undefined : getLabDirectory(selection.lab)
+  const cluster = await connectToCluster(options, selection)
+  const usesStdout = options.out === "-"
+  const file = options.out ?? `${directory}.tar.gz`
+  const output = usesStdout ? process.stdout : await openOutput(file)
+  const archive = startSupportArchive(output, directory, now.getTime(), limitBytes)
+  const { troupeNamespace: namespace } = options
+  const errors = cluster.ok ? [] : [`the cluster: ${cluster.error}`]
+  const context = { archive, scrubber: new SecretScrubber(), errors, namespace, sinceSeconds, logLimitBytes }
+  try {
+    await collectAll(context, options, lab, cluster.ok ? cluster.value : undefined, now)
+    await archive.finish()
+  } catch (error) {
+    if (!usesStdout) discard(file)
+    throw new UserError(`${file} cannot be written: ${describeSystemError(error)}`)
+  } finally {
+    if (cluster.ok) await cluster.value.close()
+  }
+  const { files, bytes } = archive.counts()
+  const size = `${(bytes / 1024 / 1024).toFixed(1)} MiB before compression`
+  printError(`${usesStdout ? "the archive" : file}: ${files} files, ${size}`)
+  if (errors.length > 0)
+    printError(`${pluralize(errors.length, "item")} could not be collected. See errors.txt in the archive.`)
+  return exitCode.ok
+}
+
+/** Removes an incomplete archive. */
+function discard(file: string): void {
+  if (fs.statSync(file, { throwIfNoEntry: false })?.isFile()) fs.rmSync(file)
+}
+
+async function collectAll(
+  context: CollectContext,
+  options: CollectOptions,
+  lab: string | undefined,
+  connection: ApiClient | undefined,
+  now: Date,
+): Promise<void> {
+  const { namespace } = context
+  const version = await connection?.request({ verb: "get", path: "/version", resource: "version" })
+  if (version && !version.ok) context.errors.push(`the cluster: ${version.error.message}`)
+  // Keep using the API server even if it refused `GET /version`. Give up on the server only if it is unreachable.
+  const cluster = version?.ok || version?.error.kind === "refused" ? connection : undefined
+  const lists = cluster ? await readObjects(cluster, context) : []
+  // Redact all objects before writing any, since a secret of a later object may appear in an earlier one.
+  const redacted = lists.map(({ file, objects }) => ({
+    file,
+    objects: objects.map((object) => redactObject(object, createSecretRecorder(context))),
+  }))
+  const about = describeCollection(context, options, connection, version?.ok ? version.value : undefined, now)
+  await add(context, "about.json", about)
+  for (const { file, objects } of redacted) await addObjects(context, file, objects)
+  const all = lists.flatMap(({ objects }) => objects)
+  if (all.length > 0) await addExplanations(context, all)
+  const pods = selectDaemonPods(lists.find(({ file }) => file === "pods")?.objects ?? [])
+  if (cluster && lab === undefined) for (const pod of pods) await addLogs(context, cluster, pod)
+  if (lab !== undefined) await addLabLogs(context, lab)
+  const daemons = [
+    ...(options.socket ?? []).map((path) => ({
+      name: getSocketName(path),
+      transports: [createSocketTransport(path)],
+    })),
+    ...(lab === undefined ? [] : listLabDaemons(context, lab)),
+    ...(options.local ? [{ name: "local", transports: [createTcpTransport("127.0.0.1", 17472)] }] : []),
+    ...(cluster && lab === undefined
+      ? pods.filter(({ isRunning }) => isRunning).map(createPodConnector(cluster, namespace))
+      : []),
+  ]
+  for (const daemon of daemons) await addDaemon(context, daemon)
+  if (options.local) await addLocal(context)
+  const { archive, errors } = context
+  for (const name of archive.counts().omitted)
+    errors.push(`${name} was omitted because the archive has reached --max-size`)
+  const { skipped } = context.scrubber
+  if (skipped > 0)
+    errors.push(
+      `${skipped} suspected secrets may remain in the archive because they were too long or too numerous to redact`,
+    )
+  if (errors.length > 0) await archive.addLast("errors.txt", context.scrubber.clean(`${errors.join("\n")}\n`))
+}
+
+/** Adds a file after removing all known secrets from it. */
+async function add({ archive, scrubber }: CollectContext, name: string, content: string): Promise<void> {
+  await archive.add(sanitizePath(name), scrubber.clean(content))
+}
+
+/** Sanitizes a path, because object names from the server are untrusted. */
+const sanitizePath = (name: string): string =>
+  name
+    .split("/")
+    .map((part) => part.replaceAll(/[^A-Za-z0-9._@+=-]/g, "_").replace(/^\.+$/, "_"))
+    .join("/")
+
+function describeCollection(
+  { namespace }: CollectContext,
+  options: CollectOptions,
+  cluster: ApiClient | undefined,
+  kubernetes: unknown,
+  now: Date,
+): string {
+  const about = {
+    troupe: pkg.version,
+    node: process.version,
+    platform: `${process.platform}-${process.arch}`,
+    collected: now.toISOString(),
+    namespace,
+    options,
+    server: cluster?.server.replace(/\/\/[^/@]*@/, "//"),
+    context: cluster?.context,
+    kubernetes,
+  }
+  return `${JSON.stringify(about, null, 2)}\n`
+}
+
+interface ObjectsOfFile {
+  readonly file: string
+  readonly objects: readonly JsonObject[]
+}
+
+async function readObjects(
+  cluster: ApiClient,
+  { namespace, errors }: CollectContext,
+): Promise<readonly ObjectsOfFile[]> {
+  const lists: ObjectsOfFile[] = []
+  for (const wanted of listArchivedCollections(namespace)) {
+    const found = await listCollection(cluster, wanted, true)
+    if ("failure" in found) errors.push(`objects/${wanted.file}: ${found.failure}`)
+    else if (found.objects.length > 0) lists.push({ file: wanted.file, objects: found.objects })
+  }
+  return lists
+}
+
+// Object lists up to this length are written to the support archive as YAML, which is easier to read. Longer lists are
+// written as JSON, which is faster.
+const yamlUpTo = 500
+
+async function addObjects(context: CollectContext, file: string, items: readonly JsonObject[]): Promise<void> {
+  if (items.length <= yamlUpTo) {
+    const list = { apiVersion: "v1", kind: "List", items }
+    await add(context, `objects/${file}.yaml`, stringify(list, { lineWidth: 0, aliasDuplicateObjects: false }))
+  } else {
+    const lines = items.map(stringifyExactJson).join(",\n")
+    await add(context, `objects/${file}.json`, `{"apiVersion":"v1","kind":"List","items":[\n${lines}\n]}\n`)
+  }
+}
+
+async function addExplanations(context: CollectContext, all: readonly JsonObject[]): Promise<void> {
+  const { namespace: installNamespace } = context
+  const result = explainAllServices(all, {
+    installNamespace,
+    loadBalancerClass: findLoadBalancerClass(all, installNamespace),
+  })
+  for (const { name, content } of result.files) await add(context, `explain/${name}`, content)
+  context.errors.push(...result.failures)
+}
+
+async function addLogs(context: CollectContext, cluster: ApiClient, pod: DaemonPod): Promise<void> {
+  const { namespace, sinceSeconds, logLimitBytes: limitBytes, errors } = context
+  for (const container of pod.containers) {
+    for (const isPrevious of pod.restarted.has(container) ? [false, true] : [false]) {
+      const name = `pods/${pod.name}/${container}${isPrevious ? ".previous" : ""}.log`
+      const read = await readLog(cluster, pod.name, container, isPrevious, {
+        namespace,
+        sinceSeconds,
+        limitBytes,
+      })
+      if ("failure" in read) errors.push(`${name}: ${read.failure}`)
+      else await add(context, name, redactAndRecord(context, read.text))
+    }
+  }
+}
+
+async function addLabLogs(context: CollectContext, directory: string): Promise<void> {
+  for (const file of listFiles(directory, ".log")) {
+    const tail = await readTail(fs.createReadStream(`${directory}/${file}`), context.logLimitBytes)
+    await add(context, `pods/${file}`, redactAndRecord(context, withTruncationNote(tail)))
+  }
+}
+
+const redactAndRecord = (context: CollectContext, text: string): string =>
+  redactText(text, createSecretRecorder(context))
+const createSecretRecorder =
+  ({ scrubber }: CollectContext) =>
+  (secret: string, isCertain: boolean): void =>
+    scrubber.add(secret, isCertain)
+
+function listLabDaemons({ errors }: CollectContext, directory: string): readonly DaemonToCollect[] {
+  const sockets = listFiles(directory, ".debug.sock")
+  if (sockets.length === 0)
+    errors.push(`cannot reach the speakers and the controller of the test lab: ${directory} contains no debug sockets`)
+  return sockets.map((file) => ({
+    name: getSocketName(file),
+    transports: [createSocketTransport(`${directory}/${file}`)],
+  }))
+}
+
+const getSocketName = (path: string): string => (path.split("/").at(-1) ?? path).replace(/(\.debug)?\.sock$/, "")
+
+function listFiles(directory: string, ending: string): readonly string[] {
+  try {
+    return fs
+      .readdirSync(directory)
+      .filter((file) => file.endsWith(ending))
+      .sort()
+  } catch {
+    return []
+  }
+}
+
+/** Returns a function that lists the ways to connect to the debug endpoint of a controller or speaker Pod. */
+const createPodConnector =
+  (cluster: ApiClient, namespace: string) =>
+  ({ name, component, healthPort }: DaemonPod): DaemonToCollect => ({
+    name,
+    transports: [
+      createForwardTransport(cluster, namespace, name, healthPort),
+      // The API server's Pod proxy cannot reach a speaker, because a speaker's health port listens only on loopback.
+      ...(component === "controller" ? [createProxyTransport(cluster, namespace, name, healthPort)] : []),
+    ],
+  })
+
+async function addDaemon(context: CollectContext, daemon: DaemonToCollect): Promise<void> {
+  const { files, failures } = await collectDaemon(daemon)
+  for (const [file, content] of Object.entries(files))
+    await add(context, `daemons/${daemon.name}/${file}`, redactAndRecord(context, content))
+  context.errors.push(...failures.map((failure) => `daemons/${failure}`))
+}
+
+async function addLocal(context: CollectContext): Promise<void> {
+  for await (const { file, content, failure } of readLocalFiles(context.logLimitBytes)) {
+    if (content !== undefined) await add(context, `local/${file}`, content)
+    if (failure !== undefined) context.errors.push(`local/${file}: ${failure}`)
+  }
+}
+
+async function connectToCluster(options: CollectOptions, { kubeconfig, context }: ClusterSelection) {
+  const cluster = await loadApiClient(omitUndefined({ kubeconfig, context }))
+  // Fail if the cluster cannot be loaded, unless --socket or --local provides another source of data.
+  if (!cluster.ok && options.socket === undefined && options.local !== true) throw new UserError(cluster.error)
+  return cluster
+}
+
+/** Creates the file with mode 0600, because it describes the user's network. */
+function openOutput(file: string): Promise<fs.WriteStream> {
+  const stream = fs.createWriteStream(file, { mode: 0o600 })
+  return new Promise((resolve, reject) => {
+    stream.once("open", () => resolve(stream))
+    stream.once("error", (error) => reject(new UserError(`${file} cannot be written: ${describeSystemError(error)}`)))
+  })
+}
+
+function parseSinceSeconds(since: string | undefined): number | undefined {
+  if (since === undefined) return undefined
+  const ms = parseDurationMs(since)
+  if (ms === undefined || ms < 1000) throw new UserError(`--since ${since}: expected a duration such as 90m or 24h`)
+  return Math.floor(ms / 1000)
+}
+
+function parseMibAsBytes(flag: string, text: string): number {
+  const number = Number(text)
+  if (!(number > 0 && number <= 100_000)) throw new UserError(`${flag} ${text}: expected a number of MiB`)
+  return Math.floor(number * 1024 * 1024)
+}

@@ -1,0 +1,71 @@
+import { type DiagnoseRequest, diagnoseServices } from "../../admin/diagnose/diagnose-services.ts"
+import { describeDiagnoses, describeDiagnosis } from "../../admin/diagnose/text.ts"
+import { describeFindings } from "../../admin/health/text.ts"
+import { exitCode } from "../../../common/exit-code.ts"
+import { print, printError } from "../../../common/output.ts"
+import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
+import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
+import { judgeFindings } from "../../../diagnosis/findings.ts"
+import { summarizeChecks } from "../../../diagnosis/summary.ts"
+import { getTextWidth, isStructuredOutput, printStructured } from "../output.ts"
+import type { OutputFormat } from "../connect-options.ts"
+import { parseTimeoutMs, repeatUntilOk, type WaitOptions } from "../waiting.ts"
+
+export interface DiagnoseOptions extends DiagnoseRequest, Partial<WaitOptions> {
+  readonly verbose?: boolean
+  readonly output: OutputFormat
+}
+
+/**
+ * Runs `troupe diagnose` and returns the exit code.
+ * @throws {UserError} if the cluster cannot be read, or the Service does not exist.
+ */
+export async function runDiagnoseCommand(name: string | undefined, options: DiagnoseOptions): Promise<number> {
+  const { output, verbose = false, timeout } = options
+  const signal =
+    timeout === undefined ? new AbortController().signal : AbortSignal.timeout(Math.ceil(parseTimeoutMs({ timeout })))
+  // Without a selection, the question is whether all is well, which includes Troupe itself.
+  const isWhole = name === undefined && options.only === undefined && options.namespace === undefined
+  // Both the exit code and the output come from these two, and from nothing else.
+  let found: readonly Diagnosis[] = []
+  let findings: readonly HealthFinding[] = []
+  const isRelevant = ({ result, services }: HealthFinding) =>
+    result !== "forbidden" && (isWhole || found.some(({ service }) => services?.includes(service)))
+  async function attempt() {
+    const earlier = new Map(found.map((diagnosis) => [diagnosis.service, diagnosis]))
+    const later = await diagnoseServices(name, { ...options, signal, onProgress: showProgress }).finally(clearProgress)
+    // If `--timeout` interrupts a repetition of `--wait`, keep each unfinished Service's earlier result.
+    found = later.diagnoses.map((diagnosis) =>
+      signal.aborted && diagnosis.state === "unknown" ? (earlier.get(diagnosis.service) ?? diagnosis) : diagnosis,
+    )
+    // The diagnosis of a named Service has its findings as warnings.
+    findings = name === undefined ? later.findings.filter(isRelevant) : []
+    return Math.max(summarizeChecks(found.flatMap(({ checks }) => checks)).exitCode, judgeFindings(findings).exitCode)
+  }
+  const code = await repeatUntilOk(
+    { ...options, timeout: timeout ?? "5m" },
+    attempt,
+    (result) => result === exitCode.ok || (options.probe === false && result === exitCode.unknown),
+  )
+  const width = getTextWidth()
+  const [only] = found
+  const health = describeFindings(findings, width)
+  if (isStructuredOutput(output)) {
+    printStructured(output, name === undefined ? found : only)
+    if (health !== "") printError(health)
+  } else if (name !== undefined && only !== undefined) print(describeDiagnosis(only, width, verbose))
+  else print([health, describeDiagnoses(found, width, verbose, findings)].filter(Boolean).join("\n\n"))
+  return code
+}
+
+const barWidth = 30
+
+function showProgress(done: number, total: number): void {
+  if (!process.stderr.isTTY || total < 2) return
+  const bar = "#".repeat(Math.floor((barWidth * done) / total)).padEnd(barWidth, "-")
+  process.stderr.write(`\rTesting Services [${bar}] ${done}/${total}`)
+}
+
+function clearProgress(): void {
+  if (process.stderr.isTTY) process.stderr.write("\r\u001b[K")
+}

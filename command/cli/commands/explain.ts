@@ -1,0 +1,209 @@
+import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
+import { diagnose } from "../../../diagnosis/diagnose.ts"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { quoteName, shell } from "../../../common/plain-text.ts"
+import { UserError } from "../../../common/user-error.ts"
+import { fetchSpeakerStatus } from "../../admin/connect/debug-client.ts"
+import type { ClusterState } from "../../admin/health/cluster-state.ts"
+import { buildDiagnosisIndex } from "../../admin/diagnose/diagnosis-index.ts"
+import { readRefusedWrites } from "../../admin/health/read.ts"
+import { exitCode } from "../../../common/exit-code.ts"
+import { print } from "../../../common/output.ts"
+import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
+import { listStatusCollections } from "../../admin/manifests/reported-status.ts"
+import { explainService, type ServiceExplanation } from "../../admin/planning/explain.ts"
+import { collectLiveState } from "../../admin/planning/live-state.ts"
+import { selectCluster, withCluster } from "../../admin/connect/cluster.ts"
+import { type ServiceScope, selectServices, getServiceKey } from "../../admin/connect/select-services.ts"
+import { type Daemon, withDaemons } from "../../admin/connect/daemons.ts"
+import type { OutputFormat } from "../connect-options.ts"
+import { type CurrentObjects, readCurrentObjects, type SourceOptions } from "./plan.ts"
+import { isStructuredOutput, printStructured } from "../output.ts"
+
+export interface ExplainCommandOptions extends SourceOptions, ServiceScope {
+  readonly troupeNamespace: string
+  readonly lbClass?: string
+  readonly socket?: readonly string[]
+  readonly output: OutputFormat
+}
+
+/** One speaker's report of whether it announces the Service by layer 2 and BGP, and why. */
+interface SpeakerReport {
+  readonly node: string
+  readonly layer2: boolean
+  readonly bgp: boolean
+  readonly reasons: readonly string[]
+  readonly sessions: readonly string[]
+}
+
+/**
+ * Runs `troupe explain` for the selected Services, and returns the exit code.
+ * @throws {UserError} if the cluster cannot be read, or no Service matches.
+ */
+export async function runExplainServiceCommand(
+  name: string | undefined,
+  options: ExplainCommandOptions,
+): Promise<number> {
+  const { troupeNamespace: installNamespace, output } = options
+  const present = await readCurrentObjects(options, installNamespace, listStatusCollections(installNamespace))
+  const keys = selectServices(present.objects.values(), name, options, present.namespace).map(getServiceKey)
+  if (keys.length === 0) throw new UserError(`No LoadBalancer Service matches -l ${options.selector}.`)
+  const all: FullExplanation[] = []
+  for (const key of keys) all.push(await explainOne(key, present, options))
+  if (isStructuredOutput(output)) printStructured(output, name !== undefined && all.length === 1 ? all[0] : all)
+  else print(all.map(describeExplanation).join("\n\n"))
+  return all.every(isServed) ? exitCode.ok : exitCode.failed
+}
+
+async function explainOne(
+  key: string,
+  { objects, warnings, hasAllPods = false }: CurrentObjects,
+  options: ExplainCommandOptions,
+): Promise<FullExplanation> {
+  const { troupeNamespace: installNamespace } = options
+  const responses = await querySpeakers(options, key)
+  const loadBalancerClass = options.lbClass ?? findLoadBalancerClass(objects.values(), installNamespace)
+  const statuses = responses.flatMap((response) => ("status" in response ? [response.status] : []))
+  const live = collectLiveState(statuses)
+  const explanation = explainService(
+    objects,
+    key,
+    omitUndefined({ installNamespace, loadBalancerClass, live, hasAllPods }),
+  )
+  if (explanation === undefined) throw new UserError(`Service ${key} not found.`)
+  const reports = responses.map((response) => ("status" in response ? toSpeakerReport(response.status, key) : response))
+  const isPending = explanation.addresses.length === 0 && options.state === undefined
+  const workloads = isPending
+    ? (await withCluster(options, (cluster) => readRefusedWrites(cluster, objects.values()))).events
+    : []
+  const problem = findProblem(key, { objects, workloads, installNamespace, loadBalancerClass, statuses, hasAllPods })
+  return omitUndefined({
+    problem,
+    ...explanation,
+    notes: [...warnings, ...explanation.notes],
+    live: reports.length > 0 ? reports : undefined,
+  })
+}
+
+/** Returns the failure that `troupe diagnose --no-probe` would report, if any. */
+function findProblem(
+  key: string,
+  gathered: Pick<
+    ClusterState,
+    "objects" | "workloads" | "installNamespace" | "loadBalancerClass" | "statuses" | "hasAllPods"
+  >,
+) {
+  const index = buildDiagnosisIndex({
+    ...gathered,
+    // `explain` gives the decisions that the controller would make, whether one runs or not.
+    hasController: true,
+    silent: new Map(),
+    nowMs: Date.now(),
+  })
+  const input = index.getInput(key)
+  const found = input && diagnose(input)
+  return found?.state === "broken" ? found.line : undefined
+}
+
+/** Returns true if the Service is announced, or needs no address from Troupe. */
+function isServed({ allocation, announcements, problem }: FullExplanation): boolean {
+  if (allocation.state === "waiting" || (problem !== undefined && allocation.state === "assigned")) return false
+  const isAnnounced = announcements.layer2 !== undefined || announcements.nodes.some(({ bgp }) => bgp.announces)
+  return allocation.state !== "assigned" || isAnnounced
+}
+
+/**
+ * Fetches one Service's status from the speakers given by --socket and from the speakers of the test lab, if one is
+ * selected.
+ */
+async function querySpeakers(options: ExplainCommandOptions, service: string): Promise<readonly Answer[]> {
+  const { socket = [], state } = options
+  const named = socket.map((path): Daemon => ({ name: path, at: path }))
+  const { lab } = state === undefined ? await selectCluster(options) : {}
+  const labDaemons = lab === undefined ? [] : await withDaemons({ lab }, async ({ daemons }) => daemons)
+  const speakers = [...named, ...labDaemons.filter(({ component }) => component === "speaker")]
+  return Promise.all(speakers.map((speaker) => querySpeaker(speaker, service)))
+}
+
+type Answer = { readonly status: SpeakerStatus } | SpeakerError
+
+interface SpeakerError {
+  readonly speaker: string
+  readonly failure: string
+}
+
+/** Reads a speaker's status for one Service. Returns an error as `failure` instead of throwing it. */
+async function querySpeaker({ name, at }: Daemon, service: string): Promise<Answer> {
+  try {
+    const status = await fetchSpeakerStatus(at, { service }, name)
+    if (status?.sessionsUnknown && status.services.some(({ key, bgp }) => key === service && bgp.announced))
+      return { speaker: name, failure: "the state of its BGP sessions is unknown" }
+    return status === null ? { speaker: name, failure: "the request timed out" } : { status }
+  } catch (thrown) {
+    return { speaker: name, failure: thrown instanceof Error ? thrown.message : String(thrown) }
+  }
+}
+
+function toSpeakerReport(status: SpeakerStatus, key: string): SpeakerReport {
+  const service = status.services.find((entry) => entry.key === key)
+  return {
+    node: status.node,
+    layer2: service?.layer2.announced ?? false,
+    // A route counts as announced only with an established session.
+    bgp: service?.bgp.announced === true && status.sessions.some(({ state }) => state === "established"),
+    reasons: service === undefined ? ["the speaker does not know this Service"] : service.reasons,
+    sessions: status.sessions.map(({ name, state }) => `${name} ${state}`),
+  }
+}
+
+type FullExplanation = ServiceExplanation & {
+  /** The failure that `troupe diagnose` finds for the Service, if any. */
+  readonly problem?: string
+  readonly live?: readonly (SpeakerReport | SpeakerError)[]
+}
+
+/** Formats the explanation of one Service as text. */
+export function describeExplanation(explanation: FullExplanation): string {
+  const { problem, service, addresses, pool, request, allocation, sharesWith, announcements, notes } = explanation
+  const { live = [] } = explanation
+  const assignment = addresses.length === 0 ? "has no address" : `has ${addresses.join(", ")}`
+  const lines = [
+    ...(problem === undefined ? [] : [problem, shell`For the fix, run: troupe diagnose service ${service}`, ""]),
+    `Service ${service} ${assignment}${pool === undefined ? "" : ` from pool ${quoteName(pool)}`}`,
+    "",
+    "Request",
+  ]
+  const addItem = (text: string) => lines.push(`  ${text.replaceAll("\n", "\n    ")}`)
+  request.forEach(addItem)
+  lines.push("", "Allocation")
+  allocation.reasons.forEach(addItem)
+  if (allocation.rule !== undefined) addItem(allocation.rule)
+  allocation.due?.forEach(addItem)
+  if (sharesWith.length > 0) addItem(`the Service shares its address with ${sharesWith.join(", ")}`)
+  if (allocation.pools.length > 0) lines.push("", "Candidate pools")
+  for (const { pool, result } of allocation.pools) addItem(`${pool}: ${result}`)
+  const { layer2, election, nodes } = announcements
+  lines.push("", `Layer 2 announcer: ${layer2 ?? "none"}`)
+  election.forEach(addItem)
+  for (const { node, layer2 } of nodes)
+    addItem(`${node} ${layer2.announces ? "answers" : "does not answer"}: ${layer2.reasons.join("; ")}`)
+  lines.push(
+    "",
+    `BGP announcers: ${nodes.flatMap(({ node, bgp }) => (bgp.announces ? [node] : [])).join(", ") || "none"}`,
+  )
+  for (const { node, bgp } of nodes)
+    addItem(`${node} ${bgp.announces ? "announces" : "does not announce"}: ${bgp.reasons.join("; ")}`)
+  if (live.length > 0) lines.push("", "Current announcements, as reported by each speaker")
+  for (const report of live) {
+    if ("failure" in report) addItem(`${report.speaker}: ${report.failure}`)
+    else {
+      const protocols = [...(report.layer2 ? ["ARP/NDP"] : []), ...(report.bgp ? ["BGP"] : [])].join(" and ")
+      const activity = protocols ? `${report.node} announces by ${protocols}` : `${report.node} announces nothing`
+      const sessions = report.sessions.length === 0 ? "" : `; sessions: ${report.sessions.join(", ")}`
+      addItem(`${activity} (${report.reasons.join("; ")})${sessions}`)
+    }
+  }
+  if (notes.length > 0) lines.push("")
+  for (const note of notes) lines.push(`note: ${note}`)
+  return lines.join("\n")
+}

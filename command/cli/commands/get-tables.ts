@@ -1,0 +1,149 @@
+import { listSourceProblems } from "../../admin/address-sources.ts"
+import { sourceDefaults } from "../../../config/resources/address-source.ts"
+import { asNumber, getObjectAt, type JsonObject } from "../../../common/json.ts"
+import { parseSourceObject } from "../../../kubernetes/client/writers/source-store.ts"
+import type { ResourceType } from "../../admin/connect/target.ts"
+import type { SessionModel, ViewModel } from "../../ui/model/view-model.ts"
+import { formatServiceAge, formatAnnouncers, getServiceStatus } from "../../ui/terminal/service-text.ts"
+
+/** Values by column title. Undefined is printed as `<unknown>`, an empty string as `<none>`. */
+type Cells = Readonly<Record<string, string | number | undefined>>
+
+interface Row {
+  /** The row as printed in JSON and YAML. Fields that could not be read are omitted. */
+  readonly item: { readonly name: string; readonly [field: string]: unknown }
+  readonly columns: Cells
+  readonly wide: Cells
+}
+
+type Listing = (
+  model: ViewModel,
+  couldRead: (...kinds: readonly string[]) => boolean,
+  objects: readonly JsonObject[],
+) => readonly Row[]
+
+const listServices: Listing = (model, couldRead) =>
+  model.services.map((service) => {
+    const { key, addresses, pool, ports, problem } = service
+    const [namespace, name = ""] = key.split("/")
+    const seen = getServiceStatus(service)
+    const status = seen === "Unannounced" && service.layer2.length > 0 && !couldRead("stand-ins") ? "Unknown" : seen
+    const known = couldRead("ServiceL2Status", "ServiceBGPStatus") ? service : undefined
+    return {
+      item: {
+        namespace,
+        name,
+        status,
+        addresses,
+        pool,
+        ports,
+        layer2Nodes: known?.layer2,
+        bgpNodes: known?.bgp,
+        problem,
+      },
+      columns: {
+        NAMESPACE: namespace,
+        NAME: name,
+        STATUS: status,
+        ADDRESS: addresses.join(),
+        VIA: known && formatAnnouncers(known),
+        PORTS: ports?.join(),
+        AGE: formatServiceAge(service, model.atMs),
+      },
+      wide: { POOL: pool ?? "", PEERS: known && (known.routers ?? []).join(), PROBLEM: problem ?? (known && "") },
+    }
+  })
+
+const listPools: Listing = (model, couldRead) =>
+  model.pools.map(({ name, autoAssign, keepHostBits, ranges, usage: counted }) => {
+    const usage = couldRead("Service") ? counted : undefined
+    const addresses = ranges.map(({ text }) => text)
+    return {
+      item: { name, autoAssign, keepHostBits, addresses, usage },
+      columns: {
+        NAME: name,
+        FAMILY: counted.map(({ family }) => family).join(),
+        ASSIGNED: usage?.map(({ assigned }) => assigned).join(),
+        FREE: usage
+          ?.map(({ size, assigned }) => (size < 1e9 ? Math.max(0, size - assigned) : size.toExponential(1)))
+          .join(),
+        "AUTO-ASSIGN": String(autoAssign),
+      },
+      wide: { ADDRESSES: addresses.join(), "KEEP-HOST-BITS": keepHostBits ?? "" },
+    }
+  })
+
+const listAddressSources: Listing = (_model, _couldRead, objects) =>
+  objects.map(parseSourceObject).map((source) => {
+    const { name, spec, status } = source
+    const { dhcp } = getObjectAt(spec)
+    const maximum = asNumber(getObjectAt(dhcp)["maximum"]) || sourceDefaults.maximum
+    const [problem] = listSourceProblems(source)
+    return {
+      item: { name, ...status },
+      columns: {
+        NAME: name,
+        STATUS: problem?.reason ?? "Ready",
+        LEASES: dhcp === undefined ? "" : `${status.leases?.length ?? 0}/${maximum}`,
+        PREFIX: status.prefix ?? "",
+        NODE: status.node ?? "",
+      },
+      wide: { PROBLEM: problem?.message ?? "" },
+    }
+  })
+
+const listPeers: Listing = (model, couldRead) =>
+  model.routers.map(({ name, address, asn }) => {
+    const sessions = couldRead("BGPSessionState") ? model.sessions.filter(({ router }) => router === name) : undefined
+    const down = sessions?.filter(({ up }) => !up)
+    return {
+      item: { name, address, asn, sessions },
+      columns: { NAME: name, ADDRESS: address, ASN: asn, "SESSIONS-UP": sessions && formatSessionsUp(sessions) },
+      wide: {
+        "DOWN-ON": down?.map(({ node }) => node).join(),
+        "LAST-ERROR": down && (down.find((session) => session.lastError)?.lastError ?? ""),
+      },
+    }
+  })
+
+const speakerStates = {
+  ready: "Ready",
+  "not-ready": "NotReady",
+  silent: "Unreachable",
+  none: "None",
+  "not-known": "Unknown",
+}
+
+const listNodes: Listing = (model, couldRead) =>
+  model.nodes.map(({ name, addresses, speaker: state, problem: ineligibleReason }) => {
+    const speaker = speakerStates[state]
+    const sessions = couldRead("BGPSessionState") ? model.sessions.filter(({ node }) => node === name) : undefined
+    const count = (protocol: "layer2" | "bgp", kind: string) =>
+      couldRead("Service", kind)
+        ? model.services.filter((service) => service[protocol].includes(name)).length
+        : undefined
+    const [layer2Services, bgpServices] = [count("layer2", "ServiceL2Status"), count("bgp", "ServiceBGPStatus")]
+    return {
+      item: { name, addresses, speaker, ineligibleReason, layer2Services, bgpServices, sessions },
+      columns: {
+        NAME: name,
+        SPEAKER: ineligibleReason === undefined ? speaker : `${speaker},Ineligible`,
+        "L2-SERVICES": layer2Services,
+        "BGP-SERVICES": bgpServices,
+        "SESSIONS-UP": sessions && formatSessionsUp(sessions),
+      },
+      wide: { ADDRESS: addresses.join(), REASON: ineligibleReason ?? "" },
+    }
+  })
+
+const formatSessionsUp = (sessions: readonly SessionModel[]): string =>
+  `${sessions.filter(({ up }) => up).length}/${sessions.length}`
+
+/** The functions that build the table rows of `troupe get`, by resource type. */
+export const resourceListings: Readonly<Record<ResourceType, Listing>> = {
+  service: listServices,
+  pool: listPools,
+  source: listAddressSources,
+  peer: listPeers,
+  node: listNodes,
+}

@@ -1,0 +1,187 @@
+import { findDaemons } from "../../admin/connect/daemons.ts"
+import { readPodHealth } from "../../admin/health/pods.ts"
+import type { SpeakerAnswers } from "../../admin/health/speakers.ts"
+import { readSpeakerStatuses } from "../../admin/status/read.ts"
+import { type ClusterOptions, selectCluster, withCluster } from "../../admin/connect/cluster.ts"
+import { fetchServices, type ServiceScope, createScopeFilter } from "../../admin/connect/select-services.ts"
+import { parseCommandTarget, type ResourceType, unknownTypeError } from "../../admin/connect/target.ts"
+import { listCollection, requireCollection } from "../../admin/manifests/cluster.ts"
+import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
+import { createObjectSet } from "../../admin/manifests/objects.ts"
+import { listStatusCollections } from "../../admin/manifests/reported-status.ts"
+import { formatTable } from "../../admin/table.ts"
+import { exitCode } from "../../../common/exit-code.ts"
+import { printError, print } from "../../../common/output.ts"
+import { UserError } from "../../../common/user-error.ts"
+import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
+import {
+  addressSourceCollection,
+  type Collection,
+  nodeCollection,
+  podCollection,
+  serviceCollection,
+  sessionStateCollection,
+  silentNodeCollection,
+} from "../../../kubernetes/client/connection/collections.ts"
+import { configurationCollections } from "../../../kubernetes/client/watch/parse/configuration.ts"
+import type { JsonObject } from "../../../common/json.ts"
+import { parseIp } from "../../../protocols/ip.ts"
+import { getServiceStatus } from "../../ui/terminal/service-text.ts"
+import { buildViewModel } from "../../ui/model/build-view-model.ts"
+import type { OutputFormat } from "../connect-options.ts"
+import { isStructuredOutput, printStructured } from "../output.ts"
+import { resourceListings } from "./get-tables.ts"
+import { expandPeers } from "../../admin/manifests/resolved-peers.ts"
+
+export interface GetOptions extends ClusterOptions, ServiceScope {
+  readonly troupeNamespace: string
+  readonly lbClass?: string
+  readonly headers: boolean
+  readonly resolved?: boolean
+  readonly output: OutputFormat
+}
+
+const types: readonly ResourceType[] = ["service", "pool", "source", "peer", "node"]
+
+/**
+ * Runs `troupe get` and returns the exit code.
+ * @throws {UserError} if the type is unknown, the list fails, or the name is not found.
+ */
+export function runGetCommand(words: readonly string[], options: GetOptions): Promise<number> {
+  const { troupeNamespace: installNamespace, output } = options
+  const { type: named, name } = parseCommandTarget(words, types)
+  const isQualified = name !== undefined && (name.includes("/") || parseIp(name) !== undefined)
+  if (named === undefined && !isQualified) throw unknownTypeError(name ?? "", types)
+  const type = named ?? "service"
+  if (options.resolved === true) {
+    if (type !== "peer" || name !== undefined || options.selector)
+      throw new UserError("--resolved applies to all peers together: troupe get peers --resolved")
+    return withCluster(options, (cluster) => printResolved(cluster, options))
+  }
+  return withCluster(options, async (cluster) => {
+    const spansNamespaces = options.allNamespaces === true || isQualified
+    const scope = spansNamespaces
+      ? options
+      : { ...options, namespace: options.namespace ?? cluster.namespace ?? "default" }
+    const { objects, readErrors } = await read(cluster, type, name, scope)
+    const loadBalancerClass = options.lbClass ?? findLoadBalancerClass(objects, installNamespace)
+    const context = {
+      cluster: "",
+      installNamespace,
+      loadBalancerClass,
+      atMs: Date.now(),
+      isListing: true,
+      answering: new Map(),
+      subnets: new Map(),
+    }
+    const objectSet = createObjectSet(objects, installNamespace)
+    let model = buildViewModel(objectSet, { ...context, readErrors })
+    if (type === "service" && model.services.some((service) => getServiceStatus(service) === "Unannounced")) {
+      const polled = await askStandIns(cluster, objects, options)
+      if (polled.silent.size > 0)
+        readErrors.set("stand-ins", "a speaker is down, and not all others could be asked whether they stand in")
+      model = buildViewModel(objectSet, { ...context, readErrors, health: { polled } })
+    }
+    const rows = resourceListings[type](
+      model,
+      (...kinds) => !kinds.some((kind) => readErrors.has(kind)),
+      objects,
+    ).filter(({ item }) => type === "service" || name === undefined || item.name === name)
+    for (const error of readErrors.values()) printError(`Warning: ${error}`)
+    if (name !== undefined && rows.length === 0)
+      throw new UserError(
+        type === "service" ? `Troupe does not manage the Service ${name}.` : `No ${type} is named ${name}.`,
+      )
+    const items = rows.map(({ item }) => item)
+    if (isStructuredOutput(output))
+      printStructured(output, name !== undefined && items.length === 1 ? items[0] : { items })
+    else if (rows.length === 0)
+      printError(
+        type === "service" && !spansNamespaces
+          ? `No LoadBalancer Services found in namespace ${scope.namespace}. Use -A for all namespaces.`
+          : `No ${type}s found.`,
+      )
+    else {
+      const cells = rows.map(({ columns, wide }) =>
+        Object.entries({ ...columns, ...(output === "wide" && wide) }).filter(
+          ([title]) => spansNamespaces || title !== "NAMESPACE",
+        ),
+      )
+      const head = options.headers ? cells.slice(0, 1).map((row) => row.map(([title]) => title)) : []
+      print(
+        formatTable([
+          ...head,
+          ...cells.map((row) =>
+            row.map(([, value]) => String(value ?? "<unknown>").replaceAll(/\s+/g, " ") || "<none>"),
+          ),
+        ]),
+      )
+    }
+    return exitCode.ok
+  })
+}
+
+/** No object shows a stand-in. So while a speaker is not ready, this asks those that are. */
+async function askStandIns(
+  cluster: ApiClient,
+  objects: readonly JsonObject[],
+  options: GetOptions,
+): Promise<SpeakerAnswers> {
+  const speakers = readPodHealth(objects).filter(({ component }) => component === "speaker")
+  const ready = speakers.flatMap(({ node, isReady }) => (isReady ? node : []))
+  if (ready.length === speakers.length) return { statuses: [], silent: new Map() }
+  const { daemons } = await findDaemons(cluster, await selectCluster(options), {
+    troupeNamespace: options.troupeNamespace,
+  })
+  const { answers, silent } = await readSpeakerStatuses(daemons.filter(({ name }) => ready.includes(name)))
+  return { statuses: answers.map(({ status }) => status), silent }
+}
+
+async function printResolved(cluster: ApiClient, { troupeNamespace, output }: GetOptions): Promise<number> {
+  const { peers, bgpAdvertisements } = configurationCollections(troupeNamespace)
+  const collections = [peers, bgpAdvertisements, nodeCollection, sessionStateCollection(troupeNamespace)]
+  const objects = await Promise.all(collections.map((collection) => requireCollection(cluster, collection)))
+  const { items, warnings } = expandPeers(objects.flat())
+  for (const warning of warnings) printError(`Warning: ${warning}`)
+  printStructured(output === "json" ? "json" : "yaml", { apiVersion: "v1", kind: "List", items })
+  return exitCode.ok
+}
+
+/**
+ * Lists the resources of the requested type, and the related kinds that the table's columns need. Errors for the related kinds
+ * are returned in `readErrors`.
+ */
+async function read(cluster: ApiClient, type: ResourceType, name: string | undefined, options: GetOptions) {
+  const { troupeNamespace: installNamespace, selector = "" } = options
+  const { pools, peers } = configurationCollections(installNamespace)
+  const statuses = [
+    podCollection(installNamespace),
+    silentNodeCollection(installNamespace),
+    ...listStatusCollections(installNamespace),
+  ]
+  const related: readonly Collection[] = {
+    service: statuses,
+    pool: [serviceCollection, podCollection(installNamespace)],
+    source: [],
+    peer: statuses,
+    node: [serviceCollection, ...statuses],
+  }[type]
+  const readErrors = new Map<string, string>()
+  async function listOne(collection: Collection): Promise<readonly JsonObject[]> {
+    const listed = await listCollection(cluster, collection)
+    if ("objects" in listed) return listed.objects
+    const error = `cannot list ${listed.resource}: ${listed.failure}`
+    if (!related.includes(collection)) throw new UserError(error)
+    readErrors.set(collection.kind, error)
+    return []
+  }
+  const listed =
+    type === "service"
+      ? await fetchServices(cluster, name, options)
+      : (
+          await listOne(
+            { pool: pools, source: addressSourceCollection(installNamespace), peer: peers, node: nodeCollection }[type],
+          )
+        ).filter(createScopeFilter({ selector }))
+  return { objects: [...listed, ...(await Promise.all(related.map(listOne))).flat()], readErrors }
+}

@@ -1,0 +1,174 @@
+import type { Collection } from "../../../kubernetes/client/connection/collections.ts"
+import { UserError } from "../../../common/user-error.ts"
+import { quoteName } from "../../../common/plain-text.ts"
+import { exitCode } from "../../../common/exit-code.ts"
+import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
+import { inferInstallNamespace, createObjectSet, type ObjectSet } from "../../admin/manifests/objects.ts"
+import { type FileError, parseManifests, type Manifest } from "../../admin/manifests/parse.ts"
+import { loadManifests, readManifestSources } from "../../admin/manifests/sources.ts"
+import { print } from "../../../common/output.ts"
+import type { PlannedRoute } from "../../admin/planning/announcement-change.ts"
+import { planChanges, type Plan, type ServiceChange } from "../../admin/planning/plan.ts"
+import type { ClusterOptions } from "../../admin/connect/cluster.ts"
+import type { OutputFormat } from "../connect-options.ts"
+import { isStructuredOutput, printStructured } from "../output.ts"
+import { defaultInstallNamespace, findInstallNamespace } from "../../admin/connect/troupe-namespace.ts"
+import { type JsonObject, getObjectAt } from "../../../common/json.ts"
+
+/** Options that say where to read objects from: a cluster, or the files given with `--state`. */
+export interface SourceOptions extends ClusterOptions {
+  readonly state?: readonly string[]
+}
+
+export interface PlanCommandOptions extends SourceOptions {
+  /** The namespace for Services whose manifest names none. */
+  readonly namespace?: string
+  readonly troupeNamespace?: string
+  readonly filename: readonly string[]
+  readonly recursive?: boolean
+  readonly lbClass?: string
+  readonly exitCode?: boolean
+  readonly output: OutputFormat
+}
+
+/**
+ * Runs `troupe plan` and returns the exit code.
+ * @throws {UserError} if the files are unreadable, empty or unrendered templates, or if the cluster cannot be read.
+ */
+export async function runPlanCommand(options: PlanCommandOptions): Promise<number> {
+  const { output } = options
+  const files = await loadManifests(options.filename, options.recursive ?? false)
+  const { manifests, namespace: fileNamespace = defaultInstallNamespace } = files
+  throwFirst([...files.errors, ...files.unrendered])
+  if (manifests.length === 0) throw new UserError(`No Kubernetes objects found in ${options.filename.join(", ")}.`)
+  const state = options.state && (await readState(options.state))
+  // Find the namespace in which Troupe is installed. Fall back to the namespace of the manifests passed with -f.
+  const installNamespace =
+    options.troupeNamespace ??
+    (state ? (inferInstallNamespace(state) ?? fileNamespace) : await findInstallNamespace(options, fileNamespace))
+  const { objects, warnings, namespace } = state
+    ? toCurrentObjects(state, installNamespace)
+    : await readCurrentObjects(options, installNamespace)
+  const loadBalancerClass = options.lbClass ?? findLoadBalancerClass(objects.values(), installNamespace)
+  const result = planChanges(
+    objects,
+    manifests.map((manifest) => withNamespace(manifest, options.namespace ?? namespace)),
+    { installNamespace, loadBalancerClass },
+  )
+  const whole = { ...result, notes: [...warnings, ...result.notes] }
+  if (isStructuredOutput(output)) printStructured(output, whole)
+  else print(describePlan(whole))
+  const hasFailed = !result.valid || (options.exitCode === true && result.services.length > 0)
+  return hasFailed ? exitCode.failed : exitCode.ok
+}
+
+function withNamespace(manifest: Manifest, namespace: string): Manifest {
+  const { object } = manifest
+  if (object["kind"] !== "Service" && object["kind"] !== "EndpointSlice") return manifest
+  return { ...manifest, object: { ...object, metadata: { namespace, ...getObjectAt(object, "metadata") } } }
+}
+
+/** Throws the first file error, if there is one. A plan that skipped the invalid files would be misleading. */
+function throwFirst([error]: readonly FileError[]): void {
+  if (error) throw new UserError(`${error.file}:${error.line}: ${error.text}`)
+}
+
+async function readState(files: readonly string[]): Promise<readonly JsonObject[]> {
+  const { manifests, errors } = parseManifests(await readManifestSources(files, true))
+  throwFirst(errors)
+  return manifests.map(({ object }) => object)
+}
+
+const toCurrentObjects = (objects: readonly JsonObject[], installNamespace: string): CurrentObjects => ({
+  objects: createObjectSet(objects, installNamespace),
+  namespace: "default",
+  warnings: [],
+})
+
+/** Reads the current Kubernetes objects from the cluster, or from the files given with --state. */
+export async function readCurrentObjects(
+  options: SourceOptions,
+  installNamespace: string,
+  extraCollections: readonly Collection[] = [],
+): Promise<CurrentObjects> {
+  const { state } = options
+  if (state !== undefined) return toCurrentObjects(await readState(state), installNamespace)
+  // Load the Kubernetes client only here, because it is not needed when --state reads the objects from files.
+  const { readCluster } = await import("../../admin/manifests/cluster.ts")
+  const { objects, namespace, listErrors } = await readCluster(
+    options,
+    installNamespace,
+    "everything",
+    extraCollections,
+  )
+  return {
+    objects: createObjectSet(objects, installNamespace),
+    namespace,
+    warnings: [...listErrors.values()],
+    hasAllPods: !listErrors.has("pods"),
+  }
+}
+
+/** The current objects of a cluster. `warnings` has an error message for each optional kind that could not be listed. */
+export interface CurrentObjects {
+  readonly objects: ObjectSet
+  /** The default namespace for Services. */
+  readonly namespace: string
+  readonly warnings: readonly string[]
+  /** True if the Pods of a live cluster were listed. */
+  readonly hasAllPods?: boolean
+}
+
+function describePlan({ valid, objects, errors, services, unchanged, notes }: Plan): string {
+  const sign = { create: "+", change: "~", none: " ", refused: "!" } as const
+  const lines = objects.map(
+    ({ object, change }) => `${sign[change]} ${object}${change === "none" ? " (unchanged)" : ""}`,
+  )
+  if (errors.length > 0) {
+    lines.push("", "These objects are invalid, so the last valid configuration stays active:")
+    for (const { object, field, text } of errors)
+      lines.push(`  ${object}${field === undefined ? "" : `, ${field}`}: ${text.replaceAll("\n", "\n    ")}`)
+  }
+  for (const service of services) lines.push("", ...describeChange(service))
+  const others = `${unchanged} ${services.length > 0 ? "other " : ""}Service${unchanged === 1 ? "" : "s"}`
+  lines.push("", services.length > 0 ? `${others} unchanged` : `no Service changes (${others} checked)`)
+  for (const note of notes) lines.push(`note: ${note}`)
+  return [...lines, ...(valid ? [] : ["The planned configuration is invalid. Fix the errors listed above."])].join("\n")
+}
+
+function describeChange({ service, addresses, pool, announcements, notes }: ServiceChange): readonly string[] {
+  const { before, after, reasons } = addresses
+  const list = (ips: readonly string[]) => (ips.length === 0 ? "none" : ips.join(", "))
+  const hasMoved = before.join() !== after.join()
+  const isPending = after.length === 0
+  const from = pool === undefined ? "" : ` (pool ${quoteName(pool)})`
+  const { layer2, bgp } = announcements
+  return [
+    `Service ${service}`,
+    hasMoved
+      ? `  address  ${list(before)} -> ${list(after)}${after.length > 0 ? from : ""}`
+      : `  address  ${isPending ? "none" : `${list(after)}, stays`}`,
+    ...(hasMoved || isPending ? reasons.map(indent) : []),
+    ...describeLayer2Change(layer2, hasMoved),
+    ...layer2.reasons.map(indent),
+    ...bgp.stops.map((route) => `  bgp      - ${formatRoute(route)}`),
+    ...bgp.starts.map((route) => `  bgp      + ${formatRoute(route)}`),
+    ...(bgp.preferences ?? []).map(({ node, preference }) => `  bgp      ${preference} preference from ${node}`),
+    ...bgp.reasons.map(indent),
+    ...notes.map((note) => `  note: ${note}`),
+  ]
+}
+
+/** Formats a Service's old and new layer 2 announcing node. Returns no line if neither the node nor the addresses change. */
+function describeLayer2Change(
+  { before, after }: ServiceChange["announcements"]["layer2"],
+  hasMoved: boolean,
+): readonly string[] {
+  if (before !== after) return [`  layer 2  ${before ?? "none"} -> ${after ?? "none"}`]
+  return hasMoved && after !== undefined ? [`  layer 2  ${after}, stays`] : []
+}
+
+const indent = (text: string): string => `           ${text.replaceAll("\n", "\n           ")}`
+
+const formatRoute = ({ prefix, peers, nodes }: PlannedRoute): string =>
+  `${prefix} to ${peers.join(", ")} from ${nodes.join(", ")}`

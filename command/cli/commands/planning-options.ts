@@ -1,0 +1,105 @@
+import { Option } from "commander"
+import { parseCommandTarget } from "../../admin/connect/target.ts"
+import { UsageError } from "../../../common/user-error.ts"
+import { bgpModes } from "../../../config/modes.ts"
+import type { TroupeCommand } from "../command.ts"
+import {
+  clusterFlags,
+  addClusterOptions,
+  addClusterScopedOptions,
+  serviceNamingHelp,
+  addInstallationOptions,
+  classOption,
+  outputOption,
+  addServiceOptions,
+  namespaceOption,
+  clusterSelectionHelp,
+} from "../connect-options.ts"
+
+const createFilesOption = (description: string) => new Option("-f, --filename <path...>", description)
+const createRecursiveOption = () => new Option("-R, --recursive", "Also read subdirectories")
+const createStateOption = () =>
+  new Option("--state <path...>", "Read the cluster's objects from files, as saved by kubectl get -o yaml").conflicts(
+    clusterFlags,
+  )
+
+/** Adds `troupe config check`, `troupe plan`, `troupe explain` and `troupe migrate`. */
+export function addPlanningCommands(program: TroupeCommand, exit: (code: number) => void): void {
+  const config = program.command("config").description("Validate the configuration")
+  addClusterScopedOptions(addClusterOptions(config.command("check")))
+    .description("Validate manifests or the resources in a cluster")
+    .addOption(createFilesOption("Files, directories, or - (default: the cluster's resources)"))
+    .addOption(createRecursiveOption())
+    .addOption(namespaceOption())
+    .addOption(new Option("--mode <mode>", "BGP implementation").choices(bgpModes).default("native"))
+    .addOption(outputOption())
+    .notes(`
+Finds invalid YAML, unknown fields, schema and CEL violations, and conflicts between resources. With files and --kubeconfig,
+--context or --lab, validates the result of applying the files to that cluster. Changes nothing.
+
+Modes: native (Troupe's BGP), frr and frr-k8s (MetalLB's rules for FRR), metallb-native (the rules of MetalLB's native mode,
+for a cluster that runs both).
+
+Exit code: 0 valid, possibly with warnings; 2 invalid; 1 the input is unreadable or has nothing to check.`)
+    .action(async (options) => exit(await (await import("./config-check.ts")).runConfigCheckCommand(options)))
+
+  addClusterOptions(program.command("plan"))
+    .description("Show how applying manifests would change each Service")
+    .addOption(createFilesOption("Files, directories, or -").makeOptionMandatory())
+    .addOption(createRecursiveOption())
+    .option("-n, --namespace <name>", "Default namespace for Services in the manifests")
+    .addOption(namespaceOption())
+    .addOption(createStateOption())
+    .addOption(classOption())
+    .option("--exit-code", "Exit with code 2 if the output lists a change to any Service")
+    .addOption(outputOption())
+    .notes(`${clusterSelectionHelp}
+
+Simulates kubectl apply, one object at a time in file order, and changes nothing. The plan says so if applying all objects at
+once would give another result.
+
+Exit code: 0 the plan is complete; 2 the configuration is invalid or, with --exit-code, a Service would change; 1 the input
+could not be read.`)
+    .action(async (options) => exit(await (await import("./plan.ts")).runPlanCommand(options)))
+
+  addServiceOptions(addInstallationOptions(program.command("explain [target...]")))
+    .description("Explain a Service's address and nodes, or a node's liveness")
+    .addOption(createStateOption())
+    .addOption(classOption())
+    .option("--socket <path...>", "Also query the speakers at these debug sockets")
+    .addOption(outputOption())
+    .notes(`${serviceNamingHelp}
+The explanation is computed from the cluster's objects with the daemons' own rules. Nodes with a speaker Pod count as alive,
+or all nodes if there is no such Pod. In a lab, the speakers are queried too.
+
+troupe explain node NAME shows whether the controller considers the node dead, and why.
+${clusterSelectionHelp}
+
+Exit code: 0 the Service is announced, or the node is alive; 2 the Service is pending or not announced, or the node is dead;
+1 the target was not found, or the cluster could not be read.`)
+    .action(async (words: string[], options) => {
+      const { type, name } = parseCommandTarget(words, options.state === undefined ? ["service", "node"] : ["service"])
+      if (type === "node" && name !== undefined)
+        return exit(
+          await (await import("./explain-node.ts")).runExplainNodeCommand(name, {
+            ...options,
+            socket: options.socket?.[0],
+          }),
+        )
+      if (type === "node" || (name ?? options.selector) === undefined)
+        throw new UsageError("Specify the Service or node to explain.")
+      exit(await (await import("./explain.ts")).runExplainServiceCommand(name, options))
+    })
+
+  const migrate = program.command("migrate").description("Prepare a migration from MetalLB")
+  addClusterScopedOptions(addInstallationOptions(migrate.command("check")))
+    .description("Show what changes when Troupe replaces the installed MetalLB")
+    .addOption(outputOption())
+    .notes(`
+Reads MetalLB's workloads, Helm values and configuration, and looks for other load balancers (k3s ServiceLB, kube-vip). Reports
+what stays the same, differs, is ignored, is lost, or could not be compared. Changes nothing. Needs administrator permissions,
+because Helm keeps the values in a Secret.
+
+Exit code: 0 ready; 2 action is needed first, or a setting would be lost; 1 the cluster could not be read.`)
+    .action(async (options) => exit(await (await import("./migrate-check.ts")).runMigrateCheckCommand(options)))
+}

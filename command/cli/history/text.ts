@@ -1,0 +1,47 @@
+import type { SourcedHistoryEntry } from "../../../actors/history/merge.ts"
+import type { HistoricalState } from "../../../actors/history/historical-state.ts"
+import { describeEntry, formatEntrySource } from "../../../actors/history/describe.ts"
+import { markStandIns } from "../../../actors/history/stand-ins.ts"
+import type { History } from "../../../actors/history/messages.ts"
+import { formatList } from "../../../diagnosis/text.ts"
+import { formatTable } from "../../admin/table.ts"
+import { formatLocalTime } from "./time.ts"
+
+/** Formats history entries as a table of local time, daemon and description. */
+export function formatHistoryEntries(entries: readonly SourcedHistoryEntry[]): string {
+  // Each description starts with the daemon's name. Pad the names, so that they form a column.
+  const nameWidth = entries.reduce((widest, entry) => Math.max(widest, formatEntrySource(entry).length), 0)
+  return formatTable(
+    markStandIns(entries).map((entry) => [
+      formatLocalTime(entry.atMs),
+      describeEntry(entry, formatEntrySource(entry).padEnd(nameWidth + 1)),
+    ]),
+  )
+}
+
+/** Daemons whose records begin within this time count as having started together. */
+const togetherMs = 60_000
+
+/** Says when the daemons' records begin, so that a gap is not taken for a quiet time. */
+export function describeHistoryStart(histories: readonly Pick<History, "name" | "oldestMs">[]): string | undefined {
+  const starts = histories.flatMap(({ name, oldestMs }) => (oldestMs === undefined ? [] : [{ name, oldestMs }]))
+  if (starts.length === 0) return undefined
+  const times = starts.map(({ oldestMs }) => oldestMs)
+  const firstMs = Math.min(...times)
+  const late = starts.flatMap(({ name, oldestMs }) => (oldestMs > firstMs + togetherMs ? name : []))
+  const gap = `, and are complete from ${formatLocalTime(Math.max(...times))}: those of ${formatList(late)} begin later`
+  return `The records begin at ${formatLocalTime(firstMs)}${late.length === 0 ? "" : gap}.`
+}
+
+/** Formats which nodes announced each address, and which BGP sessions had failed, at one time in the past. */
+export function describeHistoricalState({ addresses, sessions }: HistoricalState): string {
+  const rows = [...addresses].flatMap(([ip, { services, layer2, bgp }]) =>
+    services.length === 0 && layer2 === undefined && bgp.length === 0
+      ? []
+      : [[ip, services.join(", ") || "-", layer2 ?? "-", bgp.join(", ") || "-"]],
+  )
+  const down = sessions.filter(({ isUp }) => !isUp).map(({ node, peer }) => `${node} had no BGP session with ${peer}`)
+  const found =
+    rows.length === 0 ? "nothing was announced" : formatTable([["ADDRESS", "SERVICE", "LAYER 2", "BGP"], ...rows])
+  return [found, ...(down.length === 0 ? [] : ["", ...down])].join("\n")
+}

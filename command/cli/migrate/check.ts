@@ -1,0 +1,285 @@
+import { shell } from "../../../common/plain-text.ts"
+import type { BgpMode } from "../../../config/modes.ts"
+import { type JsonObject, getObjectAt, asString } from "../../../common/json.ts"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { type ObjectWithSource, checkManifests } from "../../admin/manifests/check.ts"
+import { getObjectId, formatObjectId, isMetalLBResource, createObjectSet } from "../../admin/manifests/objects.ts"
+import { planChanges } from "../../admin/planning/plan.ts"
+import { migrationImpacts, createMigrationFinding, type MigrationFinding } from "./finding.ts"
+import { type DetectedInstallation, detectInstallation, findDaemonContainer } from "./installed.ts"
+import { parseClusterObjects } from "../../admin/manifests/parse-objects.ts"
+import { checkBehaviorChanges } from "./behavior.ts"
+import { checkDeletions, hasKeepPolicy } from "./deletions.ts"
+import { checkPrometheusRules, checkScraping } from "./monitoring.ts"
+import { checkResourceLimits, checkPodSpec, readWorkloads, checkSettings } from "./workloads.ts"
+import { type HelmRelease, findHelmRelease } from "./release.ts"
+import { checkEnvironment } from "./environment.ts"
+import { checkFrrK8sHandover } from "./frr-k8s.ts"
+import { checkHelmValues } from "./values.ts"
+import { getName } from "../../../kubernetes/client/connection/metadata.ts"
+import { indexByKind } from "../../../kubernetes/objects.ts"
+
+/** The result of `troupe migrate check`. */
+export interface MigrationCheck {
+  /** The installation that was found. Absent if neither MetalLB nor Troupe is installed. */
+  readonly installed?: DetectedInstallation
+  readonly findings: readonly MigrationFinding[]
+  /** True if it is safe to migrate now: the user has nothing to fix beforehand, and no setting or object would be lost. */
+  readonly ready: boolean
+  /** The next step of the migration: a command, or instructions. */
+  readonly next: string
+  /** The commands that go back to the installed revision. Absent without a Helm release. */
+  readonly rollback?: string
+}
+
+/**
+ * Predicts what changes if Troupe `version` replaces the installed MetalLB. Performs no I/O.
+ * `unreadable` holds the errors from listing optional resources, such as PrometheusRules.
+ */
+export function checkMigration(
+  objects: readonly JsonObject[],
+  namespace: string,
+  version: string,
+  unreadable: readonly string[] = [],
+): MigrationCheck {
+  const installed = detectInstallation(objects)
+  const installNamespace = installed?.namespace ?? namespace
+  if (installed?.isTroupe) return { installed, findings: [], ready: true, next: "troupe status" }
+  const release = typeof installed?.by === "object" ? findHelmRelease(objects, installed.by.release) : undefined
+  const kept = findKeptFrr(release)
+  // Leave out the obsolete kind AddressPool, which Troupe does not read. `checkBehaviorChanges` reports these objects.
+  const current = objects.filter(({ kind }) => kind !== "AddressPool")
+  const found = [
+    ...unreadable.map((failure) => createMigrationFinding("unknown", "Cluster", failure)),
+    ...checkEnvironment(objects),
+    ...(installed === undefined ? [] : checkInstallation(installed, release, objects)),
+    ...(kept === undefined ? checkCustomFrr(objects, installed) : []),
+    ...checkConfiguration(current, installNamespace, kept ?? "native"),
+    ...checkServices(current, installNamespace, installed?.loadBalancerClass ?? ""),
+  ]
+  const findings = found.toSorted((a, b) => migrationImpacts.indexOf(a.impact) - migrationImpacts.indexOf(b.impact))
+  const isReady = findings.every(({ impact }) => impact !== "first" && impact !== "lost")
+  return omitUndefined({
+    installed,
+    findings,
+    ready: isReady,
+    next: describeNextStep(installed, release, installNamespace, version),
+    rollback: release && describeRollback(release, installNamespace, installed?.bgp !== "native"),
+  })
+}
+
+function* checkInstallation(
+  installed: DetectedInstallation,
+  release: HelmRelease | undefined,
+  objects: readonly JsonObject[],
+): Iterable<MigrationFinding> {
+  const { by, namespace } = installed
+  const kept = findKeptFrr(release)
+  if (release !== undefined) yield* [...checkDeletions(release, objects), ...checkHelmValues(release)]
+  else if (by !== "manifests" && by !== "operator")
+    yield createMigrationFinding(
+      "unknown",
+      "Helm release",
+      "No deployed Helm release of MetalLB was found in this namespace, so your Helm values were not checked. Replacing MetalLB's chart can delete objects that Troupe's chart does not contain. Render Troupe's chart with your values, and check that no IPAddressPool would be deleted.",
+    )
+  if (by === "manifests" && namespace !== "metallb-system")
+    yield createMigrationFinding(
+      "first",
+      `Namespace ${namespace}`,
+      `Troupe's manifests install into metallb-system. Change their namespace to ${namespace}, or Troupe would run alongside MetalLB.`,
+    )
+  const parsedObjects = parseClusterObjects(createObjectSet(objects, namespace), namespace)
+  const serviceCount = [...parsedObjects.services.values()].filter(({ type }) => type === "LoadBalancer").length
+  for (const workload of readWorkloads(objects, installed, release)) {
+    yield* checkSettings(workload, release)
+    if (release !== undefined || by === "manifests") yield* checkPodSpec(workload, release)
+    yield* checkResourceLimits(workload, serviceCount, release)
+    yield* checkScraping(workload, installed, release)
+    if (workload.component === "speaker")
+      yield* checkBehaviorChanges({
+        installed,
+        objects,
+        parsedObjects,
+        speaker: workload,
+        usesBuiltInBgp: kept === undefined,
+      })
+  }
+  yield* checkPrometheusRules(objects, release, kept === "frr-k8s")
+  if (installed.bgp === "frr" && kept === undefined && release?.subchartPath.length)
+    yield createMigrationFinding(
+      "unknown",
+      "value speaker.frr.enabled",
+      "Helm does not record which values you set for the MetalLB subchart, so check your chart's values. With speaker.frr.enabled=true, the speakers keep the FRR sidecar. Otherwise, built-in BGP replaces FRR.",
+    )
+  if (installed.bgp === "frr-k8s" && kept === undefined) yield* checkFrrK8sHandover(installed, release, objects)
+  yield* checkBgpBackend(installed, kept)
+}
+
+function* checkBgpBackend({ bgp }: DetectedInstallation, kept: KeptFrr | undefined): Iterable<MigrationFinding> {
+  if (kept === "frr-k8s") yield createMigrationFinding("same", "BGP backend", "Your own frr-k8s stays.")
+  else if (kept === "frr")
+    yield createMigrationFinding(
+      "same",
+      "BGP backend",
+      "FRR stays in the speaker Pods. The upgrade restarts each BGP session once.",
+    )
+  else if (bgp === "native")
+    yield createMigrationFinding(
+      "same",
+      "BGP backend",
+      "The speakers keep using built-in BGP. The upgrade restarts each BGP session once.",
+    )
+  else if (bgp === "frr-k8s")
+    yield createMigrationFinding(
+      "different",
+      "BGP backend",
+      "Built-in BGP takes the sessions over from frr-k8s, one node at a time. The other nodes carry the traffic meanwhile. Remove frr-k8s afterwards (docs/guides/from-metallb.md).",
+    )
+  else
+    yield createMigrationFinding(
+      "different",
+      "BGP backend",
+      `Built-in BGP replaces ${bgp}. On each node, FRR stops before the speaker connects to the BGP peers, so the node's routes can be missing for a few seconds (docs/guides/from-metallb.md).`,
+    )
+}
+
+type KeptFrr = "frr" | "frr-k8s"
+
+/** Returns the FRR mode that the Helm values explicitly enable, if any. Troupe keeps that mode when it replaces MetalLB. */
+function findKeptFrr(release: HelmRelease | undefined): KeptFrr | undefined {
+  const values = release?.values
+  if (getObjectAt(values, "frrk8s")["external"] === true) return "frr-k8s"
+  return getObjectAt(values, "speaker", "frr")["enabled"] === true ? "frr" : undefined
+}
+
+const frrGroup = "frrk8s.metallb.io"
+
+/** Reports custom FRR configuration that would no longer apply after the migration to Troupe. */
+function* checkCustomFrr(
+  objects: readonly JsonObject[],
+  installed: DetectedInstallation | undefined,
+): Iterable<MigrationFinding> {
+  const listKind = indexByKind(objects)
+  for (const object of listKind("ConfigMap")) {
+    const { namespace, name } = getObjectId(object, "")
+    if (name === "bgpextras" && object.data?.["extras"]?.trim())
+      yield createMigrationFinding(
+        "lost",
+        `ConfigMap ${namespace}/${name}`,
+        "The FRR settings in the ConfigMap bgpextras have no effect without the FRR sidecar. Either keep the sidecar with speaker.frr.enabled=true, or replace the settings with BGPPeer annotations. Annotations exist for most settings (docs/reference/annotations.md).",
+      )
+  }
+  const own = listKind("FRRConfiguration").filter((object) => !getName(object).startsWith("metallb-"))
+  for (const object of own)
+    yield createMigrationFinding(
+      "lost",
+      formatObjectId(getObjectId(object, "")),
+      "This object does not apply to built-in BGP, and a speaker cannot connect to a router while frr-k8s does. Keep frr-k8s as the backend (Helm value frrk8s.external=true), or use BGPPeer annotations (docs/reference/annotations.md).",
+    )
+  const isOfChart = typeof installed?.by === "object" || installed?.by === "chart"
+  if (!isOfChart || own.length === 0) return
+  const dropped = listKind("CustomResourceDefinition")
+    .filter((crd) => getName(crd).endsWith(`.${frrGroup}`) && !hasKeepPolicy(crd))
+    .map(getName)
+  if (dropped.length > 0)
+    yield createMigrationFinding(
+      "first",
+      `definitions of ${frrGroup}`,
+      "The upgrade can delete these CRDs and all FRRConfigurations. To keep them, run:",
+      shell`kubectl annotate crd ${dropped} helm.sh/resource-policy=keep`,
+    )
+}
+
+/** Validates the cluster's MetalLB configuration with Troupe's rules. */
+function* checkConfiguration(
+  objects: readonly JsonObject[],
+  installNamespace: string,
+  mode: BgpMode,
+): Iterable<MigrationFinding> {
+  const manifests = objects.map((object): ObjectWithSource => ({ object, findLine: () => 1 }))
+  const { findings, valid } = checkManifests(manifests, [], { mode, installNamespace, isComplete: true })
+  for (const { severity, object = "configuration", field, text } of findings)
+    if (severity === "error")
+      yield createMigrationFinding("first", object, `Invalid. ${field === undefined ? "" : `${field}: `}${text}`)
+    else if (object.startsWith("ConfigMap") && field === undefined) yield createMigrationFinding("lost", object, text)
+  const counted = Map.groupBy(
+    objects.filter((object) => isMetalLBResource(object) && object["kind"] !== undefined && !isReport(object)),
+    ({ kind }) => asString(kind),
+  )
+  const counts = [...counted].map(([kind, all]) => `${all.length} ${kind}${all.length === 1 ? "" : "s"}`).sort()
+  if (counts.length > 0 && valid)
+    yield createMigrationFinding(
+      "same",
+      "configuration",
+      `Your MetalLB resources are valid for Troupe (${counts.join(", ")}).`,
+    )
+}
+
+/** Returns true for an object that the daemons write, such as a ServiceL2Status or a ConfigurationState. */
+const isReport = ({ kind }: JsonObject): boolean => /Stat(us|e)$/.test(asString(kind))
+
+function* checkServices(
+  objects: readonly JsonObject[],
+  installNamespace: string,
+  loadBalancerClass: string,
+): Iterable<MigrationFinding> {
+  const { services, unchanged } = planChanges(createObjectSet(objects, installNamespace), [], {
+    installNamespace,
+    loadBalancerClass,
+  })
+  const moving = services.filter(({ addresses: { before, after } }) => before.join() !== after.join())
+  for (const { service, addresses } of moving)
+    yield createMigrationFinding(
+      "different",
+      `Service ${service}`,
+      `The Service's address changes from ${addresses.before.join(", ") || "none"} to ${addresses.after.join(", ") || "none"}. ${addresses.reasons.join("; ")}`,
+    )
+  const unchangedCount = unchanged + services.length - moving.length
+  if (unchangedCount > 0)
+    yield createMigrationFinding(
+      "same",
+      "Services",
+      `The migration changes no Service's address (${unchangedCount} compared).`,
+    )
+}
+
+function describeNextStep(
+  installed: DetectedInstallation | undefined,
+  release: HelmRelease | undefined,
+  installNamespace: string,
+  version: string,
+): string {
+  const chart = `troupe-${version}.tgz`
+  if (installed === undefined)
+    return `helm install metallb ${chart} --namespace ${installNamespace} --create-namespace --wait`
+  const { by } = installed
+  const alias = release?.subchartPath.at(-1)
+  if (release !== undefined && alias === undefined)
+    return shell`helm upgrade ${release.name} ${chart} -n ${installNamespace} --reset-then-reuse-values --wait`
+  if (release !== undefined)
+    return [
+      `In Chart.yaml of ${release.subchartPath.at(-2) ?? release.chart}, replace MetalLB's dependency with:`,
+      `  - {name: troupe, alias: ${alias}, version: ${version}}`,
+      `Replace MetalLB's chart in charts/ with ${chart}.`,
+      `Upgrade the Helm release ${release.name} with your edited chart ${release.chart}.`,
+    ].join("\n")
+  // If MetalLB was installed from a Helm chart, recommend Troupe's chart. Troupe's plain YAML manifests name their objects
+  // differently, so they would be installed next to MetalLB instead of replacing it.
+  if (by === "chart" || typeof by === "object")
+    return `Make your deployment tool use ${chart} instead of MetalLB's chart.\nKeep the release name. For a subchart, use the alias metallb.`
+  return by === "operator"
+    ? "Make MetalLB's operator use Troupe's image. See docs/guides/from-metallb.md."
+    : `kubectl apply -f troupe-${version}.yaml`
+}
+
+function describeRollback({ name, revision, objects }: HelmRelease, namespace: string, usesFrr: boolean): string {
+  const rollback = shell`helm rollback ${name} ${revision} -n ${namespace}`
+  const speaker = objects.find(({ object }) => findDaemonContainer(object, "speaker") !== undefined)
+  if (!usesFrr || speaker === undefined) return rollback
+  // MetalLB's speakers are ready before FRR has a session, so their rollout must be slowed.
+  return [
+    shell`kubectl -n ${namespace} patch daemonset ${getObjectId(speaker.object, "").name} \\`,
+    `  -p '{"spec": {"minReadySeconds": 30}}' && sleep 30`,
+    rollback,
+  ].join("\n")
+}

@@ -1,0 +1,57 @@
+import { asObjectArray, asStringArray, getObjectAt, type JsonObject } from "../../../common/json.ts"
+import { getName } from "../../../kubernetes/client/connection/metadata.ts"
+import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
+import type { DetectedInstallation } from "./installed.ts"
+import type { HelmRelease } from "./release.ts"
+import { formatHelmSetOption } from "./values.ts"
+import { indexByKind } from "../../../kubernetes/objects.ts"
+
+/** Reports what would leave a router without a route while built-in BGP replaces frr-k8s. Mirrors `refusals/routes.yaml`. */
+export function* checkFrrK8sHandover(
+  { by }: DetectedInstallation,
+  release: HelmRelease | undefined,
+  objects: readonly JsonObject[],
+): Iterable<MigrationFinding> {
+  const announcers = listAnnouncers(objects)
+  if (announcers.size === 0 || by === "operator") return
+  if (release === undefined && by !== "manifests")
+    yield createMigrationFinding(
+      "first",
+      "frr-k8s",
+      "If it came with MetalLB's chart, your deployment tool would delete it on all nodes at once, and the routers would lose all routes. Sync without pruning, and with the value frrk8s.enabled=true. Prune when all speakers are replaced.",
+    )
+  const { maxUnavailable } = getObjectAt(release?.values, "speaker", "updateStrategy", "rollingUpdate")
+  if (release !== undefined && (maxUnavailable || 1) !== 1)
+    yield createMigrationFinding(
+      "first",
+      "value speaker.updateStrategy",
+      "Several nodes would restart their BGP sessions at once. Add this option to helm upgrade:",
+      formatHelmSetOption(release, "speaker.updateStrategy.rollingUpdate.maxUnavailable", "1"),
+    )
+  const sole = [...announcers].flatMap(([prefix, nodes]) => (nodes.size === 1 ? [prefix] : []))
+  if (sole.length === 0) return
+  const remedy = release
+    ? "To let frr-k8s keep the sessions, add this option to helm upgrade:"
+    : "Let a second node announce it, or keep frr-k8s as the backend (docs/reference/frr.md)."
+  yield createMigrationFinding(
+    "first",
+    `Route ${sole.slice(0, 3).join(", ")}${sole.length > 3 ? ` and ${sole.length - 3} more` : ""}`,
+    `Only one node announces such a route, so it would be missing while that node's speaker takes over from frr-k8s. ${remedy}`,
+    release && formatHelmSetOption(release, "frrk8s.external", "true"),
+  )
+}
+
+/** Returns the nodes that announce each prefix. The FRRConfiguration of a deleted node stays behind, and does not count. */
+function listAnnouncers(objects: readonly JsonObject[]): ReadonlyMap<string, ReadonlySet<string>> {
+  const listKind = indexByKind(objects)
+  const nodes = new Map(listKind("Node").map((node) => [`metallb-${getName(node)}`, getName(node)]))
+  const announcers = new Map<string, Set<string>>()
+  for (const object of listKind("FRRConfiguration")) {
+    const node = nodes.get(getName(object))
+    if (node === undefined) continue
+    for (const { prefixes } of asObjectArray(getObjectAt(object, "spec", "bgp")["routers"]))
+      for (const prefix of asStringArray(prefixes))
+        announcers.set(prefix, (announcers.get(prefix) ?? new Set<string>()).add(node))
+  }
+  return announcers
+}

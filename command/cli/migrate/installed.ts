@@ -1,0 +1,61 @@
+import { asObjectArray } from "../../../common/json.ts"
+import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
+import { type ApiObject, type Container, listContainers } from "../../../kubernetes/objects.ts"
+
+/** The names of MetalLB's two components, which are also the names of their containers. */
+export const metallbComponents = ["controller", "speaker"] as const
+/** A component of MetalLB or Troupe: "controller" or "speaker". */
+export type MetallbComponent = (typeof metallbComponents)[number]
+
+/** An installation of MetalLB or Troupe, as read from its workloads. */
+export interface DetectedInstallation {
+  readonly namespace: string
+  /** The image's tag. */
+  readonly version: string
+  /** True if the speakers already run Troupe's image. */
+  readonly isTroupe: boolean
+  /** The installation method. `chart` means that a tool such as Argo CD renders the chart without a Helm release. */
+  readonly by: "manifests" | "operator" | "chart" | { readonly release: string }
+  readonly bgp: "native" | "frr" | "frr-k8s"
+  readonly loadBalancerClass: string
+}
+
+/** Finds the installation by its speaker DaemonSet, in any namespace. Returns undefined if there is none. */
+export function detectInstallation(objects: readonly ApiObject[]): DetectedInstallation | undefined {
+  const speaker = objects.find((object) => findDaemonContainer(object, "speaker") !== undefined)
+  if (speaker === undefined) return undefined
+  const container = findDaemonContainer(speaker, "speaker") ?? {}
+  const metadata = speaker.metadata ?? {}
+  const namespace = metadata.namespace ?? ""
+  const image = container.image ?? ""
+  const release = metadata.annotations?.["meta.helm.sh/release-name"]
+  const owners = asObjectArray(metadata.ownerReferences)
+  const isOfChart = metadata.labels?.["helm.sh/chart"] !== undefined
+  const byOthers = owners.some(({ kind }) => kind === "MetalLB") ? "operator" : isOfChart ? "chart" : "manifests"
+  return {
+    namespace,
+    version: /:([^:@/]+)(?:@|$)/.exec(image)?.[1] ?? "of unknown version",
+    isTroupe: image.includes("troupe"),
+    by: release === undefined ? byOthers : { release },
+    bgp: detectBgpBackend(speaker, container),
+    loadBalancerClass: findLoadBalancerClass(objects, namespace),
+  }
+}
+
+/** Returns the controller or speaker container of a workload. Returns undefined if the workload does not run that component. */
+export const findDaemonContainer = (workload: ApiObject, component: MetallbComponent): Container | undefined =>
+  workload.kind === (component === "speaker" ? "DaemonSet" : "Deployment")
+    ? listContainers(workload).find(({ name }) => name === component || name === `metallb-${component}`)
+    : undefined
+
+/** Returns true if the installed version is older than `otherVersion`. Returns false if the image tag is not a version. */
+export function isOlderThan({ version }: DetectedInstallation, otherVersion: string): boolean {
+  const number = /^v?(\d+\.\d+\.\d+)/.exec(version)?.[1]
+  return number !== undefined && number.localeCompare(otherVersion, "en", { numeric: true }) < 0
+}
+
+function detectBgpBackend(speaker: ApiObject, container: Container): DetectedInstallation["bgp"] {
+  const value = container.env?.find(({ name }) => name === "METALLB_BGP_TYPE")?.value ?? ""
+  if (value.startsWith("frr-k8s")) return "frr-k8s"
+  return value === "frr" || listContainers(speaker).some(({ name }) => name === "frr") ? "frr" : "native"
+}

@@ -1,0 +1,32 @@
+import { compileConfiguration, omitSpeakerConfig } from "../../../config/compile.ts"
+import type { ParsedCluster } from "../../admin/manifests/parse-objects.ts"
+import { isHostPart, resolveRequest } from "../../../decisions/allocation/renumber.ts"
+import { getRequestedIps, getRequestedPools, poolAnnotation } from "../../../decisions/allocation/request.ts"
+
+/** Lists the Services from which MetalLB takes the addresses, and what to do about each. Returns lines of text. */
+export function listRefusedServices({ services, configuration }: ParsedCluster): readonly string[] {
+  const compiled = compileConfiguration(omitSpeakerConfig(configuration))
+  const commands: string[] = []
+  const split: string[] = []
+  for (const service of services.values()) {
+    const { key, namespace, name, annotations, loadBalancerIP } = service
+    if (service.type !== "LoadBalancer") continue
+    const pools = annotations[poolAnnotation]?.split(",", 2) ?? getRequestedPools(service)
+    // A tenant can write anything into these annotations.
+    if (pools.length === 2 && pools.every((pool) => /^[a-z0-9.-]{1,253}$/.test(pool)))
+      split.push(`  ${key} (${pools.join(", ")})`)
+    if (!compiled.ok || !getRequestedIps(service).some(isHostPart)) continue
+    const addresses = resolveRequest(service, compiled.value.pools)
+    if (!addresses.ok || addresses.value.some(isHostPart)) continue
+    const change =
+      loadBalancerIP === undefined
+        ? `annotate --overwrite service ${name} metallb.io/loadBalancerIPs=${addresses.value.join()}`
+        : `patch service ${name} -p '{"spec":{"loadBalancerIP":"${addresses.value.join()}"}}'`
+    commands.push(`  kubectl -n ${namespace} ${change}`)
+  }
+  const section = (title: string, lines: readonly string[]) => (lines.length > 0 ? [title, ...lines, ""] : [])
+  return [
+    ...section("MetalLB refuses a request for a host part. Request the whole addresses:", commands),
+    ...section("MetalLB refuses a Service with two pools. Merge the pools of these Services:", split),
+  ]
+}

@@ -1,0 +1,68 @@
+import { describeViolation } from "../../../config/resources/check.ts"
+import { findViolations } from "../../../config/resources/violations.ts"
+import schema from "../../../deploy/chart/values.schema.json" with { type: "json" }
+import { isObject, type JsonObject, getObjectAt, asString } from "../../../common/json.ts"
+import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
+import { metallbComponents } from "./installed.ts"
+import type { HelmRelease } from "./release.ts"
+
+/** Returns the Helm option `--set key=value`. If MetalLB is a subchart in the release, the key gets the subchart's prefix. */
+export function formatHelmSetOption({ subchartPath }: HelmRelease, key: string, value: string): string {
+  const assignment = `${[...subchartPath, key].join(".")}=${value.replaceAll(",", "\\,")}`
+  return `--set ${/^[\w./=-]+$/.test(assignment) ? assignment : `'${assignment.replaceAll("'", "'\\''")}'`}`
+}
+
+/** Reports the Helm values that Troupe's chart rejects or ignores. Mirrors the chart's own checks. */
+export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFinding> {
+  const { values } = release
+  const reportRejected = (key: string, text: string, replacement: string) =>
+    createMigrationFinding("first", `value ${key}`, text, formatHelmSetOption(release, key, replacement))
+  const reportIgnored = (key: string, text: string) => createMigrationFinding("ignored", `value ${key}`, text)
+
+  if (values["configInline"] && isValueSet(values["configInline"]))
+    yield reportRejected(
+      "configInline",
+      "Convert configInline to custom resources with MetalLB's tool configmaptocrs. Then add this option to helm upgrade:",
+      "false",
+    )
+  const { frr, bgpDebounceTimeout } = getObjectAt(values, "speaker")
+  if (isValueSet(bgpDebounceTimeout) && getObjectAt(frr)["enabled"] !== true)
+    yield reportIgnored(
+      "speaker.bgpDebounceTimeout",
+      "The BGP debounce timeout has no effect, because it applies only to FRR and speaker.frr.enabled is not true.",
+    )
+  for (const component of metallbComponents) {
+    const image = getObjectAt(values, component, "image")
+    const [repository, tag] = [asString(image["repository"]), asString(image["tag"])]
+    const isUpstream = repository === `quay.io/metallb/${component}`
+    if (isUpstream) yield reportIgnored(`${component}.image`, "Troupe's image is used instead of MetalLB's.")
+    else if (/^v0\.1\d\./.test(tag))
+      yield reportIgnored(
+        `${component}.image.tag`,
+        `Troupe's chart ignores the image tag ${tag}, because it is a MetalLB version.`,
+      )
+    if (!isUpstream && /metallb[/-](controller|speaker)$/.test(repository))
+      yield reportRejected(
+        `${component}.image.repository`,
+        `The repository ${repository} holds MetalLB's image, not Troupe's. Copy Troupe's image to your registry. Then add this option to helm upgrade:`,
+        "REGISTRY/troupe",
+      )
+  }
+  for (const key of findUnknownKeys(values, schema))
+    yield reportIgnored(key, "This Helm value has no effect, because Troupe's chart does not define it.")
+  for (const violation of findViolations(schema, values, ""))
+    yield createMigrationFinding("first", `value ${violation.path}`, `This Helm value ${describeViolation(violation)}.`)
+}
+
+/** Returns true if a Helm value is present and is not an empty string, list or map. */
+export const isValueSet = (value: unknown): boolean =>
+  typeof value === "object" ? Object.keys(value ?? {}).length > 0 : value !== undefined && value !== ""
+
+function findUnknownKeys(values: unknown, { properties }: JsonObject): readonly string[] {
+  if (!isObject(values) || !isObject(properties)) return []
+  return Object.entries(values).flatMap(([key, value]) => {
+    if (Object.hasOwn(properties, key))
+      return findUnknownKeys(value, getObjectAt(properties, key)).map((inner) => `${key}.${inner}`)
+    return isValueSet(value) && !key.startsWith("x-") ? [key] : []
+  })
+}

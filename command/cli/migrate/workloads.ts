@@ -1,0 +1,210 @@
+import { estimateSpeakerMemoryMib } from "../../../daemon/memory-limit.ts"
+import { asArray, getObjectAt, parseJson, asString } from "../../../common/json.ts"
+import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
+import {
+  type MetallbComponent,
+  metallbComponents,
+  findDaemonContainer,
+  type DetectedInstallation,
+} from "./installed.ts"
+import type { HelmRelease } from "./release.ts"
+import {
+  getEffectiveValue,
+  findFlag,
+  predictSettings,
+  readSettings,
+  type WorkloadSettings,
+  getHelmValueKeys,
+} from "./settings.ts"
+import { isValueSet, formatHelmSetOption } from "./values.ts"
+import { type ApiObject, getPodTemplate, listContainers } from "../../../kubernetes/objects.ts"
+
+/** The Deployment or DaemonSet of a daemon, before and after the migration. */
+export interface MigratedWorkload {
+  readonly component: MetallbComponent
+  readonly live: ApiObject
+  /** The workload manifest that Helm or kubectl last applied. If none is recorded, this is the live object. */
+  readonly applied: ApiObject
+  readonly before: WorkloadSettings
+  /** The predicted settings after the migration. Undefined if the Helm values are not stored in the cluster. */
+  readonly after: WorkloadSettings | undefined
+}
+
+/** Finds MetalLB's workloads, and predicts their settings after the migration. */
+export function readWorkloads(
+  objects: readonly ApiObject[],
+  { namespace, by }: DetectedInstallation,
+  release: HelmRelease | undefined,
+): readonly MigratedWorkload[] {
+  return metallbComponents.flatMap((component) => {
+    const candidates = objects.filter(
+      (object) => object.metadata?.namespace === namespace && findDaemonContainer(object, component) !== undefined,
+    )
+    // Prefer a container whose spec mentions MetalLB, because other workloads may also have one named "controller".
+    const live =
+      candidates.find((object) => /metallb/i.test(JSON.stringify(findDaemonContainer(object, component)))) ??
+      candidates[0]
+    if (live === undefined) return []
+    const lastApplied = live.metadata?.annotations?.["kubectl.kubernetes.io/last-applied-configuration"]
+    const rendered = release?.objects.find(({ object }) => findDaemonContainer(object, component) !== undefined)?.object
+    const applied = rendered ?? getObjectAt(parseJson(asString(lastApplied)) ?? live)
+    const before = readSettings(component, findDaemonContainer(live, component) ?? {})
+    const workload = { component, live, applied, before }
+    if (by === "operator") return { ...workload, after: before }
+    if (by !== "manifests" && release === undefined) return { ...workload, after: undefined }
+    // Find the environment variables that were added by hand.
+    // They survive the upgrade, because Kubernetes merges `env` lists.
+    const readVariables = (object: ApiObject) =>
+      readSettings(component, { env: findDaemonContainer(object, component)?.env })
+    const addedManually = [...readVariables(live)].filter(([name]) => !readVariables(applied).has(name))
+    const chart = release && {
+      releaseName: release.name,
+      chartName: release.subchartPath.at(-1) ?? "metallb",
+      values: release.values,
+    }
+    return { ...workload, after: new Map([...addedManually, ...predictSettings(component, chart)]) }
+  })
+}
+
+/** Matches the flags and environment variables whose change in the migration is harmless or is checked elsewhere. */
+const harmlessSettings =
+  // These settings do not affect addresses or announcements, or they have a migration check of their own.
+  /^(--(port|host|log-level|tls-min-version|tls-cipher-suites|health-probe-port|pprof-bind-address|bgp-debounce-timeout)|METALLB_(BGP_TYPE|ML_SECRET_KEY)|FRR_\w+|GO[A-Z]+)$/
+
+/** Compares each flag and environment variable of MetalLB's running Pods with its value after the migration to Troupe. */
+export function* checkSettings(
+  { component, before, after }: MigratedWorkload,
+  release: HelmRelease | undefined,
+): Iterable<MigrationFinding> {
+  const subject = `${component} flags and variables`
+  if (after === undefined) {
+    const flags = [...before.keys()].join(", ")
+    return yield createMigrationFinding(
+      "unknown",
+      subject,
+      `The running Pods set ${flags}. Render Troupe's chart with helm template, and check that the output contains these settings.`,
+    )
+  }
+  let unchanged = 0
+  let extraArgs = asArray(getObjectAt(release?.values, component)["extraArgs"]).length
+  for (const [setting, value] of before) {
+    const next = getEffectiveValue(component, after, setting)
+    const isFlag = setting.startsWith("--")
+    // Do not print the value of an environment variable, because it may be a credential.
+    const subject = isFlag
+      ? `${component} flag ${setting}${value === "true" ? "" : `=${value}`}`
+      : `${component} variable ${setting}`
+    const isRemoved = !after.has(setting) && setting !== "--port"
+    const flagChange = isRemoved ? "The migration removes this flag." : `The migration sets this flag to ${next}.`
+    const variableChange = isRemoved
+      ? "The migration removes this environment variable."
+      : "The migration changes the value of this environment variable."
+    const change = isFlag ? flagChange : variableChange
+    if (isFlag && findFlag(component, setting) === undefined)
+      yield createMigrationFinding("lost", subject, "Troupe has no such flag.")
+    else if (next === value) unchanged++
+    else if (harmlessSettings.test(setting)) yield createMigrationFinding("different", subject, change)
+    else if (release === undefined)
+      yield createMigrationFinding(
+        "first",
+        subject,
+        `${change} To keep the current setting, copy ${setting} from MetalLB's manifests into Troupe's before you apply them.`,
+      )
+    else if (!isFlag)
+      yield createMigrationFinding(
+        "first",
+        subject,
+        `${change} To keep the current value, set the environment variable ${setting} again after the upgrade.`,
+      )
+    else {
+      const key = getHelmValueKeys(component)[setting]
+      const option =
+        key === undefined
+          ? formatHelmSetOption(release, `${component}.extraArgs[${extraArgs++}]`, `${setting}=${value}`)
+          : formatHelmSetOption(release, key, value)
+      yield createMigrationFinding(
+        "first",
+        subject,
+        `${change} To keep the current value of ${setting}, add this option to helm upgrade:`,
+        option,
+      )
+    }
+  }
+  if (after.has("--ml-labels") && !before.has("--ml-labels"))
+    yield createMigrationFinding(
+      "different",
+      "Gossip (memberlist)",
+      "The upgrade turns gossip on. The nodes must reach each other on port 7946.",
+    )
+  if (unchanged > 0)
+    yield createMigrationFinding(
+      "same",
+      subject,
+      `The migration leaves ${unchanged} of ${before.size} settings unchanged.`,
+    )
+}
+
+/** Reports the user's custom Pod settings, such as affinity and tolerations, that the migration to Troupe would remove. */
+export function* checkPodSpec(
+  { component, live, applied }: MigratedWorkload,
+  release: HelmRelease | undefined,
+): Iterable<MigrationFinding> {
+  const { affinity, nodeSelector, imagePullSecrets } = getPodTemplate(applied).spec ?? {}
+  const builtIn = /^((metallb-)?(controller|speaker)|frr|reloader|frr-metrics|kube-rbac-proxy.*)$/
+  const isDefaultToleration = (key: string) =>
+    component === "speaker" && /^(node-role\.kubernetes\.io\/(master|control-plane)|troupe\.dev\/drain)$/.test(key)
+  const customized = {
+    affinity,
+    imagePullSecrets,
+    nodeSelector: Object.keys(getObjectAt(nodeSelector)).filter((label) => label !== "kubernetes.io/os"),
+    // The upgrade to Troupe replaces all `tolerations`. Read them from the live object, to include those that were added by hand.
+    tolerations: getPodTemplate(live).spec?.tolerations?.filter(({ key }) => !isDefaultToleration(key ?? "")),
+    resources: findDaemonContainer(applied, component)?.resources,
+    extraContainers: listContainers(applied).filter(({ name }) => !builtIn.test(asString(name))),
+  }
+  const values = { ...release?.values, ...getObjectAt(release?.values, component) }
+  for (const [field, value] of Object.entries(customized))
+    if (isValueSet(value) && !isValueSet(values[field]))
+      yield createMigrationFinding(
+        "first",
+        `${component} ${field}`,
+        `The upgrade removes your custom ${field} setting. Copy the setting to Troupe's ${release ? "values" : "manifests"}.`,
+      )
+}
+
+/** The minimum memory limit of the controller, which uses 42 to 65 MB. A flood of its webhook has driven it to 127 MiB. */
+const controllerMemoryMib = 192
+const unitBytes: Readonly<Record<string, number>> = {
+  "": 1,
+  m: 1e-3,
+  k: 1e3,
+  M: 1e6,
+  G: 1e9,
+  Ki: 2 ** 10,
+  Mi: 2 ** 20,
+  Gi: 2 ** 30,
+}
+
+/** Compares the limits of a daemon's container with what Troupe needs for this many Services. */
+export function* checkResourceLimits(
+  { component, live }: MigratedWorkload,
+  serviceCount: number,
+  release: HelmRelease | undefined,
+): Iterable<MigrationFinding> {
+  const { memory, cpu } = findDaemonContainer(live, component)?.resources?.limits ?? {}
+  const [, amount, unit = ""] = /^([\d.]+(?:e\d+)?)(\w*)$/.exec(asString(memory)) ?? []
+  const neededMib = component === "speaker" ? estimateSpeakerMemoryMib(serviceCount) : controllerMemoryMib
+  if (Number(amount) * (unitBytes[unit] ?? Infinity) < neededMib * 2 ** 20)
+    yield createMigrationFinding(
+      "first",
+      `${component} memory limit`,
+      `Troupe needs a memory limit of at least ${neededMib}Mi, but the limit is ${memory}. ${release ? "Add this option to helm upgrade:" : "Raise the limit."}`,
+      release && formatHelmSetOption(release, `${component}.resources.limits.memory`, `${neededMib}Mi`),
+    )
+  if (cpu !== undefined)
+    yield createMigrationFinding(
+      "unknown",
+      `${component} CPU limit`,
+      `A CPU limit of ${cpu} may be too low on a slow node. CPU throttling delays startup and failover.`,
+    )
+}

@@ -1,0 +1,28 @@
+import { stringify } from "yaml"
+import { escapeControlCharacters } from "../../common/plain-text.ts"
+import type { OutputFormat } from "./connect-options.ts"
+
+/** Returns true if the output format is JSON or YAML. */
+export const isStructuredOutput = (output: OutputFormat): output is "json" | "yaml" =>
+  output === "json" || output === "yaml"
+
+/** Prints a value as JSON or YAML, with the same fields in both. */
+export function printStructured(format: "json" | "yaml", value: unknown): void {
+  process.stdout.write(
+    format === "json" ? `${escapeControlCharacters(JSON.stringify(value, null, 2))}\n` : toYaml(value),
+  )
+}
+
+/** Prints one item of a stream: a line of JSON, or a YAML document. */
+export function printStreamItem(format: "json" | "yaml", value: unknown): void {
+  process.stdout.write(
+    format === "json" ? `${escapeControlCharacters(JSON.stringify(value))}\n` : `---\n${toYaml(value)}`,
+  )
+}
+
+/** Formats a value as YAML. Kubernetes' tools read YAML 1.1, in which `no` and `12:30` need quotes. */
+const toYaml = (value: unknown): string =>
+  escapeControlCharacters(stringify(JSON.parse(JSON.stringify(value)), { lineWidth: 0, version: "1.1" }))
+
+/** Returns the number of columns at which to wrap prose. */
+export const getTextWidth = (): number => Math.min(process.stdout.columns ?? 100, 120)

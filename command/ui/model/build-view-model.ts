@@ -1,0 +1,407 @@
+import { addressConditionType } from "../../../decisions/allocation/condition.ts"
+import { poolAnnotation } from "../../../decisions/allocation/request.ts"
+import { describeIneligible, findIneligibleReason } from "../../../decisions/announcement/node-eligibility.ts"
+import { selectDaemonPods } from "../../admin/connect/pods.ts"
+import { collectClocks } from "../../admin/health/clocks.ts"
+import type { ClusterState } from "../../admin/health/cluster-state.ts"
+import { findSilentNodes } from "../../admin/health/components.ts"
+import { listDesiredSpeakerNodes, readPodHealth } from "../../admin/health/pods.ts"
+import { listCollectionsToRead } from "../../admin/manifests/cluster.ts"
+import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
+import { type ParsedCluster, parseClusterObjects } from "../../admin/manifests/parse-objects.ts"
+import { createObjectSet, type ObjectSet } from "../../admin/manifests/objects.ts"
+import { type ReportedAnnouncements, readReportedStatus } from "../../admin/manifests/reported-status.ts"
+import { isSessionUp, parseSessionState } from "../../admin/status/session-states.ts"
+import type { ServiceKey } from "../../../config/objects.ts"
+import { type JsonObject, asString, asObjectArray } from "../../../common/json.ts"
+import { configurationCollections } from "../../../kubernetes/client/watch/parse/configuration.ts"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+import type { Ip } from "../../../protocols/ip.ts"
+import { getAddressBits, parsePrefix, prefixContains } from "../../../protocols/prefix.ts"
+import type { Layer2Announcer } from "./takeovers.ts"
+import type { ViewModel, NodeModel, PoolModel, RouterModel, ServiceModel, SessionModel } from "./view-model.ts"
+import { buildPoolModels } from "./pools.ts"
+import { assessHealth, isLarge, listFindings, markFaults } from "./health.ts"
+import type { PolledHealth } from "./poll.ts"
+import { getIngressAddresses } from "../../admin/connect/select-services.ts"
+import { memoize } from "../../../common/collections.ts"
+import { quoteName } from "../../../common/plain-text.ts"
+import { selectorsAllow } from "../../../config/selector.ts"
+import { getSourceText } from "../../../config/peer-sources.ts"
+import { type KindLister, type Pod, type Service, findCondition, indexByKind } from "../../../kubernetes/objects.ts"
+import { getName, getNamespace } from "../../../kubernetes/client/connection/metadata.ts"
+
+export interface ViewModelOptions {
+  readonly cluster: string
+  /** Troupe's namespace. */
+  readonly installNamespace: string
+  readonly loadBalancerClass: string
+  readonly atMs: number
+  /** Maps a resource kind to an error message, if the objects of that kind cannot be read or may be out of date. */
+  readonly readErrors?: ReadonlyMap<string, string>
+  /** Selects the Services to show. The usage of pools still includes the Services that are hidden. */
+  readonly isInScope?: (service: Service) => boolean
+  /** True if the cluster is a lab, whose controller runs without a Pod. */
+  readonly isLab?: boolean
+  /** The latest result of `pollHealth`. */
+  readonly health?: PolledHealth
+  /** True for `troupe get`, which reads too few objects to assess the health. */
+  readonly isListing?: boolean
+  /** The node that now announces each address, for failovers that the ServiceL2Status objects do not show yet. */
+  readonly answering: ReadonlyMap<string, Layer2Announcer>
+  /** The subnets of each node's interfaces by node name, as far as they are known. */
+  readonly subnets: ReadonlyMap<string, readonly string[]>
+}
+
+/** Builds the view model from the cluster's objects. It reuses the previous view models of unchanged Services and pools. */
+export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): ViewModel {
+  const { cluster, installNamespace, atMs, readErrors = new Map<string, string>(), isInScope } = options
+  const listKind = indexByKind(objects.values())
+  // Only these kinds affect the parsed configuration. Services and their status objects are numerous, and are not needed for it.
+  const configurationKinds = [
+    "Node",
+    "Namespace",
+    ...Object.values(configurationCollections(installNamespace)).map(({ kind }) => kind),
+  ]
+  const configuration = configurationKinds.flatMap(listKind)
+  const parsedObjects = parseClusterObjects(createObjectSet(configuration, installNamespace), installNamespace)
+  const silent = findSilentNodes(
+    listKind("SilentNodeReport"),
+    readPodHealth(listKind("Pod")),
+    collectClocks(options.health ?? {}),
+  )
+  const isMissing = (kind: string) => readErrors.has(kind) && listKind(kind).length === 0
+  const speakers = getReadinessByNode(listKind("Pod"))
+  const getSpeakerState = (node: string): NodeModel["speaker"] => {
+    if (!speakers.has(node)) return isMissing("Pod") ? "not-known" : "none"
+    return silent.has(node) ? "silent" : speakers.get(node) === true ? "ready" : "not-ready"
+  }
+  const mayRun = (node: string) => getSpeakerState(node) === "ready" || getSpeakerState(node) === "not-known"
+  const nodes = isMissing("Node")
+    ? [...speakers.keys()].sort().map((name) => ({ name, addresses: [], speaker: getSpeakerState(name) }))
+    : buildNodeModels(parsedObjects, getSpeakerState, options.subnets)
+  const reported = listKind("BGPSessionState").map((object) => buildSessionModel(object, mayRun))
+  const desired = listDesiredSpeakerNodes(options.health?.workloads ?? [], [...parsedObjects.nodes.values()])
+  const stopped = isMissing("BGPSessionState")
+    ? []
+    : [...new Set([...speakers.keys(), ...desired])].filter((node) => node !== "" && !mayRun(node))
+  const sessions = [...reported, ...listMissingSessions(parsedObjects, stopped, reported)].sort(
+    compareBy(getSessionKey),
+  )
+  const { announced } = readReportedStatus([...listKind("ServiceL2Status"), ...listKind("ServiceBGPStatus")])
+  const down = new Set(sessions.flatMap((session) => (session.up ? [] : [getSessionKey(session)])))
+  const hasStatuses = !isMissing("ServiceL2Status") && !isMissing("ServiceBGPStatus")
+  const cacheKey = JSON.stringify([[...speakers], [...silent], [...down], [...readErrors.keys()]])
+  const standIns = new Map(
+    options.health?.polled?.statuses.flatMap(
+      ({ node, liveness }) => liveness?.report?.standingIn?.map((ip) => [ip, node] as const) ?? [],
+    ),
+  )
+  const context: ServiceContext = { answering: options.answering, standIns, mayRun, down, hasStatuses, cacheKey }
+  const buildServiceModels = (services: readonly Service[]) =>
+    services
+      .map(readServiceFields)
+      .filter((fields) => fields.isLoadBalancer && fields.loadBalancerClass === options.loadBalancerClass)
+      .map((fields) => getServiceModel(fields, announced.get(fields.key) ?? noAnnouncements, context))
+      .sort(compareBy(({ key }) => key))
+  const all = buildServiceModels(listKind("Service"))
+  const services = isInScope === undefined ? all : buildServiceModels(listKind("Service").filter(isInScope))
+  const parts = { nodes, services, routers: buildRouterModels(parsedObjects), sessions }
+  const findings = options.isListing === true ? [] : getFindings(objects, listKind, parts, options)
+  return {
+    cluster,
+    atMs,
+    ...parts,
+    nodes: markFaults(nodes, findings),
+    pools: getPoolModels(objects, [...configuration, ...all.map(({ addresses }) => addresses)], () =>
+      buildPoolModels(parsedObjects.configuration, all),
+    ),
+    health: assessHealth(parts, findings),
+  }
+}
+
+interface CachedFindings {
+  readonly from: readonly unknown[]
+  readonly findings: readonly HealthFinding[]
+}
+
+const findingCache = new WeakMap<ObjectSet, CachedFindings>()
+const serviceKinds = ["Service", "EndpointSlice", "ServiceL2Status", "ServiceBGPStatus"]
+
+/** In a large cluster, only Services whose status shows a problem are diagnosed, and a change of any other does not count. */
+function getFindings(
+  objects: ObjectSet,
+  listKind: KindLister,
+  parts: Pick<ViewModel, "nodes" | "services" | "sessions">,
+  options: ViewModelOptions,
+): readonly HealthFinding[] {
+  const {
+    installNamespace,
+    loadBalancerClass,
+    atMs,
+    health,
+    readErrors = new Map<string, string>(),
+    isInScope,
+  } = options
+  const suspects = parts.services.filter(({ problem }) => problem !== undefined)
+  const others = objects.values().filter(({ kind }) => !serviceKinds.includes(asString(kind)))
+  const from = [health, ...readErrors.values(), ...suspects, ...others]
+  const before = findingCache.get(objects)
+  if (isLarge(parts) && before?.from.length === from.length && from.every((item, i) => item === before.from[i]))
+    return before.findings
+  const unread = [...new Set(readErrors.values())].map(
+    (error): HealthFinding => ({ kind: "unchecked", result: "unknown", message: `cannot read ${error}` }),
+  )
+  const state = omitUndefined<ClusterState>({
+    hasController: options.isLab === true ? true : undefined,
+    ...health,
+    objects,
+    installNamespace,
+    loadBalancerClass,
+    hasAllPods: !readErrors.has("Pod"),
+    statuses: [],
+    silent: new Map(),
+    findings: [...(health?.findings ?? []), ...unread],
+    nowMs: atMs,
+  })
+  const inScope = listKind("Service")
+    .filter(isInScope ?? Boolean)
+    .map(readServiceFields)
+    .filter(({ isLoadBalancer }) => isLoadBalancer)
+  const canDiagnose = listCollectionsToRead(installNamespace, "everything").essential.every(
+    ({ kind }) => !readErrors.has(kind),
+  )
+  const keys = canDiagnose ? (isLarge(parts) ? suspects : inScope).map(({ key }) => key).toSorted() : []
+  const findings = listFindings(state, keys, parts)
+  findingCache.set(objects, { from, findings })
+  return findings
+}
+
+interface CachedPools {
+  readonly from: readonly unknown[]
+  readonly pools: readonly PoolModel[]
+}
+
+/** Caches the most recently built view models of each cluster's IPAddressPools. */
+const pools = new WeakMap<ObjectSet, CachedPools>()
+
+/** Returns the dashboard's data for the IPAddressPools. The result is cached until one of its inputs changes. */
+function getPoolModels(
+  objects: ObjectSet,
+  /** The cache key: the configuration objects and each Service's addresses. Elements are compared with `===`. */
+  from: CachedPools["from"],
+  fill: () => CachedPools["pools"],
+): CachedPools["pools"] {
+  const before = pools.get(objects)
+  if (before?.from.length === from.length && from.every((item, i) => item === before.from[i])) return before.pools
+  const now = { from, pools: fill() }
+  pools.set(objects, now)
+  return now.pools
+}
+
+const compareBy =
+  <T>(getName: (item: T) => string) =>
+  (a: T, b: T): number =>
+    getName(a) < getName(b) ? -1 : 1
+
+const getSessionKey = ({ node, router }: Pick<SessionModel, "node" | "router">): string => `${node} ${router}`
+
+/** Returns, by node name, whether the node's speaker Pod is ready. Nodes without that Pod are omitted. */
+function getReadinessByNode(pods: readonly Pod[]): ReadonlyMap<string, boolean> {
+  const nodes = new Map<string, boolean>()
+  for (const pod of pods) {
+    const [daemon] = selectDaemonPods([pod])
+    if (daemon?.component === "speaker") nodes.set(daemon.node, nodes.get(daemon.node) === true || isReady(pod))
+  }
+  return nodes
+}
+
+function buildNodeModels(
+  { nodes }: ParsedCluster,
+  getSpeakerState: (node: string) => NodeModel["speaker"],
+  subnets: ViewModelOptions["subnets"],
+): readonly NodeModel[] {
+  const view = { nodes, nodeName: "", ignoreExcludeLoadBalancer: false }
+  return [...nodes.values()]
+    .map(({ name, internalIPs }): NodeModel => {
+      const ineligibleReason = findIneligibleReason(view, name)
+      return omitUndefined({
+        name,
+        addresses: internalIPs,
+        speaker: getSpeakerState(name),
+        problem: ineligibleReason && describeIneligible(ineligibleReason),
+        segment: findSegment(internalIPs, subnets.get(name) ?? []),
+      })
+    })
+    .sort(compareBy(({ name }) => name))
+}
+
+/** Returns the subnet that contains one of the node's addresses. Ignores /32 and /128 subnets. */
+const findSegment = (addresses: readonly Ip[], subnets: readonly string[]): string | undefined =>
+  subnets.find((text) => {
+    const subnet = parsePrefix(text)
+    if (subnet === undefined || subnet.length === getAddressBits(subnet.family)) return false
+    return addresses.some((ip) => prefixContains(subnet, ip))
+  })
+
+const isReady = (pod: Pod): boolean => findCondition(pod, "Ready")?.status === "True"
+
+interface ServiceFields {
+  readonly isLoadBalancer: boolean
+  readonly loadBalancerClass: string
+  readonly key: ServiceKey
+  readonly addresses: readonly string[]
+  readonly pool?: string
+  readonly ports: readonly string[]
+  readonly createdMs?: number
+  /** The controller's reason for assigning no address. */
+  readonly pendingReason: string
+}
+
+/** Reads the fields of a Service. The result is cached, because most Services are unchanged when the view model is rebuilt. */
+const readServiceFields = memoize((object: Service): ServiceFields => {
+  const { annotations, creationTimestamp } = object.metadata ?? {}
+  const { type, loadBalancerClass, ports } = object.spec ?? {}
+  const pool = annotations?.[poolAnnotation] ?? ""
+  return omitUndefined({
+    isLoadBalancer: type === "LoadBalancer",
+    loadBalancerClass: loadBalancerClass ?? "",
+    key: `${getNamespace(object)}/${getName(object)}`,
+    addresses: getIngressAddresses(object),
+    ports: asObjectArray(ports).map(({ port, protocol }) => `${Number(port)}/${protocol || "TCP"}`),
+    createdMs: Date.parse(creationTimestamp ?? "") || undefined,
+    pool: pool === "" ? undefined : quoteName(pool),
+    pendingReason: findCondition(object, addressConditionType)?.message || "no address assigned yet",
+  })
+})
+
+interface ServiceContext {
+  readonly answering: ReadonlyMap<string, Layer2Announcer>
+  /** The node that stood in for each address when the speakers were last asked. */
+  readonly standIns: ReadonlyMap<string, string>
+  /** Returns false if the node's speaker is known to be down. */
+  readonly mayRun: (node: string) => boolean
+  /** False if the ServiceL2Status or ServiceBGPStatus objects cannot be read. */
+  readonly hasStatuses: boolean
+  /** The BGP sessions that are down, as keys from `getSessionKey`. */
+  readonly down: ReadonlySet<string>
+  /** A string that changes when the health of speakers or BGP sessions changes. It invalidates the cached Service data. */
+  readonly cacheKey: string
+}
+
+const noAnnouncements: ReportedAnnouncements = { layer2: [], bgp: [] }
+
+interface CachedService {
+  readonly reported: ReportedAnnouncements
+  readonly contextKey: string
+  readonly model: ServiceModel
+}
+
+const serviceCache = new WeakMap<ServiceFields, CachedService>()
+
+/** Returns the view model of a Service. The cached view model is reused if its inputs have not changed. */
+function getServiceModel(
+  fields: ServiceFields,
+  reported: ReportedAnnouncements,
+  context: ServiceContext,
+): ServiceModel {
+  if (fields.addresses.some((ip) => context.answering.has(ip) || context.standIns.has(ip)))
+    return buildServiceModel(fields, reported, context)
+  const before = serviceCache.get(fields)
+  if (before !== undefined && before.reported === reported && before.contextKey === context.cacheKey)
+    return before.model
+  const model = buildServiceModel(fields, reported, context)
+  serviceCache.set(fields, { reported, contextKey: context.cacheKey, model })
+  return model
+}
+
+function buildServiceModel(
+  fields: ServiceFields,
+  { layer2: written, bgp }: ReportedAnnouncements,
+  context: ServiceContext,
+): ServiceModel {
+  const { key, addresses, pool, ports, createdMs, pendingReason } = fields
+  const { answering, down } = context
+  // Find recent failovers of the Service's addresses, which the ServiceL2Status objects may not show yet.
+  const moved = addresses.flatMap((ip) => answering.get(ip) ?? [])
+  const standIns = addresses.flatMap((ip) => context.standIns.get(ip) ?? [])
+  const layer2 = [...new Set([moved.map(({ node }) => node), written, standIns].find(({ length }) => length > 0))]
+  const takeoverReason = moved[0]?.reason
+  const connected = bgp
+    .map(({ node, peers }) => ({ node, peers: peers.filter((router) => !down.has(getSessionKey({ node, router }))) }))
+    .filter(({ peers }) => peers.length > 0)
+  const speakers = [...layer2, ...standIns, ...moved.flatMap(({ standIn }) => standIn ?? [])]
+  const problem =
+    addresses.length === 0 ? pendingReason : findAnnouncementProblem(speakers, bgp.length, connected.length, context)
+  return omitUndefined({
+    key,
+    addresses,
+    pool,
+    ports,
+    createdMs,
+    layer2,
+    takeoverReason,
+    bgp: connected.map(({ node }) => node).sort(),
+    routers: connected.length > 0 ? [...new Set(connected.flatMap(({ peers }) => peers))].sort() : undefined,
+    problem,
+  })
+}
+
+/** Returns the reason why an address is not announced, or undefined if it is announced or its state is unknown. */
+function findAnnouncementProblem(
+  layer2: readonly string[],
+  bgp: number,
+  connected: number,
+  { mayRun, hasStatuses }: ServiceContext,
+): string | undefined {
+  if (!hasStatuses || connected > 0 || layer2.some(mayRun)) return undefined
+  const [node] = layer2
+  if (node !== undefined) return `last announced by ${node}, whose speaker is not ready`
+  return bgp > 0 ? "all BGP sessions of the announcing nodes are down" : "not announced by any node"
+}
+
+const buildRouterModels = ({ configuration: { peers } }: ParsedCluster): readonly RouterModel[] =>
+  peers
+    .map(({ name, spec, ...peer }) => ({
+      name,
+      address: getSourceText(peer, "peerAddress") ?? (spec.peerAddress || spec.interface || ""),
+      asn: getSourceText(peer, "peerASN") === undefined ? String(spec.peerASN || spec.dynamicASN || "") : "varies",
+    }))
+    .sort(compareBy(({ name }) => name))
+
+const noSpeakerState = "speaker not ready"
+
+/** Lists the sessions that the `stopped` nodes should have. A speaker's BGPSessionStates disappear with its Pod. */
+function listMissingSessions(
+  { configuration, nodes }: ParsedCluster,
+  stopped: readonly string[],
+  reported: readonly SessionModel[],
+): readonly SessionModel[] {
+  const known = new Set(reported.map(getSessionKey))
+  return stopped
+    .flatMap((node) => {
+      const labels = nodes.get(node)?.labels
+      return configuration.peers
+        .filter(({ spec: { nodeSelectors = [] } }) =>
+          labels ? selectorsAllow(nodeSelectors, labels) : nodeSelectors.length === 0,
+        )
+        .map(({ name: router }) => ({ node, router, up: false, state: noSpeakerState, bfd: "" }))
+    })
+    .filter((session) => !known.has(getSessionKey(session)))
+}
+
+function buildSessionModel(object: JsonObject, mayRun: ServiceContext["mayRun"]): SessionModel {
+  const { node, peerName: router, bgpStatus, bfdStatus, establishedSince, lastError } = parseSessionState(object)
+  const isRunning = mayRun(node)
+  const up = isRunning && isSessionUp(bgpStatus)
+  const sinceMs = Date.parse(establishedSince)
+  return omitUndefined({
+    node,
+    router,
+    up,
+    state: isRunning ? bgpStatus : noSpeakerState,
+    bfd: bfdStatus,
+    sinceMs: up && !Number.isNaN(sinceMs) ? sinceMs : undefined,
+    lastError: lastError || undefined,
+  })
+}

@@ -1,0 +1,108 @@
+import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
+import { toObjectKey, type ObjectSet } from "../../admin/manifests/objects.ts"
+import type { ClusterSelection } from "../../admin/connect/cluster.ts"
+import { findDaemons, type FoundDaemons } from "../../admin/connect/daemons.ts"
+import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
+import { type JsonObject, getObjectAt, asString } from "../../../common/json.ts"
+import { TakeoverTracker } from "./takeovers.ts"
+import { watchObjects } from "./follow.ts"
+import { watchHistory, type MergedHistory } from "./history.ts"
+import { type PolledHealth, pollHealth } from "./poll.ts"
+import type { ViewModel } from "./view-model.ts"
+import { buildViewModel, type ViewModelOptions } from "./build-view-model.ts"
+import { formatLabTitle } from "../../admin/connect/local-labs.ts"
+import { getIngressAddresses, type ServiceScope, createScopeFilter } from "../../admin/connect/select-services.ts"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+
+export interface WatchClusterOptions {
+  readonly place: ClusterSelection
+  readonly scope: ServiceScope
+  /** Troupe's namespace. */
+  readonly installNamespace: string
+  /** The controller's `--lb-class`. Default: read from its Pod. */
+  readonly lbClass?: string
+}
+
+/** The live state and the history of a cluster. */
+export interface WatchedCluster {
+  /** The name to display for the cluster: the kubeconfig context or the lab's name, followed by any Service filters. */
+  readonly title: string
+  readonly objects: ObjectSet
+  /** Returns true once the initial list request for every watched resource has succeeded or failed. */
+  readonly isComplete: () => boolean
+  readonly model: () => ViewModel
+  readonly past: MergedHistory
+  /** Finds the running controllers and speakers of the cluster. */
+  readonly daemons: () => Promise<FoundDaemons>
+  readonly stop: () => Promise<void>
+}
+
+/** Watches a cluster's objects with the user's credentials, and calls `onChange` after each change. */
+export function watchCluster(
+  cluster: ApiClient,
+  watchOptions: WatchClusterOptions,
+  onChange: () => void,
+): WatchedCluster {
+  const { place, scope, installNamespace, lbClass } = watchOptions
+  const name = place.lab === undefined ? cluster.context || cluster.server : formatLabTitle(place.lab)
+  const filters = [scope.namespace && `-n ${scope.namespace}`, scope.selector && `-l ${scope.selector}`].filter(Boolean)
+  const title = [name, ...filters].join(" ")
+  const isInScope = filters.length > 0 ? createScopeFilter(scope) : undefined
+  const takeovers = new TakeoverTracker(onChange)
+  const followed = watchObjects(cluster, installNamespace, (object, before) => {
+    if (object?.["kind"] === "ServiceL2Status")
+      takeovers.onStatusWritten(findServiceAddresses(objects, object), getStatusNode(object))
+    else if (object === undefined && before?.["kind"] === "ServiceL2Status")
+      takeovers.onStatusDeleted(findServiceAddresses(objects, before), getStatusNode(before))
+    onChange()
+  })
+  const { objects, isComplete } = followed
+  const daemons = () => findDaemons(cluster, place, { troupeNamespace: installNamespace })
+  const past = watchHistory(daemons, (entries) => {
+    takeovers.record(entries)
+    onChange()
+  })
+  const polling = new AbortController()
+  let health: PolledHealth | undefined
+  const onPolled = (result: PolledHealth) => {
+    health = result
+    onChange()
+  }
+  void pollHealth(cluster, installNamespace, objects, daemons, onPolled, polling.signal)
+  return {
+    title,
+    objects,
+    isComplete,
+    model() {
+      const options = omitUndefined<ViewModelOptions>({
+        cluster: title,
+        installNamespace,
+        isLab: place.lab !== undefined,
+        isInScope,
+        loadBalancerClass: lbClass ?? findLoadBalancerClass(objects.values(), installNamespace),
+        atMs: Date.now(),
+        readErrors: followed.readErrors(),
+        answering: takeovers.answering,
+        subnets: past.subnets,
+        health,
+      })
+      return buildViewModel(objects, options)
+    },
+    past,
+    daemons,
+    async stop() {
+      polling.abort()
+      past.stop()
+      await followed.stop()
+    },
+  }
+}
+
+const getStatusNode = (object: JsonObject): string => asString(getObjectAt(object, "status")["node"])
+
+/** Returns the addresses of the Service that a status object, such as a ServiceL2Status, refers to. */
+function findServiceAddresses(objects: ObjectSet, status: JsonObject): readonly string[] {
+  const { serviceNamespace, serviceName } = getObjectAt(status, "status")
+  const id = { kind: "Service", namespace: asString(serviceNamespace), name: asString(serviceName) }
+  return getIngressAddresses(objects.get(toObjectKey(id)))
+}

@@ -1,0 +1,105 @@
+import type { ClusterState } from "../../admin/health/cluster-state.ts"
+import { buildDiagnosisIndex } from "../../admin/diagnose/diagnosis-index.ts"
+import { findServiceFaults, groupServiceFaults, type ServiceFault, toIdleFault } from "../../admin/health/services.ts"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
+import { judgeFindings, verdictScope } from "../../../diagnosis/findings.ts"
+import { toSentence } from "../../../diagnosis/text.ts"
+import type { ClusterHealth, HealthItem, NodeModel, ServiceModel, ViewModel } from "./view-model.ts"
+
+type HealthInput = Pick<ViewModel, "nodes" | "services" | "sessions">
+
+/** The number of pairs of a Service and a node that can be diagnosed after each change. */
+const maxDecisions = 5_000
+
+/** Returns true if the cluster is too large to diagnose each Service after each change. */
+export const isLarge = ({ nodes, services }: HealthInput): boolean => services.length * nodes.length > maxDecisions
+
+/**
+ * Lists the findings that `troupe status` would list. `keys` selects the Services to diagnose, as far as time allows. Each
+ * other Service counts with the problem that its status objects show.
+ */
+export function listFindings(
+  state: ClusterState,
+  keys: readonly string[],
+  { nodes, services }: HealthInput,
+): readonly HealthFinding[] {
+  const index = buildDiagnosisIndex(state)
+  const diagnosed = new Set(keys.slice(0, maxDecisions / Math.max(1, nodes.length)))
+  // Without keys, the endpoints may be unknown.
+  const isIdle = (key: string) => keys.length > 0 && !index.hasEndpoints(key)
+  const others = services.flatMap((service) => (diagnosed.has(service.key) ? [] : toFault(service, isIdle)))
+  return [...index.findings, ...groupServiceFaults([...findServiceFaults(index, [...diagnosed]), ...others])]
+}
+
+function toFault({ key, addresses, problem }: ServiceModel, isIdle: (key: string) => boolean): readonly ServiceFault[] {
+  if (problem === undefined) return []
+  if (addresses.length > 0 && isIdle(key)) return [toIdleFault(key)]
+  const kind = addresses.length === 0 ? "service-waiting" : "service-broken"
+  return [{ kind, result: "failed", service: key, line: `${key}: ${problem}`, reason: problem }]
+}
+
+const nodeFaults: Partial<Record<HealthFinding["kind"], string>> = {
+  "forwarding-off": "IP forwarding is off",
+  "kube-proxy-down": "kube-proxy is down",
+}
+
+/** Adds to each node the fault that the findings show for it. */
+export const markFaults = (nodes: readonly NodeModel[], findings: readonly HealthFinding[]): readonly NodeModel[] =>
+  nodes.map((node) => {
+    const found = findings.find(({ kind, nodes: names }) => kind in nodeFaults && names?.includes(node.name))
+    return found === undefined ? node : omitUndefined({ ...node, fault: nodeFaults[found.kind] })
+  })
+
+const severities = { works: "good", broken: "bad", unknown: "warn" } as const
+const maxProblems = 200
+
+/** Turns the findings into the headline and the list of problems. */
+export function assessHealth(input: HealthInput, findings: readonly HealthFinding[]): ClusterHealth {
+  const { state, headline } = judgeFindings(findings)
+  const listItems = (wanted: HealthFinding["result"]) =>
+    findings
+      .filter(({ result }) => result === wanted)
+      .slice(0, maxProblems)
+      .map(toItem)
+  return {
+    headline,
+    severity: severities[state],
+    scope: verdictScope,
+    counts: buildCounts(input),
+    problems: [...listItems("failed"), ...listItems("warning"), ...listItems("unknown")],
+  }
+}
+
+const toItem = ({ kind, result, message, peer, services }: HealthFinding): HealthItem =>
+  omitUndefined({
+    text: toSentence(message).replace(/\.$/, ""),
+    severity: result === "failed" ? "bad" : "warn",
+    view: services ? "services" : peer ? "sessions" : kind === "configuration-invalid" ? "pools" : "map",
+    service: services?.length === 1 && kind !== "service-ignored" ? services[0] : undefined,
+  })
+
+function buildCounts({ services, nodes, sessions }: HealthInput): readonly HealthItem[] {
+  const count = <T>(
+    view: HealthItem["view"],
+    label: string,
+    all: readonly T[],
+    isGood: (item: T) => boolean,
+  ): HealthItem[] => {
+    const good = all.filter(isGood).length
+    const text = `${good.toLocaleString("en")}/${all.length.toLocaleString("en")} ${label}`
+    return all.length === 0 ? [] : [{ view, text, severity: good === all.length ? "plain" : "bad" }]
+  }
+  const known = services.filter(({ problem, layer2, bgp }) => problem !== undefined || layer2.length + bgp.length > 0)
+  const speakers = nodes.filter(({ speaker }) => speaker !== "none" && speaker !== "not-known")
+  return [
+    ...count(
+      "services",
+      "Services announced",
+      known.length === services.length ? services : [],
+      ({ problem }) => problem === undefined,
+    ),
+    ...count("map", "speakers ready", speakers, ({ speaker }) => speaker === "ready"),
+    ...count("sessions", "BGP sessions up", sessions, ({ up }) => up),
+  ]
+}

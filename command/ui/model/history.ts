@@ -1,0 +1,160 @@
+import { mentionsAny } from "../../../actors/history/entry.ts"
+import { mergeHistories, type SourcedHistoryEntry } from "../../../actors/history/merge.ts"
+import { reconstructState } from "../../../actors/history/historical-state.ts"
+import { toTimelineEvents } from "./events.ts"
+import {
+  expandSubjectToAddresses,
+  tryFetchHistory,
+  type HistoryResponse,
+  filterByService,
+} from "../../admin/history.ts"
+import type { Daemon, FoundDaemons } from "../../admin/connect/daemons.ts"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { estimatePoolExhaustionMs } from "./forecast.ts"
+import type { Timeline, ViewModel, BgpSessionHistory } from "./view-model.ts"
+import { buildPastViewModel } from "./past-view-model.ts"
+
+/** The event histories of all controllers and speakers, merged and kept up to date. */
+export interface MergedHistory {
+  /** Returns the latest `count` entries of the event history, oldest first. */
+  readonly newest: (count: number) => readonly SourcedHistoryEntry[]
+  /** Returns the events that concern the named address, Service, node or router. If the name is empty, returns all events. */
+  readonly getTimeline: (name: string) => Timeline
+  /** Returns the cluster's view model as it was at `atMs`, a past time in Unix milliseconds. */
+  readonly model: (atMs: number, now: ViewModel) => ViewModel
+  readonly sessions: () => readonly BgpSessionHistory[]
+  /** The subnets of each node's interfaces, by node name. */
+  readonly subnets: ReadonlyMap<string, readonly string[]>
+  /** Returns the estimated milliseconds until a pool has no free address, for each pool whose usage is growing. */
+  readonly fullInMs: (now: ViewModel) => Readonly<Record<string, number>>
+  readonly stop: () => void
+}
+
+/** The maximum number of history entries that are kept in memory, for all daemons together. */
+const maxKept = 300_000
+const maxGrouped = 10_000
+const maxShown = 1_000
+/** The maximum number of daemons whose event history is watched. Each needs its own connection through the API server. */
+const maxFollowed = 200
+const waitSeconds = 20
+/** How long history entries are buffered, so that entries from different nodes can be sorted by time. */
+const gatherMs = 50
+/** How often the controller and speaker Pods are listed, to find new ones. */
+const discoveryIntervalMs = 30_000
+/** How soon the controller and speaker Pods are listed again after a history request fails. The Pod may have been replaced. */
+const discoveryRetryMs = 2_000
+
+/** Long-polls the histories of all daemons, and calls `onEntries` with each batch of new entries. */
+export function watchHistory(
+  find: () => Promise<FoundDaemons>,
+  onEntries: (pending: readonly SourcedHistoryEntry[]) => void,
+): MergedHistory {
+  const startMs = Date.now()
+  const following = new Set<string>()
+  /** For each daemon, the cursor from which its next history request continues. */
+  const next = new Map<string, string>()
+  const errors = new Map<string, string>()
+  const subnets = new Map<string, readonly string[]>()
+  let missing: readonly string[] = []
+  let entries: readonly SourcedHistoryEntry[] = []
+  let pending: HistoryResponse[] = []
+  let timer: NodeJS.Timeout | undefined
+  /** Stops polling the daemons for their event histories, and aborts pending requests, which would keep the process alive. */
+  const stopped = new AbortController()
+
+  function scheduleDiscovery(delayMs: number): void {
+    clearTimeout(timer)
+    timer = setTimeout(() => void discover(), delayMs).unref()
+  }
+
+  async function discover(): Promise<void> {
+    const found = await find().catch((thrown: Error): FoundDaemons => ({ daemons: [], missing: [thrown.message] }))
+    if (stopped.signal.aborted) return
+    missing = found.missing
+    scheduleDiscovery(found.daemons.length === 0 ? discoveryRetryMs : discoveryIntervalMs)
+    for (const daemon of found.daemons.slice(0, maxFollowed)) if (!following.has(daemon.name)) void follow(daemon)
+  }
+
+  async function follow(daemon: Daemon): Promise<void> {
+    const { name } = daemon
+    following.add(name)
+    while (!stopped.signal.aborted) {
+      const after = next.get(name)
+      const response = await tryFetchHistory(
+        daemon,
+        omitUndefined({
+          subjects: [],
+          after,
+          waitSeconds: after === undefined ? 0 : waitSeconds,
+          signal: stopped.signal,
+        }),
+      )
+      if (stopped.signal.aborted) break
+      if (typeof response === "string") {
+        errors.set(name, response)
+        scheduleDiscovery(discoveryRetryMs)
+        break
+      }
+      errors.delete(name)
+      next.set(name, response.history.next)
+      subnets.set(name, response.history.subnets ?? [])
+      if (response.history.entries.length === 0) continue
+      if (pending.length === 0) setTimeout(flush, gatherMs)
+      pending.push(response)
+    }
+    following.delete(name)
+  }
+
+  function flush(): void {
+    const merged = mergeHistories(pending)
+    pending = []
+    entries = [...entries, ...merged].toSorted((a, b) => a.atMs - b.atMs).slice(-maxKept)
+    onEntries(merged.filter(({ atMs }) => atMs > startMs))
+  }
+
+  void discover()
+  return {
+    newest: (count) => entries.slice(-count),
+    getTimeline(name) {
+      const found = name === "" ? entries : findEntries(name, entries)
+      const events = toTimelineEvents(found.slice(-maxGrouped))
+      return {
+        events: events.slice(-maxShown).toReversed(),
+        count: events.length + Math.max(0, found.length - maxGrouped),
+        errors: [...missing, ...errors.values()],
+      }
+    },
+    model: (atMs, now) => buildPastViewModel(reconstructState(entries, atMs), atMs, now),
+    sessions: () => buildSessionHistories(entries),
+    subnets,
+    fullInMs: ({ pools, atMs }) =>
+      omitUndefined(
+        Object.fromEntries(pools.map((pool) => [pool.name, estimatePoolExhaustionMs(pool, entries, atMs)])),
+      ),
+    stop() {
+      stopped.abort()
+      clearTimeout(timer)
+    },
+  }
+}
+
+function findEntries(name: string, entries: readonly SourcedHistoryEntry[]): readonly SourcedHistoryEntry[] {
+  const names = expandSubjectToAddresses(name, entries)
+  return filterByService(name, entries).filter((entry) => entry.by === name || mentionsAny(entry, names))
+}
+
+function buildSessionHistories(entries: readonly SourcedHistoryEntry[]): readonly BgpSessionHistory[] {
+  const sessions = new Map<string, { node: string; router: string; changes: { atMs: number; up: boolean }[] }>()
+  for (const { atMs, by: node, ...entry } of entries) {
+    if (entry.type === "session-up" || entry.type === "session-down") {
+      const key = `${node} ${entry.peer}`
+      const session = sessions.get(key) ?? { node, router: entry.peer, changes: [] }
+      session.changes.push({ atMs, up: entry.type === "session-up" })
+      sessions.set(key, session)
+    } else if (entry.type === "started")
+      // The speaker has restarted, so its BGP sessions went down even though no history entry says so.
+      for (const session of sessions.values())
+        if (session.node === node && session.changes.at(-1)?.up === true) session.changes.push({ atMs, up: false })
+  }
+  return [...sessions.values()]
+}

@@ -1,0 +1,68 @@
+import { setTimeout } from "node:timers/promises"
+import type { FoundDaemons } from "../../admin/connect/daemons.ts"
+import type { ClusterState } from "../../admin/health/cluster-state.ts"
+import { checkWebhook, readRefusedWrites, readWorkloads } from "../../admin/health/read.ts"
+import { assessLeader, fetchHistories } from "../../admin/history.ts"
+import type { ObjectSet } from "../../admin/manifests/objects.ts"
+import { readSpeakerStatuses } from "../../admin/status/read.ts"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { UserError } from "../../../common/user-error.ts"
+import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
+
+/** The part of the installation's health that no watch delivers. */
+export type PolledHealth = Pick<
+  ClusterState,
+  "polled" | "workloads" | "findings" | "hasController" | "leader" | "histories"
+>
+
+const minIntervalMs = 10_000
+/** Each speaker costs one connection through the API server. */
+const perSpeakerMs = 1_000
+/** While the webhook works, it is tested only in every sixth round, because dry runs appear in audit logs. */
+const webhookRounds = 6
+
+/** Asks the daemons and the webhook what `troupe status` asks them, until `signal` aborts. */
+export async function pollHealth(
+  cluster: ApiClient,
+  installNamespace: string,
+  objects: ObjectSet,
+  findDaemons: () => Promise<FoundDaemons>,
+  onResult: (health: PolledHealth) => void,
+  signal: AbortSignal,
+): Promise<void> {
+  let findings: PolledHealth["findings"] = []
+  for (let round = 0; !signal.aborted; round++) {
+    const { daemons } = await findDaemons().catch((thrown: unknown): FoundDaemons => {
+      if (thrown instanceof UserError) return { daemons: [], missing: [] }
+      throw thrown
+    })
+    const { speaker: speakers = [], controller = [] } = Object.groupBy(
+      daemons,
+      ({ component }) => component ?? "speaker",
+    )
+    const isWebhookDue: boolean = round % webhookRounds === 0 || findings.some(({ result }) => result !== "forbidden")
+    findings = isWebhookDue ? await checkWebhook(cluster, installNamespace) : findings
+    const [{ answers, silent, isForbidden }, { responses }, workloads, refusals] = await Promise.all([
+      readSpeakerStatuses(speakers),
+      fetchHistories(controller, { subjects: [], sinceMs: Date.now() }),
+      readWorkloads(cluster, installNamespace),
+      readRefusedWrites(cluster, objects.values()),
+    ])
+    const polled = { statuses: answers.map(({ status }) => status), silent, isForbidden }
+    const hasController = responses.length + answers.length > 0 ? responses.length > 0 : undefined
+    const histories = responses.map(({ history }) => history)
+    if (!signal.aborted)
+      onResult(
+        omitUndefined({
+          polled,
+          workloads: [...workloads, ...refusals.events],
+          findings: [...findings, ...refusals.findings],
+          hasController,
+          histories,
+          leader: assessLeader(controller, responses),
+        }),
+      )
+    const waitMs = Math.max(minIntervalMs, speakers.length * perSpeakerMs)
+    await setTimeout(waitMs, undefined, { signal }).catch(() => undefined)
+  }
+}

@@ -1,0 +1,110 @@
+import { UserError } from "../../../common/user-error.ts"
+import { fetchSpeakerStatus } from "../../admin/connect/debug-client.ts"
+import { diagnoseServices } from "../../admin/diagnose/diagnose-services.ts"
+import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
+import { parseManifests } from "../../admin/manifests/parse.ts"
+import { createExplainer } from "../../admin/planning/explain.ts"
+import { planChanges } from "../../admin/planning/plan.ts"
+import { type ClusterOptions, selectCluster } from "../../admin/connect/cluster.ts"
+import { describeSession, listSessionViews } from "../../admin/status/bgp.ts"
+import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { watchCluster } from "../model/cluster.ts"
+import type { InjectableFault, ViewModel } from "../model/view-model.ts"
+import { startViewModelUpdates } from "./updates.ts"
+import type { DashboardContent } from "./server.ts"
+import type { ServiceScope } from "../../admin/connect/select-services.ts"
+
+/** Lists, injects and repairs faults in a lab, such as a killed speaker or a link that is down. */
+export interface FaultInjector {
+  readonly list: () => readonly InjectableFault[]
+  /** Injects or repairs a fault, and returns a description of the result. */
+  readonly change: (wanted: InjectableFault) => Promise<string>
+}
+
+/** Selects the cluster and the Services that the dashboard shows. `experiments` enables fault injection in a test cluster. */
+export interface DashboardContentOptions extends ClusterOptions, ServiceScope {
+  readonly troupeNamespace: string
+  readonly lbClass?: string
+  readonly experiments?: FaultInjector
+}
+
+interface FollowedContent extends DashboardContent {
+  readonly stop: () => Promise<void>
+}
+
+/** Starts watching a cluster, and returns the handlers for the dashboard's API requests. */
+export async function startDashboardContent(
+  cluster: ApiClient,
+  options: DashboardContentOptions,
+): Promise<FollowedContent> {
+  const { troupeNamespace: installNamespace, lbClass, experiments, ...clusterOptions } = options
+  let explain: ReturnType<typeof createExplainer> | undefined
+  const followed = watchCluster(
+    cluster,
+    omitUndefined({
+      place: await selectCluster(clusterOptions),
+      scope: options,
+      installNamespace,
+      lbClass,
+    }),
+    () => {
+      explain = undefined
+      if (followed.isComplete()) updates.touch()
+    },
+  )
+  const { objects, past } = followed
+  const getRules = () => ({
+    installNamespace,
+    loadBalancerClass: lbClass ?? findLoadBalancerClass(objects.values(), installNamespace),
+  })
+  const buildModel = (): ViewModel =>
+    experiments === undefined ? followed.model() : { ...followed.model(), experiments: experiments.list() }
+  const updates = startViewModelUpdates(buildModel)
+  return {
+    model: updates.after,
+    past: past.getTimeline,
+    modelAt: (atMs) => past.model(atMs, buildModel()),
+    sessionHistories: past.sessions,
+    fullInMs: () => past.fullInMs(buildModel()),
+    explanation(service) {
+      explain ??= createExplainer(objects, getRules())
+      return explain(service)
+    },
+    async diagnosis(service, client) {
+      const request = {
+        ...clusterOptions,
+        namespace: undefined,
+        troupeNamespace: installNamespace,
+        lbClass,
+        from: client || undefined,
+      }
+      return (await diagnoseServices(service, omitUndefined(request))).diagnoses[0]
+    },
+    async session(node, router) {
+      const { daemons } = await followed.daemons()
+      const speaker = daemons.find(({ name, component }) => name === node && component === "speaker")
+      const status = speaker && (await fetchSpeakerStatus(speaker.at))
+      const view = status && listSessionViews(status).find(({ session }) => session.name === router)
+      if (!view) throw new UserError(`the speaker on ${node} reports no BGP session to ${router}`)
+      return describeSession(view, Date.now())
+    },
+    plan(text) {
+      const { manifests, errors } = parseManifests([{ name: "the page", text }])
+      return errors.length > 0 ? { errors } : planChanges(objects, manifests, getRules())
+    },
+    async experiment(wanted) {
+      if (experiments === undefined)
+        throw new UserError("Faults can be injected only in the test lab that `troupe lab` starts.")
+      try {
+        return await experiments.change(wanted)
+      } finally {
+        updates.touch()
+      }
+    },
+    async stop() {
+      updates.stop()
+      await followed.stop()
+    },
+  }
+}

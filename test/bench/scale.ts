@@ -1,0 +1,452 @@
+// Measures the resource usage of a speaker and a controller in small and large clusters, against a real kube-apiserver. Needs
+// root, etcd, Go and BIRD.
+//
+//   node bin/with-node.mjs test/bench/scale.ts [--only services,bfd,bgp,start,links,cpu-limit,memory] [--runs 5]
+//     --metallb DIRECTORY    also runs MetalLB's programs `speaker` and `controller` from there
+//     --baseline DIRECTORY   also runs another checkout of Troupe
+//     --bundles DIRECTORY    keeps the bundles of Troupe there, and reuses them in later runs
+//     --services 100,5000,10000 --nodes 100 --max-nodes 1000   the sizes of the parts `services` and `bgp`
+//     --routes 2000          the size of the part `bfd`
+//
+// The programs run side by side as different nodes. test/bench/README.md explains the rows.
+import { execFile, spawnSync } from "node:child_process"
+import { once } from "node:events"
+import fs from "node:fs"
+import type { IncomingMessage } from "node:http"
+import https from "node:https"
+import path from "node:path"
+import { setTimeout } from "node:timers/promises"
+import { promisify } from "node:util"
+import { systemNamespace } from "../../command/lab/objects.ts"
+import { pollUntil } from "../../command/lab/wait.ts"
+import { get } from "../support/cli/get.ts"
+import { describeMachine, printTable, formatMedianAndRange } from "./bgp/statistics.ts"
+import { buildPeering, signalRouter, startRouter } from "../support/bundled/router.ts"
+import { apiAddress, ip, nodeAddress, serviceAddress } from "../support/bundled/network.ts"
+import { type BenchCluster, readToken, startBenchCluster } from "./scale/cluster.ts"
+import { bundledTroupe, type Program } from "../support/bundled/program.ts"
+import { type Daemon, startDaemon } from "./scale/daemon.ts"
+import { parseBenchOptions } from "./support/arguments.ts"
+
+const parts = { services, bfd, bgp, start, links, "cpu-limit": cpuLimit, memory }
+const options = parseBenchOptions({
+  only: Object.keys(parts),
+  runs: 5,
+  metallb: "",
+  baseline: "",
+  bundles: "",
+  services: [100, 5000, 10_000],
+  routes: 2000,
+  nodes: 100,
+  "max-nodes": 1000,
+  isolated: false,
+})
+if (!options.isolated) {
+  const script = ["sh", "-c", 'mount -t tmpfs none /run && exec "$@" --isolated', "sh"]
+  process.exit(spawnSync("unshare", ["--net", "--mount", ...script, ...process.argv], { stdio: "inherit" }).status ?? 1)
+}
+
+/** Samples by row and program. */
+const results = new Map<string, Map<Program, number[]>>()
+
+function record(row: string, { program }: Daemon, value: number): void {
+  const columns = results.get(row) ?? new Map<Program, number[]>()
+  results.set(row, columns.set(program, [...(columns.get(program) ?? []), value]))
+  console.error(`${row}: ${program.name} ${value.toFixed(2)}`)
+}
+
+const each = (daemons: readonly Daemon[], action: (daemon: Daemon) => Promise<unknown>) =>
+  Promise.all(daemons.map(action))
+
+async function repeat(action: (run: number) => Promise<unknown>): Promise<void> {
+  for (let run = 0; run < options.runs; run++) await action(run)
+}
+
+/** Records the CPU time from the start of `change` until each daemon is idle again, divided by `count`. */
+async function recordCpu(
+  row: string,
+  daemons: readonly Daemon[],
+  change: () => Promise<unknown>,
+  count = 1,
+): Promise<void> {
+  const before = new Map(daemons.map((daemon) => [daemon, daemon.cpuMs()]))
+  await change()
+  await each(daemons, async (daemon) => {
+    await daemon.idle()
+    record(`${row}, CPU ms`, daemon, (daemon.cpuMs() - (before.get(daemon) ?? 0)) / count)
+  })
+}
+
+/** Records the share of a core over ten seconds, which is the period of most timers. */
+const recordLoad = (row: string, daemons: readonly Daemon[]) =>
+  each(daemons, (daemon) =>
+    repeat(async () => {
+      const [cpuMs, fromMs] = [daemon.cpuMs(), performance.now()]
+      await setTimeout(10_000)
+      record(`${row}, CPU %`, daemon, (100 * (daemon.cpuMs() - cpuMs)) / (performance.now() - fromMs))
+    }),
+  )
+
+const servicesPerRun = 5
+
+async function recordAdding(cluster: BenchCluster, size: string, daemon: Daemon, nextIndex: () => number) {
+  const addSome = async () => {
+    for (let added = 0; added < servicesPerRun; added++) {
+      const { announcements } = daemon.seen
+      await cluster.addService(nextIndex(), "LoadBalancer", daemon.node)
+      await daemon.announced(announcements + 1)
+      // Longer than a speaker collects changes, so that no two Services share their work.
+      await setTimeout(300)
+    }
+  }
+  await repeat(() => recordCpu(`${size}: one more Service`, [daemon], addSome, servicesPerRun))
+}
+
+/** Pauses the router, and records the time from BFD down to BGP down. Each thread logs its own event, in whole milliseconds. */
+async function recordPathLoss(row: string, daemons: readonly Daemon[], change: (count: number) => Promise<void>) {
+  const eventMs = ({ seen }: Daemon, event: string) => seen.eventMs.get(event) ?? 0
+  const isUp = (daemon: Daemon, what: string) => eventMs(daemon, `${what}Up`) > eventMs(daemon, `${what}Down`)
+  const waitForAll = (what: string, condition: (daemon: Daemon) => boolean) =>
+    pollUntil(`waiting for ${what}`, 120_000, async () => daemons.every(condition))
+  // BFD needs a moment to agree on its short interval.
+  const isSettled = (daemon: Daemon) =>
+    isUp(daemon, "session") && isUp(daemon, "bfd") && Date.now() - eventMs(daemon, "bfdUp") > 500
+  let count = 0
+  await repeat(async () => {
+    await waitForAll("the sessions", isSettled)
+    signalRouter("SIGSTOP")
+    // The changes pause between runs, so that a slow machine builds up no backlog.
+    while (daemons.some((daemon) => isUp(daemon, "bfd"))) await change(count++)
+    await waitForAll("the sessions to end", (daemon) => !isUp(daemon, "bfd") && !isUp(daemon, "session"))
+    signalRouter("SIGCONT")
+    for (const daemon of daemons)
+      record(`BFD down → BGP down, ${row}, ms`, daemon, eventMs(daemon, "sessionDown") - eventMs(daemon, "bfdDown"))
+  })
+}
+
+/** The speakers lose the same router under the same load. MetalLB's speaker has no BFD of its own. */
+async function bfd(cluster: BenchCluster): Promise<void> {
+  const { routes } = options
+  const speakers = programs.filter(({ isTroupe }) => isTroupe)
+  await cluster.addNodes(0, speakers.length)
+  const router = startRouter([...speakers.keys()], 100)
+  for (const object of buildPeering(100)) await cluster.create(object)
+  const startAll = () => Promise.all(speakers.map((program, node) => startDaemon(cluster, program, node)))
+  const idle = await startAll()
+  await recordPathLoss("idle", idle, () => setTimeout(100))
+  // Many of the Services share a revision in etcd, so a watch that resumes would miss some.
+  await each(idle, (daemon) => daemon.stop())
+  await cluster.addServices(0, routes, "LoadBalancer")
+  const daemons = await startAll()
+  await pollUntil("waiting for the routes", 300_000, async () => router().routes === routes * daemons.length, 1000)
+  await recordPathLoss(`one of ${routes} routes flaps`, daemons, (count) =>
+    count % 2 === 0 ? cluster.removeEndpoints(0) : cluster.moveEndpoints(0, 0),
+  )
+  const advertisement = `/apis/metallb.io/v1beta1/namespaces/${systemNamespace}/bgpadvertisements/router`
+  await recordPathLoss(`all ${routes} routes change`, daemons, async (count) => {
+    await cluster.patch(advertisement, { spec: { communities: [`65000:${count}`] } })
+    await setTimeout(350)
+  })
+  await each(daemons, (daemon) => daemon.stop())
+  signalRouter("SIGKILL")
+}
+
+/** One speaker announces all Services, by layer 2 and to BIRD. The programs take turns, because they are the same node. */
+async function bgp(cluster: BenchCluster): Promise<void> {
+  await cluster.addNodes(0, 1)
+  const router = startRouter([0])
+  for (const object of buildPeering()) await cluster.create(object)
+  let count = 0
+  for (const total of options.services) {
+    await cluster.addServices(count, total, "LoadBalancer")
+    count = Math.max(count, total)
+    const size = `BGP, S=${total}`
+    for (const program of programs) {
+      const daemon = await startDaemon(cluster, program, 0, { gossip: true, flags: ["--port=9120"] })
+      await pollUntil("waiting for the routes", 300_000, async () => router().routes === count, 1000)
+      for (const resource of ["servicel2statuses", "servicebgpstatuses"])
+        await pollUntil(
+          `waiting for ${resource}`,
+          1_800_000,
+          async () => (await cluster.count(resource)) >= count,
+          3000,
+        )
+      await daemon.idle()
+      record(`${size}: start, CPU ms`, daemon, daemon.cpuMs())
+      record(`${size}: start, peak RSS, MiB`, daemon, daemon.memoryMib("VmHWM"))
+      record(`${size}: start, peak of the cgroup, MiB`, daemon, daemon.peakMib())
+      await recordAdding(cluster, size, daemon, () => count++)
+      const headers = { authorization: `Bearer ${readToken(cluster.kubeconfig)}` }
+      const scrape = async () => {
+        const request = https.get({
+          host: nodeAddress(0),
+          port: 9120,
+          path: "/metrics",
+          headers,
+          rejectUnauthorized: false,
+        })
+        const [response] = (await once(request, "response")) as [IncomingMessage]
+        if (response.statusCode !== 200)
+          throw new Error(`${program.name} answered a scrape with ${response.statusCode}.`)
+        await once(response.resume(), "end")
+      }
+      await scrape()
+      await repeat(() => recordCpu(`${size}: a scrape`, [daemon], scrape))
+      await daemon.stop()
+    }
+  }
+}
+
+/** Gossip is off, so every Node is a candidate in every election. */
+async function services(cluster: BenchCluster): Promise<void> {
+  const { nodes, "max-nodes": maxNodes } = options
+  let count = 0
+  const startSpeakers = async (size: string, which: readonly Program[]) => {
+    const daemons = await Promise.all(which.map((program, node) => startDaemon(cluster, program, node)))
+    await each(daemons, async (daemon) => {
+      await daemon.announced()
+      await daemon.idle()
+      record(`${size}: start, CPU ms`, daemon, daemon.cpuMs())
+    })
+    return daemons
+  }
+  await cluster.addNodes(0, nodes)
+  for (const node of programs.keys()) await cluster.addService(count++, "LoadBalancer", node)
+  for (const [step, total] of options.services.entries()) {
+    await cluster.addServices(count, total, "LoadBalancer")
+    count = Math.max(count, total)
+    const size = `S=${total} N=${nodes}`
+    const daemons = await startSpeakers(size, programs)
+    if (step < 2) await recordLoad(`${size}: at rest`, daemons)
+    for (const daemon of daemons) await recordAdding(cluster, size, daemon, () => count++)
+    if (step === 1) await nodeChanges(cluster, size, daemons, nodes - 1)
+    await finish(size, daemons)
+  }
+  if (maxNodes <= nodes) return
+  await cluster.addNodes(nodes, maxNodes)
+  const size = `S=${options.services.at(-1)} N=${maxNodes}`
+  const daemons = await startSpeakers(size, programs.slice(0, 1))
+  await nodeChanges(cluster, size, daemons, maxNodes - 1)
+  await finish(size, daemons)
+}
+
+async function nodeChanges(
+  cluster: BenchCluster,
+  size: string,
+  daemons: readonly Daemon[],
+  lastNode: number,
+): Promise<void> {
+  const changes = [
+    ["a Node gets a label", "", { metadata: { labels: { team: "a" } } }],
+    [
+      "a Node is cordoned",
+      "",
+      { spec: { unschedulable: true, taints: [{ key: "node.kubernetes.io/unschedulable", effect: "NoSchedule" }] } },
+    ],
+    ["a Node fails", "/status", { status: { conditions: [{ type: "NetworkUnavailable", status: "True" }] } }],
+  ] as const
+  for (const [name, subresource, patch] of changes) {
+    await repeat((run) =>
+      recordCpu(`${size}: ${name}`, daemons, () =>
+        cluster.patch(`/api/v1/nodes/node-${lastNode - run}${subresource}`, patch),
+      ),
+    )
+  }
+}
+
+async function finish(size: string, daemons: readonly Daemon[]): Promise<void> {
+  for (const daemon of daemons) {
+    record(`${size}: peak RSS, MiB`, daemon, daemon.memoryMib("VmHWM"))
+    record(`${size}: working set without the executable, MiB`, daemon, daemon.workingSetMib())
+    for (const [name, query] of daemon.program.isTroupe
+      ? [
+          ["status", "none"],
+          ["status with a page", "all"],
+        ]
+      : []) {
+      await repeat(async () => {
+        daemon.resetPeak()
+        const before = daemon.memoryMib("VmRSS")
+        const { body } = await get({ socketPath: daemon.socket }, `/debug/status?services=${query}`)
+        record(`${size}: ${name}, KB`, daemon, body.length / 1000)
+        record(`${size}: ${name}, more MiB`, daemon, daemon.memoryMib("VmHWM") - before)
+      })
+    }
+    await daemon.stop()
+  }
+}
+
+async function start(cluster: BenchCluster): Promise<void> {
+  await cluster.addNodes(0, 1000)
+  await cluster.addServices(0, 5000, "ClusterIP")
+  for (const node of programs.keys()) await cluster.addService(5000 + node, "LoadBalancer", node)
+  for (const role of ["speaker", "controller"] as const) {
+    await repeat(async () => {
+      const daemons = await Promise.all(programs.map((program, node) => startDaemon(cluster, program, node, { role })))
+      await each(daemons, async (daemon) => {
+        await (role === "speaker"
+          ? daemon.announced()
+          : pollUntil(
+              "waiting for the first lists",
+              120_000,
+              async () => daemon.cpuMs() > 0 && daemon.apiBytes() > 100_000,
+            ))
+        for (let bytes = 0; daemon.apiBytes() > bytes + 20_000; await daemon.idle()) bytes = daemon.apiBytes()
+        record(
+          `start among 5,000 ClusterIP Services and 1,000 Nodes: ${role}, MB from the API`,
+          daemon,
+          daemon.apiBytes() / 1e6,
+        )
+        await daemon.stop()
+      })
+    })
+  }
+}
+
+/** Starts a ring of three speakers for each program. The first of each ring announces the Service with its own index. */
+async function startRings(cluster: BenchCluster, coldIn?: string) {
+  await cluster.addNodes(0, 4 * programs.length)
+  const all: Daemon[] = []
+  for (const [ring, program] of programs.entries()) {
+    await cluster.addService(3 * ring, "LoadBalancer", 3 * ring)
+    for (const member of [0, 1, 2]) await cluster.addPod(3 * ring + member, program.name)
+    for (const member of [0, 1, 2])
+      all.push(
+        await startDaemon(cluster, program, 3 * ring + member, {
+          gossip: true,
+          ...(member === 0 && coldIn && { coldIn }),
+        }),
+      )
+  }
+  const first = all.filter(({ node }) => node % 3 === 0)
+  await each(first, (daemon) => daemon.announced())
+  return { all, first }
+}
+
+/** The veths are not excluded by name, so the speaker answers on each of them. */
+async function links(cluster: BenchCluster): Promise<void> {
+  const { all, first } = await startRings(cluster)
+  const warmUpMs = 15_000
+  await setTimeout(warmUpMs)
+  await recordLoad("no veths: at rest", first)
+  ip(["netns add pods"])
+  const addVeths = ({ node, netns }: Daemon, indexes: readonly number[]) => {
+    ip(
+      indexes.map((index) => `link add pod${index} up type veth peer name n${node}p${index} netns pods`),
+      netns,
+    )
+    ip(
+      indexes.map((index) => `link set n${node}p${index} up`),
+      "pods",
+    )
+  }
+  for (const daemon of first) addVeths(daemon, [...Array(250).keys()])
+  await setTimeout(warmUpMs)
+  await recordLoad("250 veths: at rest", first)
+  let oldest = 0
+  const churn = setInterval(() => {
+    for (const daemon of first) {
+      ip([`link delete pod${oldest}`], daemon.netns)
+      addVeths(daemon, [oldest + 250])
+    }
+    oldest++
+  }, 1000)
+  await recordLoad("250 veths, one replaced each second", first)
+  const prober = ["--fifo", "10", process.execPath, path.join(import.meta.dirname, "scale/arp-delay.ts"), "lan"]
+  await each(first, (daemon) =>
+    repeat(async () => {
+      const { stdout } = await promisify(execFile)("chrt", [...prober, serviceAddress(daemon.node), "4"])
+      record("250 veths, one replaced each second: slowest ARP reply, ms", daemon, Number(stdout))
+    }),
+  )
+  clearInterval(churn)
+  await each(all, (daemon) => daemon.stop())
+  ip(["netns delete pods"])
+}
+
+async function cpuLimit(cluster: BenchCluster): Promise<void> {
+  await cluster.addNodes(0, programs.length)
+  for (const node of programs.keys()) await cluster.addService(node, "LoadBalancer", node)
+  await repeat(async () => {
+    const daemons = await Promise.all(
+      programs.map((program, node) => startDaemon(cluster, program, node, { gossip: true, milliCpu: 100 })),
+    )
+    await each(daemons, async (daemon) => {
+      await daemon.announced()
+      record("limit of 100m CPU: first announcement, s", daemon, daemon.seen.firstAnnouncementMs / 1000)
+      await daemon.stop()
+    })
+  })
+}
+
+/** The pages of an executable are charged to the cgroup that reads them first: the container runtime, or after a reboot the Pod. */
+async function memory(cluster: BenchCluster): Promise<void> {
+  const { all, first } = await startRings(cluster, directory)
+  const startControllers = (offset: number, more: { coldIn?: string }) =>
+    Promise.all(
+      programs.map((program, index) =>
+        startDaemon(cluster, program, offset * programs.length + index, { role: "controller", ...more }),
+      ),
+    )
+  const rows = {
+    "speaker, executable charged": first,
+    "speaker, executable cached": all.filter(({ node }) => node % 3 === 1),
+    "controller, executable charged": await startControllers(3, { coldIn: directory }),
+    "controller, executable cached": await startControllers(4, {}),
+  }
+  await setTimeout(60_000)
+  await repeat(async () => {
+    await setTimeout(13_000)
+    for (const [name, daemons] of Object.entries(rows)) {
+      for (const daemon of daemons) {
+        record(`${name}: working set, MiB`, daemon, daemon.workingSetMib())
+        record(`${name}: RSS, MiB`, daemon, daemon.memoryMib("VmRSS"))
+      }
+    }
+  })
+  await each([...new Set([...all, ...Object.values(rows).flat()])], (daemon) => daemon.stop())
+}
+
+// Pages of tmpfs cannot be dropped from the cache, so the directory has to be on a disk.
+const directory = fs.mkdtempSync("/var/tmp/troupe-scale-")
+const programs = [
+  await bundledTroupe(
+    "Troupe",
+    path.resolve(import.meta.dirname, "../.."),
+    path.resolve(options.bundles || directory, "troupe"),
+  ),
+]
+if (options.metallb !== "")
+  programs.push({ name: "MetalLB", isTroupe: false, command: (role) => [path.resolve(options.metallb, role)] })
+if (options.baseline !== "")
+  programs.push(
+    await bundledTroupe(
+      "baseline",
+      path.resolve(options.baseline),
+      path.resolve(options.bundles || directory, "baseline"),
+    ),
+  )
+process.once("SIGINT", () => process.exit(130))
+process.once("exit", () => {
+  fs.rmSync(directory, { recursive: true })
+  console.log(`\n${describeMachine()}; median (minimum–maximum)`)
+  printTable(
+    ["", ...programs.map(({ name }) => name)],
+    [...results].map(([row, columns]) => [
+      row,
+      ...programs.map((program) => formatMedianAndRange(columns.get(program) ?? [], 2)),
+    ]),
+  )
+})
+
+ip(["link set lo up", "link add lan up type bridge", `address add ${apiAddress}/16 dev lan`])
+for (const [name, part] of Object.entries(parts)) {
+  if (!options.only.includes(name)) continue
+  const cluster = await startBenchCluster()
+  try {
+    await part(cluster)
+  } finally {
+    await cluster.stop()
+  }
+}
+process.exit()

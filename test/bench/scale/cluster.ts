@@ -1,0 +1,221 @@
+// A kube-apiserver without kubelets, and the objects that the benchmark fills it with.
+import fs from "node:fs"
+import { dirname, join } from "node:path"
+import { findApiServerBinaries, startKubeApiServer } from "../../dev-cluster/programs/api-server.ts"
+import type { ApiRequest } from "../../../kubernetes/client/connection/api-client.ts"
+import { loadApiClient } from "../../../kubernetes/client/connection/load.ts"
+import { crds } from "../../../kubernetes/resources/definitions.ts"
+import { getCollectionPath, type LabObject } from "../../../command/lab/kube.ts"
+import { buildLayer2Pool, buildNamespace, buildService, systemNamespace } from "../../../command/lab/objects.ts"
+import { pollUntil } from "../../../command/lab/wait.ts"
+import { nodeAddress, serviceAddress } from "../../support/bundled/network.ts"
+import { putObjects } from "./etcd.ts"
+
+export const readToken = (kubeconfig: string): string =>
+  /token"?: *"?(\w+)/.exec(fs.readFileSync(kubeconfig, "utf8"))?.[1] ?? ""
+
+const range = (from: number, to: number): readonly number[] => Array.from({ length: to - from }, (_, i) => from + i)
+
+export type BenchCluster = Awaited<ReturnType<typeof startBenchCluster>>
+
+/** Starts etcd and kube-apiserver with the CRDs and one layer 2 pool. */
+export async function startBenchCluster() {
+  const found = await findApiServerBinaries()
+  if (typeof found === "string") throw new Error(found)
+  const server = await startKubeApiServer(found)
+  const loaded = await loadApiClient({ kubeconfig: server.kubeconfig })
+  if (!loaded.ok) throw new Error(loaded.error)
+  const client = loaded.value
+  // The server refuses requests while a CRD is not established, and when it is overloaded.
+  const request = async (details: Omit<ApiRequest, "resource">): Promise<void> => {
+    let problem = ""
+    const attempt = async () => {
+      const answer = await client.request({ ...details, resource: "bench" })
+      if (!answer.ok) problem = answer.error.message
+      return answer.ok || problem.includes("already exists")
+    }
+    await pollUntil(`waiting for ${details.path}`, 60_000, attempt, 500).catch(() =>
+      Promise.reject(new Error(`${details.path}: ${problem}`)),
+    )
+  }
+  const post = (path: string, body: unknown) => request({ verb: "create", path, body })
+  const create = (object: LabObject) =>
+    post(getCollectionPath({ ...object, namespace: object.metadata.namespace }), object)
+  const patch = (path: string, body: unknown) =>
+    request({ verb: "patch", path, body, contentType: "application/merge-patch+json" })
+
+  for (const definition of crds) {
+    await post("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", {
+      ...definition,
+      spec: { ...definition.spec, conversion: { strategy: "None" } },
+    })
+  }
+  await create(buildNamespace(systemNamespace))
+  await post(`/api/v1/namespaces/${systemNamespace}/serviceaccounts`, { metadata: { name: "default" } })
+  for (const object of buildLayer2Pool("bench", ["198.18.0.0/16"])) await create(object)
+
+  const etcdSocket = join(dirname(server.kubeconfig), "etcd.sock:0")
+  const pathOf = (object: LabObject) =>
+    `${getCollectionPath({ ...object, namespace: object.metadata.namespace })}/${object.metadata.name}`
+  /** The first object exists already. The others are stored with the defaults and managed fields that the server gave it. */
+  async function storeCopies(prefix: string, [first, ...others]: readonly LabObject[]): Promise<void> {
+    if (first === undefined) return
+    const answer = await client.request({ verb: "get", path: pathOf(first), resource: "bench" })
+    if (!answer.ok) throw new Error(answer.error.message)
+    const stored = answer.value as LabObject
+    await putObjects(
+      etcdSocket,
+      prefix,
+      others.map((object) => ({
+        ...stored,
+        ...object,
+        metadata: { ...stored.metadata, ...object.metadata, resourceVersion: "", uid: crypto.randomUUID() },
+      })),
+    )
+  }
+
+  /** Adds a Service with three endpoints. With `onlyOn`, only the node of that index can announce it. */
+  async function addService(index: number, type: ServiceType, onlyOn?: number): Promise<void> {
+    const object = serviceObject(index, type, onlyOn)
+    await create(sliceObject(index, onlyOn))
+    await create(object)
+    if (type === "LoadBalancer") await patch(`${pathOf(object)}/status`, { status: object["status"] })
+  }
+
+  return {
+    kubeconfig: server.kubeconfig,
+    create,
+    patch,
+    /** Counts the objects of one of MetalLB's resources. */
+    async count(resource: string): Promise<number> {
+      const path = `/apis/metallb.io/v1beta1/${resource}`
+      const answer = await client.request({ verb: "list", path, query: { limit: 1 }, resource })
+      if (!answer.ok) return 0
+      const { items, metadata } = answer.value as { items: unknown[]; metadata: { remainingItemCount?: number } }
+      return items.length + (metadata.remainingItemCount ?? 0)
+    },
+    /** Adds a Service that waits for an address from a controller. */
+    async requestService(index: number): Promise<void> {
+      await create(sliceObject(index))
+      await create({ ...serviceObject(index, "LoadBalancer"), status: {} })
+    },
+    async deleteService(index: number): Promise<void> {
+      for (const object of [serviceObject(index, "LoadBalancer"), sliceObject(index)])
+        await request({ verb: "delete", path: pathOf(object) })
+    },
+    /** Moves the endpoints of a Service to one node. */
+    moveEndpoints: (index: number, node: number) =>
+      patch(pathOf(sliceObject(index)), { endpoints: sliceObject(index, node)["endpoints"] }),
+    removeEndpoints: (index: number) => patch(pathOf(sliceObject(index)), { endpoints: [] }),
+    async addNodes(from: number, to: number): Promise<void> {
+      await create(nodeObject(from))
+      await storeCopies("minions", range(from, to).map(nodeObject))
+    },
+    /** Speakers with the same `ring` label join each other. */
+    async addPod(index: number, ring: string): Promise<void> {
+      const metadata = { name: `pod-${index}`, namespace: systemNamespace, labels: { ring } }
+      await create({
+        apiVersion: "v1",
+        kind: "Pod",
+        metadata,
+        spec: { nodeName: `node-${index}`, containers: [{ name: "main", image: "none" }] },
+      })
+      await patch(`/api/v1/namespaces/${systemNamespace}/pods/${metadata.name}/status`, {
+        status: { phase: "Running", podIP: nodeAddress(index) },
+      })
+    },
+    addService,
+    async addServices(from: number, to: number, type: ServiceType): Promise<void> {
+      await addService(from, type)
+      await putObjects(etcdSocket, "ipaddresses", range(from + 1, to).map(ipAddressObject))
+      await storeCopies(
+        "endpointslices/default",
+        range(from, to).map((index) => sliceObject(index)),
+      )
+      await storeCopies(
+        "services/specs/default",
+        range(from, to).map((index) => serviceObject(index, type)),
+      )
+    },
+    async stop(): Promise<void> {
+      await client.close()
+      await server.stop()
+    },
+  }
+}
+
+type ServiceType = "LoadBalancer" | "ClusterIP"
+
+const nameOf = (index: number): string => `service-${index}`
+const clusterIpOf = (index: number): string => `10.96.${32 + (index >> 7)}.${1 + (index & 127)}`
+
+const serviceObject = (index: number, type: ServiceType, onlyOn?: number): LabObject => ({
+  ...buildService(nameOf(index)),
+  spec: {
+    type,
+    selector: { app: nameOf(index) },
+    ports: [{ name: "http", port: 80 }],
+    clusterIP: clusterIpOf(index),
+    clusterIPs: [clusterIpOf(index)],
+    ipFamilies: ["IPv4"],
+    ipFamilyPolicy: "SingleStack",
+    ...(type === "LoadBalancer" && {
+      allocateLoadBalancerNodePorts: false,
+      externalTrafficPolicy: onlyOn === undefined ? "Cluster" : "Local",
+    }),
+  },
+  status: { loadBalancer: type === "LoadBalancer" ? { ingress: [{ ip: serviceAddress(index) }] } : {} },
+})
+
+/** The API server's record of a cluster IP. It would repair each missing one. */
+const ipAddressObject = (index: number) => ({
+  apiVersion: "networking.k8s.io/v1",
+  kind: "IPAddress",
+  metadata: {
+    name: clusterIpOf(index),
+    creationTimestamp: new Date().toISOString(),
+    labels: { "ipaddress.kubernetes.io/ip-family": "IPv4", "ipaddress.kubernetes.io/managed-by": "ipallocator.k8s.io" },
+  },
+  spec: { parentRef: { group: "", resource: "services", namespace: "default", name: nameOf(index) } },
+})
+
+const sliceObject = (index: number, onlyOn?: number): LabObject => ({
+  apiVersion: "discovery.k8s.io/v1",
+  kind: "EndpointSlice",
+  metadata: { name: nameOf(index), namespace: "default", labels: { "kubernetes.io/service-name": nameOf(index) } },
+  addressType: "IPv4",
+  ports: [{ name: "http", port: 80 }],
+  endpoints: [0, 1, 2].map((replica) => ({
+    addresses: [`10.${200 + replica}.${index >> 7}.${1 + (index & 127)}`],
+    nodeName: `node-${onlyOn ?? replica}`,
+    conditions: { ready: true, serving: true, terminating: false },
+    targetRef: { kind: "Pod", namespace: "default", name: `${nameOf(index)}-${replica}`, uid: crypto.randomUUID() },
+  })),
+})
+
+/** A kubelet lists its images, which are most of a Node's bytes. */
+const images = Array.from({ length: 30 }, (_, i) => ({
+  names: [
+    `registry.example/team/image-${i}@sha256:${Buffer.from(crypto.getRandomValues(new Uint8Array(32))).toString("hex")}`,
+    `registry.example/team/image-${i}:v1`,
+  ],
+  sizeBytes: 50_000_000 + i,
+}))
+
+const nodeObject = (index: number): LabObject => ({
+  apiVersion: "v1",
+  kind: "Node",
+  metadata: {
+    name: `node-${index}`,
+    labels: {
+      "kubernetes.io/hostname": `node-${index}`,
+      "kubernetes.io/os": "linux",
+      "topology.kubernetes.io/zone": `zone-${index % 3}`,
+    },
+  },
+  status: {
+    addresses: [{ type: "InternalIP", address: nodeAddress(index) }],
+    conditions: [{ type: "Ready", status: "True" }],
+    images,
+  },
+})

@@ -1,0 +1,177 @@
+// Runs one speaker or controller in its own network namespace and cgroups, and reads what it uses.
+import { execFileSync, spawn } from "node:child_process"
+import { once } from "node:events"
+import fs from "node:fs"
+import net from "node:net"
+import path from "node:path"
+import { createInterface } from "node:readline"
+import { setTimeout } from "node:timers/promises"
+import type { Program, Role } from "../../support/bundled/program.ts"
+import { systemNamespace } from "../../../command/lab/objects.ts"
+import { pollUntil } from "../../../command/lab/wait.ts"
+import { apiAddress, ip, nodeAddress } from "../../support/bundled/network.ts"
+import { type BenchCluster } from "./cluster.ts"
+
+export interface DaemonOptions {
+  readonly role?: Role
+  /** Turns gossip on. */
+  readonly gossip?: boolean
+  readonly milliCpu?: number
+  /** Runs from an uncached copy in this directory, so that the pages of the executable are charged to the daemon. */
+  readonly coldIn?: string
+  /** Further flags. They override the others. */
+  readonly flags?: readonly string[]
+}
+
+export type Daemon = Awaited<ReturnType<typeof startDaemon>>
+
+/** Starts a daemon on the node with the index `node`. */
+export async function startDaemon(cluster: BenchCluster, program: Program, node: number, options: DaemonOptions = {}) {
+  const { role = "speaker", gossip = false, milliCpu, coldIn, flags = [] } = options
+  const netns = `node-${node}`
+  if (!fs.existsSync(`/run/netns/${netns}`)) {
+    ip([`netns add ${netns}`, `link add ${netns} up master lan type veth peer name eth0 netns ${netns}`])
+    ip(["link set lo up", `address add ${nodeAddress(node)}/16 dev eth0`, "link set eth0 up"], netns)
+  }
+  await cluster.addPod(node, role === "speaker" ? program.name : "none")
+  const proxy = await countingProxy(cluster.kubeconfig)
+  const socket = `/run/${netns}.sock`
+  const groups = createCgroups(`troupe-scale-${process.pid}-${node}`, milliCpu)
+  const [executable = "", ...first] = program.command(role)
+  const command = [
+    coldIn === undefined ? executable : uncachedCopy(executable, path.join(coldIn, netns)),
+    ...first,
+    `--namespace=${systemNamespace}`,
+    ...(role === "speaker"
+      ? [`--node-name=${netns}`, `--pod-name=pod-${node}`, ...(program.isTroupe ? ["--boot-window-seconds=0"] : [])]
+      : ["--webhook-mode=disabled"]),
+    // Several controllers run side by side, and a standby would use less than a leader.
+    ...(role === "controller" && program.isTroupe ? ["--leader-elect=false"] : []),
+    ...(gossip ? [`--ml-bindaddr=${nodeAddress(node)}`, `--ml-labels=ring=${program.name}`] : []),
+    ...(program.isTroupe ? [`--kubeconfig=${proxy.kubeconfig}`, `--debug-socket=${socket}`] : []),
+    ...flags,
+  ]
+  const enter = groups.directories.map((directory) => `echo $$ >${directory}/cgroup.procs`).join("; ")
+  // `ip netns exec` hides the cgroups. A container can read its own limit.
+  const showLimit =
+    milliCpu === undefined
+      ? ""
+      : `mount -t tmpfs none /sys/fs/cgroup; echo ${milliCpu * 100} 100000 >/sys/fs/cgroup/cpu.max;`
+  const startedMs = performance.now()
+  const child = spawn(
+    "sh",
+    ["-c", `${enter}; exec ip netns exec ${netns} sh -c '${showLimit} exec "$@"' sh "$@" 2>&1`, "sh", ...command],
+    {
+      env: { PATH: process.env["PATH"], KUBECONFIG: proxy.kubeconfig, METALLB_POD_NAME: `pod-${node}` },
+      stdio: ["ignore", "pipe", "inherit"],
+    },
+  )
+  const closed = once(child, "close")
+  const kill = () => void child.kill("SIGKILL")
+  process.setMaxListeners(0).once("exit", kill)
+  const seen = { announcements: 0, firstAnnouncementMs: 0, lastLine: "", eventMs: new Map<string, number>() }
+  createInterface(child.stdout).on("line", (line) => {
+    seen.lastLine = line
+    const [, time = "", event] = /"ts":"([^"]+)".*"event":"(\w+)"/.exec(line) ?? []
+    if (event !== undefined) seen.eventMs.set(event, Date.parse(time))
+    if (line.includes("serviceAnnounced") && seen.announcements++ === 0)
+      seen.firstAnnouncementMs = performance.now() - startedMs
+  })
+  const proc = (file: string): string => {
+    if (child.exitCode !== null) throw new Error(`The ${role} of ${program.name} exited: ${seen.lastLine}`)
+    return `/proc/${child.pid}/${file}`
+  }
+  const cpuMs = (): number => readCpuMs(proc(""))
+  return {
+    program,
+    node,
+    netns,
+    socket,
+    seen,
+    cpuMs,
+    apiBytes: proxy.bytes,
+    workingSetMib: groups.workingSetMib,
+    peakMib: groups.peakMib,
+    memoryMib: (field: "VmRSS" | "VmHWM" | "RssAnon"): number => numberIn(proc("status"), `${field}:`) / 1024,
+    resetPeak: () => fs.writeFileSync(proc("clear_refs"), "5"),
+    announced: (count = 1) =>
+      pollUntil(
+        `waiting for an announcement of ${program.name}`,
+        300_000,
+        async () => proc("") !== "" && seen.announcements >= count,
+      ),
+    /** Resolves when the daemon has used less than 1.5 % of a core for two seconds. */
+    idle: () =>
+      pollUntil(`waiting for ${program.name} to be idle`, 300_000, async () => {
+        const before = cpuMs()
+        await setTimeout(2000)
+        return cpuMs() - before < 30
+      }),
+    async stop(): Promise<void> {
+      process.off("exit", kill)
+      kill()
+      await closed
+      proxy.close()
+      for (const directory of groups.directories) fs.rmdirSync(directory)
+    },
+  }
+}
+
+/** Returns the CPU time of the living threads of the process in `/proc/PID`. */
+export const readCpuMs = (proc: string): number =>
+  fs.readdirSync(`${proc}/task`).reduce((sum, task) => sum + numberIn(`${proc}/task/${task}/schedstat`, "") / 1e6, 0)
+
+const numberIn = (file: string, label: string): number =>
+  Number(new RegExp(`^${label}\\s*(\\d+)`, "m").exec(fs.readFileSync(file, "utf8"))?.[1])
+
+function uncachedCopy(file: string, copy: string): string {
+  execFileSync("dd", [`if=${file}`, `of=${copy}`, "bs=4M", "conv=fsync", "status=none"])
+  execFileSync("dd", [`if=${copy}`, "iflag=nocache", "count=0", "status=none"])
+  fs.chmodSync(copy, 0o755)
+  return copy
+}
+
+export function createCgroups(name: string, milliCpu?: number) {
+  const isV2 = fs.existsSync("/sys/fs/cgroup/cgroup.controllers")
+  const directoryOf = (controller: string): string => {
+    const own =
+      new RegExp(`[:,]${controller}(?:,[^:]*)?:(.*)`).exec(fs.readFileSync("/proc/self/cgroup", "utf8"))?.[1] ?? ""
+    return path.join("/sys/fs/cgroup", isV2 ? "" : controller + own, name)
+  }
+  const [memory, cpu] = [directoryOf("memory"), directoryOf("cpu")]
+  const directories = [...new Set(milliCpu === undefined ? [memory] : [memory, cpu])]
+  for (const directory of directories) fs.mkdirSync(directory)
+  if (milliCpu !== undefined)
+    fs.writeFileSync(path.join(cpu, isV2 ? "cpu.max" : "cpu.cfs_quota_us"), String(milliCpu * 100))
+  return {
+    directories,
+    /** The most that counted against a memory limit. */
+    peakMib: (): number =>
+      numberIn(path.join(memory, isV2 ? "memory.peak" : "memory.max_usage_in_bytes"), "") / 2 ** 20,
+    /** As the kubelet computes it for `kubectl top`: usage minus inactive file pages. */
+    workingSetMib: (): number =>
+      (numberIn(path.join(memory, isV2 ? "memory.current" : "memory.usage_in_bytes"), "") -
+        numberIn(path.join(memory, "memory.stat"), "inactive_file")) /
+      2 ** 20,
+  }
+}
+
+/** Forwards TCP from the bridge to the API server, and counts the bytes that the server sends. */
+async function countingProxy(adminKubeconfig: string) {
+  const text = fs.readFileSync(adminKubeconfig, "utf8")
+  const [target = "", targetPort] = /127\.0\.0\.1:(\d+)/.exec(text) ?? []
+  let bytes = 0
+  const server = net.createServer({ noDelay: true }, (client) => {
+    const upstream = net.connect({ port: Number(targetPort), host: "127.0.0.1", noDelay: true })
+    upstream.on("data", (chunk) => (bytes += chunk.length)).on("error", () => client.destroy())
+    client
+      .on("error", () => upstream.destroy())
+      .pipe(upstream)
+      .pipe(client)
+  })
+  await once(server.listen(0, apiAddress), "listening")
+  const { port } = server.address() as net.AddressInfo
+  const kubeconfig = `${adminKubeconfig}-${port}`
+  fs.writeFileSync(kubeconfig, text.replace(target, `${apiAddress}:${port}`), { mode: 0o600 })
+  return { kubeconfig, bytes: () => bytes, close: () => void server.close() }
+}

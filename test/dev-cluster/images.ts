@@ -1,0 +1,36 @@
+import fs from "node:fs"
+import { buildImage, platforms } from "../../deploy/image/image.ts"
+import { buildLayerTar } from "../../deploy/image/layer.ts"
+import { writeArchive } from "../../deploy/image/oci.ts"
+import { getProgramPath } from "./programs/build.ts"
+import { writeFrrImage } from "./frr-image.ts"
+
+export interface ImageOptions {
+  /** If true, the nodes import an FRR image that is built from this machine's Debian packages. */
+  readonly frr?: boolean
+  /** The path of an archive with Troupe's image. By default, the image is built from the sources. */
+  readonly image?: string
+}
+
+/**
+ * Writes the image archives that nodes import, because there is no registry.
+ * @throws {Error} if this machine's architecture is not supported.
+ */
+export async function writeImages(directory: string, { frr, image }: ImageOptions): Promise<void> {
+  fs.mkdirSync(directory, { recursive: true })
+  const architecture = process.arch === "arm64" ? "arm64" : "amd64"
+  const platform = platforms.find((known) => known.architecture === architecture)
+  if (platform === undefined) throw new Error(`Troupe's image cannot be built for ${architecture}`)
+  if (image === undefined) await buildImage(`${directory}/troupe.tar`, [platform])
+  else fs.copyFileSync(image, `${directory}/troupe.tar`)
+  if (frr) await writeFrrImage(`${directory}/frr.tar`, platform)
+  const pause = { path: "pause", content: fs.readFileSync(await getProgramPath("pause")), isExecutable: true }
+  await writeArchive(`${directory}/pause.tar`, "troupe.invalid/pause:1", [
+    {
+      platform,
+      layers: [{ description: "pause", tar: await buildLayerTar([pause]) }],
+      entrypoint: ["/pause"],
+      environment: [],
+    },
+  ])
+}

@@ -1,0 +1,124 @@
+import { request } from "node:http"
+import { text } from "node:stream/consumers"
+import { setTimeout } from "node:timers/promises"
+import { fileURLToPath } from "node:url"
+import { omitUndefined } from "../../common/omit-undefined.ts"
+import { forkInNamespace, killAndWait } from "./process.ts"
+
+/** One request: when it was sent, and how it ended. */
+export interface HttpPollResult {
+  /** The time at which the request was sent, on the `performance.now()` clock of the process that started the client. */
+  readonly atMs: number
+  readonly answer?: string
+  readonly error?: string
+  /** The TCP source port. It is set only for a failed request. */
+  readonly sourcePort?: number
+  /** The error of the first attempt, if the request was retried. */
+  readonly firstError?: string
+}
+
+type AttemptResult = Pick<HttpPollResult, "answer" | "error" | "sourcePort">
+
+export interface PollingClient {
+  /** All completed requests, in order of completion. */
+  readonly results: readonly HttpPollResult[]
+  failed(): readonly HttpPollResult[]
+  /** Returns a line such as `189 requests to 192.0.2.200, 0 failed, 1 retried`. */
+  summary(): string
+  stop(): Promise<void>
+}
+
+const everyMs = 100
+const timeoutMs = 2_000
+/** The errors after which an HTTP request is retried once. */
+const retriedErrors = [
+  // The address moved to another node, which does not know the open connection. Browsers also retry in this case.
+  "ECONNRESET",
+  // Retry this error, because it occurs briefly while kube-proxy rewrites a node's rules.
+  // With one rewrite per second, 1 in 5,000 connections fails.
+  "EHOSTUNREACH",
+]
+
+/** How many source ports a client cycles through. A port is reused after 200 s, when conntrack (120 s) has forgotten it. */
+const portsPerClient = 2_000
+let clientCount = 0
+
+/** Returns the first source port of a new client. All ports are below the kernel's ephemeral range, which starts at 32768. */
+const allocateSourcePorts = (): number => 10_000 + (clientCount++ % 10) * portsPerClient
+
+/** Starts an HTTP client in a network namespace. The client sends ten requests a second, each on a new connection. */
+export function startPollingClient(
+  networkNamespace: string,
+  serviceIp: string,
+  /** `sequential` avoids recently used source ports. `ephemeral` lets the kernel choose them, as for an ordinary client. */
+  sourcePorts: "sequential" | "ephemeral" = "sequential",
+): PollingClient {
+  const results: HttpPollResult[] = []
+  // Give the client its own range of source ports.
+  // A reused port can match a node's stale conntrack entry, so that the connection hangs after a failover.
+  const args = sourcePorts === "sequential" ? [serviceIp, String(allocateSourcePorts())] : [serviceIp]
+  const child = forkInNamespace(networkNamespace, fileURLToPath(import.meta.url), args)
+  child.on("message", ({ ms, ...result }: Omit<HttpPollResult, "atMs"> & { ms: number }) => {
+    results.push({ atMs: performance.now() - ms, ...result })
+  })
+  const failed = () => results.filter(({ error }) => error !== undefined)
+  return {
+    results,
+    failed,
+    summary() {
+      const retried = results.filter(({ firstError }) => firstError !== undefined).length
+      return `${results.length} requests to ${serviceIp}, ${failed().length} failed${retried > 0 ? `, ${retried} retried` : ""}`
+    },
+    stop: () => killAndWait(child),
+  }
+}
+
+/**
+ * Returns true if an HTTP request reuses the source port of an earlier failed request.
+ * Conntrack may then send it to the same dead Pod.
+ */
+export function mayHitConntrack(httpRequest: HttpPollResult, failedRequests: readonly HttpPollResult[]): boolean {
+  const { sourcePort, atMs } = httpRequest
+  return (
+    sourcePort !== undefined && failedRequests.some((other) => other.sourcePort === sourcePort && other.atMs < atMs)
+  )
+}
+
+/** Sends HTTP requests at a fixed rate. Does not wait for responses, so that slow responses cannot lower the rate. */
+async function sendForever(host: string, firstPort: string | undefined): Promise<never> {
+  let count = 0
+  const nextPort = () => (firstPort === undefined ? undefined : Number(firstPort) + (count++ % portsPerClient))
+  for (let dueMs = performance.now(); ; dueMs += everyMs) {
+    await setTimeout(Math.max(0, dueMs - performance.now()))
+    void sendWithRetry(() => sendRequest(host, nextPort()))
+  }
+}
+
+async function sendWithRetry(send: () => Promise<AttemptResult>): Promise<void> {
+  const startMs = performance.now()
+  const first = await send()
+  const { error: firstError = "" } = first
+  const last = retriedErrors.includes(firstError) ? { ...(await send()), firstError } : first
+  process.send?.({ ms: performance.now() - startMs, ...last })
+}
+
+function sendRequest(host: string, localPort: number | undefined): Promise<AttemptResult> {
+  return new Promise((resolve) => {
+    let sourcePort: number | undefined
+    const failed = (error: NodeJS.ErrnoException) =>
+      resolve(omitUndefined({ error: error.code ?? error.message, sourcePort }))
+    const sent = request({ host, port: 80, localPort, agent: false, timeout: timeoutMs }, (response) => {
+      text(response).then((answer) => resolve({ answer }), failed)
+    })
+    // Read the source port just after the socket starts connecting. `localPort` is undefined before that, and after a failure.
+    sent.on("socket", (socket) => setImmediate(() => (sourcePort = socket.localPort)))
+    sent.on("timeout", () => sent.destroy(new Error(`no answer in ${timeoutMs} ms`)))
+    sent.on("error", failed)
+    sent.end()
+  })
+}
+
+if (process.send !== undefined && process.argv[1] === fileURLToPath(import.meta.url)) {
+  void sendForever(process.argv[2] ?? "", process.argv[3])
+  process.on("disconnect", () => process.exit())
+}

@@ -1,0 +1,437 @@
+import { execFile } from "node:child_process"
+import fs from "node:fs"
+import path from "node:path"
+import test from "ava"
+import { describeMigration } from "../../../../command/cli/commands/migrate-check.ts"
+import { checkMigration } from "../../../../command/cli/migrate/check.ts"
+import { type JsonObject, getObjectAt } from "../../../../common/json.ts"
+import { startEmbeddedApi } from "../../../../command/lab/api-server/index.ts"
+import { crds } from "../../../../kubernetes/resources/definitions.ts"
+import { kubeconfig, temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
+import { frrConfiguration, frrDefinition, installedMetalLB } from "../../../support/cli/installed-metallb.ts"
+import {
+  endpoints,
+  installNamespace,
+  node,
+  nodes,
+  peer,
+  pool,
+  resource,
+  service,
+} from "../../../support/cli/small-cluster.ts"
+
+const check = (...objects: readonly JsonObject[]) => checkMigration(objects, installNamespace, "1.2.3")
+/** Returns the impact and subject of each finding other than `same`. */
+const changes = (...objects: readonly JsonObject[]) =>
+  check(...objects).findings.flatMap(({ impact, subject }) => (impact === "same" ? [] : [`${impact} ${subject}`]))
+const configMap = (name: string, namespace: string, data: JsonObject): JsonObject => ({
+  apiVersion: "v1",
+  kind: "ConfigMap",
+  metadata: { name, namespace },
+  data,
+})
+
+test("a native MetalLB from manifests has no blocker, and the next command is shown", (t) => {
+  const found = check(...installedMetalLB())
+  t.like(found, { ready: true, next: "kubectl apply -f troupe-1.2.3.yaml", installed: { version: "v0.16.1" } })
+  t.deepEqual(
+    found.findings.map(({ impact, subject }) => `${impact} ${subject}`),
+    [
+      "same controller flags and variables",
+      "same speaker flags and variables",
+      "same BGP backend",
+      "same configuration",
+      "same Services",
+    ],
+  )
+  t.is(
+    describeMigration(found),
+    `MetalLB v0.16.1 runs in namespace metallb-system.
+MetalLB was installed from plain YAML manifests.
+MetalLB's BGP backend is native.
+
+THE SAME
+  controller flags and variables: The migration leaves 1 of 1 settings
+    unchanged.
+  speaker flags and variables: The migration leaves 1 of 1 settings unchanged.
+  BGP backend: The speakers keep using built-in BGP. The upgrade restarts each
+    BGP session once.
+  configuration: Your MetalLB resources are valid for Troupe (1 IPAddressPool, 1
+    L2Advertisement).
+  Services: The migration changes no Service's address (1 compared).
+
+Nothing was changed. Next step:
+  kubectl apply -f troupe-1.2.3.yaml`,
+  )
+})
+
+test("Helm values that Troupe's chart ignores, rejects or does not know are reported", (t) => {
+  const values = {
+    speaker: {
+      bgpDebounceTimeout: 3000,
+      tolerateMastr: false,
+      image: { repository: "mirror.example/metallb/speaker", tag: "v0.14.9" },
+    },
+    controller: { image: { repository: "quay.io/metallb/controller" }, logLevel: "debug" },
+    frrk8s: { enabled: true },
+  }
+  const found = check(...installedMetalLB({ values, bgp: "frr-k8s" }))
+  t.false(found.ready)
+  t.is(found.next, "helm upgrade lb troupe-1.2.3.tgz -n metallb-system --reset-then-reuse-values --wait")
+  t.deepEqual(
+    found.findings.flatMap(({ impact, subject }) => (impact === "same" ? [] : [`${impact} ${subject}`])),
+    [
+      "first value speaker.image.repository",
+      "ignored value speaker.bgpDebounceTimeout",
+      "ignored value controller.image",
+      "ignored value speaker.image.tag",
+      "ignored value speaker.tolerateMastr",
+      "different controller flag --log-level=info",
+      "different speaker variable METALLB_BGP_TYPE",
+      "different BGP backend",
+    ],
+  )
+  t.true(check(...installedMetalLB({ values: { speaker: { logLevel: "debug" } } })).ready)
+})
+
+test("a Helm value that the chart's schema rejects is reported with its rule", (t) => {
+  const values = {
+    speaker: { enabled: "yes", logLevel: null, tolerations: {} },
+    controller: { image: { pullPolicy: "Often" } },
+    ipAddressPools: [{ name: "a", address: [] }],
+  }
+  const blockers = check(...installedMetalLB({ values })).findings.filter(({ impact }) => impact === "first")
+  t.deepEqual(
+    blockers.map(({ subject, text }) => `${subject}: ${text}`),
+    [
+      "value speaker.enabled: This Helm value must be true or false or null.",
+      'value controller.image.pullPolicy: This Helm value must be Always or IfNotPresent or Never or "" or null.',
+      "value ipAddressPools[0].spec: This Helm value is required.",
+      "value ipAddressPools[0].address: This Helm value is unknown.",
+    ],
+  )
+})
+
+test("a separately installed frr-k8s stays, with its sessions", (t) => {
+  const values = { frrk8s: { enabled: true, external: true, namespace: "frr-k8s-system" } }
+  const found = check(...installedMetalLB({ values, bgp: "frr-k8s" }), frrConfiguration("mine"))
+  t.true(found.ready)
+  t.deepEqual(
+    found.findings.filter(({ subject }) => subject === "BGP backend").map(({ impact }) => impact),
+    ["same"],
+  )
+})
+
+const announcing = (node: string): JsonObject => ({
+  ...frrConfiguration(`metallb-${node}`),
+  spec: { bgp: { routers: [{ prefixes: ["10.0.0.1/32"] }] } },
+})
+
+test("frr-k8s is replaced in one step only if each route has a second node", (t) => {
+  const installed = [...installedMetalLB({ values: {}, bgp: "frr-k8s" }), announcing("n1"), announcing("deleted")]
+  const found = check(...installed, announcing("n2"))
+  t.true(found.ready)
+  t.regex(
+    describeMigration(found),
+    /To go back:\n.* daemonset metallb-speaker .*\n.*minReadySeconds.*\n  helm rollback lb 2 /,
+  )
+  t.like(check(...installed), {
+    ready: false,
+    findings: [{ subject: "Route 10.0.0.1/32", command: "--set frrk8s.external=true" }],
+  })
+})
+
+test("frr-k8s is replaced on one node at a time", (t) => {
+  const values = { speaker: { updateStrategy: { rollingUpdate: { maxUnavailable: "100%" } } } }
+  const found = changes(...installedMetalLB({ values, bgp: "frr-k8s" }), announcing("n1"), announcing("n2"))
+  t.true(found.includes("first value speaker.updateStrategy"))
+})
+
+test("a tool that renders the chart must not prune frr-k8s while it announces", (t) => {
+  const installed = installedMetalLB({ rendered: true, bgp: "frr-k8s" })
+  t.true(check(...installed).ready)
+  t.true(changes(...installed, announcing("n1"), announcing("n2")).includes("first frr-k8s"))
+})
+
+test("the manifests must name a frr-k8s in another namespace, or it would keep the sessions", (t) => {
+  const installed = installedMetalLB({ bgp: "frr-k8s", speaker: { args: ["--frrk8s-namespace=frr"] } })
+  t.true(changes(...installed).includes("first speaker flag --frrk8s-namespace=frr"))
+})
+
+test("the FRR sidecar and bgpextras stay if the release enables them", (t) => {
+  const extras = configMap("bgpextras", installNamespace, { extras: "router bgp 1" })
+  const values = { speaker: { frr: { enabled: true }, bgpDebounceTimeout: 3000 } }
+  t.deepEqual(changes(...installedMetalLB({ values, bgp: "frr" }), extras), [])
+  t.deepEqual(changes(...installedMetalLB({ values: {}, bgp: "frr" }), extras), [
+    `lost ConfigMap ${installNamespace}/bgpextras`,
+    "different speaker variable METALLB_BGP_TYPE",
+    "different BGP backend",
+  ])
+})
+
+test("custom FRR configuration is reported with the setting that keeps it", (t) => {
+  const objects = [
+    ...installedMetalLB({ values: {}, bgp: "frr-k8s" }),
+    frrDefinition("frrconfigurations"),
+    frrDefinition("frrnodestates"),
+    frrDefinition("bgpsessionstates", { "helm.sh/resource-policy": "keep" }),
+    frrConfiguration("metallb-n1"),
+    frrConfiguration("mine"),
+    configMap("bgpextras", installNamespace, { extras: "router bgp 1" }),
+  ]
+  t.deepEqual(changes(...objects), [
+    "first definitions of frrk8s.metallb.io",
+    `lost ConfigMap ${installNamespace}/bgpextras`,
+    `lost FRRConfiguration ${installNamespace}/mine`,
+    "different speaker variable METALLB_BGP_TYPE",
+    "different BGP backend",
+  ])
+  t.is(
+    check(...objects).findings[0]?.command,
+    "kubectl annotate crd frrconfigurations.frrk8s.metallb.io frrnodestates.frrk8s.metallb.io helm.sh/resource-policy=keep",
+  )
+})
+
+test("for MetalLB rendered by Argo CD, the check warns that its manifests would be a second load balancer", (t) => {
+  const installed = installedMetalLB({ rendered: true, bgp: "frr-k8s" })
+  const found = check(...installed, frrDefinition("frrconfigurations"), frrConfiguration("mine"))
+  t.regex(found.next, /^Make your deployment tool use troupe-1.2.3.tgz instead/)
+  t.deepEqual(
+    found.findings.flatMap(({ impact, subject }) => (impact === "same" ? [] : [`${impact} ${subject}`])),
+    [
+      "first definitions of frrk8s.metallb.io",
+      `lost FRRConfiguration ${installNamespace}/mine`,
+      "different BGP backend",
+      "unknown Helm release",
+      "unknown controller flags and variables",
+      "unknown speaker flags and variables",
+    ],
+  )
+  t.regex(
+    describeMigration(found),
+    /^MetalLB v0\.16\.1 .*\n.* applied without a Helm release, for example by Argo CD\.\n.* backend is frr-k8s\.\n/,
+  )
+})
+
+test("competing load balancers and obstacles to ARP are reported", (t) => {
+  const daemonSet = (name: string, labels: JsonObject, container: JsonObject): JsonObject => ({
+    apiVersion: "apps/v1",
+    kind: "DaemonSet",
+    metadata: { name, namespace: "kube-system", labels },
+    spec: { template: { spec: { containers: [container] } } },
+  })
+  const vip = { image: "ghcr.io/kube-vip/kube-vip:v0.8.0", env: [{ name: "svc_enable", value: "true" }] }
+  const proxy = (strictARP: boolean) =>
+    configMap("kube-proxy", "kube-system", { "config.conf": `mode: ipvs\nipvs: {strictARP: ${strictARP}}\n` })
+  const cloud = {
+    apiVersion: "v1",
+    kind: "Node",
+    metadata: { name: "c" },
+    spec: { providerID: "aws:///x/i-1" },
+    status: {},
+  }
+  t.deepEqual(
+    changes(
+      ...installedMetalLB(),
+      daemonSet("svclb-web", { "svccontroller.k3s.cattle.io/svcname": "web" }, { image: "rancher/klipper-lb" }),
+      daemonSet("kube-vip-ds", {}, vip),
+      proxy(false),
+      cloud,
+    ),
+    [
+      "first k3s ServiceLB",
+      "first kube-vip, DaemonSet kube-system/kube-vip-ds",
+      "first kube-proxy",
+      "different nodes at aws",
+    ],
+  )
+  t.deepEqual(changes(...installedMetalLB(), proxy(true)), [])
+  t.deepEqual(changes(...installedMetalLB(), daemonSet("kube-vip-ds", {}, { image: vip.image, env: [] })), [])
+})
+
+test("invalid pools, changing addresses and a class that the manifests lack are reported", (t) => {
+  t.deepEqual(changes(...installedMetalLB(), pool("b", ["10.0.0.0/30"])).slice(0, 1), [
+    `first IPAddressPool ${installNamespace}/b`,
+  ])
+  t.deepEqual(changes(...installedMetalLB(), service("lost", { ip: "192.0.2.77" })), ["different Service default/lost"])
+  t.deepEqual(changes(...installedMetalLB({ controllerArgs: ["--lb-class=mine"] })), [
+    "first controller flag --lb-class=mine",
+  ])
+})
+
+test("for a subchart, the check lists what a direct upgrade deletes and advises changing the dependency", (t) => {
+  const found = check(
+    ...installedMetalLB({
+      values: {},
+      parentValues: { metallb: { speaker: { ignoreExcludeLB: true } } },
+      speaker: { args: ["--ignore-exclude-lb"] },
+      templates: { "network/templates/pool.yaml": pool("a", []) },
+    }),
+  )
+  t.deepEqual(
+    found.findings.filter(({ impact }) => impact !== "same").map(({ impact }) => impact),
+    ["first"],
+  )
+  t.regex(found.findings[0]?.text ?? "", /subchart of the chart network.* and delete IPAddressPool a\./)
+  t.regex(found.next, /name: troupe, alias: metallb/)
+  t.notRegex(found.next, /helm upgrade/)
+})
+
+test("a pool in a copy of MetalLB's chart would be deleted, unless it has Helm's keep policy", (t) => {
+  const installed = installedMetalLB({ values: {}, templates: { "metallb/templates/pool.yaml": pool("b", []) } })
+  const live = pool("b", ["10.1.0.0/24"])
+  t.deepEqual(changes(...installed, live), ["first Helm chart metallb"])
+  const metadata = { name: "b", namespace: installNamespace, annotations: { "helm.sh/resource-policy": "keep" } }
+  t.deepEqual(changes(...installed, { ...live, metadata }), [])
+})
+
+const excludedNodes = [
+  ...nodes.map((name) => node(name, { "node.kubernetes.io/exclude-from-external-load-balancers": "" })),
+  endpoints("web", "n1"),
+]
+
+test("a flag that is lost is named, with each Service that no node would announce", (t) => {
+  const speaker = { args: ["--ignore-exclude-lb"] }
+  t.deepEqual(changes(...installedMetalLB({ speaker }), ...excludedNodes), [
+    "first speaker flag --ignore-exclude-lb",
+    "first Node n1, n2, n3",
+    "lost Service default/web",
+  ])
+  t.is(check(...installedMetalLB({ speaker, values: {} })).findings[0]?.command, "--set speaker.ignoreExcludeLB=true")
+  t.deepEqual(
+    changes(...installedMetalLB({ speaker, values: { speaker: { ignoreExcludeLB: true } } }), ...excludedNodes),
+    [],
+  )
+})
+
+test("variables and Pod fields that are lost are named, without the value of a variable", (t) => {
+  const speaker = {
+    env: [
+      { name: "HTTPS_PROXY", value: "hunter2" },
+      { name: "METALLB_ML_BIND_PORT", value: "7000" },
+    ],
+  }
+  const objects = installedMetalLB({
+    speaker,
+    pod: { nodeSelector: { edge: "true" }, tolerations: [{ operator: "Exists" }] },
+  })
+  t.deepEqual(changes(...objects), [
+    "first speaker variable HTTPS_PROXY",
+    "first speaker flag --ml-bindport=7000",
+    "first speaker nodeSelector",
+    "first speaker tolerations",
+  ])
+  t.notRegex(JSON.stringify(check(...objects)), /hunter2/)
+})
+
+test("a memory limit that is too low is reported with the required one", (t) => {
+  const remedy = (memory: string) => {
+    const speaker = { resources: { limits: { memory } } }
+    return check(...installedMetalLB({ speaker, values: { speaker } })).findings.find(
+      ({ impact }) => impact === "first",
+    )?.command
+  }
+  for (const memory of ["64Mi", "128M", "104857600"])
+    t.is(remedy(memory), "--set speaker.resources.limits.memory=128Mi")
+  for (const memory of ["128Mi", "1Gi"]) t.is(remedy(memory), undefined)
+})
+
+test("behavior that changed since the installed version is reported where it affects the cluster", (t) => {
+  const metrics = ["different controller metrics", "different speaker metrics"]
+  t.deepEqual(changes(...installedMetalLB({ version: "v0.13.12" }), ...excludedNodes), [
+    "first Node n1, n2, n3",
+    "lost Service default/web",
+    ...metrics,
+  ])
+  t.deepEqual(changes(...installedMetalLB({ version: "v0.14.5" }), ...excludedNodes), metrics)
+  t.deepEqual(changes(...installedMetalLB({ version: "main" })), ["unknown MetalLB main"])
+  const overIpv6 = [
+    peer("tor", { peerAddress: "2001:db8::1" }),
+    resource("BGPAdvertisement", "all"),
+    endpoints("web", "n1"),
+  ]
+  t.true(changes(...installedMetalLB({ version: "v0.14.9", bgp: "frr" }), ...overIpv6).includes("lost BGPPeer tor"))
+  t.true(check(...installedMetalLB({ version: "v0.15.3", bgp: "frr" }), ...overIpv6).ready)
+})
+
+test("an iBGP peer of the native speaker is named with the remedy, until each advertisement has a localPref", (t) => {
+  const describe = (spec: JsonObject) =>
+    check(
+      ...installedMetalLB(),
+      peer("tor", { myASN: 64512, peerASN: 64512 }),
+      resource("BGPAdvertisement", "all", spec),
+    )
+      .findings.filter(({ subject }) => subject === "BGPPeer tor")
+      .map(({ text }) => text)
+      .join()
+  t.regex(describe({}), /all traffic to the first node that runs Troupe.*set localPref in every BGPAdvertisement/)
+  t.notRegex(describe({ localPref: 100 }), /LOCAL_PREF/)
+})
+
+test("a preferred pool is named, because retention can send a new Service to another one", (t) => {
+  const spec = { addresses: ["10.1.0.0/24"], serviceAllocation: { priority: 1, namespaces: ["shop"] } }
+  t.deepEqual(changes(...installedMetalLB(), resource("IPAddressPool", "b", spec)), ["different IPAddressPool b"])
+})
+
+test("scrape annotations are compared with the new metrics endpoint", (t) => {
+  const podAnnotations = { "prometheus.io/scrape": "true", "prometheus.io/port": "7472" }
+  const scrapeFinding = (values: JsonObject) => {
+    const objects = installedMetalLB({ version: "v0.14.9", values })
+    Object.assign(getObjectAt(objects[0], "spec", "template", "metadata"), { annotations: podAnnotations })
+    return check(...objects).findings.find(({ subject }) => subject === "speaker scrape annotations")
+  }
+  t.is(
+    scrapeFinding({ prometheus: { scrapeAnnotations: true } })?.text,
+    "The prometheus.io annotations will tell Prometheus to scrape https port 9120 instead of http port 7472.",
+  )
+  t.is(scrapeFinding({ speaker: { podAnnotations } })?.impact, "first")
+})
+
+test("metrics in PrometheusRules that Troupe does not export are lost", (t) => {
+  const findingFor = (expr: string) => {
+    const rule = {
+      apiVersion: "monitoring.coreos.com/v1",
+      kind: "PrometheusRule",
+      metadata: { name: "own" },
+      spec: { groups: [{ rules: [{ expr }] }] },
+    }
+    return check(...installedMetalLB(), rule).findings.find(({ subject }) => subject.startsWith("PrometheusRule"))
+      ?.impact
+  }
+  t.is(findingFor("metallb_bgp_session_up == 0"), "same")
+  t.is(findingFor("frrk8s_bgp_session_up == 0"), "lost")
+  t.is(findingFor('go_goroutines{job="metallb"} > 500'), "lost")
+  t.is(findingFor('go_goroutines{job="etcd"} > 500'), undefined)
+})
+
+test("without MetalLB, the check explains how to install", (t) => {
+  const found = check()
+  t.like(found, { ready: true, findings: [] })
+  t.regex(describeMigration(found), /^There is no MetalLB in this cluster\.\n[^]*\n {2}helm install metallb /)
+})
+
+test("the check reads a real API server, sets the exit code, and writes nothing", async (t) => {
+  const server = await startEmbeddedApi({ listen: [{}], definitions: crds })
+  t.teardown(() => server.close())
+  server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: installNamespace } })
+  for (const object of installedMetalLB({ values: { configInline: { peers: [] } } }))
+    if (object["kind"] !== "Pod" && object["kind"] !== "Service") server.objects.put(object)
+  const config = path.join(temporaryDirectory(), "config")
+  fs.writeFileSync(config, kubeconfig(server.url))
+  const revision = server.revision()
+  const run = (...args: readonly string[]) =>
+    new Promise<{ code: number; out: string }>((resolve) =>
+      execFile(
+        process.execPath,
+        ["command/cli/main.ts", "migrate", "check", "--kubeconfig", config, ...args],
+        (error, out) => resolve({ code: error === null ? 0 : Number(error.code), out }),
+      ),
+    )
+  // The installation is found regardless of the namespace flag.
+  const { code, out } = await run("-n", "elsewhere")
+  t.is(code, 2)
+  t.regex(out, /^MetalLB v0\.16\.1 runs in namespace metallb-system\.\n.* as the Helm release lb\.\n/)
+  t.regex(out, /DO THIS FIRST\n {2}value configInline: /)
+  t.is((JSON.parse((await run("-o", "json")).out) as JsonObject)["ready"], false)
+  t.is(server.revision(), revision)
+})

@@ -1,0 +1,73 @@
+import { writeFileSync } from "node:fs"
+import path from "node:path"
+import test from "ava"
+import { node, pool, service } from "../../../support/cli/small-cluster.ts"
+import { temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
+import { troupe } from "../../../support/lab/support.ts"
+
+// `config check` and `plan` with files as they are kept in Git repositories.
+
+function directoryWith(files: Readonly<Record<string, string>>): string {
+  const directory = temporaryDirectory()
+  for (const [name, text] of Object.entries(files)) writeFileSync(path.join(directory, name), text)
+  return directory
+}
+
+const poolYaml = (spec: string, metadata = "name: a") =>
+  `apiVersion: metallb.io/v1beta1\nkind: IPAddressPool\nmetadata: {${metadata}}\nspec: {${spec}}\n`
+const check = (file: string) => troupe(["config", "check", "-f", file]).ended
+function plan(file: string, ...items: readonly object[]) {
+  const state = directoryWith({ "state.json": JSON.stringify({ apiVersion: "v1", kind: "List", items }) })
+  return troupe(["plan", "-f", file, "--state", state]).ended
+}
+
+test("the namespace comes from the files, unless the installation has another one", async (t) => {
+  const files = directoryWith({ "pool.yaml": poolYaml("addresses: [192.0.2.8/30]", "name: a, namespace: networking") })
+  t.like(await check(files), { code: 0 })
+  t.regex((await plan(files, node("n1"), service("web"))).out, /none -> 192\.0\.2\.8/)
+  const elsewhere = await plan(files, pool("b", ["10.0.0.0/24"]))
+  t.is(elsewhere.code, 2)
+  t.regex(elsewhere.out, /must be created in metallb-system namespace\s+Use --troupe-namespace/)
+})
+
+test("a variable is a warning, a misspelled field beside it is an error, and plan requires rendered files", async (t) => {
+  const files = directoryWith({
+    "good.yaml": poolYaml(`addresses: [\${RANGE}], autoAssign: \${AUTO:=true}`),
+    "typo.yaml": poolYaml(`addresses: ["\${RANGE}"], autoAsign: true`),
+  })
+  const { code, out } = await check(`${files}/good.yaml`)
+  t.is(code, 0, out)
+  t.regex(out, /good\.yaml:4: warning: The variable \$\{RANGE\}[^]*render the files first/)
+  t.regex((await check(`${files}/typo.yaml`)).out, /unknown field "spec\.autoAsign"[^]*INVALID/)
+  const planned = await plan(files)
+  t.is(planned.code, 1)
+  t.regex(planned.out, /envsubst/)
+})
+
+test("variables without braces and templates are warnings, and other braces are not taken for them", async (t) => {
+  const files = directoryWith({
+    "envsubst.yaml": poolYaml("addresses: [$RANGE]"),
+    "ansible.yaml": poolYaml("addresses: [{{ range }}]"),
+    "quoted.yaml": poolYaml('addresses: ["{{ range }}"]'),
+    "helm.yaml": `{{- if .Values.pool }}\n${poolYaml("addresses: []")}{{- end }}\n`,
+    "alert.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: alert}\ndata:\n  text: |\n    {{ $value }}\n",
+  })
+  const { code, out } = await check(files)
+  t.is(code, 0, out)
+  t.regex(out, /envsubst\.yaml:4: warning: The variable \$\{RANGE\}/)
+  t.deepEqual(out.match(/\w+(?=\.yaml:\d: warning: This is a template)/g), ["ansible", "helm", "quoted"])
+  t.is((await plan(`${files}/helm.yaml`)).code, 1)
+})
+
+test("kustomize patches are not taken for whole objects", async (t) => {
+  const files = directoryWith({
+    "kustomization.yaml": "namespace: lb\nresources: [pool.yaml]\npatches: [{path: manual.yaml}, {path: add.yaml}]\n",
+    "pool.yaml": poolYaml("addresses: [192.0.2.8/30]"),
+    "manual.yaml": poolYaml("autoAssign: false"),
+    "add.yaml": "- {op: add, path: /spec/addresses/-, value: 192.0.2.16/30}\n",
+  })
+  const { code, out } = await check(files)
+  t.is(code, 0, out)
+  t.is(out.match(/This is a kustomize patch/g)?.length, 2)
+  t.like(await check(`${files}/manual.yaml`), { code: 0 })
+})

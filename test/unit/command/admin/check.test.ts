@@ -1,0 +1,53 @@
+import test from "ava"
+import { checkBeforeInstall } from "../../../../command/cli/check/before-install.ts"
+import { describeFindings } from "../../../../command/cli/commands/check.ts"
+import type { JsonObject } from "../../../../common/json.ts"
+import { installedMetalLB } from "../../../support/cli/installed-metallb.ts"
+
+const machine = (name: string, operatingSystem = "linux", architecture = "amd64") => ({
+  kind: "Node",
+  metadata: { name },
+  status: { nodeInfo: { operatingSystem, architecture } },
+})
+const named = (kind: string, name: string, more: JsonObject = {}) => ({
+  kind,
+  metadata: { name, namespace: "x" },
+  ...more,
+})
+const check = (objects: readonly JsonObject[], minor = 34, forbidden: readonly string[] = []) => [
+  ...checkBeforeInstall({ objects, version: { major: 1, minor }, forbidden }),
+]
+const findings = (...objects: readonly JsonObject[]) =>
+  check(objects).map(({ impact, subject }) => `${impact} ${subject}`)
+
+test("a compatible installation has no blocker", (t) => {
+  t.deepEqual(findings(machine("n1"), machine("n2", "linux", "arm64")), [])
+  t.is(describeFindings([]), "Troupe would work in this cluster")
+})
+
+test("blockers are listed", (t) => {
+  const pod = named("Pod", "proxy", { spec: { hostNetwork: true, containers: [{ ports: [{ containerPort: 7946 }] }] } })
+  const proxy = named("ConfigMap", "kube-proxy", { data: { "config.conf": "mode: ipvs\n" } })
+  t.deepEqual(findings({ ...pod, status: { phase: "Succeeded" } }), [])
+  t.deepEqual(findings(pod, proxy), ["first kube-proxy", "first port 7946"])
+  const labels = { "pod-security.kubernetes.io/enforce": "baseline" }
+  t.deepEqual(findings({ kind: "Namespace", metadata: { name: "metallb-system", labels } }), [
+    "first Namespace metallb-system",
+  ])
+  const old = check([], 20, ["create daemonsets"])
+  t.deepEqual(
+    old.map(({ subject }) => subject),
+    ["Kubernetes 1.20", "RBAC permissions"],
+  )
+  t.regex(
+    describeFindings(old),
+    /^Troupe would not work.*\n\nDO THIS FIRST\n {2}Kubernetes 1\.20: Troupe needs version 1\.25 or newer\n/,
+  )
+})
+
+test("notes are listed", (t) => {
+  t.deepEqual(findings(machine("w1", "windows")), ["different Node w1"])
+  t.deepEqual(findings(named("DaemonSet", "calico-node")), ["different Calico"])
+  t.deepEqual(findings(named("CustomResourceDefinition", "ciliumbgpclusterconfigs.cilium.io")), ["different Cilium"])
+  t.deepEqual(findings(...installedMetalLB()), ["different Namespace metallb-system"])
+})

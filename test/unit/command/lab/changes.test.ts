@@ -1,0 +1,20 @@
+import test from "ava"
+import { describeChanges } from "../../../../command/lab/interact.ts"
+import type { LabState } from "../../../../command/lab/observe.ts"
+
+const web = { name: "web", ip: "192.0.2.200", arp: "node-1", answer: "from node-1", ok: true }
+const route = (...nextHops: string[]) => ({ prefix: "198.51.100.1/32", nextHops })
+const before: LabState = { services: [web, { ...web, name: "new", ip: undefined }], routes: [route("a", "b")] }
+
+test("without a terminal, another backend or another order of next hops is no change", (t) => {
+  const after = { services: before.services.with(0, { ...web, answer: "from node-2" }), routes: [route("b", "a")] }
+  t.deepEqual(describeChanges(before, after), [])
+})
+
+test("without a terminal, only the lines that changed are printed", (t) => {
+  const services = [web, { ...web, name: "new", ip: "192.0.2.201", arp: undefined, ok: false }]
+  t.deepEqual(describeChanges(before, { services, routes: [] }), [
+    "route 198.51.100.1/32 is gone",
+    "new 192.0.2.201 does not answer",
+  ])
+})

@@ -1,0 +1,21 @@
+import test from "ava"
+import type { ServiceModel } from "../../../../../command/ui/model/view-model.ts"
+
+// Stubs the browser globals that the page's modules use when they load.
+const place = { hash: "" }
+Object.assign(globalThis, { location: place, sessionStorage: { getItem: () => null } })
+const { formatPoolSize } = await import("../../../../../command/ui/web/page/pools.ts")
+const { handleArrowKeys } = await import("../../../../../command/ui/web/page/services.ts")
+
+test("the displayed size of a pool is accurate", (t) => {
+  t.is(formatPoolSize(254), "254")
+  t.is(formatPoolSize(2 ** 64), "2·10^19")
+  t.is(formatPoolSize(2 ** 80), "10^24")
+})
+
+test("the arrow keys move through the search results and keep the search", (t) => {
+  const found = ["a", "b"].map((name): ServiceModel => ({ key: `default/${name}`, addresses: [], layer2: [], bgp: [] }))
+  const press = handleArrowKeys(found, "default/a", "is:problem")
+  press({ key: "ArrowDown", preventDefault: () => undefined } as KeyboardEvent)
+  t.is(place.hash, "#/services/default/b?is%3Aproblem")
+})

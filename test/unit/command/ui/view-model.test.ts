@@ -1,0 +1,192 @@
+import test from "ava"
+import type { SpeakerStatus } from "../../../../actors/announcer/messages.ts"
+import { createObjectSet } from "../../../../command/admin/manifests/objects.ts"
+import { toTimelineEvents } from "../../../../command/ui/model/events.ts"
+import { TakeoverTracker } from "../../../../command/ui/model/takeovers.ts"
+import type { Layer2Announcer } from "../../../../command/ui/model/takeovers.ts"
+import { buildViewModel } from "../../../../command/ui/model/build-view-model.ts"
+import type { JsonObject } from "../../../../common/json.ts"
+
+const installNamespace = "metallb-system"
+
+const node = (name: string): JsonObject => ({ apiVersion: "v1", kind: "Node", metadata: { name } })
+const speaker = (nodeName: string, ready: boolean): JsonObject => ({
+  apiVersion: "v1",
+  kind: "Pod",
+  metadata: { name: `speaker-${nodeName}`, namespace: installNamespace, labels: { component: "speaker" } },
+  spec: { nodeName },
+  status: { conditions: [{ type: "Ready", status: ready ? "True" : "False" }] },
+})
+const web = (status: JsonObject): JsonObject => ({
+  apiVersion: "v1",
+  kind: "Service",
+  metadata: { name: "web", namespace: "default" },
+  spec: { type: "LoadBalancer" },
+  status,
+})
+const addressed = web({ loadBalancer: { ingress: [{ ip: "192.0.2.200" }] } })
+const status = (kind: string, reported: JsonObject): JsonObject => ({
+  apiVersion: "metallb.io/v1beta1",
+  kind,
+  metadata: { name: `${kind}-1`, namespace: installNamespace },
+  status: { serviceNamespace: "default", serviceName: "web", ...reported },
+})
+const session = (bgpStatus: string): JsonObject => ({
+  apiVersion: "troupe.dev/v1beta1",
+  kind: "BGPSessionState",
+  metadata: { name: "one", namespace: installNamespace },
+  status: { node: "node-1", peerName: "router", bgpStatus },
+})
+
+const rules = { cluster: "test", installNamespace, loadBalancerClass: "", atMs: 0, subnets: new Map() }
+
+function seen(objects: readonly JsonObject[], answering: ReadonlyMap<string, Layer2Announcer> = new Map()) {
+  const all = [node("node-1"), node("node-2"), speaker("node-2", true), ...objects]
+  return buildViewModel(createObjectSet(all, installNamespace), { ...rules, answering }).services[0]
+}
+
+test("the model gives the reason why a Service is unreachable", (t) => {
+  const [up, down] = [speaker("node-1", true), speaker("node-1", false)]
+  const layer2 = status("ServiceL2Status", { node: "node-1" })
+  const bgp = status("ServiceBGPStatus", { node: "node-1", peers: ["router"] })
+  const waits = { conditions: [{ type: "troupe.dev/AddressAssigned", status: "False", message: "the pool is full" }] }
+  const problem = (...objects: readonly JsonObject[]) => seen(objects)?.problem
+  t.is(problem(web(waits)), "the pool is full")
+  t.is(problem(up, addressed), "not announced by any node")
+  t.is(problem(up, addressed, layer2), undefined)
+  t.is(problem(down, addressed, layer2), "last announced by node-1, whose speaker is not ready")
+  t.is(problem(up, addressed, bgp, session("Established")), undefined)
+  t.is(problem(up, addressed, bgp, session("Active")), "all BGP sessions of the announcing nodes are down")
+  // Without BGPSessionState objects, no session is known to be down.
+  t.is(problem(up, addressed, bgp), undefined)
+})
+
+test("a take-over is shown before its status object is written", (t) => {
+  const moves = new TakeoverTracker(() => undefined)
+  const objects = [speaker("node-1", false), addressed, status("ServiceL2Status", { node: "node-1" })]
+  const by = { component: "speaker", by: "node-2" } as const
+  moves.record([{ ...by, atMs: 1, type: "taken-over", ips: ["192.0.2.200"], from: "node-1", reason: "it died" }])
+  t.like(seen(objects, moves.answering), { layer2: ["node-2"], takeoverReason: "it died", problem: undefined })
+  moves.record([{ ...by, atMs: 2, type: "handed-back", ips: ["192.0.2.200"], to: "node-1" }])
+  t.deepEqual(seen(objects, moves.answering)?.layer2, ["node-1"])
+  moves.onStatusWritten(["192.0.2.200"], "node-1")
+  t.is(moves.answering.size, 0)
+})
+
+test("during a stand-in, the Service is announced and stays on its node", (t) => {
+  const moves = new TakeoverTracker(() => undefined)
+  const ips = ["192.0.2.200"]
+  const show = (...written: readonly string[]) =>
+    seen(
+      [speaker("node-1", false), addressed, ...written.map((node) => status("ServiceL2Status", { node }))],
+      moves.answering,
+    )
+  moves.record([{ component: "speaker", by: "node-2", atMs: 1, type: "stood-in", ips, node: "node-1" }])
+  t.like(show("node-1"), { layer2: ["node-1"], problem: undefined })
+  moves.onStatusDeleted(ips, "node-1")
+  t.like(show(), { layer2: ["node-1"], problem: undefined })
+  // Gossip has elected the stand-in by now.
+  moves.onStatusWritten(ips, "node-2")
+  t.like(show("node-2"), { layer2: ["node-1"], problem: undefined })
+  moves.onStatusWritten(ips, "node-1")
+  t.is(moves.answering.size, 0)
+})
+
+test("nodes with addresses in one subnet share a segment, regardless of their other interfaces", (t) => {
+  const at = (name: string, address: string): JsonObject => ({
+    ...node(name),
+    status: { addresses: [{ type: "InternalIP", address }] },
+  })
+  const objects = [
+    at("node-1", "10.0.1.1"),
+    at("node-2", "10.0.1.2"),
+    at("node-3", "10.0.2.1"),
+    at("node-4", "10.0.3.1"),
+  ]
+  const subnets = new Map([
+    ["node-1", ["10.244.0.0/16", "10.0.1.0/24"]],
+    ["node-2", ["10.0.1.0/24", "10.244.0.0/16"]],
+    ["node-3", ["10.0.2.0/24"]],
+    ["node-4", ["10.0.3.1/32"]],
+  ])
+  const { nodes } = buildViewModel(createObjectSet(objects, installNamespace), {
+    ...rules,
+    answering: new Map(),
+    subnets,
+  })
+  t.deepEqual(
+    nodes.map(({ segment }) => segment),
+    ["10.0.1.0/24", "10.0.1.0/24", "10.0.2.0/24", undefined],
+  )
+})
+
+test("a powered-off node is shown as down while Kubernetes still reports it as Ready", (t) => {
+  const report = (
+    name: string,
+    silent: readonly string[],
+    answered: readonly string[],
+    renewTime = "1970-01-01T00:00:10.000000Z",
+  ): JsonObject => ({
+    apiVersion: "troupe.dev/v1beta1",
+    kind: "SilentNodeReport",
+    metadata: { name, namespace: installNamespace },
+    spec: {
+      node: name,
+      renewTime,
+      silent: silent.map((node) => ({ node, forMilliseconds: 2000 })),
+      answered,
+    },
+  })
+  const names = ["node-1", "node-2", "node-3"]
+  const cluster = names.flatMap((name) => [node(name), speaker(name, true)])
+  const speakers = (...reports: readonly JsonObject[]) =>
+    buildViewModel(createObjectSet([...cluster, ...reports], installNamespace), {
+      ...rules,
+      answering: new Map(),
+    }).nodes.map((one) => one.speaker)
+  // The last report of node-1 is from before it lost its power, and does not count.
+  const gone = [report("node-1", ["node-3"], ["node-2"]), report("node-2", ["node-1"], ["node-3"])]
+  t.deepEqual(speakers(...gone), ["silent", "ready", "ready"])
+  t.deepEqual(speakers(report("node-1", ["node-2", "node-3"], [])), ["ready", "ready", "ready"], "its own link is cut")
+  const ahead = report("node-2", ["node-1"], ["node-3"], "1970-01-01T00:05:00.000000Z")
+  t.deepEqual(speakers(ahead), ["silent", "ready", "ready"], "the writer's clock is ahead")
+  t.deepEqual(speakers(ahead, speaker("node-2", false)), ["ready", "not-ready", "ready"], "the writer is gone")
+})
+
+test("a stand-in that wins the election is not said to announce, until it has taken over", (t) => {
+  const common = { atMs: 0, component: "speaker", by: "node-2", ips: ["192.0.2.200"] } as const
+  const stood = { ...common, type: "stood-in", node: "node-1" } as const
+  const won = { ...common, type: "announcement-started", service: "default/web", protocol: "layer2" } as const
+  const lost = { ...won, type: "announcement-ended" } as const
+  const tell = (...entries: Parameters<typeof toTimelineEvents>[0]) =>
+    toTimelineEvents(entries)
+      .map(({ text }) => text)
+      .join()
+  t.notRegex(tell(stood, won, { ...won, service: "default/dns" }, lost), /announc/)
+  t.notRegex(tell(won, stood, lost), /announc/)
+  t.regex(tell(stood, { ...common, type: "taken-over", from: "node-1" }, won), /node-2 announces/)
+})
+
+test("a Service is announced while a speaker says that it stands in", (t) => {
+  const standIn = { node: "node-2", liveness: { report: { standingIn: ["192.0.2.200"] } } } as unknown as SpeakerStatus
+  const health = { polled: { statuses: [standIn], silent: new Map() } }
+  for (const written of [[status("ServiceL2Status", { node: "node-1" })], []]) {
+    const objects = createObjectSet(
+      [speaker("node-1", false), speaker("node-2", true), addressed, ...written],
+      installNamespace,
+    )
+    const options = { ...rules, answering: new Map(), isListing: true }
+    t.truthy(buildViewModel(objects, options).services[0]?.problem)
+    t.like(buildViewModel(objects, { ...options, health }).services[0], { key: "default/web", problem: undefined })
+  }
+})
+
+test("a node that does not forward has a fault, and the others have none", (t) => {
+  const findings = [{ kind: "forwarding-off", result: "failed", nodes: ["node-2"], message: "off" }] as const
+  const objects = createObjectSet([node("node-1"), node("node-2")], installNamespace)
+  const { nodes } = buildViewModel(objects, { ...rules, answering: new Map(), health: { findings } })
+  t.deepEqual(
+    nodes.map(({ fault }) => fault),
+    [undefined, "IP forwarding is off"],
+  )
+})
