@@ -1,4 +1,4 @@
-// The static checks, all of them even when one fails: types, lint, format, dead code, import direction.
+// The static checks, all of them even when one fails: types, lint, format, dead code, import direction, paths.
 // `npm run check -- types lint` runs only those named.
 import { execFile } from "node:child_process"
 import { availableParallelism } from "node:os"
@@ -21,6 +21,7 @@ const checks = {
     "err",
     ".",
   ],
+  paths: ["bin/check-paths.mjs"],
 }
 
 const wanted = process.argv.slice(2)

@@ -9,7 +9,7 @@ import type { l2AdvertisementSchema } from "./resources/l2-advertisement.ts"
 import type { TypeOf } from "./resources/schema.ts"
 import type { SecretText } from "./secret-text.ts"
 
-// This file defines the fields of Kubernetes objects that Troupe uses. `kubernetes/client/parse/` extracts them.
+// This file defines the fields of Kubernetes objects that Troupe uses. `kubernetes/client/watch/parse/` extracts them.
 
 /** Identifies a Service as `namespace/name`. */
 export type ServiceKey = string

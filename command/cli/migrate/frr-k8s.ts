@@ -6,7 +6,10 @@ import type { HelmRelease } from "./release.ts"
 import { formatHelmSetOption } from "./values.ts"
 import { indexByKind } from "../../../kubernetes/objects.ts"
 
-/** Reports what would leave a router without a route while built-in BGP replaces frr-k8s. Mirrors `refusals/routes.yaml`. */
+/**
+ * Reports what would leave a router without a route while built-in BGP replaces frr-k8s. Mirrors
+ * `deploy/chart/templates/refusals/routes.yaml`.
+ */
 export function* checkFrrK8sHandover(
   { by }: DetectedInstallation,
   release: HelmRelease | undefined,
