@@ -8,7 +8,7 @@ import { getFirstLine, runIpBatch, runProgram, killProcess } from "./run.ts"
  * Builds all namespaces, links, addresses and routes, without changing the machine's own network. If it fails, the caller must
  * clean up.
  */
-export async function buildNetwork(lab: LabLayout): Promise<void> {
+async function buildNetwork(lab: LabLayout): Promise<void> {
   await connectHosts(lab, listLabHosts(lab))
   const { wan, wan6, bgp, bgp6, layer2, layer2v6 } = lab.subnets
   for (const node of lab.nodes) {

@@ -11,7 +11,7 @@ import { productionHistory, productionModel } from "../../support/dashboard/prod
 const test = labTest("chromium")
 const longPool = "datacenter-north-public"
 
-// This test counts the work of a change and of a frame. `test/bench/dashboard.ts` measures their time, which varies too much for a test.
+// This test counts the work of a change and of a frame. Their time varies too much for a test.
 test("10,000 Services on 100 nodes render within 2 s, and a change or a scroll redraws only what it must", async (t) => {
   t.timeout(120_000)
   const [dashboard, browser] = [await serveLargeClusterDashboard(), await startBrowser()]
