@@ -235,9 +235,10 @@ async function switchBackendAndBack(t: ExecutionContext, ...values: readonly [st
   }
 }
 
-test("switching BGP to an FRR sidecar and back loses no request", 5, (t) =>
-  switchBackendAndBack(t, "speaker.frr.enabled=true", "speaker.frr.enabled=false"),
-)
+if (isNightly)
+  test("switching BGP to an FRR sidecar and back loses no request", 5, (t) =>
+    switchBackendAndBack(t, "speaker.frr.enabled=true", "speaker.frr.enabled=false"),
+  )
 
 if (isNightly)
   test("switching BGP to frr-k8s and back loses no request", 6, async (t) => {

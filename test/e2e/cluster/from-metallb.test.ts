@@ -335,56 +335,57 @@ test("helm install with addresses gives a working load balancer on a cluster wit
   await expectWorkingService(t)
 })
 
-test("upgrade and rollback change the resources of the values, and leave a user's own", async (t) => {
-  const expectNames = (names: string) =>
-    pollUntil(
-      `waiting for the resources ${names}`,
-      60_000,
-      async () =>
-        (await inSystem(
-          "get",
-          "ipaddresspools,bgppeers,bfdprofiles",
-          "--output=jsonpath={.items[*].metadata.name}",
-        )) === names,
+if (isNightly)
+  test("upgrade and rollback change the resources of the values, and leave a user's own", async (t) => {
+    const expectNames = (names: string) =>
+      pollUntil(
+        `waiting for the resources ${names}`,
+        60_000,
+        async () =>
+          (await inSystem(
+            "get",
+            "ipaddresspools,bgppeers,bfdprofiles",
+            "--output=jsonpath={.items[*].metadata.name}",
+          )) === names,
+      )
+    const upgrade = (values: object) =>
+      cluster.helm(["upgrade", ...release, chart, ...addressesOption, "--values=-"], { input: JSON.stringify(values) })
+    await cluster.apply([pool("mine", ["10.9.0.0/24"])])
+    const mine = () =>
+      inSystem("get", "ipaddresspool", "mine", "--output=jsonpath={.metadata.uid} {.metadata.ownerReferences} {.spec}")
+    const [before, addresses] = [await mine(), await addressesOfServices()]
+    const spec = { addresses: ["10.8.0.0/24"] }
+    await upgrade({
+      ipAddressPools: [
+        { name: "mine", spec: { addresses: ["10.7.0.0/24"] } },
+        { name: "old", spec },
+      ],
+      bgpPeers: [
+        { name: "tor", spec: { myASN: 4_200_000_000, peerASN: 1, peerAddress: "192.0.2.99", bfdProfile: "fast" } },
+      ],
+      bfdProfiles: [{ name: "fast" }],
+      bgpAdvertisements: [{ name: "all" }],
+    })
+    await expectNames("from-values mine old tor fast")
+    await pollUntil("waiting for the Event", 10_000, async () =>
+      (await runNotes(t, cluster)).includes("mine already exists"),
     )
-  const upgrade = (values: object) =>
-    cluster.helm(["upgrade", ...release, chart, ...addressesOption, "--values=-"], { input: JSON.stringify(values) })
-  await cluster.apply([pool("mine", ["10.9.0.0/24"])])
-  const mine = () =>
-    inSystem("get", "ipaddresspool", "mine", "--output=jsonpath={.metadata.uid} {.metadata.ownerReferences} {.spec}")
-  const [before, addresses] = [await mine(), await addressesOfServices()]
-  const spec = { addresses: ["10.8.0.0/24"] }
-  await upgrade({
-    ipAddressPools: [
-      { name: "mine", spec: { addresses: ["10.7.0.0/24"] } },
-      { name: "old", spec },
-    ],
-    bgpPeers: [
-      { name: "tor", spec: { myASN: 4_200_000_000, peerASN: 1, peerAddress: "192.0.2.99", bfdProfile: "fast" } },
-    ],
-    bfdProfiles: [{ name: "fast" }],
-    bgpAdvertisements: [{ name: "all" }],
+    const getState = () =>
+      inSystem("get", "configurationstate/controller", "--output=jsonpath={.status.result} {.status.errorSummary}")
+    await upgrade({ ipAddressPools: [{ name: "old", spec: { addresses: ["10.8.0.9-10.8.0.1"] } }] })
+    await pollUntil("waiting for the error", 60_000, async () =>
+      /^Invalid .*Helm values[^]*IPAddressPool old/.test(await getState()),
+    )
+    await upgrade({ ipAddressPools: [{ name: "renamed", spec }] })
+    await expectNames("from-values mine renamed")
+    await pollUntil("waiting for the error to go", 60_000, async () => (await getState()).startsWith("Valid"))
+    await helm("rollback", "1")
+    await expectNames("from-values mine")
+    t.is(await addressesOfServices(), addresses)
+    await helm("upgrade", chart, "--reset-values")
+    await expectNames("mine")
+    t.is(await mine(), before)
   })
-  await expectNames("from-values mine old tor fast")
-  await pollUntil("waiting for the Event", 10_000, async () =>
-    (await runNotes(t, cluster)).includes("mine already exists"),
-  )
-  const getState = () =>
-    inSystem("get", "configurationstate/controller", "--output=jsonpath={.status.result} {.status.errorSummary}")
-  await upgrade({ ipAddressPools: [{ name: "old", spec: { addresses: ["10.8.0.9-10.8.0.1"] } }] })
-  await pollUntil("waiting for the error", 60_000, async () =>
-    /^Invalid .*Helm values[^]*IPAddressPool old/.test(await getState()),
-  )
-  await upgrade({ ipAddressPools: [{ name: "renamed", spec }] })
-  await expectNames("from-values mine renamed")
-  await pollUntil("waiting for the error to go", 60_000, async () => (await getState()).startsWith("Valid"))
-  await helm("rollback", "1")
-  await expectNames("from-values mine")
-  t.is(await addressesOfServices(), addresses)
-  await helm("upgrade", chart, "--reset-values")
-  await expectNames("mine")
-  t.is(await mine(), before)
-})
 
 test("helm template with addresses works with one kubectl apply on a cluster without the CRDs", async (t) => {
   await removeReleaseAndCrds()

@@ -7,6 +7,7 @@ import { systemNamespace } from "../../../command/lab/objects.ts"
 import { runIpBatch, runProgram } from "../../../command/lab/run.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { labTest, withoutStandIn } from "../../support/lab/support.ts"
+import { isNightly } from "../../support/requires.ts"
 import { defineMetallbSpeaker } from "../../support/lab/metallb.ts"
 
 // A lab with a second segment, and advertisements that name interfaces. With TROUPE_TEST_METALLB, the path of MetalLB's own
@@ -77,14 +78,16 @@ test(`after a take-over, the address is answered only on the interfaces of its a
     for (const { name } of metallb === undefined ? [] : ours)
       t.is((await fetchSpeakerStatus(getDebugSocketPath(lab.layout, name)))?.liveness?.state, "off")
     t.true(new Set(before.split(",")).size > 1, "several nodes lead")
-    for (const { name } of lab.layout.nodes) {
+    // Each node takes 20 s. These two announce on one segment each.
+    const restarted = lab.layout.nodes.filter(({ name }) => isNightly || announcesOn[name]?.length === 1)
+    for (const { name } of restarted) {
       const pid = lab.processes.pid(name)
       const restarts = lab.processes.restarts(name)
       if (pid !== undefined) process.kill(pid, "SIGTERM")
       await pollUntil(`waiting for ${name} to start again`, 30_000, async () => lab.processes.restarts(name) > restarts)
       await settled(`after ${name} has restarted`, asBefore)
     }
-    for (const host of lab.layout.nodes) {
+    for (const host of restarted) {
       const { name } = host
       await lab.processes.kill(name)
       t.log(`without ${name}`, await settled(`without ${name}`, (leaders) => !leaders.includes(name)))
