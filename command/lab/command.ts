@@ -40,6 +40,9 @@ export interface LabOptions {
  * @throws {UserError} if an option is invalid or a prerequisite is missing.
  */
 export async function runLabCommand(options: LabOptions): Promise<number> {
+  // The lab starts its programs from their source files, which a release and the image lack.
+  if (!import.meta.filename.endsWith(".ts"))
+    throw new UserError("The test lab needs Troupe's sources. In a checkout, run: npm ci && npm start")
   if (!isLabName(options.name))
     throw new UserError(`--name "${options.name}" is invalid. Use lowercase letters, digits and dashes.`)
   if (!(options.nodes >= 1 && options.nodes <= 9)) throw new UserError("--nodes must be a number from 1 to 9.")

@@ -78,6 +78,7 @@ test("without apt, a release has all but the image, and its command runs where n
     promisify(execFile)(process.execPath, [path.join(packageDirectory, "bin", program), ...args], { cwd: "/" })
   t.is((await run("troupe.mjs", "version", "--client")).stdout, `troupe  ${version}\n`)
   t.is((await run("kubectl_complete-troupe.mjs", "sta")).stdout, "status\n")
+  await t.throwsAsync(run("troupe.mjs", "lab"), { code: 1, message: /needs Troupe's sources.*npm start/ })
   const licenses = fs.readFileSync(path.join(packageDirectory, "THIRD-PARTY-LICENSES.txt"), "utf8")
   for (const name of ["commander", "nact", "preact", "re2js", "pprof-format", "@kubernetes/client-node"]) {
     t.regex(licenses, new RegExp(`^${name} \\d.*\\n-+\\n\\s*[^\\s-]`, "m"))
