@@ -140,7 +140,8 @@ test.serial("a hung thread shows as unreachable, and can be killed before its ti
   const running = withThread(t)
   await until(() => running.started.length === 1)
   running.system.send(worker, { kind: "hang" })
-  t.is((await nodeAt(running, "/parent/worker"))?.status, "unreachable")
+  // The thread may answer a request for its tree before the actor gets its turn.
+  await until(async () => (await nodeAt(running, "/parent/worker"))?.status === "unreachable")
   t.true(await running.system.kill("/parent/worker", "enough"))
   await until(() => running.started.length === 2)
   t.is((await nodeAt(running, "/parent/worker"))?.lastError, "enough")
