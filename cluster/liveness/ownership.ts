@@ -317,10 +317,11 @@ export class AddressOwnership {
   #endQuiet(): void {
     if (this.#detector.isDeaf) return this.#extendQuiet()
     this.table.quietUntilMs = undefined
-    // Gossip may still call nodes dead that have answered by now.
+    // Gossip may still call higher ranks dead that have answered by now. The last announcer has been asked already.
     for (const [ip, entry] of this.table.entries) {
       const watched = this.table.ranks.get(ip)
-      if (watched !== undefined && isActive(entry) && entry.isQuiet === true) this.#succeed(watched, undefined)
+      if (watched !== undefined && isActive(entry) && entry.isQuiet === true)
+        this.#succeed(watched, undefined, watched.ahead)
     }
   }
 

@@ -72,7 +72,9 @@ export function checkFilter(filter: Filter, victims: readonly number[]): readonl
     setProcess(victim, true)
     const after = settle(`after a restart of ${victim.index}`)
     // Two nodes that cannot hear each other's claims both answer, as with gossip alone.
-    if (after !== steady && passes("arp"))
+    // Without gossip, the clients stay with a node that has taken over, which spares them the move back.
+    const isAsBefore = passes("gossip") ? after === steady : after.split(",").length === steady.split(",").length
+    if ((!isAsBefore || after === "") && passes("arp"))
       violations.push(`[${steady}] answered before a restart of ${victim.index}, and [${after}] afterwards`)
   }
   return violations

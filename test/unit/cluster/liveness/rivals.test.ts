@@ -153,6 +153,14 @@ test("a node that gossip has cut off leaves the clients with a lower rank that h
   t.like(scene.set(1, { addresses: [] }).run(1000), { replies: [0], moveCount: 2 })
 })
 
+test("a node that starts does not pause its answers for the last announcer, which has stopped", (t) => {
+  const scene = start().begin("crash", 0).gossip("dead", 0).gossip("dead", 1, 0).set(1, elected).run(6000)
+  scene.end("crash", 0).run(10).node(1).announce(address, "once")
+  scene.run(50).set(1, { addresses: [] })
+  for (let step = 0; step < 2000; step++) t.not(scene.run(1).replies.length, 0, `after ${step} ms`)
+  t.like(scene, { replies: [0], clientsOn: 0 })
+})
+
 test("clients move at once when a holder stops that has long since displaced another", (t) => {
   const scene = start().set(1, elected).run(6000).set(2, elected).run(1000).set(1, { addresses: [] }).run(5000)
   between(t, scene.runUntil({ kind: "ping", from: 0 }).run(5).set(2, { addresses: [] }).timeMove(), 0, 200)
