@@ -31,8 +31,12 @@ export function listCauses({ faults, policy }: Scenario, address: Ip): readonly 
     const untilMs = untilInformed(fault.atMs + fault.forMs, faults)
     const cause = { fault, untilMs, settleMs: getSettleMs(fault, faults) }
     if (fault.kind === "service-gone") return fault.ip === address || policy === "spread" ? [cause] : []
-    // It takes two cuts to make three parts.
-    if (fault.kind === "split") return fault.groups.slice(1).map(() => ({ ...cause, hosts }))
+    // It takes two cuts to make three parts. `spread` distributes anew for each node that gossip gives up.
+    if (fault.kind === "split") {
+      const lost = hosts.length - Math.min(...fault.groups.map((group) => group.length))
+      const isRespread = policy === "spread" && fault.planes.includes("tcp-udp")
+      return Array.from({ length: isRespread ? lost : fault.groups.length - 1 }, () => ({ ...cause, hosts }))
+    }
     return hosts.length === 0 ? [] : [{ ...cause, hosts }]
   })
 }
