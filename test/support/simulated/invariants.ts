@@ -266,12 +266,15 @@ class AddressCheck {
     }
   }
 
-  /** Returns true if the speaker knows of another candidate whose speaker runs. That one may hang or be cut off. */
+  /** Returns true if a drained node has a successor to wait for: one that it reaches, or one that runs and has not announced yet. */
   #hasSuccessor(host: string): boolean {
     const fleet = this.#fleet
+    const hasClients = this.#clients.get(host)?.holder === host
     const isRunning = (other: string) => fleet.condition(other).runs && !fleet.condition(other).leaving
     const isEligible = (other: string) => getStanding(fleet, other, this.#address, host) === "eligible"
-    return !this.#hasMetallb && fleet.hosts.some((other) => isRunning(other) && isEligible(other))
+    const isAwaited = (other: string) => hasClients && isRunning(other) && isEligible(other)
+    const isReached = (other: string) => this.#isAble(other) && fleet.canCommunicate(host, other)
+    return !this.#hasMetallb && fleet.hosts.some((other) => isAwaited(other) || isReached(other))
   }
 
   /** Returns true if heartbeats alone can handle the recent faults, because they all concern one node or one Service. */
