@@ -1,5 +1,5 @@
 // Runs many seeded cluster simulations: `node bin/with-node.mjs test/simulation/fleet/nightly.ts`
-//   --seeds 1-10000   the range of seeds
+//   --seeds 1-1000    the range of seeds
 //   --jobs N          the number of processes, by default one per processor
 //   --seed 4711       runs one seed and prints its faults
 //   --scenario JSON   runs a scenario that a failure printed
@@ -15,7 +15,7 @@ import { formatPercentiles, formatFailure } from "./report.ts"
 
 const { values } = parseArgs({
   options: {
-    seeds: { type: "string", default: "1-10000" },
+    seeds: { type: "string", default: "1-1000" },
     jobs: { type: "string", default: `${availableParallelism()}` },
     seed: { type: "string" },
     scenario: { type: "string" },

@@ -1,4 +1,4 @@
-// Runs seeded cluster simulations. `nightly.ts` runs 10,000 of them.
+// Runs seeded cluster simulations. `nightly.ts` runs 1,000 of them.
 import { testSeeds } from "./seeds.ts"
 
 testSeeds(101, 10)
