@@ -21,7 +21,7 @@ export function unmet(...prerequisites: readonly Prerequisite[]): string | undef
 const findProgram = (name: string) => unmet(succeeds(["sh", "-c", 'command -v "$0"', name], `needs ${name}`))
 
 /** Returns a prerequisite that is met if the command exits with 0. */
-export function succeeds([program = "", ...args]: readonly string[], reason: string): Prerequisite {
+function succeeds([program = "", ...args]: readonly string[], reason: string): Prerequisite {
   return () => (spawnSync(program, args, { stdio: "ignore" }).status === 0 ? undefined : reason)
 }
 

@@ -87,7 +87,7 @@ export async function waitForRecovery(cluster: DevCluster): Promise<void> {
 }
 
 /** Stops all processes of a node. Its network namespace keeps responding, like the kernel of a real node. */
-export async function stopProcesses(cluster: DevCluster, node: string, seconds: number): Promise<void> {
+async function stopProcesses(cluster: DevCluster, node: string, seconds: number): Promise<void> {
   // PID -1 means all processes except init and this shell.
   const script = `kill -s STOP -- -1; sleep ${seconds}; kill -s CONT -- -1`
   const { code, error } = await cluster.inNode(node, "sh", ["-c", script])

@@ -38,10 +38,6 @@ export async function onClusters(
   }
 }
 
-/** `onClusters` for one cluster of three nodes. */
-export const onCluster = (name: string, work: (cluster: DevCluster) => Promise<void>): Promise<boolean> =>
-  onClusters({ names: [name] }, (clusters) => Promise.all(clusters.map(work)))
-
 /** Adds a Service with a Pod on each node. Returns its IPv4 address once all Pods have responded. Troupe must be installed. */
 export async function addWeb(cluster: DevCluster): Promise<string> {
   await cluster.apply([buildDemoDeployment(cluster.layout.nodes.length)])

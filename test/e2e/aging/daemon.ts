@@ -10,8 +10,6 @@ import { systemNamespace } from "../../../command/lab/objects.ts"
 export const wrapAfterMs = 60_000
 export const kubeconfig = "/run/kubeconfig"
 
-export type Daemon = ReturnType<typeof startDaemon>
-
 /** Runs a bundled daemon on a new host of the bridge `lan`. It ends with this process. */
 export function startDaemon(name: string, host: number, [node = "", ...args]: readonly string[], logs: string) {
   ip([`netns add ${name}`, `link add ${name} up master lan type veth peer name eth0 netns ${name}`])

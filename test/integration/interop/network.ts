@@ -27,7 +27,7 @@ export interface Site {
   address(link: "both" | "ipv6", family: "ipv4" | "ipv6"): string
 }
 
-export type LinkName = "both" | "ipv6" | "external" | "internal"
+type LinkName = "both" | "ipv6" | "external" | "internal"
 const linkNames: readonly LinkName[] = ["both", "ipv6", "external", "internal"]
 
 /** Uses one /26 per site. 100.64.0.0/10 and fd00::/8 are for internal use, so they conflict with no other route. */

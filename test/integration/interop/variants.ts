@@ -80,7 +80,7 @@ function addresses(site: Site, { link, over }: Variant, internal: boolean) {
 }
 
 /** Returns the speaker's settings for the session. */
-export function sessionOf({ site }: Router, one: Neighbor): BgpPeerSettings {
+function sessionOf({ site }: Router, one: Neighbor): BgpPeerSettings {
   const { devices } = site
   const unnumbered = one.link === "unnumbered"
   return omitUndefined({

@@ -4,7 +4,7 @@ import type { JsonObject } from "../../../common/json.ts"
 import { buildViewModel } from "../../../command/ui/model/build-view-model.ts"
 
 /** Not the default, so that commands have to find it. */
-export const installNamespace = "load-balancer"
+const installNamespace = "load-balancer"
 
 const nodes = Array.from({ length: 12 }, (_, i) => `worker-${String(i + 1).padStart(2, "0")}`)
 const deadNode = "worker-07"

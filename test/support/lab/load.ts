@@ -4,8 +4,6 @@ import { fileURLToPath } from "node:url"
 import type { TestLab } from "../../../command/lab/lab.ts"
 import type { Outcome } from "./requests.ts"
 
-export type { Outcome } from "./requests.ts"
-
 export interface Load {
   /** Returns true once the node has served a request. On a busy machine the client can take seconds to start. */
   isServedBy(node: string): boolean

@@ -29,7 +29,7 @@ export interface Scenario {
 
 export type TimedFault = Fault & { readonly atMs: number; readonly forMs: number }
 
-export type Fault =
+type Fault =
   | { readonly kind: HostFault; readonly host: string }
   /** A partition into groups. */
   | {
@@ -82,7 +82,7 @@ const severe = [
 const planned = ["drain-command", "drain-taint", "out-of-service"] as const
 
 /** Shorter than any pause that may move an address. */
-export const maxShortPauseMs = 300
+const maxShortPauseMs = 300
 
 const actorPaths = [
   "/speaker/cluster",

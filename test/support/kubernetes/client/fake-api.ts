@@ -44,7 +44,7 @@ export interface Request {
   readonly body: string
 }
 
-export interface FakeObject {
+interface FakeObject {
   readonly metadata: { readonly name: string; readonly namespace?: string; readonly [more: string]: unknown }
   readonly [more: string]: unknown
 }

@@ -87,7 +87,7 @@ export class Harness {
 }
 
 /** a is at 10.0.0.10, b at 10.0.0.11, and so on. */
-export const hostOf = (name: string): number => 10 + name.charCodeAt(0) - "a".charCodeAt(0)
+const hostOf = (name: string): number => 10 + name.charCodeAt(0) - "a".charCodeAt(0)
 export const addrOf = (name: string): Uint8Array => Uint8Array.of(10, 0, 0, hostOf(name))
 export const at = (name: string): string => `10.0.0.${hostOf(name)}:7946`
 
