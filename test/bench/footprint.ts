@@ -103,7 +103,7 @@ async function measure(program: Program, mode: string): Promise<void> {
   const cluster = await startBenchCluster()
   await cluster.addNodes(0, nodes.length)
   for (let index = 0; index < services; index++) await cluster.requestService(index)
-  if (isTimed) await cluster.addService(timedService, "LoadBalancer", 0)
+  if (isTimed) await cluster.addService(timedService, 0)
   const router = hasBgp ? startRouter(nodes, bfdMs) : undefined
   if (hasBgp && program.isTroupe) for (const object of buildPeering(bfdMs)) await cluster.create(object)
   const rows = await startDaemons(cluster, program, log)

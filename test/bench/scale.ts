@@ -1,7 +1,7 @@
-// Measures the resource usage of a speaker and a controller in small and large clusters, against a real kube-apiserver. Needs
+// Measures the resource usage of a speaker in small and large clusters, against a real kube-apiserver. Needs
 // root, etcd, Go and BIRD.
 //
-//   node bin/with-node.mjs test/bench/scale.ts [--only services,bfd,bgp,start,links,cpu-limit,memory] [--runs 5]
+//   node bin/with-node.mjs test/bench/scale.ts [--only services,bfd,bgp] [--runs 5]
 //     --metallb DIRECTORY    also runs MetalLB's programs `speaker` and `controller` from there
 //     --baseline DIRECTORY   also runs another checkout of Troupe
 //     --bundles DIRECTORY    keeps the bundles of Troupe there, and reuses them in later runs
@@ -9,26 +9,25 @@
 //     --routes 2000          the size of the part `bfd`
 //
 // The programs run side by side as different nodes. test/bench/README.md explains the rows.
-import { execFile, spawnSync } from "node:child_process"
+import { spawnSync } from "node:child_process"
 import { once } from "node:events"
 import fs from "node:fs"
 import type { IncomingMessage } from "node:http"
 import https from "node:https"
 import path from "node:path"
 import { setTimeout } from "node:timers/promises"
-import { promisify } from "node:util"
 import { systemNamespace } from "../../command/lab/objects.ts"
 import { pollUntil } from "../../command/lab/wait.ts"
 import { get } from "../support/cli/get.ts"
 import { describeMachine, printTable, formatMedianAndRange } from "./bgp/statistics.ts"
 import { buildPeering, signalRouter, startRouter } from "../support/bundled/router.ts"
-import { apiAddress, ip, nodeAddress, serviceAddress } from "../support/bundled/network.ts"
+import { apiAddress, ip, nodeAddress } from "../support/bundled/network.ts"
 import { type BenchCluster, readToken, startBenchCluster } from "./scale/cluster.ts"
 import { bundledTroupe, type Program } from "../support/bundled/program.ts"
 import { type Daemon, startDaemon } from "./scale/daemon.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 
-const parts = { services, bfd, bgp, start, links, "cpu-limit": cpuLimit, memory }
+const parts = { services, bfd, bgp }
 const options = parseBenchOptions({
   only: Object.keys(parts),
   runs: 5,
@@ -93,7 +92,7 @@ async function recordAdding(cluster: BenchCluster, size: string, daemon: Daemon,
   const addSome = async () => {
     for (let added = 0; added < servicesPerRun; added++) {
       const { announcements } = daemon.seen
-      await cluster.addService(nextIndex(), "LoadBalancer", daemon.node)
+      await cluster.addService(nextIndex(), daemon.node)
       await daemon.announced(announcements + 1)
       // Longer than a speaker collects changes, so that no two Services share their work.
       await setTimeout(300)
@@ -136,7 +135,7 @@ async function bfd(cluster: BenchCluster): Promise<void> {
   await recordPathLoss("idle", idle, () => setTimeout(100))
   // Many of the Services share a revision in etcd, so a watch that resumes would miss some.
   await each(idle, (daemon) => daemon.stop())
-  await cluster.addServices(0, routes, "LoadBalancer")
+  await cluster.addServices(0, routes)
   const daemons = await startAll()
   await pollUntil("waiting for the routes", 300_000, async () => router().routes === routes * daemons.length, 1000)
   await recordPathLoss(`one of ${routes} routes flaps`, daemons, (count) =>
@@ -158,7 +157,7 @@ async function bgp(cluster: BenchCluster): Promise<void> {
   for (const object of buildPeering()) await cluster.create(object)
   let count = 0
   for (const total of options.services) {
-    await cluster.addServices(count, total, "LoadBalancer")
+    await cluster.addServices(count, total)
     count = Math.max(count, total)
     const size = `BGP, S=${total}`
     for (const program of programs) {
@@ -211,9 +210,9 @@ async function services(cluster: BenchCluster): Promise<void> {
     return daemons
   }
   await cluster.addNodes(0, nodes)
-  for (const node of programs.keys()) await cluster.addService(count++, "LoadBalancer", node)
+  for (const node of programs.keys()) await cluster.addService(count++, node)
   for (const [step, total] of options.services.entries()) {
-    await cluster.addServices(count, total, "LoadBalancer")
+    await cluster.addServices(count, total)
     count = Math.max(count, total)
     const size = `S=${total} N=${nodes}`
     const daemons = await startSpeakers(size, programs)
@@ -276,138 +275,6 @@ async function finish(size: string, daemons: readonly Daemon[]): Promise<void> {
   }
 }
 
-async function start(cluster: BenchCluster): Promise<void> {
-  await cluster.addNodes(0, 1000)
-  await cluster.addServices(0, 5000, "ClusterIP")
-  for (const node of programs.keys()) await cluster.addService(5000 + node, "LoadBalancer", node)
-  for (const role of ["speaker", "controller"] as const) {
-    await repeat(async () => {
-      const daemons = await Promise.all(programs.map((program, node) => startDaemon(cluster, program, node, { role })))
-      await each(daemons, async (daemon) => {
-        await (role === "speaker"
-          ? daemon.announced()
-          : pollUntil(
-              "waiting for the first lists",
-              120_000,
-              async () => daemon.cpuMs() > 0 && daemon.apiBytes() > 100_000,
-            ))
-        for (let bytes = 0; daemon.apiBytes() > bytes + 20_000; await daemon.idle()) bytes = daemon.apiBytes()
-        record(
-          `start among 5,000 ClusterIP Services and 1,000 Nodes: ${role}, MB from the API`,
-          daemon,
-          daemon.apiBytes() / 1e6,
-        )
-        await daemon.stop()
-      })
-    })
-  }
-}
-
-/** Starts a ring of three speakers for each program. The first of each ring announces the Service with its own index. */
-async function startRings(cluster: BenchCluster, coldIn?: string) {
-  await cluster.addNodes(0, 4 * programs.length)
-  const all: Daemon[] = []
-  for (const [ring, program] of programs.entries()) {
-    await cluster.addService(3 * ring, "LoadBalancer", 3 * ring)
-    for (const member of [0, 1, 2]) await cluster.addPod(3 * ring + member, program.name)
-    for (const member of [0, 1, 2])
-      all.push(
-        await startDaemon(cluster, program, 3 * ring + member, {
-          gossip: true,
-          ...(member === 0 && coldIn && { coldIn }),
-        }),
-      )
-  }
-  const first = all.filter(({ node }) => node % 3 === 0)
-  await each(first, (daemon) => daemon.announced())
-  return { all, first }
-}
-
-/** The veths are not excluded by name, so the speaker answers on each of them. */
-async function links(cluster: BenchCluster): Promise<void> {
-  const { all, first } = await startRings(cluster)
-  const warmUpMs = 15_000
-  await setTimeout(warmUpMs)
-  await recordLoad("no veths: at rest", first)
-  ip(["netns add pods"])
-  const addVeths = ({ node, netns }: Daemon, indexes: readonly number[]) => {
-    ip(
-      indexes.map((index) => `link add pod${index} up type veth peer name n${node}p${index} netns pods`),
-      netns,
-    )
-    ip(
-      indexes.map((index) => `link set n${node}p${index} up`),
-      "pods",
-    )
-  }
-  for (const daemon of first) addVeths(daemon, [...Array(250).keys()])
-  await setTimeout(warmUpMs)
-  await recordLoad("250 veths: at rest", first)
-  let oldest = 0
-  const churn = setInterval(() => {
-    for (const daemon of first) {
-      ip([`link delete pod${oldest}`], daemon.netns)
-      addVeths(daemon, [oldest + 250])
-    }
-    oldest++
-  }, 1000)
-  await recordLoad("250 veths, one replaced each second", first)
-  const prober = ["--fifo", "10", process.execPath, path.join(import.meta.dirname, "scale/arp-delay.ts"), "lan"]
-  await each(first, (daemon) =>
-    repeat(async () => {
-      const { stdout } = await promisify(execFile)("chrt", [...prober, serviceAddress(daemon.node), "4"])
-      record("250 veths, one replaced each second: slowest ARP reply, ms", daemon, Number(stdout))
-    }),
-  )
-  clearInterval(churn)
-  await each(all, (daemon) => daemon.stop())
-  ip(["netns delete pods"])
-}
-
-async function cpuLimit(cluster: BenchCluster): Promise<void> {
-  await cluster.addNodes(0, programs.length)
-  for (const node of programs.keys()) await cluster.addService(node, "LoadBalancer", node)
-  await repeat(async () => {
-    const daemons = await Promise.all(
-      programs.map((program, node) => startDaemon(cluster, program, node, { gossip: true, milliCpu: 100 })),
-    )
-    await each(daemons, async (daemon) => {
-      await daemon.announced()
-      record("limit of 100m CPU: first announcement, s", daemon, daemon.seen.firstAnnouncementMs / 1000)
-      await daemon.stop()
-    })
-  })
-}
-
-/** The pages of an executable are charged to the cgroup that reads them first: the container runtime, or after a reboot the Pod. */
-async function memory(cluster: BenchCluster): Promise<void> {
-  const { all, first } = await startRings(cluster, directory)
-  const startControllers = (offset: number, more: { coldIn?: string }) =>
-    Promise.all(
-      programs.map((program, index) =>
-        startDaemon(cluster, program, offset * programs.length + index, { role: "controller", ...more }),
-      ),
-    )
-  const rows = {
-    "speaker, executable charged": first,
-    "speaker, executable cached": all.filter(({ node }) => node % 3 === 1),
-    "controller, executable charged": await startControllers(3, { coldIn: directory }),
-    "controller, executable cached": await startControllers(4, {}),
-  }
-  await setTimeout(60_000)
-  await repeat(async () => {
-    await setTimeout(13_000)
-    for (const [name, daemons] of Object.entries(rows)) {
-      for (const daemon of daemons) {
-        record(`${name}: working set, MiB`, daemon, daemon.workingSetMib())
-        record(`${name}: RSS, MiB`, daemon, daemon.memoryMib("VmRSS"))
-      }
-    }
-  })
-  await each([...new Set([...all, ...Object.values(rows).flat()])], (daemon) => daemon.stop())
-}
-
-// Pages of tmpfs cannot be dropped from the cache, so the directory has to be on a disk.
 const directory = fs.mkdtempSync("/var/tmp/troupe-scale-")
 const programs = [
   await bundledTroupe(

@@ -9,8 +9,7 @@ export const probeMs = 10
 
 /** Sends ARP requests for `address`, and watches the bridge. The returned function describes the time since its last call. */
 export function watchDelays(address: string): () => string {
-  const prober = path.join(import.meta.dirname, "../scale/arp-delay.ts")
-  startProgram(process.execPath, prober, "lan", address, "1e6", String(probeMs))
+  startProgram(process.execPath, path.join(import.meta.dirname, "asker.ts"), "lan", address, String(probeMs))
   const filter = `(arp host ${address} and arp host ${apiAddress}) or (udp dst port 3784 and dst ${apiAddress})`
   const lastBfdMs = new Map<string, number>()
   let askedMs: number | undefined

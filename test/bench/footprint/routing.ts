@@ -4,7 +4,7 @@ import fs from "node:fs"
 import { nodeAsn, routerAsn, startProgram } from "../../support/bundled/router.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { apiAddress, serviceAddress } from "../../support/bundled/network.ts"
-import { createCgroups, readCpuMs } from "../scale/daemon.ts"
+import { createCgroup, readCpuMs } from "../scale/daemon.ts"
 
 /** Starts FRR's four daemons in one cgroup. They advertise a fixed set of addresses, with BFD at its default of 300 ms. */
 export async function startFrr(node: number, services: number) {
@@ -25,8 +25,8 @@ ${networks.join("\n")}
   }
   fs.mkdirSync(directory)
   execFileSync("chown", ["frr:frrvty", directory])
-  const group = createCgroups(`troupe-frr-${process.pid}-${node}`)
-  const enter = `echo $$ >${group.directories[0]}/cgroup.procs; exec ip netns exec node-${node} "$@"`
+  const group = createCgroup(`troupe-frr-${process.pid}-${node}`)
+  const enter = `echo $$ >${group.directory}/cgroup.procs; exec ip netns exec node-${node} "$@"`
   const pids: (number | undefined)[] = []
   for (const [name, config] of Object.entries(configs)) {
     const file = `${directory}/${name}`
@@ -42,7 +42,7 @@ ${networks.join("\n")}
     async stop(): Promise<void> {
       for (const pid of pids) if (pid !== undefined) process.kill(pid, "SIGKILL")
       await pollUntil("waiting for FRR to end", 60_000, async () => !pids.some((pid) => fs.existsSync(`/proc/${pid}`)))
-      for (const one of group.directories) fs.rmdirSync(one)
+      fs.rmdirSync(group.directory)
     },
   }
 }

@@ -75,11 +75,11 @@ export async function startBenchCluster() {
   }
 
   /** Adds a Service with three endpoints. With `onlyOn`, only the node of that index can announce it. */
-  async function addService(index: number, type: ServiceType, onlyOn?: number): Promise<void> {
-    const object = serviceObject(index, type, onlyOn)
+  async function addService(index: number, onlyOn?: number): Promise<void> {
+    const object = serviceObject(index, onlyOn)
     await create(sliceObject(index, onlyOn))
     await create(object)
-    if (type === "LoadBalancer") await patch(`${pathOf(object)}/status`, { status: object["status"] })
+    await patch(`${pathOf(object)}/status`, { status: object["status"] })
   }
 
   return {
@@ -97,10 +97,10 @@ export async function startBenchCluster() {
     /** Adds a Service that waits for an address from a controller. */
     async requestService(index: number): Promise<void> {
       await create(sliceObject(index))
-      await create({ ...serviceObject(index, "LoadBalancer"), status: {} })
+      await create({ ...serviceObject(index), status: {} })
     },
     async deleteService(index: number): Promise<void> {
-      for (const object of [serviceObject(index, "LoadBalancer"), sliceObject(index)])
+      for (const object of [serviceObject(index), sliceObject(index)])
         await request({ verb: "delete", path: pathOf(object) })
     },
     /** Moves the endpoints of a Service to one node. */
@@ -125,8 +125,8 @@ export async function startBenchCluster() {
       })
     },
     addService,
-    async addServices(from: number, to: number, type: ServiceType): Promise<void> {
-      await addService(from, type)
+    async addServices(from: number, to: number): Promise<void> {
+      await addService(from)
       await putObjects(etcdSocket, "ipaddresses", range(from + 1, to).map(ipAddressObject))
       await storeCopies(
         "endpointslices/default",
@@ -134,7 +134,7 @@ export async function startBenchCluster() {
       )
       await storeCopies(
         "services/specs/default",
-        range(from, to).map((index) => serviceObject(index, type)),
+        range(from, to).map((index) => serviceObject(index)),
       )
     },
     async stop(): Promise<void> {
@@ -144,27 +144,23 @@ export async function startBenchCluster() {
   }
 }
 
-type ServiceType = "LoadBalancer" | "ClusterIP"
-
 const nameOf = (index: number): string => `service-${index}`
 const clusterIpOf = (index: number): string => `10.96.${32 + (index >> 7)}.${1 + (index & 127)}`
 
-const serviceObject = (index: number, type: ServiceType, onlyOn?: number): LabObject => ({
+const serviceObject = (index: number, onlyOn?: number): LabObject => ({
   ...buildService(nameOf(index)),
   spec: {
-    type,
+    type: "LoadBalancer",
     selector: { app: nameOf(index) },
     ports: [{ name: "http", port: 80 }],
     clusterIP: clusterIpOf(index),
     clusterIPs: [clusterIpOf(index)],
     ipFamilies: ["IPv4"],
     ipFamilyPolicy: "SingleStack",
-    ...(type === "LoadBalancer" && {
-      allocateLoadBalancerNodePorts: false,
-      externalTrafficPolicy: onlyOn === undefined ? "Cluster" : "Local",
-    }),
+    allocateLoadBalancerNodePorts: false,
+    externalTrafficPolicy: onlyOn === undefined ? "Cluster" : "Local",
   },
-  status: { loadBalancer: type === "LoadBalancer" ? { ingress: [{ ip: serviceAddress(index) }] } : {} },
+  status: { loadBalancer: { ingress: [{ ip: serviceAddress(index) }] } },
 })
 
 /** The API server's record of a cluster IP. It would repair each missing one. */

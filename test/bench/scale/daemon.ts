@@ -1,5 +1,5 @@
-// Runs one speaker or controller in its own network namespace and cgroups, and reads what it uses.
-import { execFileSync, spawn } from "node:child_process"
+// Runs one speaker or controller in its own network namespace and cgroup, and reads what it uses.
+import { spawn } from "node:child_process"
 import { once } from "node:events"
 import fs from "node:fs"
 import net from "node:net"
@@ -16,9 +16,6 @@ export interface DaemonOptions {
   readonly role?: Role
   /** Turns gossip on. */
   readonly gossip?: boolean
-  readonly milliCpu?: number
-  /** Runs from an uncached copy in this directory, so that the pages of the executable are charged to the daemon. */
-  readonly coldIn?: string
   /** Further flags. They override the others. */
   readonly flags?: readonly string[]
 }
@@ -27,20 +24,18 @@ export type Daemon = Awaited<ReturnType<typeof startDaemon>>
 
 /** Starts a daemon on the node with the index `node`. */
 export async function startDaemon(cluster: BenchCluster, program: Program, node: number, options: DaemonOptions = {}) {
-  const { role = "speaker", gossip = false, milliCpu, coldIn, flags = [] } = options
+  const { role = "speaker", gossip = false, flags = [] } = options
   const netns = `node-${node}`
   if (!fs.existsSync(`/run/netns/${netns}`)) {
     ip([`netns add ${netns}`, `link add ${netns} up master lan type veth peer name eth0 netns ${netns}`])
     ip(["link set lo up", `address add ${nodeAddress(node)}/16 dev eth0`, "link set eth0 up"], netns)
   }
   await cluster.addPod(node, role === "speaker" ? program.name : "none")
-  const proxy = await countingProxy(cluster.kubeconfig)
+  const proxy = await startProxy(cluster.kubeconfig)
   const socket = `/run/${netns}.sock`
-  const groups = createCgroups(`troupe-scale-${process.pid}-${node}`, milliCpu)
-  const [executable = "", ...first] = program.command(role)
+  const group = createCgroup(`troupe-scale-${process.pid}-${node}`)
   const command = [
-    coldIn === undefined ? executable : uncachedCopy(executable, path.join(coldIn, netns)),
-    ...first,
+    ...program.command(role),
     `--namespace=${systemNamespace}`,
     ...(role === "speaker"
       ? [`--node-name=${netns}`, `--pod-name=pod-${node}`, ...(program.isTroupe ? ["--boot-window-seconds=0"] : [])]
@@ -51,31 +46,20 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
     ...(program.isTroupe ? [`--kubeconfig=${proxy.kubeconfig}`, `--debug-socket=${socket}`] : []),
     ...flags,
   ]
-  const enter = groups.directories.map((directory) => `echo $$ >${directory}/cgroup.procs`).join("; ")
-  // `ip netns exec` hides the cgroups. A container can read its own limit.
-  const showLimit =
-    milliCpu === undefined
-      ? ""
-      : `mount -t tmpfs none /sys/fs/cgroup; echo ${milliCpu * 100} 100000 >/sys/fs/cgroup/cpu.max;`
-  const startedMs = performance.now()
-  const child = spawn(
-    "sh",
-    ["-c", `${enter}; exec ip netns exec ${netns} sh -c '${showLimit} exec "$@"' sh "$@" 2>&1`, "sh", ...command],
-    {
-      env: { PATH: process.env["PATH"], KUBECONFIG: proxy.kubeconfig, METALLB_POD_NAME: `pod-${node}` },
-      stdio: ["ignore", "pipe", "inherit"],
-    },
-  )
+  const script = `echo $$ >${group.directory}/cgroup.procs; exec ip netns exec ${netns} "$@" 2>&1`
+  const child = spawn("sh", ["-c", script, "sh", ...command], {
+    env: { PATH: process.env["PATH"], KUBECONFIG: proxy.kubeconfig, METALLB_POD_NAME: `pod-${node}` },
+    stdio: ["ignore", "pipe", "inherit"],
+  })
   const closed = once(child, "close")
   const kill = () => void child.kill("SIGKILL")
   process.setMaxListeners(0).once("exit", kill)
-  const seen = { announcements: 0, firstAnnouncementMs: 0, lastLine: "", eventMs: new Map<string, number>() }
+  const seen = { announcements: 0, lastLine: "", eventMs: new Map<string, number>() }
   createInterface(child.stdout).on("line", (line) => {
     seen.lastLine = line
     const [, time = "", event] = /"ts":"([^"]+)".*"event":"(\w+)"/.exec(line) ?? []
     if (event !== undefined) seen.eventMs.set(event, Date.parse(time))
-    if (line.includes("serviceAnnounced") && seen.announcements++ === 0)
-      seen.firstAnnouncementMs = performance.now() - startedMs
+    if (line.includes("serviceAnnounced")) seen.announcements++
   })
   const proc = (file: string): string => {
     if (child.exitCode !== null) throw new Error(`The ${role} of ${program.name} exited: ${seen.lastLine}`)
@@ -89,10 +73,9 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
     socket,
     seen,
     cpuMs,
-    apiBytes: proxy.bytes,
-    workingSetMib: groups.workingSetMib,
-    peakMib: groups.peakMib,
-    memoryMib: (field: "VmRSS" | "VmHWM" | "RssAnon"): number => numberIn(proc("status"), `${field}:`) / 1024,
+    workingSetMib: group.workingSetMib,
+    peakMib: group.peakMib,
+    memoryMib: (field: "VmRSS" | "VmHWM"): number => numberIn(proc("status"), `${field}:`) / 1024,
     resetPeak: () => fs.writeFileSync(proc("clear_refs"), "5"),
     announced: (count = 1) =>
       pollUntil(
@@ -112,7 +95,7 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
       kill()
       await closed
       proxy.close()
-      for (const directory of groups.directories) fs.rmdirSync(directory)
+      fs.rmdirSync(group.directory)
     },
   }
 }
@@ -124,46 +107,32 @@ export const readCpuMs = (proc: string): number =>
 const numberIn = (file: string, label: string): number =>
   Number(new RegExp(`^${label}\\s*(\\d+)`, "m").exec(fs.readFileSync(file, "utf8"))?.[1])
 
-function uncachedCopy(file: string, copy: string): string {
-  execFileSync("dd", [`if=${file}`, `of=${copy}`, "bs=4M", "conv=fsync", "status=none"])
-  execFileSync("dd", [`if=${copy}`, "iflag=nocache", "count=0", "status=none"])
-  fs.chmodSync(copy, 0o755)
-  return copy
-}
-
-export function createCgroups(name: string, milliCpu?: number) {
+/** Creates a cgroup that counts the memory of its processes. */
+export function createCgroup(name: string) {
   const isV2 = fs.existsSync("/sys/fs/cgroup/cgroup.controllers")
-  const directoryOf = (controller: string): string => {
-    const own =
-      new RegExp(`[:,]${controller}(?:,[^:]*)?:(.*)`).exec(fs.readFileSync("/proc/self/cgroup", "utf8"))?.[1] ?? ""
-    return path.join("/sys/fs/cgroup", isV2 ? "" : controller + own, name)
-  }
-  const [memory, cpu] = [directoryOf("memory"), directoryOf("cpu")]
-  const directories = [...new Set(milliCpu === undefined ? [memory] : [memory, cpu])]
-  for (const directory of directories) fs.mkdirSync(directory)
-  if (milliCpu !== undefined)
-    fs.writeFileSync(path.join(cpu, isV2 ? "cpu.max" : "cpu.cfs_quota_us"), String(milliCpu * 100))
+  const own = /[:,]memory(?:,[^:]*)?:(.*)/.exec(fs.readFileSync("/proc/self/cgroup", "utf8"))?.[1] ?? ""
+  const directory = path.join("/sys/fs/cgroup", isV2 ? "" : `memory${own}`, name)
+  fs.mkdirSync(directory)
   return {
-    directories,
+    directory,
     /** The most that counted against a memory limit. */
     peakMib: (): number =>
-      numberIn(path.join(memory, isV2 ? "memory.peak" : "memory.max_usage_in_bytes"), "") / 2 ** 20,
+      numberIn(path.join(directory, isV2 ? "memory.peak" : "memory.max_usage_in_bytes"), "") / 2 ** 20,
     /** As the kubelet computes it for `kubectl top`: usage minus inactive file pages. */
     workingSetMib: (): number =>
-      (numberIn(path.join(memory, isV2 ? "memory.current" : "memory.usage_in_bytes"), "") -
-        numberIn(path.join(memory, "memory.stat"), "inactive_file")) /
+      (numberIn(path.join(directory, isV2 ? "memory.current" : "memory.usage_in_bytes"), "") -
+        numberIn(path.join(directory, "memory.stat"), "inactive_file")) /
       2 ** 20,
   }
 }
 
-/** Forwards TCP from the bridge to the API server, and counts the bytes that the server sends. */
-async function countingProxy(adminKubeconfig: string) {
+/** Forwards TCP from the bridge to the API server, which listens on loopback. */
+async function startProxy(adminKubeconfig: string) {
   const text = fs.readFileSync(adminKubeconfig, "utf8")
   const [target = "", targetPort] = /127\.0\.0\.1:(\d+)/.exec(text) ?? []
-  let bytes = 0
   const server = net.createServer({ noDelay: true }, (client) => {
     const upstream = net.connect({ port: Number(targetPort), host: "127.0.0.1", noDelay: true })
-    upstream.on("data", (chunk) => (bytes += chunk.length)).on("error", () => client.destroy())
+    upstream.on("error", () => client.destroy())
     client
       .on("error", () => upstream.destroy())
       .pipe(upstream)
@@ -173,5 +142,5 @@ async function countingProxy(adminKubeconfig: string) {
   const { port } = server.address() as net.AddressInfo
   const kubeconfig = `${adminKubeconfig}-${port}`
   fs.writeFileSync(kubeconfig, text.replace(target, `${apiAddress}:${port}`), { mode: 0o600 })
-  return { kubeconfig, bytes: () => bytes, close: () => void server.close() }
+  return { kubeconfig, close: () => void server.close() }
 }
