@@ -1,5 +1,5 @@
 const mib = 2 ** 20
-/** The minimum memory limit, measured with 2,000 Services (test/bench/README.md). */
+/** The minimum memory limit. With 2,000 Services, a speaker worked at this limit, and stalled at 96 MiB. */
 const minMib = 128
 
 /** Returns the memory limit that a speaker needs for this many Services. */

@@ -1,4 +1,4 @@
-// The tuning of V8 for a small footprint. test/bench/README.md has the measurements. V8 reads one more flag before any code runs, so
+// The tuning of V8 for a small footprint. test/bench/footprint.ts measures it. V8 reads one more flag before any code runs, so
 // that is in deploy/image/program.ts.
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8"
 import { runInNewContext } from "node:vm"

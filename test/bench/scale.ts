@@ -8,7 +8,7 @@
 //     --services 100,5000,10000 --nodes 100 --max-nodes 1000   the sizes of the parts `services` and `bgp`
 //     --routes 2000          the size of the part `bfd`
 //
-// The programs run side by side as different nodes. test/bench/README.md explains the rows.
+// The programs run side by side as different nodes.
 import { spawnSync } from "node:child_process"
 import { once } from "node:events"
 import fs from "node:fs"
