@@ -44,7 +44,7 @@ const terminateMs = 5_000
 const snapshotMs = 1_000
 /**
  * The maximum number of hung worker threads per module. A thread that hangs in a system call cannot be terminated, and holds
- * about 12 MiB. At this limit, no replacement thread is started until a hung thread exits.
+ * about 10 MiB. At this limit, no replacement thread is started until a hung thread exits.
  */
 const maxHungWorkers = 2
 /** For each module URL, one promise per hung worker thread. The promise resolves when that thread exits. */

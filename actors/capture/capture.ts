@@ -6,7 +6,7 @@ import type { Actor, ActorContext, ThreadEntry } from "../../supervision/actor.t
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { CaptureCommand, CapturedFrames, CapturedFrame } from "./messages.ts"
 
-/** The idle time after which the capture thread stops. The thread uses about 14 MB. */
+/** The idle time after which the capture thread stops, to free its memory. */
 const idleTimeoutMs = 30_000
 
 interface CaptureState {

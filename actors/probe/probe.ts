@@ -34,7 +34,7 @@ type KnownServiceDetails = Omit<ServiceDetails, "known"> & {
   readonly targets: ProbeTargets
 }
 
-/** The idle time after which the probe thread stops. The thread uses about 14 MB. */
+/** The idle time after which the probe thread stops, to free its memory. */
 const idleTimeoutMs = 60_000
 /** The timeout for queries to other actors of the speaker. */
 const queryTimeoutMs = 2_000

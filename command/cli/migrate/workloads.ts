@@ -172,7 +172,7 @@ export function* checkPodSpec(
       )
 }
 
-/** The minimum memory limit of the controller, which uses 42 to 65 MB. A flood of its webhook has driven it to 127 MiB. */
+/** The minimum memory limit of the controller. Below it, a flood of its webhook can get it killed (docs/reference/security.md). */
 const controllerMemoryMib = 192
 const unitBytes: Readonly<Record<string, number>> = {
   "": 1,

@@ -40,8 +40,6 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
     ...(role === "speaker"
       ? [`--node-name=${netns}`, `--pod-name=pod-${node}`, ...(program.isTroupe ? ["--boot-window-seconds=0"] : [])]
       : ["--webhook-mode=disabled"]),
-    // Several controllers run side by side, and a standby would use less than a leader.
-    ...(role === "controller" && program.isTroupe ? ["--leader-elect=false"] : []),
     ...(gossip ? [`--ml-bindaddr=${nodeAddress(node)}`, `--ml-labels=ring=${program.name}`] : []),
     ...(program.isTroupe ? [`--kubeconfig=${proxy.kubeconfig}`, `--debug-socket=${socket}`] : []),
     ...flags,
