@@ -9,7 +9,7 @@ import type { ElectionOverrides, RankedAddress, SegmentContext } from "./state.t
 export type Entry =
   | Active
   | Handover
-  | { readonly state: "standing-in"; readonly owner: string; readonly mac: string }
+  | { readonly state: "standing-in"; readonly owner: string; readonly mac: string; readonly isUnheard: boolean }
   | Yielded
   | { readonly state: "ceased" }
 
@@ -123,7 +123,8 @@ export class AddressTable {
     const isStaying = isActive(entry) || (entry?.state === "handing-over" && entry.successor === undefined)
     const hasClaim = isStaying || (entry?.state === "yielded" && !isReleased && watched?.role === "own")
     // The owner must not give way to its own stand-in, which ends with its next ack.
-    const standsIn = entry?.state === "standing-in" && entry.owner !== peer
+    // One whose replies are dropped must not hold back a node that gossip has elected.
+    const standsIn = entry?.state === "standing-in" && entry.owner !== peer && !entry.isUnheard
     const claimedMs = hasClaim ? this.#claimedMs.get(ip) : standsIn ? 0 : undefined
     return omitUndefined({ ip, precedence, claimedMs })
   }

@@ -95,8 +95,10 @@ export class AddressOwnership {
       return this.#release(ip, entry, successor)
     }
     const owner = this.standIn.findOwner(watched, this.#dependencies)
-    if (owner?.mac !== undefined && entry?.state !== "ceased")
-      return this.table.set(ip, { state: "standing-in", owner: owner.name, mac: owner.mac })
+    if (owner?.mac !== undefined && entry?.state !== "ceased") {
+      const isUnheard = this.standIn.isUnheard(owner, ip)
+      return this.table.set(ip, { state: "standing-in", owner: owner.name, mac: owner.mac, isUnheard })
+    }
     if (watched.role === "own") return this.#acquire(watched, entry, undefined)
     const alive = watched.ahead.filter((name) => this.#context.members.get(name)?.state === "alive")
     const leader = alive.find((name) => this.#isUp(name, watched, isAnswering(entry)))
@@ -206,6 +208,8 @@ export class AddressOwnership {
     const isAnnounced = precedence !== "not-announcing" && precedence !== "stopped-announcing"
     if (isActive(entry)) {
       this.#contest(entry, sender, theirs)
+      // The peer's last announcement may have reached the clients, but not this node.
+      if (precedence === "stopped-announcing") this.reannounce(ip)
       // The winner asks again too, because a claim can change while an ack is under way.
       return isAnnounced ? "ask-again" : "settled"
     }

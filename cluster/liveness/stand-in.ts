@@ -62,6 +62,11 @@ export class StandIn {
     return true
   }
 
+  /** Returns true if a host does not get the replies that this node sends for the owner in the address's family. */
+  isUnheard(owner: MonitoredPeer, ip: Ip): boolean {
+    return this.#absences.get(owner)?.dropped.has(getIpFamily(ip)) === true
+  }
+
   /** Reports each absence once, unless the speaker may only have stalled. Forgets the owners that are back. */
   report(): void {
     for (const [owner, absence] of this.#absences) {
@@ -83,7 +88,7 @@ export class StandIn {
     const isElected = role === "own" && member?.state !== "alive"
     // Nothing says that a crashed speaker will return, or that its node still forwards.
     if (member?.isRestarting !== true) return isElected
-    if (this.#absences.get(owner)?.dropped.has(getIpFamily(ip)) !== true) return false
+    if (!this.isUnheard(owner, ip)) return false
     // MetalLB's speaker would have left gossip, so the host does not have to wait for its verdict.
     return isElected || (owner.phase === "failed" && this.#detector.machines.get(owner)?.isRefused === true)
   }
