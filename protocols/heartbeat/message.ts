@@ -71,7 +71,7 @@ export interface HeartbeatAddressState {
   /**
    * When the sender laid claim to the address, in whole milliseconds of its wall clock. Present while it answers for the address,
    * and with `not-announcing` if it has yielded but is still elected. It is absent once a handover has found its successor.
-   * A stand-in sends 0 to all but the owner, and older speakers do not tell.
+   * A stand-in whose replies arrive sends 0 to all but the owner, and older speakers do not tell.
    */
   readonly claimedMs?: number
 }
