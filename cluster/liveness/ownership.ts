@@ -208,8 +208,6 @@ export class AddressOwnership {
     const isAnnounced = precedence !== "not-announcing" && precedence !== "stopped-announcing"
     if (isActive(entry)) {
       this.#contest(entry, sender, theirs)
-      // The peer's last announcement may have reached the clients, but not this node.
-      if (precedence === "stopped-announcing") this.reannounce(ip)
       // The winner asks again too, because a claim can change while an ack is under way.
       return isAnnounced ? "ask-again" : "settled"
     }

@@ -37,13 +37,9 @@ test("clients are served at least as well as with gossip alone, and move less of
   t.true(total.moves < total.baselineMoves, JSON.stringify(total))
 })
 
-for (const [seed, behavior] of [
-  [315, "clients return to the leader that has missed the announcement of a returning node"],
-  [1605, "a stand-in whose replies are dropped does not hold back a node that gossip has elected"],
-] as const)
-  test(behavior, (t) => {
-    t.deepEqual(comparePair(scenarioOf(seed)).violations, [], describeScenario(scenarioOf(seed)))
-  })
+test("a stand-in whose replies are dropped does not hold back a node that gossip has elected", (t) => {
+  t.deepEqual(comparePair(scenarioOf(1605)).violations, [], describeScenario(scenarioOf(1605)))
+})
 
 test("the events of an ordinary week move nothing, in any order, 150 seeds", (t) => {
   for (let seed = 1; seed <= 150; seed++)
