@@ -183,6 +183,8 @@ export class AddressOwnership {
     } else {
       // A ping can be replayed, so this node waits for an ack before it yields.
       this.query(from, ip)
+      // A busy segment could put the question off until both nodes have announced.
+      if (entry.isQuiet === true) this.#detector.probe(from)
     }
   }
 
@@ -201,17 +203,19 @@ export class AddressOwnership {
     if (this.queries.get(from)?.size === 0) this.queries.delete(from)
   }
 
-  #onAnswer(sender: Sender, theirs: HeartbeatAddressState): QueryOutcome {
-    const [{ from, mac }, { ip, precedence }] = [sender, theirs]
+  #onAnswer(ack: Heartbeat, theirs: HeartbeatAddressState): QueryOutcome {
+    const [{ from, mac }, { ip, precedence }] = [ack, theirs]
     const [watched, entry] = this.table.get(ip)
     if (watched === undefined) return "settled"
     const isAnnounced = precedence !== "not-announcing" && precedence !== "stopped-announcing"
     if (isActive(entry)) {
-      this.#contest(entry, sender, theirs)
+      this.#contest(entry, ack, theirs)
       // The winner asks again too, because a claim can change while an ack is under way.
       return isAnnounced ? "ask-again" : "settled"
     }
     if (entry?.state === "handing-over") {
+      // Only a later ping tells the successor that this node has stopped, so that it fetches the clients.
+      if (ack.sentMs < entry.sinceMs) return "ask-again"
       // Each of two nodes can be waiting for the other.
       const hasLost = theirs.claimedMs !== undefined && !this.#wins(from, theirs)
       // A stand-in shows that another node has the clients.

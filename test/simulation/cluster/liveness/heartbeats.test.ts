@@ -41,6 +41,10 @@ test("a stand-in whose replies are dropped does not hold back a node that gossip
   t.deepEqual(comparePair(scenarioOf(1605)).violations, [], describeScenario(scenarioOf(1605)))
 })
 
+test("clients leave a node that has handed an address over, although its successor missed its announcement", (t) => {
+  t.deepEqual(comparePair(scenarioOf(315)).violations, [], describeScenario(scenarioOf(315)))
+})
+
 test("the events of an ordinary week move nothing, in any order, 150 seeds", (t) => {
   for (let seed = 1; seed <= 150; seed++)
     t.is(runScenario(ordinaryWeekOf(seed), true).model.moves.size, 0, describeScenario(ordinaryWeekOf(seed)))

@@ -171,3 +171,11 @@ test("a node that has yielded does not wait for an earlier holder that has died"
   scene.set(2, elected).run(1200).set(2, { addresses: [] })
   t.deepEqual(scene.run(1000).replies, [0])
 })
+
+test("a node that is about to announce asks a rival at once, and one that has announced waits for the next round", (t) => {
+  const countAtOnce = (afterMs: number): number => {
+    const scene = new Scene().run(afterMs).runUntil({ kind: "ping", from: 0 }).run(50)
+    return countQueries(tellLeader(scene, 1, "ranks-below-peer"), 1)
+  }
+  t.deepEqual([countAtOnce(300), countAtOnce(3000)], [1, 0])
+})
