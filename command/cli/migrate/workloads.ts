@@ -1,4 +1,4 @@
-import { estimateSpeakerMemoryMib } from "../../../daemon/memory-limit.ts"
+import { estimateMemoryMib } from "../../../daemon/memory-limit.ts"
 import { asArray, getObjectAt, parseJson, asString } from "../../../common/json.ts"
 import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import {
@@ -172,8 +172,6 @@ export function* checkPodSpec(
       )
 }
 
-/** The minimum memory limit of the controller. Below it, a flood of its webhook can get it killed (docs/reference/security.md). */
-const controllerMemoryMib = 192
 const unitBytes: Readonly<Record<string, number>> = {
   "": 1,
   m: 1e-3,
@@ -193,7 +191,7 @@ export function* checkResourceLimits(
 ): Iterable<MigrationFinding> {
   const { memory, cpu } = findDaemonContainer(live, component)?.resources?.limits ?? {}
   const [, amount, unit = ""] = /^([\d.]+(?:e\d+)?)(\w*)$/.exec(asString(memory)) ?? []
-  const neededMib = component === "speaker" ? estimateSpeakerMemoryMib(serviceCount) : controllerMemoryMib
+  const neededMib = estimateMemoryMib(serviceCount)[component]
   if (Number(amount) * (unitBytes[unit] ?? Infinity) < neededMib * 2 ** 20)
     yield createMigrationFinding(
       "first",
