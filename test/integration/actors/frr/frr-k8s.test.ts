@@ -9,7 +9,7 @@ import { frrK8sBuild, frrSidecar, kubeApiServerProgram } from "../../../support/
 import { requires } from "../../../support/requires.ts"
 import { startSpeaker } from "../../../support/session/system.ts"
 import { until } from "../../../support/until.ts"
-import { exampleRouter } from "../../../support/frr/examples.ts"
+import { exampleRouter, withSession } from "../../../support/frr/examples.ts"
 import { apply, kubectl, namespace, nodeName, startFrrK8s } from "../../../support/frr/frr-k8s/start.ts"
 import { frrAndRouter, routeAt, routesAt } from "../../../support/frr/network.ts"
 
@@ -37,12 +37,16 @@ test("real frr-k8s advertises the routes, reports sessions and errors, and is cl
   })
 
   const prefix = "198.51.100.7/32"
-  speaker.want({ ...exampleRouter, session: { ...exampleRouter.session, connectSeconds: 1 } })
-  await until(
-    () => routesAt(site).includes(prefix),
-    () => `the route is at the router: ${frrK8s.output()}`,
-  )
-  t.regex(routeAt(site, prefix), /BGP\.community: \(64512,10\)/)
+  const peer = withSession(exampleRouter, { connectSeconds: 1 })
+  // Each change must reach the router before the next. frr-k8s rewrites frr.conf in place, so a reload that is still running
+  // may read an empty file. FRR then drops the session without a NOTIFICATION, and the router keeps the route for two minutes.
+  const arrives = (community: string) =>
+    until(
+      () => routeAt(site, prefix).includes(`BGP.community: (${community})\n`),
+      () => `the router has the route with ${community}: ${routeAt(site, prefix)}${frrK8s.output()}`,
+    )
+  speaker.want(peer)
+  await arrives("64512,10")
   await speaker.reached("router", "established", 60_000)
 
   const bgp = { routers: [{ asn: 64512, neighbors: [{ address: "192.0.2.254", asn: 64999 }] }] }
@@ -61,20 +65,22 @@ test("real frr-k8s advertises the routes, reports sessions and errors, and is cl
   )
 
   // The version under test is older than the field for prepends.
-  const prepending = (...communities: string[]) => ({
-    ...exampleRouter,
-    routes: [{ localPref: 0, communities, prepend: 2, prefixes: [prefix] }],
+  const prepending = (community: string) => ({
+    ...peer,
+    routes: [{ localPref: 0, communities: [community], prepend: 2, prefixes: [prefix] }],
   })
-  speaker.want(prepending())
+  speaker.want(prepending("64512:20"))
   await until(
     () => problem().includes("Upgrade it to 0.0.27"),
     () => `the lost prepends are reported: ${problem()}`,
   )
+  await arrives("64512,20")
   speaker.want(prepending("65535:0"))
   await until(
     () => problem() === "",
     () => `GRACEFUL_SHUTDOWN works without them: ${problem()}`,
   )
+  await arrives("65535,0")
 
   speaker.want()
   await until(
