@@ -132,16 +132,23 @@ async function runNode(nodeArgs, onLine = printAndCount) {
   return code === 0
 }
 
-function runAva(avaArgs) {
+async function runAva(avaArgs) {
   const total = avaArgs.reduce((sum, arg) => sum + countTestFiles(arg), 0)
   let finished = 0
-  return runNode(["node_modules/ava/entrypoints/cli.js", "--no-color", ...avaArgs], (line) => {
+  let report
+  const isOk = await runNode(["node_modules/ava/entrypoints/cli.js", "--no-color", ...avaArgs], (line) => {
+    // ava explains its failures after this rule.
+    if (line.trim() === "─") report ??= []
+    else if (line.trim() !== "") report?.push(line)
     // test/support/file-time.ts writes this line.
     const [, file, seconds] = /^finished (\S+) in ([\d.]+) s$/.exec(line) ?? []
     if (file === undefined) return printAndCount(line)
     fileTimes.push({ file, seconds: Number(seconds) })
     console.log(`[${++finished}/${Math.max(total, finished)}] ${line}`)
   })
+  // In a long run, the reasons are far above the summary, and a CI system may keep only the end of a log.
+  if (!isOk && total > 1) failures.push(...(report ?? []).slice(0, 25).map((line) => line.slice(0, 160)))
+  return isOk
 }
 
 function countTestFiles(location) {
