@@ -196,7 +196,7 @@ export function* checkResourceLimits(
     yield createMigrationFinding(
       "first",
       `${component} memory limit`,
-      `Troupe needs a memory limit of at least ${neededMib}Mi, but the limit is ${memory}. ${release ? "Add this option to helm upgrade:" : "Raise the limit."}`,
+      `The memory limit is ${memory}. For a cluster of this size, ${neededMib}Mi is recommended. ${release ? "Add this option to helm upgrade:" : "Raise the limit."}`,
       release && formatHelmSetOption(release, `${component}.resources.limits.memory`, `${neededMib}Mi`),
     )
   if (cpu !== undefined)

@@ -162,7 +162,7 @@ test("migrate check names what a customized MetalLB 0.13 would lose, and Helm ac
   const section = (title: string) => sections.find((text) => text.startsWith(title)) ?? ""
   t.regex(section("MetalLB"), /v0\.13\.12 .* Helm release metallb/)
   t.regex(section("DO THIS FIRST"), /speaker flag --ml-wan-config: The migration removes this flag/)
-  t.regex(section("DO THIS FIRST"), /speaker memory limit: Troupe needs .* the limit is 64Mi/)
+  t.regex(section("DO THIS FIRST"), /speaker memory limit: The memory limit is 64Mi/)
   t.regex(section("DO THIS FIRST"), /Node node-1, node-2: Your MetalLB ignores the label/)
   t.regex(section("LOST"), /Service default\/web: No node would announce this Service/)
   t.regex(section("LOST"), /PrometheusRule default\/sessions: Troupe does not export frrk8s_bfd_session_up\./)
