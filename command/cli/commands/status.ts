@@ -90,20 +90,27 @@ async function readClusterReport(options: StatusOptions): Promise<Report> {
   }
 }
 
-/** Implements `--wait`. Errors do not end the wait, because the daemons may still be starting. */
-async function waitUntilHealthy(
+/**
+ * Implements `--wait`. `run` reads, passes its findings to `check`, prints, and returns the exit code. Until the time
+ * is up, `check` throws unless all is well. So what is printed is the reading that ended the wait.
+ */
+async function runWhenHealthy(
   options: StatusOptions,
-  read: (options: StatusOptions) => Promise<Report>,
-): Promise<void> {
-  async function isHealthy(): Promise<boolean> {
+  run: (check: (findings: readonly HealthFinding[]) => void) => Promise<number>,
+): Promise<number> {
+  async function attempt(): Promise<number | undefined> {
     try {
-      return judgeFindings((await read(options)).findings).state === "works"
+      return await run((findings) => {
+        if (judgeFindings(findings).state !== "works") throw new UserError("not healthy yet")
+      })
     } catch (thrown) {
-      if (thrown instanceof UserError) return false
+      // Errors do not end the wait, because the daemons may still be starting.
+      if (thrown instanceof UserError) return undefined
       throw thrown
     }
   }
-  if (options.wait === true) await repeatUntilOk(options, isHealthy, Boolean)
+  const code = options.wait === true ? await repeatUntilOk(options, attempt, (one) => one !== undefined) : undefined
+  return code ?? run(() => undefined)
 }
 
 /**
@@ -112,8 +119,15 @@ async function waitUntilHealthy(
  */
 export async function runStatusCommand(options: StatusOptions): Promise<number> {
   const read = (await selectsAllDaemons(options)) ? readClusterReport : readSpeakerReport
-  await waitUntilHealthy(options, read)
-  const { statuses, findings, healthyMessage } = await read(options)
+  return runWhenHealthy(options, async (check) => {
+    const report = await read(options)
+    check(report.findings)
+    return printReport(options, report)
+  })
+}
+
+/** Prints the report and returns the exit code. */
+function printReport(options: StatusOptions, { statuses, findings, healthyMessage }: Report): number {
   const { state, exitCode: code } = judgeFindings(findings)
   const listed = describeFindings(findings, getTextWidth())
   const parts = state === "works" ? [healthyMessage, verdictScope, listed] : [listed, verdictScope]
@@ -134,21 +148,25 @@ export async function runStatusCommand(options: StatusOptions): Promise<number> 
  * Runs a `troupe status` subcommand. `show` prints the speakers' statuses and returns its findings.
  * Returns an exit code that reflects those and any speakers that could not be queried.
  */
-async function showSpeakers(
+function showSpeakers(
   options: StatusOptions,
   show: (answers: SpeakerStatuses["answers"]) => Promise<readonly HealthFinding[]> | readonly HealthFinding[],
   query?: StatusQuery,
 ): Promise<number> {
-  await waitUntilHealthy(options, readSpeakerReport)
-  return withSpeakers(
-    options,
-    async (answers, unasked) => {
-      const findings = [...(await show(answers)), ...unasked]
-      for (const { message } of findings) printError(`troupe: ${toSingleLine(message)}`)
-      return judgeFindings(findings).exitCode
-    },
-    query,
-  )
+  return runWhenHealthy(options, async (check) => {
+    // A list of Services costs the speakers too much to be polled.
+    if (options.wait === true && query !== undefined) check((await readSpeakerReport(options)).findings)
+    return withSpeakers(
+      options,
+      async (answers, unasked) => {
+        check([...checkStatuses(answers.map(({ status }) => status)), ...unasked])
+        const findings = [...(await show(answers)), ...unasked]
+        for (const { message } of findings) printError(`troupe: ${toSingleLine(message)}`)
+        return judgeFindings(findings).exitCode
+      },
+      query,
+    )
+  })
 }
 
 /**
