@@ -90,7 +90,8 @@ export class Election {
   #draining: Promise<void> | undefined
   #isDrained = false
   #lastLoggedError = ""
-  #forbiddenSinceMs: number | undefined
+  /** The first and the last of an unbroken series of denials. */
+  #denied: { readonly firstMs: number; readonly lastMs: number } | undefined
 
   constructor(
     cluster: Pick<ApiClient, "request">,
@@ -150,11 +151,11 @@ export class Election {
 
   /**
    * Returns true if RBAC has denied access to the Lease for at least `renewDeadlineMs`. Shorter denials are ignored, because
-   * they also occur while an API server starts.
+   * they also occur while an API server starts. The time after the last denial does not count, because nothing is known of it.
    */
   isForbidden(): boolean {
-    const sinceMs = this.#forbiddenSinceMs
-    return sinceMs !== undefined && this.#time.monotonicMs() - sinceMs >= this.#options.renewDeadlineMs
+    const denied = this.#denied
+    return denied !== undefined && denied.lastMs - denied.firstMs >= this.#options.renewDeadlineMs
   }
 
   /** Gives up leadership, waits for the `stopped` handler, and releases the Lease for immediate takeover. */
@@ -245,12 +246,13 @@ export class Election {
   #record(attempt: Attempt): void {
     const error = attempt.kind === "failed" ? attempt.error : undefined
     this.#hasFailed = error !== undefined
-    if (error?.kind === "refused" && error.status === 403) this.#forbiddenSinceMs ??= this.#time.monotonicMs()
-    else this.#forbiddenSinceMs = undefined
+    const nowMs = this.#time.monotonicMs()
+    const isDenied = error?.kind === "refused" && error.status === 403
+    this.#denied = isDenied ? { firstMs: this.#denied?.firstMs ?? nowMs, lastMs: nowMs } : undefined
     if (attempt.kind === "held") this.#lastLoggedError = ""
     if (error === undefined) return
-    const isStarting = this.#observed === undefined && this.#time.monotonicMs() < this.#quietUntilMs
-    const level = isStarting && this.#forbiddenSinceMs === undefined ? "info" : "warn"
+    const isStarting = this.#observed === undefined && nowMs < this.#quietUntilMs
+    const level = isStarting && !isDenied ? "info" : "warn"
     if (`${level} ${error.message}` === this.#lastLoggedError) return
     this.#lastLoggedError = `${level} ${error.message}`
     this.#log[level](`cannot ${this.#isLeader ? "renew" : "read or take"} the lease ${this.#key}`, {

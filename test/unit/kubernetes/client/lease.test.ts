@@ -1,7 +1,7 @@
 import test from "ava"
 import fc from "fast-check"
 import { err } from "../../../../common/result.ts"
-import { toUnreachableFailure } from "../../../../kubernetes/client/connection/failure.ts"
+import { toResponseFailure, toUnreachableFailure } from "../../../../kubernetes/client/connection/failure.ts"
 import { getObjectAt } from "../../../../common/json.ts"
 import {
   type Election,
@@ -9,6 +9,7 @@ import {
   type ElectionOptions,
 } from "../../../../kubernetes/client/lease/election.ts"
 import { systemTime, type Time } from "../../../../kubernetes/client/connection/time.ts"
+import { clock } from "../../../support/kubernetes/client/clock.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { memoryLog } from "../../../support/kubernetes/client/fake-api.ts"
 import { until } from "../../../support/until.ts"
@@ -407,3 +408,21 @@ test("a standby takes a deleted Lease only when it would have expired", async (t
   await simulation.runUntil(45_000, () => t.false(a.election.isLeader() && b.atWork))
   t.true(b.atWork)
 })
+
+for (const [title, denials, isForbidden] of [
+  ["one denial followed by a request that hangs is no lasting denial", 1, false],
+  ["denials for the length of the renew deadline are a lasting denial", Number.POSITIVE_INFINITY, true],
+] as const)
+  test(title, async (t) => {
+    const { time, pass } = clock()
+    let requests = 0
+    const denial = err(toResponseFailure(403, "", undefined))
+    const request = () => (++requests <= denials ? Promise.resolve(denial) : new Promise<never>(() => {}))
+    const handlers = { started() {}, stopped() {} }
+    const started = startLeaderElection({ request }, { ...lease, identity: "a" }, handlers, memoryLog(), time)
+    if (!started.ok) throw new Error(started.error)
+    await pass(9_000)
+    t.false(started.value.isForbidden())
+    await pass(6_000)
+    t.is(started.value.isForbidden(), isForbidden)
+  })
