@@ -90,6 +90,11 @@ export class RetentionStore {
   async stop(): Promise<void> {
     await Promise.all([this.#watch.stop(), this.#running])
     if (!this.#isStale) await this.#write()
+    // The ConfigMap has changed, as the watch or the conflict of that write has shown.
+    if (this.#isStale && this.#canWrite) {
+      await this.#read()
+      if (!this.#isStale) await this.#write()
+    }
   }
 
   #computeDelayMs(): number {

@@ -204,6 +204,18 @@ test("a running controller merges edits, and rebuilds a deleted or damaged Confi
   t.is(await create("imported"), "10.0.0.3")
 })
 
+test("a controller that stops just after an edit of the ConfigMap saves its records, and keeps the edit", async (t) => {
+  const { api, create, advance, restart, store } = await start(t, small)
+  await create("held")
+  await advance(2_000)
+  const address = await create("web")
+  const saved = store.stored?.data["assignments"] ?? ""
+  t.notRegex(saved, /web/)
+  store.replace({ ...store.stored?.data, assignments: `${saved}ns/imported 10.0.0.3\n` })
+  await restart(() => api.deleteService("ns/web"))
+  t.regex(store.stored?.data["assignments"] ?? "", new RegExp(`ns/imported 10.0.0.3[^]*ns/web ${address}`))
+})
+
 for (const problem of ["missing", "damaged", "forbidden"])
   test(`allocation continues with a warning if the ConfigMap is ${problem} at start`, async (t) => {
     const { create, restart, store, log } = await start(t, small)
