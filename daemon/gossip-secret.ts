@@ -45,6 +45,7 @@ export function loadGossipSecret(
   const stopped = new AbortController()
   let lastLoggedError: string | undefined
   let retry: NodeJS.Timeout | undefined
+  let isSameSecret = false
 
   async function load(onLoaded: (key: Uint8Array) => void): Promise<void> {
     const mounted = readMounted(file)
@@ -53,6 +54,8 @@ export function loadGossipSecret(
     if (key.ok) {
       if (lastLoggedError !== undefined) log.info("loaded the gossip key", { op: "gossipKey" })
       lastLoggedError = undefined
+      // A key from the Secret itself may have changed before the watch shows it.
+      isSameSecret = !mounted.ok
       return onLoaded(key.value)
     }
     const reason = [mounted, key].flatMap((attempt) => (attempt.ok ? [] : [attempt.error])).join("; ")
@@ -80,7 +83,6 @@ export function loadGossipSecret(
       onChange(keyring)
     })
     const informer = startInformer({ cluster, collection: selectByName(secrets, name), keep: decodeKey, log, time })
-    let isSameSecret = false
     function update(): void {
       const [watched] = informer.values.values()
       // Check that the watched Secret (`--ml-secret-name`) is the one that is mounted in this Pod.

@@ -15,20 +15,41 @@ test.before(async () => {
 })
 test.after.always(() => at.close())
 
+const flagsOf = (directory: string, secret = "memberlist") => ({
+  text: (name: string) => (name === "ml-secret-key-path" ? directory : secret),
+  number: () => 0,
+  boolean: () => false,
+  warnings: [],
+})
+
 test("a mounted key is read from its file byte for byte", async (t) => {
   fs.writeFileSync(path.join(at.directory, "secretkey"), Buffer.from([0x61, 0xff, 0x0a]))
-  const flagsOf = (directory: string) => ({
-    text: (name: string) => (name === "ml-secret-key-path" ? directory : "memberlist"),
-    number: () => 0,
-    boolean: () => false,
-    warnings: [],
-  })
   const cluster = await connectTo(at.api)
   const secret = loadGossipSecret(cluster, { flags: flagsOf(at.directory), namespace, log: memoryLog() })
   t.deepEqual([...((await secret?.key) ?? [])], [0x61, 0xff, 0x0a])
   t.is(secret?.getWaitReason(), undefined)
   t.deepEqual(cluster.counters(), [])
   t.is(loadGossipSecret(cluster, { flags: flagsOf(""), namespace, log: memoryLog() }), undefined)
+})
+
+test("a key that changes between its first reading and the watch is followed", async (t) => {
+  const put = (key: string) =>
+    at.api.objects.put({
+      apiVersion: "v1",
+      kind: "Secret",
+      metadata: { name: "changing", namespace },
+      data: { secretkey: btoa(key) },
+    })
+  put("first")
+  const context = { flags: flagsOf("/nowhere", "changing"), namespace, log: memoryLog() }
+  const secret = loadGossipSecret(await connectTo(at.api), context)
+  t.teardown(() => secret?.stop())
+  await secret?.key
+  put("second")
+  let keys: readonly string[] = []
+  secret?.follow(({ active }) => (keys = active.map((key) => Buffer.from(key).toString())))
+  await until(() => keys.length > 0, "a rotation", 20_000)
+  t.deepEqual(keys, ["first", "second"])
 })
 
 /** Below the ephemeral port range, so that no other socket takes it. */
