@@ -15,8 +15,11 @@ import {
 import { type NeighborResolver, openNeighborResolver, findSourceAddress, type SentRequest } from "../resolver.ts"
 import { findLeaderAddress, selectProbeLinks } from "../segments.ts"
 
-/** How long to wait for replies to the first ARP or NDP probe. Linux delays proxy ARP replies by up to 800 ms (`proxy_delay`). */
-const proxyDelayMs = 850
+/**
+ * How long to wait for replies to the first ARP or NDP probe. Linux delays proxy ARP replies by up to 800 ms (`proxy_delay`),
+ * and its timer wheel adds up to 80 ms.
+ */
+const proxyDelayMs = 900
 /** The time within which the node that announces an address is expected to answer an ARP or NDP request. */
 const promptMs = 20
 const replyTimeoutMs = 400
