@@ -13,13 +13,15 @@ import {
   powerOn,
 } from "../../../command/lab/actions.ts"
 import { getTestLabNode, type TestLab, startTestLab } from "../../../command/lab/lab.ts"
-import { createLabLayout } from "../../../command/lab/layout.ts"
+import { createLabLayout, listLabHosts } from "../../../command/lab/layout.ts"
 import { setNeighborTimers } from "../../../command/lab/network.ts"
 import { runProgram } from "../../../command/lab/run.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
-const live = labTest("nft")
+/** Use the full path, because an npm package shadows `nft` on the PATH. */
+const filterProgram = "/usr/sbin/nft"
+const live = labTest(filterProgram)
 const minutes = 60_000
 
 let lab: TestLab
@@ -70,15 +72,19 @@ const logged = (event: string): Line[] =>
       .map((line) => JSON.parse(line) as Line),
   )
 
-/** Drops the frames that match `rule` in the switch, while `during` runs. */
-async function dropping(rule: string, during: () => Promise<unknown>): Promise<void> {
+/** Drops the frames that match `rule` in the switch for `ms`, while `during` runs. */
+async function dropping(rule: string, ms: number, during: (ms: number) => Promise<void> = setTimeout): Promise<void> {
   const nft = async (input: string) => {
-    const args = ["netns", "exec", lab.layout.switch.namespace, "nft", "-f", "-"]
+    const args = ["netns", "exec", lab.layout.switch.namespace, filterProgram, "-f", "-"]
     const { code, error } = await runProgram("ip", args, { input })
     if (code !== 0) throw new Error(error)
   }
-  await nft(`table bridge test { chain forward { type filter hook forward priority 0; ${rule}; }; }`)
-  await during()
+  // The set's timeout ends the fault on time, however busy this machine is.
+  const elements = listLabHosts(lab.layout).map(({ name }) => `"${name}" timeout ${ms}ms`)
+  const ports = `set ports { type ifname; flags timeout; elements = { ${elements.join()} }; }`
+  const chain = `chain forward { type filter hook forward priority 0; iifname != @ports accept; ${rule}; }`
+  await nft(`table bridge test { ${ports}; ${chain}; }`)
+  await during(ms)
   await nft("delete table bridge test")
 }
 
@@ -96,7 +102,7 @@ live("no IPv4 or IPv6 connection breaks in a pause, a flap, a filter, a blip, a 
   const far = `{ ${lab.layout.nodes.flatMap(({ name }) => (name === leader ? [] : `"${name}"`)).join()} }`
   const near = `{ "client", "${leader}" }`
   const disturbances: Readonly<Record<string, () => Promise<unknown>>> = {
-    "the node pauses": () => dropping(`iifname "${leader}" drop; oifname "${leader}" drop`, () => stopSpeaker(600)),
+    "the node pauses": () => dropping(`iifname "${leader}" drop; oifname "${leader}" drop`, 600, stopSpeaker),
     "its link flaps": () =>
       runProgram("ip", [
         "netns",
@@ -106,10 +112,8 @@ live("no IPv4 or IPv6 connection breaks in a pause, a flap, a filter, a blip, a 
         "-c",
         `ip link set ${leader} down; sleep 0.6; ip link set ${leader} up`,
       ]),
-    "heartbeats to it are filtered": () =>
-      dropping(`oifname "${leader}" ether type 0x88b5 drop`, () => setTimeout(2500)),
-    "a trunk blips": () =>
-      dropping(`iifname ${far} oifname ${near} drop; iifname ${near} oifname ${far} drop`, () => setTimeout(600)),
+    "heartbeats to it are filtered": () => dropping(`oifname "${leader}" ether type 0x88b5 drop`, 2500),
+    "a trunk blips": () => dropping(`iifname ${far} oifname ${near} drop; iifname ${near} oifname ${far} drop`, 600),
     "its speaker hangs": () => stopSpeaker(2500),
     async "its speaker's Pod is replaced"() {
       // A host that keeps asking would end the stand-in if the new speaker is slow.
