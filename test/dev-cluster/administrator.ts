@@ -1,5 +1,6 @@
 import { UserError } from "../../common/user-error.ts"
 import { runProgram } from "../../command/lab/run.ts"
+import { withParentDeathSignal } from "./process.ts"
 import { getProgramPath } from "./programs/build.ts"
 
 interface CommandOptions {
@@ -39,7 +40,9 @@ async function describePods(kubeconfig: string, namespace: string): Promise<stri
 /** Creates a `AdminClient` for the kubeconfig at this path. */
 export function createAdminClient(kubeconfig: string): AdminClient {
   const run = async (command: string, args: readonly string[], options: CommandOptions = {}): Promise<string> => {
-    const result = await runProgram(command, [`--kubeconfig=${kubeconfig}`, ...args], { timeoutMs: 60_000, ...options })
+    // An interrupted `npm run cluster` exits without waiting for its commands.
+    const program = withParentDeathSignal(command, [`--kubeconfig=${kubeconfig}`, ...args])
+    const result = await runProgram(program.command, program.args, { timeoutMs: 60_000, ...options })
     if (result.code !== 0) throw new UserError(`${command.split("/").at(-1)} ${args.join(" ")}: ${result.error.trim()}`)
     return result.out
   }

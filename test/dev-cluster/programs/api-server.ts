@@ -210,7 +210,7 @@ function launch(command: string, args: readonly string[], directory: string, nam
 const hasExited = (child: ChildProcess): boolean =>
   child.pid === undefined || child.exitCode !== null || child.signalCode !== null
 
-/** Waits for `/readyz`. Returns false if the process has exited. */
+/** Waits for `/readyz` and for the Service `kubernetes`, which the server creates only afterward. Returns false if the process has exited. */
 async function waitUntilReady(child: ChildProcess, directory: string, kubeconfig: string): Promise<boolean> {
   const certificate = path.join(directory, authority)
   const isWritten = () => existsSync(certificate) && readFileSync(certificate, "utf8").includes("END CERTIFICATE")
@@ -223,11 +223,12 @@ async function waitUntilReady(child: ChildProcess, directory: string, kubeconfig
   const cluster = await loadApiClient({ kubeconfig })
   if (!cluster.ok) throw new Error(cluster.error)
   try {
-    await pollUntil("waiting for the API server to be ready", startWithinMs, async () => {
-      const response = await cluster.value.open({ verb: "get", path: "/readyz", resource: "readyz" })
-      if (response.ok) response.value.destroy()
-      return hasExited(child) || response.ok
-    })
+    for (const at of ["/readyz", "/api/v1/namespaces/default/services/kubernetes"])
+      await pollUntil(`waiting for the API server to serve ${at}`, startWithinMs, async () => {
+        const response = await cluster.value.open({ verb: "get", path: at, resource: "readyz" })
+        if (response.ok) response.value.destroy()
+        return hasExited(child) || response.ok
+      })
     return !hasExited(child)
   } finally {
     await cluster.value.close()

@@ -25,7 +25,8 @@ export function buildAuditArguments(directory: string): readonly string[] {
 /** Returns the distinct API calls of controller and speaker from the audit log. */
 export function readAuditedCalls(directory: string): readonly ApiCall[] {
   const calls = new Map<string, ApiCall>()
-  for (const line of readFileSync(path.join(directory, logFile), "utf8").split("\n").filter(Boolean)) {
+  // The API server may be writing what follows the last newline.
+  for (const line of readFileSync(path.join(directory, logFile), "utf8").split("\n").slice(0, -1)) {
     const event = getObjectAt(JSON.parse(line))
     const target = getObjectAt(event, "objectRef")
     // Skip non-resource paths such as /version, which every account may read.

@@ -28,6 +28,7 @@ import {
   installTroupe,
   restartSpeakers,
   runTroupe,
+  waitForSpeakers,
 } from "../../dev-cluster/troupe.ts"
 import type { SessionView } from "../../../command/admin/status/bgp.ts"
 
@@ -181,6 +182,8 @@ test("open connections survive a crash of the announcing speaker", 2, async (t) 
   const { out, error } = await inNamespace(cluster.layout.client.namespace, ...client)
   t.is(out.trim(), "12", error)
   await pollUntil("waiting for a new speaker", 60_000, async () => ((await findSpeaker()) ?? pid) !== pid)
+  // A stand-in replies with the same MAC, and `troupe status` may run in another Pod.
+  await waitForSpeakers(cluster)
   await actions.waitForNodeReply(cluster, web.ipv4, leader)
   await pollUntil("waiting for a healthy cluster", 60_000, () => succeeds(runTroupe(cluster, "status")))
 })

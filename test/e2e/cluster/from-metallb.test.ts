@@ -12,7 +12,13 @@ import { type DevCluster, startCluster } from "../../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../../dev-cluster/demo.ts"
 import { findMissingRequirements } from "../../dev-cluster/requirements.ts"
 import { startPollingClient } from "../../dev-cluster/polling-client.ts"
-import { addClusterService, buildDemoDeployment, configureCluster, waitForSpeakers } from "../../dev-cluster/troupe.ts"
+import {
+  addClusterService,
+  buildDemoDeployment,
+  configureCluster,
+  speakerDaemonSet,
+  waitForSpeakers,
+} from "../../dev-cluster/troupe.ts"
 import { kubernetesBuild, namespaces } from "../../support/prerequisites.ts"
 import { isNightly, requires } from "../../support/requires.ts"
 import { kubernetesVersion } from "../../dev-cluster/programs/build.ts"
@@ -134,7 +140,10 @@ async function addPrometheusRule(name: string, ...expressions: readonly string[]
       spec: { group, scope: "Namespaced", names: { kind, plural }, versions },
     },
   ])
-  await cluster.kubectl(["wait", "--for=condition=established", `crd/${plural}.${group}`])
+  // `kubectl wait` fails while the CRD has no conditions, and discovery follows them.
+  await pollUntil(`waiting for the API server to serve ${plural}`, 30_000, () =>
+    succeeds(cluster.kubectl(["get", `${plural}.${group}`])),
+  )
   const groups = [{ name, rules: expressions.map((expr) => ({ alert: "Down", expr })) }]
   await cluster.apply([{ apiVersion: `${group}/v1`, kind, metadata: { name, namespace: "default" }, spec: { groups } }])
 }
@@ -311,6 +320,11 @@ test("helm uninstall leaves definitions and objects; helm install takes them ove
   t.deepEqual(await listFrrWriters(), [])
   for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
   t.is(await objectsOfTheUser(), objects)
+  // Helm may return before the last speaker is ready, and the command of the notes fails until all have joined.
+  await waitForSpeakers(cluster)
+  await pollUntil("waiting for a healthy speaker", 60_000, () =>
+    succeeds(inSystem("exec", speakerDaemonSet, "--", "/troupe", "status")),
+  )
   t.regex(await runNotes(t, cluster), /node-\d/)
 })
 

@@ -1,9 +1,11 @@
 // What an operator does with an installed chart.
 import { writeFileSync } from "node:fs"
 import type { ExecutionContext } from "ava"
+import { succeeds } from "../../dev-cluster/administrator.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { systemNamespace } from "../../../command/lab/objects.ts"
 import { runProgram } from "../../../command/lab/run.ts"
+import { pollUntil } from "../../../command/lab/wait.ts"
 import { troupe } from "../../support/lab/support.ts"
 
 /** Helm options that bind the roles for people to the ServiceAccounts of `checkUserRoles`. */
@@ -63,6 +65,8 @@ export async function checkUserRoles(t: ExecutionContext, cluster: DevCluster, i
   await cluster.kubectl(["create", "clusterrolebinding", "guest", "--clusterrole=view", "--user=guest"])
   const list = (user: string, kind: string) =>
     cluster.kubectl([`--as=${user}`, "get", kind, `--namespace=${systemNamespace}`])
+  // The API server authorizes from a cache.
+  await pollUntil("waiting for the guest to list pools", 30_000, () => succeeds(list("guest", "ipaddresspools")))
   t.regex(await list("guest", "ipaddresspools"), /routed/)
   await t.throwsAsync(list("guest", "bgppeers"), { message: /Forbidden/ })
   await t.throwsAsync(list("system:serviceaccount:default:debugger", "secrets"), { message: /Forbidden/ })

@@ -142,6 +142,8 @@ async function oneByOne(
     await pollUntil(`waiting for ${fault}`, 15_000, isNamed).catch(() =>
       wrong.push(`${fault}: ${found?.cause}, ${found?.line}`),
     )
+    // The diagnosis may have resolved the address before the fault took effect.
+    await lab.network.client.forgetMac(web)
     wrong.push(...(await findContradiction(lab, found)))
     if (before !== undefined)
       await pollUntil(fault, 15_000, async () => !(await listProblems()).isSubsetOf(before)).catch(() =>

@@ -121,7 +121,8 @@ async function isQuiet(
   const alarms = () => found.flatMap(({ state, line }) => (state === "works" ? [] : line))
   await pollUntil("waiting for no alarm", 20_000, async () => {
     found = await diagnoseLab(lab)
-    return found.length === services && alarms().length === 0
+    const isWarned = warnings.every((text) => found.some((one) => one.warnings.includes(text)))
+    return found.length === services && alarms().length === 0 && isWarned
   }).catch(() => undefined)
   t.deepEqual(alarms(), [])
   t.is(found.length, services)

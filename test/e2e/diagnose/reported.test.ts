@@ -67,9 +67,10 @@ test("each reported fault gets the right verdict in the first run", async (t) =>
   const intercepted = all.find(({ service }) => service === "default/ebpf-data-plane")
   t.is(intercepted?.steps.find(({ step }) => step === "ingress")?.result, "passed")
 
-  // `troupe diagnose` needs three recorded overwrites. The controller may not record an overwrite during its own write.
+  // `troupe diagnose` needs three recorded overwrites. The address changes, because the controller takes a repeated
+  // one for a stale copy until its own write is acknowledged.
   for (let round = 0; round < 5; round++) {
-    await overwriteStatus(lab, "contested")
+    await overwriteStatus(lab, "contested", `192.0.2.${11 + (round % 3)}`)
     await pollUntil("waiting for the controller to restore the address", 20_000, async () =>
       (await lab.kube.list("/api/v1/namespaces/default/services")).some((one) => getServiceIps(one).includes(last)),
     )
@@ -87,9 +88,9 @@ test("each reported fault gets the right verdict in the first run", async (t) =>
 })
 
 /** Writes a node's address into the status, as ServiceLB of k3s does. */
-const overwriteStatus = (lab: TestLab, name: string) =>
+const overwriteStatus = (lab: TestLab, name: string, ip: string) =>
   fetch(`${lab.kube.url}/api/v1/namespaces/default/services/${name}/status?fieldManager=k3s`, {
     method: "PATCH",
     headers: { "content-type": "application/merge-patch+json" },
-    body: JSON.stringify({ status: { loadBalancer: { ingress: [{ ip: "192.0.2.11" }] } } }),
+    body: JSON.stringify({ status: { loadBalancer: { ingress: [{ ip }] } } }),
   })

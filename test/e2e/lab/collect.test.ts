@@ -5,8 +5,10 @@ import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
 import * as actions from "../../../command/lab/actions.ts"
 import { startTestLab } from "../../../command/lab/lab.ts"
 import { createLabLayout } from "../../../command/lab/layout.ts"
+import { systemNamespace } from "../../../command/lab/objects.ts"
 import { unpacked } from "../../support/cli/unpack.ts"
 import { labTest, troupe } from "../../support/lab/support.ts"
+import { until } from "../../support/until.ts"
 
 const test = labTest("bird", "birdc")
 
@@ -20,6 +22,9 @@ test("a lab's archive has the daemons' status, their logs, and the host's state"
     await actions.applyConfiguration(lab)
     const web = await actions.addService(lab, "web")
     t.is(await actions.waitForArpReply(lab, web), "node-1")
+    // The speaker answers before it writes its status, and the archive has no file for an empty list.
+    const statuses = `/apis/metallb.io/v1beta1/namespaces/${systemNamespace}/servicel2statuses`
+    await until(async () => (await lab.kube.list(statuses)).length > 0, "a ServiceL2Status")
     const file = path.join(directory, "lab.tar.gz")
     const { code, out } = await troupe(["collect", "--lab", name, "--out", file, "--local"]).ended
     t.is(code, 0, out)

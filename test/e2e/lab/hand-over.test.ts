@@ -41,11 +41,18 @@ test("no new request is lost under load when the leader is replaced, is drained,
     const waitForResponseFrom = (node: string) =>
       pollUntil(`waiting for a response from ${node}`, 30_000, async () => requests.isServedBy(node))
     await waitForResponseFrom(leader)
+    const pod = buildSpeakerPod(getTestLabNode(lab.layout, leader), true, 0)
+    const setFinalizers = (...finalizers: readonly string[]) => {
+      const metadata = { ...pod.metadata, finalizers }
+      return lab.kube.apply({ ...pod, metadata })
+    }
+    // The watch shows a terminating Pod. About one that is gone, the speaker must ask, and it waits only 0.4 s.
+    await setFinalizers("example.com/kubelet")
+    await lab.kube.remove(pod)
     await setTimeout(2_500)
 
-    const pod = buildSpeakerPod(getTestLabNode(lab.layout, leader), true, 0)
-    await lab.kube.remove(pod)
     process.kill(lab.processes.pid(leader) ?? Number.NaN, "SIGTERM")
+    await setFinalizers()
     await pollUntil("waiting for the new speaker", 30_000, async () => lab.processes.restarts(leader) > 0)
     await lab.kube.apply(pod)
     await lab.kube.status(pod)

@@ -9,6 +9,7 @@ import { createLabLayout } from "../../../command/lab/layout.ts"
 import { runProgram } from "../../../command/lab/run.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
+import { until } from "../../support/until.ts"
 
 /** Use the full path, because an npm package shadows `nft` on the PATH. */
 const filterProgram = "/usr/sbin/nft"
@@ -143,7 +144,15 @@ test("each probe gives the right result in a healthy cluster and with a fault", 
     const closed = text.replace(`neighbor ${address} as`, `password "other";\n  neighbor ${address} as`)
     // BIRD listens for IPv6 only with such a neighbor.
     fs.writeFileSync(configuration, `${closed}${neighborByIpv6}`)
-    await runProgram("birdc", ["-s", `${lab.layout.directory}/bird.ctl`, "configure"])
+    const birdc = async (command: string) =>
+      (await runProgram("birdc", ["-s", `${lab.layout.directory}/bird.ctl`, command])).out
+    await birdc("configure")
+    // BIRD closes the session before it sets the password on its listening socket.
+    let protocols = ""
+    await until(
+      async () => (protocols = await birdc("show protocols")).match(/Passive/g)?.length === 2,
+      () => protocols,
+    )
     const session = await pollUntil(
       "waiting for the session to be lost",
       20_000,

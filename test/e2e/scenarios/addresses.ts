@@ -66,7 +66,8 @@ export const addressScenarios: readonly Scenario[] = [
       )
       t.is((await gets("there", ["192.0.2.1"], team)).pool, "by-name")
       t.is((await gets("front", ["192.0.2.3"])).pool, "by-service")
-      const { condition } = await waitForFailure("pending", /NoAddressAvailable/)
+      // The Service may reach the controller before the last pool.
+      const { condition } = await waitForFailure("pending", /NoAddressAvailable: .*by-service/)
       t.regex(
         condition,
         /by-label, by-name: serviceAllocation excludes namespace troupe-apps; by-service: .* match the Service's labels/,

@@ -9,6 +9,7 @@ import { loadApiClient } from "../../../kubernetes/client/connection/load.ts"
 import { type RunResult, runProgram } from "../../../command/lab/run.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { until } from "../../support/until.ts"
 import { type Account, Daemons, timeoutMs } from "./daemons.ts"
 import { apps, installNamespace, team } from "./objects.ts"
 import { type ServiceView, viewOf } from "./service-view.ts"
@@ -52,7 +53,7 @@ export class ScenarioCluster {
         })),
       )
       await started.ok(["apply", "--server-side", "-f", deploy("crds"), "-f", deploy("rbac.yaml")])
-      await started.ok(["wait", "--for=condition=established", "crd", "--all", "--timeout=60s"])
+      await started.waitForCrds()
       await started.daemons.startController()
       return started
     } catch (error) {
@@ -87,6 +88,15 @@ export class ScenarioCluster {
     const { code, out, error } = await this.kubectl(line, input)
     if (code !== 0) throw new Error(`kubectl ${typeof line === "string" ? line : line.join(" ")}: ${error}`)
     return out
+  }
+
+  /** Waits until all CRDs are established. `kubectl wait` fails at once on a CRD that has no conditions yet. */
+  async waitForCrds(): Promise<void> {
+    let last: RunResult | undefined
+    await until(
+      async () => (last = await this.kubectl("wait --for=condition=established crd --all")).code === 0,
+      () => `established CRDs: ${last?.error}`,
+    )
   }
 
   /** Applies all objects in one `kubectl apply`, in order. */
@@ -237,6 +247,15 @@ export class ScenarioCluster {
   async clean(): Promise<void> {
     await this.daemons.settle()
     await this.#removeAll()
+    // Pools have their own watch, so the next scenario's Services could still meet the deleted ones.
+    let metrics = ""
+    await until(
+      async () => {
+        metrics = (await this.daemons.controller.debugGet("/metrics")) ?? ""
+        return metrics.includes("\nmetallb_k8s_client_config_stale_bool 0\n") && !metrics.includes('{pool="')
+      },
+      () => `the controller has no pools: ${metrics.match(/^metallb_.*/gm)?.join("\n")}`,
+    )
   }
 
   async #removeAll(): Promise<void> {

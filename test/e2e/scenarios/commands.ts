@@ -19,6 +19,8 @@ export const commandScenarios: readonly Scenario[] = [
         service("blue", { namespace: team }),
         service("wants", { metallbAnnotations: { "address-pool": "r" } }),
       )
+      await gets("a", ["192.0.2.0"])
+      await gets("b", ["192.0.2.1"])
       await gets("blue", ["198.51.100.0"], team)
       await gets("c", ["192.0.2.3"])
       await waitForFailure("wants", /UnknownPool/)

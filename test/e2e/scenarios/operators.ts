@@ -82,7 +82,7 @@ export const operatorScenarios: readonly Scenario[] = [
       })
       t.deepEqual(owners(state), ["Pod/controller-1"])
       const secret = () => read(`/api/v1/namespaces/${installNamespace}/secrets/memberlist`)
-      const made = await secret()
+      const made = await pollUntil("waiting for the Secret", timeoutMs, secret)
       t.deepEqual(owners(made), ["Deployment/controller"])
       t.regex(Buffer.from(asString(getObjectAt(made, "data")["secretkey"]), "base64").toString(), /^[A-Za-z0-9+/]{22}$/)
       await cluster.daemons.end(first)

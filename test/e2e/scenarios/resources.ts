@@ -83,6 +83,10 @@ export const resourceScenarios: readonly Scenario[] = [
       const list = JSON.stringify({ apiVersion: "v1", kind: "List", items: oneOfEach })
       const applied = await ok("apply --server-side -f -", list)
       t.is(applied.match(/ serverside-applied\n/g)?.length, oneOfEach.length)
+      // The controller is ready before it has written this, and kube-apiserver delays the first objects of a new CRD.
+      await pollUntil("waiting for the ConfigurationState", timeoutMs, async () => {
+        return getObjectAt(await custom("configurationstates", "controller"), "status")["result"] === "Valid"
+      })
       for (const [plural, header] of Object.entries(columns))
         t.regex(
           await ok([

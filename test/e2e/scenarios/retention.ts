@@ -7,7 +7,7 @@ import { apps, installNamespace, pool, service } from "./objects.ts"
 import type { Scenario } from "./scenario.ts"
 import { deployed, type ScenarioCluster } from "./cluster.ts"
 
-/** Replaces the scenarios' controller with one that retains addresses. Returns a function that restarts it. */
+/** Replaces the scenarios' controller with one that retains addresses. Returns a function that restarts it and returns the new one. */
 async function enableRetention({ daemons }: ScenarioCluster) {
   await daemons.stopController()
   const start = async () => {
@@ -20,6 +20,7 @@ async function enableRetention({ daemons }: ScenarioCluster) {
     await daemons.end(controller)
     await whileDown?.()
     controller = await start()
+    return controller
   }
 }
 
@@ -64,7 +65,7 @@ async function restoreAddresses(t: ExecutionContext, cluster: ScenarioCluster): 
   await assignments(cluster, 0)
   await restart(async () => {
     await ok("apply --server-side -f -", deployed("crds/ipaddresspools.yaml"))
-    await ok("wait --for=condition=established crd/ipaddresspools.metallb.io")
+    await cluster.waitForCrds()
   })
   await apply(...pools.toReversed())
   t.deepEqual(await assignments(cluster, 50), expected, "after the CRD was recreated")
@@ -72,10 +73,14 @@ async function restoreAddresses(t: ExecutionContext, cluster: ScenarioCluster): 
   const backup = path.join(cluster.directory, "addresses.txt")
   writeFileSync(backup, (await troupe("addresses", "export")).out)
   await deleteAll(cluster, names)
-  await restart(() => ok(`delete configmap troupe-address-retention -n ${installNamespace}`))
+  const controller = await restart(() => ok(`delete configmap troupe-address-retention -n ${installNamespace}`))
   t.like(await troupe("addresses", "import", "-f", backup), { code: 0, out: "Imported 50 of 50 assignments.\n" })
   const planned = await troupe("plan", "-f", cluster.file("s7.json", service("s7")))
   t.regex(planned.out, new RegExp(`${expected["s7"]}\\b.*gets its previous address back`))
+  // The ConfigMap has its own watch, so the Services could reach the controller first.
+  await pollUntil("waiting for the controller to load the import", timeoutMs, async () =>
+    /^troupe_retained_addresses 50$/m.test((await controller.debugGet("/metrics")) ?? ""),
+  )
   await createShuffled(cluster, names)
   t.deepEqual(await assignments(cluster, 50), expected, "after the import")
 

@@ -54,9 +54,10 @@ async function startWebhooks(
   }
   await pollUntil("waiting for the CA in every webhook", timeoutMs, trusted)
   // The API server picks up the webhook configuration asynchronously, and admits everything until then.
+  // With the version that has no CA yet, it fails every call.
   await pollUntil("waiting for the API server to call the webhook", timeoutMs, async () => {
-    const { code } = await cluster.kubectl("apply --dry-run=server -f -", JSON.stringify(pool("probe", [])))
-    return code !== 0
+    const { error } = await cluster.kubectl("apply --dry-run=server -f -", JSON.stringify(pool("probe", [])))
+    return error.includes("denied the request")
   })
   return {
     daemon,

@@ -115,6 +115,13 @@ live("in a partition both nodes announce and Events name them, and one is left a
   const after = await settled()
   t.is(await redis.cli("-a", "for-this-test", "--no-auth-warning", "HKEYS", `lab:claims:${address}`), after)
 
+  // A node claims an address that it took over before gossip makes it the elected one.
+  await pollUntil(
+    `waiting for ${after} to be elected`,
+    minute,
+    async () => (await statusOf(it, after))?.services[0]?.layer2.announced,
+  )
+
   // The speakers keep working without the witness.
   await redis.kill()
   await pollUntil("waiting for all to miss it", minute, async () =>

@@ -7,6 +7,7 @@ import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import { defineFrrReloader } from "../../../command/lab/frr.ts"
 import { buildTroupeCommand } from "../../../command/lab/processes.ts"
+import { killProcess } from "../../../command/lab/run.ts"
 import { installNamespace } from "../../support/cli/small-cluster.ts"
 import { until } from "../../support/until.ts"
 import { generateCases, type PeerCase, routerAsnFor, routerPort } from "./generate.ts"
@@ -103,6 +104,12 @@ export class Testbed {
 
   async stop(): Promise<void> {
     await terminate(this.#processes, "SIGKILL")
+    // A reload outlives the reloader, and would create files while the directory is removed.
+    await until(() => {
+      const pids = execFileSync("ip", ["netns", "pids", this.#namespace("node")], { encoding: "utf8" }).match(/\d+/g)
+      for (const pid of pids ?? []) killProcess(Number(pid))
+      return pids === null
+    }, "the node has no process left")
     for (const side of sides) execFileSync("ip", ["netns", "delete", this.#namespace(side)])
     fs.rmSync(this.#directory, { recursive: true, force: true })
   }

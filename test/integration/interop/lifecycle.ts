@@ -8,6 +8,7 @@ import { pathOf, type Session, type Testbed } from "./testbed.ts"
 
 async function once(session: Session): Promise<Outcome> {
   await arrives(session, "ipv4", () => true)
+  await established(session)
   const { ups } = session.report() ?? {}
   if (ups !== 1) throw new Error(`came up ${ups} times`)
   return works
@@ -84,9 +85,11 @@ async function hold(session: Session, testbed: Testbed): Promise<Outcome> {
   const expired = (one: Session): boolean =>
     one.report()?.lastError === "no message from the peer within the hold time; sent NOTIFICATION Hold Timer Expired"
   await testbed.once(`silence of ${router.name}`, async () => {
+    const both = testbed.all("hold").filter((one) => one.router === router)
+    // A session that is not up yet has no short hold time that could expire.
+    await session.until("both up", () => both.every((one) => one.report()?.state === "established"))
     router.signal("SIGSTOP")
     try {
-      const both = testbed.all("hold").filter((one) => one.router === router)
       await session.until("given up", () => both.every(expired), 15_000)
     } finally {
       router.signal("SIGCONT")

@@ -109,7 +109,10 @@ for (const address of ["127.0.0.1", "::1"])
   })
 
 test("IPv4 and IPv6 listeners share a port", async (t) => {
-  const six = await listenTcpWithOptions({ address: "::", port: 0, onlyIpv6: true })
+  // For an IPv6-only listener, the kernel may select a port that is in use for IPv4.
+  const { port, server } = await listener(t, "::")
+  await new Promise((resolve) => server.close(resolve))
+  const six = await listenTcpWithOptions({ address: "::", port, onlyIpv6: true })
   if (!six.ok) throw new Error(six.error.message)
   t.teardown(() => six.value.server.close())
   const four = await listenTcpWithOptions({ address: "0.0.0.0", port: six.value.port })

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import fs from "node:fs"
-import { type AddressInfo, createServer } from "node:net"
+import { createServer } from "node:net"
 import os from "node:os"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
@@ -73,6 +73,8 @@ function kubeconfig(server: string): string {
 
 const quiet = ["--namespace=metallb-system", "--port=0", "--health-probe-port=0"]
 const alone = [...quiet, "--webhook-mode=disabled"]
+/** Below the ephemeral port range, so that no other socket takes it while it is free. */
+const port = 29_000 + (process.pid % 1000)
 
 for (const [what, args, message] of [
   ["an unknown flag", ["controller", "--nope"], /^troupe: controller: flag provided but not defined: -nope\. /],
@@ -180,18 +182,11 @@ test.serial("--help names the flags and exits 0", async (t) => {
 
 test.serial("the daemon waits for an API server that is down at start, and SIGTERM stops it gracefully", async (t) => {
   t.timeout(60_000)
-  // A port that is free now; the API server comes up on it later.
-  const placeholder = await startEmbeddedApi({
-    listen: [{ host: "127.0.0.1", port: 0 }],
-    definitions: crds,
-  })
-  const port = Number(new URL(placeholder.url).port)
-  await placeholder.close()
   const socket = path.join(directory, "late.sock")
   const controller = daemon(
     "controller",
     ...alone,
-    `--kubeconfig=${kubeconfig(placeholder.url)}`,
+    `--kubeconfig=${kubeconfig(`http://127.0.0.1:${port}`)}`,
     `--debug-socket=${socket}`,
   )
   await pollUntil("waiting for the controller to log that the API server is unreachable", 60_000, async () =>
@@ -217,8 +212,9 @@ test.serial("the daemon waits for an API server that is down at start, and SIGTE
     metadata: { name: "p", namespace: objects.systemNamespace },
     spec: { addresses: ["192.0.2.0/30"] },
   })
+  // A standby is ready too, and may try the Lease again only seconds later.
   await pollUntil("waiting for readiness", 45_000, async () =>
-    (await get({ socketPath: socket }, "/readyz")).status === 200 ? true : undefined,
+    (await get({ socketPath: socket }, "/readyz")).body === "ok\n" ? true : undefined,
   )
   await cluster.apply(objects.buildService("web"))
   await pollUntil("waiting for an address", 10_000, async () => {
@@ -261,10 +257,9 @@ test.serial("a port that cannot be opened is logged, counted and retried, and bl
   t.timeout(90_000)
   const api = await startEmbeddedApi({ listen: [{}], definitions: crds })
   t.teardown(() => api.close())
-  const blocker = createServer().listen(0, "0.0.0.0")
+  const blocker = createServer().listen(port, "0.0.0.0")
   t.teardown(() => void blocker.close())
   await once(blocker, "listening")
-  const { port } = blocker.address() as AddressInfo
   const certificates = path.join(directory, "metrics-certificates")
   const socket = path.join(directory, "ports.sock")
   const controller = daemon(
@@ -332,7 +327,6 @@ requires(linux).serial("the health port answers during a slow start", async (t) 
   }
   config.users = [{ name: "u", user: { exec } }]
   fs.writeFileSync(file, JSON.stringify(config))
-  const port = 30_000 + (process.pid % 1000)
   const args = ["--namespace=metallb-system", "--port=0", `--health-probe-port=${port}`, `--kubeconfig=${file}`]
   const speaker = daemon("speaker", "--node-name=a", ...args)
   const at = { host: "127.0.0.1", port }

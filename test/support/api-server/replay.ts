@@ -59,12 +59,14 @@ export class Counterparts {
 
   /** Replaces each known identifier in a recorded text by its counterpart. */
   translate(text: string): string {
-    let result = text
+    const counterparts = new Map<string, string>()
     for (const [left, right] of this.#ours) {
       const [what = "", recorded = ""] = left.split(" ")
-      if (what !== "version" && recorded.length > 3) result = result.replaceAll(recorded, right)
+      if (what !== "version" && recorded.length > 3) counterparts.set(recorded, right)
     }
-    return result
+    // A random identifier can be the counterpart of another, a part of a longer one, or the end of the range 30000-32767.
+    const identifiers = [...counterparts.keys()].join("|").replaceAll(".", "\\.")
+    return text.replaceAll(new RegExp(`(?<!\\d-?)(?:${identifiers})(?!\\w)`, "g"), (id) => counterparts.get(id) ?? id)
   }
 }
 

@@ -95,10 +95,13 @@ export class Network {
 
   /**
    * Waits until the session has been up for some seconds. In its first second, a thread's code is still being compiled by
-   * helper threads, which a busy machine can delay by more than three intervals.
+   * helper threads, which a busy machine can delay by more than three intervals. A session that has just come Up again may
+   * still have the peer's idle interval of one second.
    */
   settled(id: BfdSessionId, packets = 80): Promise<BfdSessionReport> {
-    return this.reached(id, ({ state, counters }) => state === "up" && counters.controlPacketInput > packets, 60_000)
+    const isSettled = ({ state, remote, counters }: BfdSessionReport): boolean =>
+      state === "up" && remote?.transmitInterval !== 1000 && counters.controlPacketInput > packets
+    return this.reached(id, isSettled, 60_000)
   }
 
   /** Starts BIRD. `protocol` has lines for its `protocol bfd` block, and `extraConfig` has other protocols. */

@@ -79,6 +79,7 @@ protocol bgp node { local 192.0.2.254 as 64600; neighbor 192.0.2.1 as 64512; err
     }
   }
   await replaceFrr()
+  await until(() => spawnSync("birdc", ["-s", at("bird.ctl"), "show", "status"]).status === 0, "BIRD answers")
   return { node, frrDirectory: frr, shared: directory, routerControl: at("bird.ctl"), replaceFrr }
 }
 

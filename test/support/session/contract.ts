@@ -75,9 +75,17 @@ export function testBackendContract(
       }
       speaker.want(router(group(7, ["1:2"], "192.0.2.1/32")))
       await until(() => speaker.session("router")?.prefixesSent === 1, "established", boundMs)
-      t.deepEqual(await routesOf("router"), [
-        { localPref: 7, communities: ["1:2"], sent: ["192.0.2.1/32"], waiting: [] },
-      ])
+      // FRR may send a route before its reloader has finished. Until then, the route is listed as waiting.
+      let groups: RoutesReport["groups"] | undefined
+      await until(
+        async () => {
+          groups = await routesOf("router")
+          return groups?.[0]?.sent.length === 1
+        },
+        () => `listed as sent: ${JSON.stringify(groups)}`,
+        boundMs,
+      )
+      t.deepEqual(groups, [{ localPref: 7, communities: ["1:2"], sent: ["192.0.2.1/32"], waiting: [] }])
       t.deepEqual(await routesOf("missing"), [])
       const signed = router()
       speaker.want({ ...signed, session: { ...signed.session, address: "127.0.0.9", password: "hunter2" } })

@@ -60,7 +60,7 @@ live("single-hop: the session negotiates intervals, detects link and peer loss i
   t.true(cutAfterMs < 150 + slackMs, `noticed after ${cutAfterMs} ms`)
   t.log(`link down noticed after ${cutAfterMs} ms`)
   net.link("up")
-  await net.reached(direct, isUp)
+  await net.settled(direct)
 
   const stoppedMs = Date.now()
   process.kill(bird.program.pid, "SIGSTOP")
@@ -119,7 +119,8 @@ live("a Poll Sequence changes the local and remote intervals without a flap", as
   bird.configure(`interface "eth0" { interval 300 ms; multiplier 15; }; ${neighbor}`)
   await net.reached(direct, (it) => it.transmitIntervalMs === 300 && it.detectionTimeMs === 15 * 300)
   net.send({ kind: "sessions", sessions: [{ ...direct, profile: patient }] })
-  const last = await net.reached(direct, (it) => it.remote?.transmitInterval === 300)
+  await until(() => /\s0\.300\s+3\.000/.test(bird.query("show", "bfd", "sessions")))
+  const last = await net.reached(direct, isUp)
   t.is(last.sinceMs, before.sinceMs)
 })
 
@@ -241,7 +242,10 @@ live("a flood of unmatched packets is dropped and counted, and the session stays
   const before = await net.settled(direct, 5)
   await net.wire.watch(process.execPath, "-e", flood).line((line) => line === "done", 30_000)
   await net.reached(direct, ({ counters }) => counters.controlPacketInput > before.counters.controlPacketInput + 5)
-  const dropped = Object.values(net.report()?.dropped ?? {}).reduce((sum = 0, count = 0) => sum + count, 0)
-  t.true((dropped ?? 0) > 1000, `${dropped} packets`)
+  const dropped = () => Object.values(net.report()?.dropped ?? {}).reduce((sum = 0, count = 0) => sum + count, 0) ?? 0
+  await until(
+    () => dropped() > 1000,
+    () => `${dropped()} packets`,
+  )
   t.like(net.session(direct), { state: "up", counters: { sessionDownEvents: 0 } })
 })

@@ -71,6 +71,11 @@ test("routes reach the router through FRR, and stay if FRR rejects a file", asyn
   want("198.51.100.8/32")
   await until(() => has("198.51.100.8/32") && !has("198.51.100.7/32"), "the other route instead")
   await until(() => now()?.problem === undefined, "nothing is wrong any more", 30_000)
+  // The status comes from a file, and the reloader's output through a pipe.
+  await until(
+    () => /Failed to fully apply[^]*FRR reloaded successfully!/.test(output()),
+    () => `the output of that reload: ${output()}`,
+  )
   t.false(output().includes("password-of secret"))
 
   const count = (text: string) => output().split(text).length

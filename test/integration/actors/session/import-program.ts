@@ -13,8 +13,9 @@ const print = (line: unknown): void => void process.stdout.write(`${JSON.stringi
 let version = 0
 let logged = 0
 setInterval(() => {
-  for (; version < speaker.reports.length; version++) print({ report: speaker.reports[version] })
+  // The log comes first, so that whoever has read a report has also read the lines that were logged before it.
   for (; logged < speaker.lines.length; logged++) print({ log: speaker.lines[logged] })
+  for (; version < speaker.reports.length; version++) print({ report: speaker.reports[version] })
 }, 20)
 
 createInterface({ input: process.stdin }).on("line", (line) => {

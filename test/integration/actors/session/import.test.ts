@@ -188,18 +188,14 @@ test("routes from BIRD are installed with a rule, carry the return traffic, and 
   const speaker = startOnNode(t)
   speaker.want(peer("r1", links[0], 64513))
   await until(
-    () => /203\.0\.113\.0\/24/.test(table()) && /2001:db8:c::\/48/.test(table("-6")),
-    () => `routes: ${seen()}`,
+    () => speaker.report()?.kernel?.routes === 4 && speaker.report()?.kernel?.rules === 2,
+    () => `routes and rules: ${JSON.stringify(speaker.report())} ${seen()}`,
     30_000,
   )
   t.regex(table(), /^default via 100\.64\.1\.2 dev up1 proto 179 metric 20/m)
   t.regex(table(), /^203\.0\.113\.0\/24 via 100\.64\.1\.2 dev up1 proto 179 metric 20/m)
   t.regex(table("-6"), /^default via \S+ dev up1 proto 179 metric 20/m)
-  await until(
-    () => rules().includes("198.51.100.7"),
-    () => `rules: ${seen()}`,
-    30_000,
-  )
+  t.regex(table("-6"), /^2001:db8:c::\/48 via \S+ dev up1 proto 179 metric 20/m)
   t.regex(rules(), /^17900:\tfrom 198\.51\.100\.7 lookup 1790 proto 179/m)
   t.regex(rules("-6"), /^17900:\tfrom 2001:db8:7::1 lookup 1790 proto 179/m)
   await until(() => answers("198.51.100.7"), "IPv4 answers arrive")
@@ -207,7 +203,6 @@ test("routes from BIRD are installed with a rule, carry the return traffic, and 
   t.regex(ip("-n", node, "route", "get", "203.0.113.10"), /via 100\.64\.3\.2/, "all else goes its own way")
   await until(() => speaker.session("r1")?.imported?.accepted === 4, "the report")
   t.like(speaker.session("r1")?.imported, { maximum: 100, surplus: false })
-  await until(() => speaker.report()?.kernel?.routes === 4 && speaker.report()?.kernel?.rules === 2, "reported")
   t.true(speaker.log.some(({ message }) => message === "imported routes"))
 
   // Withdrawing a Service removes its rule, but no route.
@@ -301,18 +296,29 @@ test("equal routes from two peers use ECMP, a better route wins, and a lost one 
   speaker.want(peer("r1", links[0], 64513), peer("r2", links[1], 64514))
   const shared =
     /^default proto 179 metric 20 *\n\tnexthop via 100\.64\.1\.2 dev up1 weight 1 *\n\tnexthop via 100\.64\.2\.2 dev up2 weight 1/m
+  // The longer path comes in an UPDATE of its own.
+  await until(
+    () => speaker.session("r2")?.imported?.accepted === 2,
+    () => `both routes: ${JSON.stringify(speaker.report())}`,
+    30_000,
+  )
   await until(
     () => shared.test(table()),
     () => `both ways: ${seen()}`,
     30_000,
   )
-  t.regex(table(), /^10\.1\.0\.0\/16 via 100\.64\.1\.2 dev up1/m, "the shorter path")
+  await until(
+    () => /^10\.1\.0\.0\/16 via 100\.64\.1\.2 dev up1/m.test(table()),
+    () => `the shorter path: ${seen()}`,
+    30_000,
+  )
   await first.stop()
   await until(
-    () => /^default via 100\.64\.2\.2 dev up2/m.test(table()),
+    () => !table().includes("100.64.1.2"),
     () => `the other alone: ${seen()}`,
     30_000,
   )
+  t.regex(table(), /^default via 100\.64\.2\.2 dev up2/m)
   t.regex(table(), /^10\.1\.0\.0\/16 via 100\.64\.2\.2 dev up2/m)
   await first.start()
   await until(
@@ -322,7 +328,7 @@ test("equal routes from two peers use ECMP, a better route wins, and a lost one 
   await speaker.shutDown()
 })
 
-test("filtered, looped and reflected routes are rejected and counted by reason", async (t) => {
+test("filtered and looped routes are rejected and counted by reason", async (t) => {
   const bird = router(
     links[0],
     64513,
@@ -332,14 +338,21 @@ test("filtered, looped and reflected routes are rejected and counted by reason",
   await setUp(t, bird)
   const speaker = startOnNode(t)
   speaker.want(peer("r1", links[0], 64513, { prefixes: ["0.0.0.0/0", "10.0.0.0/8{16,24}"], table: 200 }))
-  await until(() => speaker.session("r1")?.imported?.accepted === 2, "taken")
+  // The looped route has other attributes, so it comes in an UPDATE of its own.
+  const imported = () => speaker.session("r1")?.imported
+  const handled = (): number =>
+    Object.values(imported()?.rejected ?? {}).reduce((sum, count) => sum + count, imported()?.accepted ?? 0)
+  await until(
+    () => handled() >= 4,
+    () => `all four routes: ${JSON.stringify(imported())}`,
+  )
+  t.like(imported(), { accepted: 2, rejected: { filtered: 1, loop: 1, maximum: 0 } })
   await until(
     () => /10\.1\.0\.0\/16/.test(table("-4", "200")),
     () => `in the kernel: ${seen()}`,
     30_000,
   )
   t.notRegex(table("-4", "200"), /10\.2|192\.168/)
-  t.like(speaker.session("r1")?.imported?.rejected, { filtered: 1, loop: 1, maximum: 0 })
   await speaker.shutDown()
 })
 
@@ -396,7 +409,8 @@ test("above the prefix limit with shutdown, the session ends with Cease/Maximum 
   await until(() => speaker.session("r1")?.lastError === want, "ended")
   t.is(speaker.session("r1")?.state, "idle")
   t.is(speaker.session("r1")?.lastNotification?.text, "Cease/Maximum Number of Prefixes Reached")
-  t.regex(bird.query("show", "protocols", "all", "speaker"), /Received: Maximum number of prefixes reached/i)
+  const status = (): string => bird.query("show", "protocols", "all", "speaker")
+  await until(() => /Received: Maximum number of prefixes reached/i.test(status()), status)
   t.is(table(), "")
   speaker.want(peer("r1", links[0], 64513, { maximum: 30, beyondMaximum: "shutdown" }))
   await until(() => speaker.session("r1")?.imported?.accepted === 20, "all of them")

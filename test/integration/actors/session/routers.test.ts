@@ -112,6 +112,7 @@ test("a killed session actor reconnects, and another session keeps its routes an
   speaker.want(peer("first", first.link, routes), peer("second", second.link, routes))
   const other = await speaker.reached("second", "established")
   await until(() => first.count() === 1, "route")
+  await until(() => second.query("global", "rib").includes("198.51.100.7/32"), "the other route")
   // A report within 100 ms of the previous one is delayed, and a newer error could then replace the crash reason.
   const quietMs = performance.now() + 300
   await until(() => performance.now() > quietMs, "time")

@@ -159,7 +159,9 @@ live("internal BIRD off the link: multihop BFD takes BGP down when the path is c
   // BIRD sends multihop packets with the system's default TTL.
   configurePeer(net, { peerASN: 64500, peerAddress: address.far }, { minimumTtl: 60 })
   t.is(await watchedBy(net), `${address.far} multihop 50 ms`)
-  t.regex(bird.query("show", "bfd", "sessions"), /192\.0\.2\.2\s+---\s+Up/)
+  // BIRD may still be in Init when this side is Up.
+  const sessions = (): string => bird.query("show", "bfd", "sessions")
+  await until(() => /192\.0\.2\.2\s+---\s+Up/.test(sessions()), sessions)
   net.link("down")
   await sees(net, "BGP down by BFD", lostByBfd)
 })

@@ -334,8 +334,9 @@ live(
     )
     host.join(outsider)
     await until(
-      () => host.log.length > 0,
-      () => "no log line",
+      async () =>
+        Object.keys((await outsider.counters()).errors).length > 0 && (await outsider.counters()).streamsAccepted > 0,
+      "the outsider has refused the host's stream",
     )
     t.deepEqual(
       [host, outsider, plain].map((peer) => peer.members()),

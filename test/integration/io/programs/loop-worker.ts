@@ -19,12 +19,19 @@ if (port === null) throw new Error("run me as a worker")
 
 function order(answer: (seen: string[]) => void): void {
   const seen: string[] = []
-  loop.timers.after(20, () => {
-    seen.push("timer 20")
-    answer(seen)
-  })
-  loop.timers.after(5, () => seen.push("timer 5"))
-  loop.timers.after(5, () => seen.push("timer 5 again"))
+  const startMs = performance.now()
+  const timers = [
+    loop.timers.after(20, () => {
+      seen.push("timer 20")
+      answer(seen)
+    }),
+    loop.timers.after(5, () => seen.push("timer 5")),
+    loop.timers.after(5, () => seen.push("timer 5 again")),
+  ]
+  if (performance.now() - startMs < 15) return
+  // After such a stall, the first timer may really be due first.
+  for (const cancel of timers) cancel()
+  order(answer)
 }
 
 /** The timer is far in the future, so that delays cannot change the order. */

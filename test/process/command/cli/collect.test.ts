@@ -1,12 +1,10 @@
 import { spawn } from "node:child_process"
-import { once } from "node:events"
 import fs from "node:fs"
-import net, { type AddressInfo } from "node:net"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
 import test, { type ExecutionContext } from "ava"
 import { stringifyExactJson } from "../../../../common/exact-json.ts"
-import { namespace, pool, service, stage } from "../../../support/controller/processes.ts"
+import { addresses, namespace, pool, service, stage } from "../../../support/controller/processes.ts"
 import { linux } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { until } from "../../../support/until.ts"
@@ -26,15 +24,6 @@ async function collected(args: readonly string[], cwd: string) {
   })
   const code = await new Promise<number | null>((resolve) => child.on("close", resolve))
   return { code, out: Buffer.concat(out), error }
-}
-
-/** Returns a port that is currently free. */
-async function unusedPort(): Promise<number> {
-  const server = net.createServer().listen(0, "127.0.0.1")
-  await once(server, "listening")
-  const { port } = server.address() as AddressInfo
-  await new Promise((resolve) => server.close(resolve))
-  return port
 }
 
 /** Returns the files that contain the secret, in plain text or in base64. */
@@ -92,6 +81,11 @@ test.serial("the archive has objects, logs, explanations and the daemons' status
   await until(async () => (await daemon.debugGet("/readyz")) === "ok\n")
   const stored = () => stringifyExactJson(api.objects.get("metallb.io/v1beta1", "IPAddressPool", "p", namespace))
   await until(() => stored().includes('"assignedIPv4":2'))
+  // The pool's status does not wait for those of the Services.
+  await until(() => ["a", "b"].every((name) => addresses(api).get(name) !== ""))
+  // These are written in the background, and the archive has no file for an empty list.
+  await until(() => api.objects.list("v1", "Event", "default").length > 0)
+  await until(() => api.objects.list("metallb.io/v1beta1", "ConfigurationState", namespace).length > 0)
   // On a busy machine, an early scrape can lack the allocator's metrics.
   await until(async () => String(await daemon.debugGet("/metrics")).includes('addresses_total{pool="p"}'))
   pod("controller-1", "controller", 2)
@@ -321,7 +315,8 @@ requires(linux).serial(
     })
     const daemon = controller("one")
     await until(async () => (await daemon.debugGet("/healthz")) === "ok\n")
-    const gone = kubeconfig(`http://127.0.0.1:${await unusedPort()}`)
+    // Nothing listens on the discard port.
+    const gone = kubeconfig("http://127.0.0.1:9")
     const socket = path.join(directory, "one.sock")
     const ran = await collected(
       ["--kubeconfig", gone, "--out", "here.tar.gz", "--local", "--socket", socket],

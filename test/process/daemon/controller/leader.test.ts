@@ -49,7 +49,8 @@ serial("a leader that resumes after a freeze stops writing and becomes a standby
   await until(() => addresses(api).get("late") !== "")
   await until(async () => (await leads(a)) === "0" && (await leads(b)) === "1")
   t.true(a.lines().some(({ msg }) => msg === "leadership lost"))
-  t.false((await a.debugGet("/debug/actors"))?.includes("/controller/allocator"))
+  // The role changes before the actors have stopped.
+  await until(async () => (await a.debugGet("/debug/actors"))?.includes("/controller/allocator") === false)
   t.is(addresses(api).get("heir"), freed)
   t.true(kept(rest))
   t.deepEqual(duplicates(api), [])

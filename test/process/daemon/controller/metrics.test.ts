@@ -87,6 +87,8 @@ test.serial("the metrics of MetalLB's dashboards exist and are correct", async (
       now.get('workqueue_depth{controller="service",name="service",priority=""}') === 0 &&
       now.get('controller_runtime_active_workers{controller="service"}') === 0 &&
       now.get('metallb_allocator_services_allocated_total{pool="p"}') === 2 &&
+      // An address counts only when the watch has shown it.
+      now.get('troupe_services{state="assigned"}') === 2 &&
       (now.get(`rest_client_requests_total{code="200",host="${new URL(api.url).host}",method="PUT"}`) ?? 0) >= 2,
   )
   const kernels = ["network_receive_bytes_total", "network_transmit_bytes_total", "virtual_memory_max_bytes"]

@@ -51,7 +51,10 @@ requires(linux).serial(
     // After 30 s, a speaker is ready even if it has never learned that it has no BGP peers.
     await until(async () => (await speaker.debugGet("/readyz")) === "ok\n", "ready", 29_000)
     at.api.objects.put(invalid)
-    await until(() => speaker.lines().some(({ level }) => level === "error"))
+    // The same error was logged at the start.
+    const lastIndexOf = (text: string) => speaker.lines().findLastIndex(({ msg }) => msg === text)
+    await until(() => lastIndexOf("config reloaded") >= 0)
+    await until(() => lastIndexOf("failed to parse the configuration") > lastIndexOf("config reloaded"))
     t.is(await speaker.debugGet("/readyz"), "ok\n", "it goes on with the valid one")
     speaker.child.kill("SIGTERM")
     t.is(await speaker.ended, 0)

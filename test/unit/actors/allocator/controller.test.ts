@@ -151,8 +151,10 @@ test("without a valid configuration no status is touched", async (t) => {
   await system.stop()
 })
 
-test.serial("a write conflict leads to a new decision on the current Service", async (t) => {
-  const { api, addresses, system } = startController(one)
+test("a write conflict leads to a new decision on the current Service", async (t) => {
+  // In real time, the retry of the old write could come before the new decision.
+  const simulator = simulate(1)
+  const { api, addresses, system } = startController(one, { environment: simulator.environment("controller") })
   let interfere = true
   api.beforeWrite = () => {
     // Another client changes the Service between the read and the write.
@@ -161,8 +163,8 @@ test.serial("a write conflict leads to a new decision on the current Service", a
     return undefined
   }
   api.putService(service("ns/web"))
-  await until(() => addresses("ns/web") === "10.0.0.0")
-  await system.stop()
+  await simulator.runUntil(() => addresses("ns/web") === "10.0.0.0", { withinMs: 60_000 })
+  await simulator.settle(system.stop(), { withinMs: 60_000 })
   t.deepEqual(
     api.writes.map(({ outcome }) => outcome),
     ["conflict", "written"],

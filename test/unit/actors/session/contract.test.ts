@@ -44,6 +44,8 @@ async function frrK8s(t: ExecutionContext): Promise<Backend> {
   let output = ""
   const standIn = setInterval(() => {
     const peers = routers().flatMap((router) => asArray(router["neighbors"]).map((one) => getObjectAt(one)["address"]))
+    // The session stays down until the loss is reported, because changes in quick succession may be merged.
+    lost &&= speaker.session("router")?.state === "established"
     const bgpStatus = lost ? "Active" : "Established"
     const now = JSON.stringify([peers, routes(), bgpStatus])
     if (now === output) return
@@ -66,10 +68,7 @@ async function frrK8s(t: ExecutionContext): Promise<Backend> {
   return {
     speaker,
     router: (...routes) => ({ name: "router", session, routes }),
-    lose() {
-      lost = true
-      setTimeout(() => (lost = false), 1_000)
-    },
+    lose: () => (lost = true),
     routes,
   }
 }

@@ -83,8 +83,15 @@ const served = (server: Parameters<typeof addresses>[0], count: number) => {
 }
 
 test("allocation survives API failures, Service churn and crashing pools", async (t) => {
-  const { server, system, had, metrics, writes, failures } = await start(t)
-  Object.assign(server.chaos, { errorRate: 0.3, delayMs: 3 })
+  // A random run of failures must not back a watch or a write off for a minute. Request timeouts keep their length.
+  const time: Time = {
+    ...systemTime,
+    after: (ms, run) => systemTime.after(ms < 30_000 ? Math.min(ms, 2_000) : ms, run),
+  }
+  const { server, system, had, metrics, writes, failures } = await start(t, time)
+  const applies = (_: string, at: string) =>
+    failures().filter(({ fields }) => at.endsWith(`/${path.basename(String(fields["service"]))}/status`)).length < 5
+  Object.assign(server.chaos, { errorRate: 0.3, delayMs: 3, applies })
   const count = 64
   for (let i = 0; i < count; i++) {
     server.objects.put(service(`s${i}`))

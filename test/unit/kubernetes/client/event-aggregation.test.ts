@@ -94,7 +94,8 @@ test("a stopped aggregator records nothing", (t) => {
 
 test("the aggregated Event reaches the API server on the Node", async (t) => {
   const fake = await fakeApi()
-  const time = accelerated(100)
+  // The clock stands still, so that the rate limit is reached however slowly the Events are recorded.
+  const time: Time = { ...accelerated(100), monotonicMs: () => 0 }
   const cluster = await connectTo(fake, { time })
   const recorder = createEventRecorder(cluster, time)
   t.teardown(async () => {

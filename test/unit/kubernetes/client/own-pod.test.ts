@@ -1,6 +1,7 @@
 import test from "ava"
 import { err } from "../../../../common/result.ts"
 import type { ApiClient } from "../../../../kubernetes/client/connection/api-client.ts"
+import { toResponseFailure } from "../../../../kubernetes/client/connection/failure.ts"
 import { parseSpeakerPod } from "../../../../kubernetes/client/watch/parse/cluster.ts"
 import { watchPodDeletion } from "../../../../kubernetes/client/writers/own-pod.ts"
 import type { ClusterHandlers } from "../../../../config/cluster-api.ts"
@@ -24,4 +25,10 @@ test("a speaker knows from its watch that its Pod is deleted, although the API s
     handlers?.speakerPods?.([parseSpeakerPod(pod) ?? []].flat())
   }
   t.true(await isDeleted())
+})
+
+test("a Pod that the API server no longer has is deleted, although the watch has not shown it", async (t) => {
+  const cluster = { request: async () => err(toResponseFailure(404, "", undefined)) }
+  const own = { namespace: "metallb-system", name: "own", labelSelector: "component=speaker" }
+  t.true(await watchPodDeletion(cluster, { watch: () => ({ stop() {} }) }, own)())
 })

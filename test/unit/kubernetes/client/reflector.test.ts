@@ -6,6 +6,7 @@ import { Reflector } from "../../../../kubernetes/client/watch/reflector.ts"
 import { err } from "../../../../common/result.ts"
 import type { ApiClient } from "../../../../kubernetes/client/connection/api-client.ts"
 import { toResponseFailure, toUnreachableFailure } from "../../../../kubernetes/client/connection/failure.ts"
+import type { Time } from "../../../../kubernetes/client/connection/time.ts"
 import { startInformer } from "../../../../kubernetes/client/watch/informer.ts"
 import { clock } from "../../../support/kubernetes/client/clock.ts"
 import {
@@ -26,11 +27,20 @@ const isList = ({ url }: Request) =>
   url.pathname === all && !url.searchParams.has("watch") && url.searchParams.get("limit") !== "1"
 const isWatch = (request: Request) => request.url.searchParams.has("watch")
 
-/** Starts a reflector on a fake server, and records its events. Timers run `factor` times as fast. */
-async function follow(t: ExecutionContext, prepare: (api: FakeApi) => void = () => {}, factor = 100) {
+const idleTimeoutMs = 90_000
+
+/**
+ * Starts a reflector on a fake server, and records its events. Timers run `factor` times as fast. The idle timeout is off
+ * unless `mayIdle` is set, because it would replace a watch just as a test disturbs it.
+ */
+async function follow(t: ExecutionContext, prepare: (api: FakeApi) => void = () => {}, factor = 100, mayIdle = false) {
   const api = await fakeApi()
   prepare(api)
-  const time = accelerated(factor)
+  const quick = accelerated(factor)
+  const time: Time = {
+    ...quick,
+    after: (ms, run) => (ms === idleTimeoutMs && !mayIdle ? () => {} : quick.after(ms, run)),
+  }
   const cluster = await connectTo(api, { time })
   const calls: string[] = []
   const reflector = new Reflector<string>({
@@ -214,7 +224,7 @@ test("an idle watch is restarted without an error, and a bookmark advances the r
       for (let version = 100; version < 777; version++) api.putUnseen("/api/v1/nodes", { metadata: { name: "other" } })
       response.writeHead(200).write(`${bookmark}\n`)
     })
-  const { api, calls } = await follow(t, sendBookmark, 300)
+  const { api, calls } = await follow(t, sendBookmark, 300, true)
   await until(() => api.requests.filter(isWatch).length >= 2, "a second watch")
   t.is(api.requests.filter(isWatch)[1]?.url.searchParams.get("resourceVersion"), "777")
   t.deepEqual(

@@ -86,6 +86,7 @@ test("conditions are set and changed without affecting addresses or concurrent f
   t.deepEqual(facts()?.conditions, { "troupe.dev/AddressAssigned": kept, [type]: healed })
 
   // Conditions that a set omits are kept, and unchanged ones are not written.
+  await until(() => api.writeCounts()["services/status"].active === 0, "the response to the last write")
   const version = find()?.metadata.resourceVersion
   const { rounds, writes } = api.writeCounts()["services/status"]
   api.setServiceConditions(desired({}))

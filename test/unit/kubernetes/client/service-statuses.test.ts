@@ -226,7 +226,10 @@ test("without the watch nothing is written twice, and deletions are found by dir
   server.objects.delete("metallb.io/v1beta1", "ServiceL2Status", web?.metadata.name ?? "", ours)
   await until(() => show(server) === both, "made again")
   server.chaos.errorRate = 0
-  const idle = () => api.writeCounts().servicel2statuses.delayed === 0
+  const idle = () => {
+    const { depth, delayed, active } = api.writeCounts().servicel2statuses
+    return depth + delayed + active === 0
+  }
   await until(idle, "the watch has caught up")
   t.is(show(server), both)
 })

@@ -7,6 +7,7 @@ import type { ExecutionContext } from "ava"
 import { type EmbeddedApi, startEmbeddedApi } from "../../../../../command/lab/api-server/index.ts"
 import { crds } from "../../../../../kubernetes/resources/definitions.ts"
 import { requires } from "../../../../support/requires.ts"
+import { until } from "../../../../support/until.ts"
 
 // Runs an unmodified kubectl against the embedded API server. `KUBECTL` selects another binary.
 
@@ -185,15 +186,10 @@ live("get -w streams changes", async (t) => {
   await watcher.until("<pending>")
   await ok('patch svc web --type=json -p [{"op":"add","path":"/metadata/labels/x","value":"y"}]')
   await ok("delete svc web")
-  await watcher.until("\nweb")
+  const rows = (): string[] => watcher.out().match(/^\S+(?= )/gm) ?? []
+  await until(() => rows().length >= 4, watcher.out)
   await watcher.stop()
-  t.is(
-    watcher
-      .out()
-      .split("\n")
-      .filter((line) => line.startsWith("NAME")).length,
-    1,
-  )
+  t.deepEqual(rows(), ["NAME", "web", "web", "web"], "the header, the listing, the change and the deletion")
 })
 
 live("describe shows the addresses and the events", async (t) => {
