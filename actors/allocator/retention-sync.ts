@@ -91,7 +91,7 @@ export class RetentionStore {
     await Promise.all([this.#watch.stop(), this.#running])
     if (!this.#isStale) await this.#write()
     // The ConfigMap has changed, as the watch or the conflict of that write has shown.
-    if (this.#isStale && this.#canWrite) {
+    if (this.#isStale && this.#canWrite && this.#savedRevision !== this.#table.revision) {
       await this.#read()
       if (!this.#isStale) await this.#write()
     }

@@ -91,26 +91,26 @@ async function readClusterReport(options: StatusOptions): Promise<Report> {
 }
 
 /**
- * Implements `--wait`. `run` reads, passes its findings to `check`, prints, and returns the exit code. Until the time
- * is up, `check` throws unless all is well. So what is printed is the reading that ended the wait.
+ * Reads once or, with `--wait`, until all is well or the time is up. Returns the last report, or throws the last error.
+ * Errors do not end the wait, because the daemons may still be starting.
  */
-async function runWhenHealthy(
+async function readUntilHealthy(
   options: StatusOptions,
-  run: (check: (findings: readonly HealthFinding[]) => void) => Promise<number>,
-): Promise<number> {
-  async function attempt(): Promise<number | undefined> {
+  read: (options: StatusOptions) => Promise<Report>,
+): Promise<Report> {
+  async function attempt(): Promise<Report | UserError> {
     try {
-      return await run((findings) => {
-        if (judgeFindings(findings).state !== "works") throw new UserError("not healthy yet")
-      })
+      return await read(options)
     } catch (thrown) {
-      // Errors do not end the wait, because the daemons may still be starting.
-      if (thrown instanceof UserError) return undefined
+      if (thrown instanceof UserError) return thrown
       throw thrown
     }
   }
-  const code = options.wait === true ? await repeatUntilOk(options, attempt, (one) => one !== undefined) : undefined
-  return code ?? run(() => undefined)
+  const isHealthy = (one: Report | UserError) =>
+    !(one instanceof UserError) && judgeFindings(one.findings).state === "works"
+  const last = await repeatUntilOk(options, attempt, isHealthy)
+  if (last instanceof UserError) throw last
+  return last
 }
 
 /**
@@ -119,15 +119,7 @@ async function runWhenHealthy(
  */
 export async function runStatusCommand(options: StatusOptions): Promise<number> {
   const read = (await selectsAllDaemons(options)) ? readClusterReport : readSpeakerReport
-  return runWhenHealthy(options, async (check) => {
-    const report = await read(options)
-    check(report.findings)
-    return printReport(options, report)
-  })
-}
-
-/** Prints the report and returns the exit code. */
-function printReport(options: StatusOptions, { statuses, findings, healthyMessage }: Report): number {
+  const { statuses, findings, healthyMessage } = await readUntilHealthy(options, read)
   const { state, exitCode: code } = judgeFindings(findings)
   const listed = describeFindings(findings, getTextWidth())
   const parts = state === "works" ? [healthyMessage, verdictScope, listed] : [listed, verdictScope]
@@ -148,25 +140,21 @@ function printReport(options: StatusOptions, { statuses, findings, healthyMessag
  * Runs a `troupe status` subcommand. `show` prints the speakers' statuses and returns its findings.
  * Returns an exit code that reflects those and any speakers that could not be queried.
  */
-function showSpeakers(
+async function showSpeakers(
   options: StatusOptions,
   show: (answers: SpeakerStatuses["answers"]) => Promise<readonly HealthFinding[]> | readonly HealthFinding[],
   query?: StatusQuery,
 ): Promise<number> {
-  return runWhenHealthy(options, async (check) => {
-    // A list of Services costs the speakers too much to be polled.
-    if (options.wait === true && query !== undefined) check((await readSpeakerReport(options)).findings)
-    return withSpeakers(
-      options,
-      async (answers, unasked) => {
-        check([...checkStatuses(answers.map(({ status }) => status)), ...unasked])
-        const findings = [...(await show(answers)), ...unasked]
-        for (const { message } of findings) printError(`troupe: ${toSingleLine(message)}`)
-        return judgeFindings(findings).exitCode
-      },
-      query,
-    )
-  })
+  if (options.wait === true) await readUntilHealthy(options, readSpeakerReport)
+  return withSpeakers(
+    options,
+    async (answers, unasked) => {
+      const findings = [...(await show(answers)), ...unasked]
+      for (const { message } of findings) printError(`troupe: ${toSingleLine(message)}`)
+      return judgeFindings(findings).exitCode
+    },
+    query,
+  )
 }
 
 /**

@@ -30,11 +30,16 @@ async function runWait(t: ExecutionContext, isAnswered: (request: number) => boo
   )
 }
 
-for (const args of [[], ["bgp"], ["layer2"]])
-  test(`${["status", ...args].join(" ")} --wait does not fail before its timeout if the health changes back`, async (t) => {
-    const { code, text } = await runWait(t, (request) => request === 2 || request > 3, ...args)
-    t.is(code, 0, text)
-  })
+test("status --wait succeeds with the first healthy reading, whatever follows", async (t) => {
+  const { code, text } = await runWait(t, (request) => request === 2)
+  t.is(code, 0, text)
+})
+
+test("status bgp --wait waits for health, and not for a peer that does not exist", async (t) => {
+  const { code, text } = await runWait(t, (request) => request === 2 || request === 3, "bgp", "typo", "--timeout=30s")
+  t.is(code, 1)
+  t.regex(text, /No BGP session to peer typo/)
+})
 
 test("status --wait reports what is wrong when the time is up", async (t) => {
   const { code, text } = await runWait(t, () => false, "--timeout=1s")
