@@ -22,7 +22,7 @@ export interface TrafficReport extends Target {
   readonly slowestResetMs?: number
   /** The longest time without a response on any connection. */
   readonly longestGapMs: number
-  /** The first 20 failures. `atMs` is when the request was sent, in Unix milliseconds. */
+  /** The first 20 failures of open connections, and those of new ones. `atMs` is when the request was sent, in Unix milliseconds. */
   readonly failures: readonly { readonly atMs: number; readonly isOpen: boolean; readonly error: string }[]
 }
 
@@ -106,7 +106,8 @@ async function measure(
     if (agent === undefined) counts.failed++
     if (isOpen) slowestResetMs = Math.max(slowestResetMs ?? 0, Date.now() - atMs)
     // An attempt to replace a broken connection is not counted, so that the number of requests depends on the time alone.
-    if ((isOpen || agent === undefined) && failures.length < maxFailures) failures.push({ atMs, isOpen, error })
+    if (!isOpen && agent !== undefined) return
+    if (failures.filter((one) => one.isOpen === isOpen).length < maxFailures) failures.push({ atMs, isOpen, error })
   }
 
   async function keepOpen(agent: http.Agent, index: number): Promise<void> {

@@ -42,6 +42,8 @@ ava.after.always(() => lab?.stop())
 
 async function start(): Promise<void> {
   lab = await startTestLab(layout, { report: () => undefined }, { speakerFlags: ["--connection-draining"] })
+  // The client reuses ports. A socket in TIME-WAIT would acknowledge the packets of a moved connection instead of resetting it.
+  for (const node of names) await onNode(node, "sysctl --write net.ipv4.tcp_max_tw_buckets=0")
   await actions.applyConfiguration(lab)
   await actions.waitForConvergence(lab)
   web = await actions.addDualStackService(lab, "web")

@@ -115,6 +115,17 @@ test("the client counts each reset open connection and each failed new one, and 
   t.like((await traffic.stop())[0], { broken: 5, failed: 3 })
 })
 
+test("many failures of new connections do not hide a later one of an open connection", async (t) => {
+  const counts = { fresh: 0, open: 0 }
+  const traffic = await startTraffic([{ ip: "192.0.2.1", port: 80 }], async (_target, _timeoutMs, agent) => {
+    if (agent === undefined) return { isOpen: false, error: `refused ${++counts.fresh}` }
+    return counts.fresh > 25 && ++counts.open === 1 ? { isOpen: true, error: "reset" } : { isOpen: true }
+  })
+  await until(() => counts.open > 0)
+  const [report] = await traffic.stop()
+  t.deepEqual(report?.failures.map(({ error }) => error).slice(19), ["refused 20", "reset"])
+})
+
 test("a server that closes each connection has no figure for broken connections", async (t) => {
   let requests = 0
   const target = await serve(t, (_, response) => response.setHeader("connection", "close").end(String(requests++)))
