@@ -31,11 +31,6 @@ export interface AdjRibOut {
   readonly endOfRibDue: readonly IpFamily[]
   /** Families that get an End of Route Refresh marker after the pending UPDATEs (RFC 7313). */
   readonly refreshEndDue: readonly IpFamily[]
-  /**
-   * For each address family, the time of the last route refresh and whether another one is scheduled. The map is mutated in
-   * place.
-   */
-  readonly lastRefresh: Map<IpFamily, { readonly atMs: number; isDue: boolean }>
   readonly refused: readonly RefusedRoute[]
   /** The number of prefixes in the desired routes for the peer, including those that this session cannot advertise. */
   readonly wanted: number
@@ -61,7 +56,6 @@ export const createAdjRibOut = (context: RibOutContext, endOfRibDue: readonly Ip
   isBlocked: false,
   endOfRibDue,
   refreshEndDue: [],
-  lastRefresh: new Map(),
   refused: [],
   wanted: 0,
 })

@@ -182,17 +182,8 @@ export function handleRouteRefresh(state: PeerState, family: IpFamily, context: 
   const { ribOut, session } = state
   const connection = getConnection(state)
   if (ribOut === undefined || connection === undefined) return state
-  const nowMs = context.environment.clock.monotonicMs()
-  const before = ribOut.lastRefresh.get(family)
-  if (before !== undefined && nowMs < before.atMs + minRefreshIntervalMs) {
-    if (!before.isDue) {
-      const leftMs = before.atMs + minRefreshIntervalMs - nowMs
-      context.timers.set(`route-refresh ${family}`, leftMs, { kind: "route-refresh", family })
-    }
-    before.isDue = true
-    return state
-  }
-  ribOut.lastRefresh.set(family, { atMs: nowMs, isDue: false })
+  const retry = { kind: "route-refresh", family } as const
+  if (!context.timers.throttle(`route-refresh ${family}`, minRefreshIntervalMs, retry)) return state
   const isEnhanced = session?.negotiated?.routeRefresh === "enhanced"
   return advertiseRoutes({ ...state, ribOut: markRefresh(ribOut, family, isEnhanced, connection) }, context)
 }

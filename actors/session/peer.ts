@@ -75,7 +75,6 @@ function handle(state: PeerState, message: PeerMessage, context: PeerContext): P
     case "publish-imports":
       return publishImportedRoutes(state, context)
     case "route-refresh":
-      state.ribOut?.lastRefresh.delete(message.family)
       return handleRouteRefresh(state, message.family, context)
     case "next-hops":
       return recheckNextHops(state, context)

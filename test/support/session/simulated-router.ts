@@ -1,7 +1,7 @@
 import type { CancelFunction } from "../../../common/host-network.ts"
 import { takeFrames } from "../../../protocols/bgp/framing.ts"
 import { type NegotiatedBgpParameters, acceptOpen } from "../../../protocols/bgp/negotiation.ts"
-import { buildOpenMessage } from "../../../protocols/bgp/open.ts"
+import { buildOpenMessage, defaultCapabilityOffer } from "../../../protocols/bgp/open.ts"
 import {
   decodeBgpMessage,
   encodeBgpMessage,
@@ -19,6 +19,9 @@ export interface SimulatedRouter {
   /** Protocol violations that the router detected. Must stay empty. */
   readonly protocolErrors: string[]
   sessions(): number
+  /** Returns the number of UPDATEs that the current sessions have received. */
+  updates(): number
+  send(message: OutgoingMessage): void
 }
 
 export interface RouterIdentity {
@@ -53,11 +56,16 @@ export async function startRouter(
     routes: () => [...sessions].flatMap(({ routes }) => [...routes]).sort(),
     protocolErrors,
     sessions: () => sessions.size,
+    updates: () => [...sessions].reduce((sum, { updates }) => sum + updates, 0),
+    send(message) {
+      for (const session of sessions) session.send(message)
+    },
   }
 }
 
 class Session {
   readonly routes = new Set<string>()
+  updates = 0
   readonly #environment: Environment
   readonly #connection: TcpConnection
   readonly #identity: RouterIdentity
@@ -112,6 +120,7 @@ class Session {
       case "open":
         return this.#greet(message)
       case "update":
+        this.updates++
         if (message.errors.length > 0) this.#protocolErrors.push(message.errors[0]?.reason ?? "")
         for (const { text } of extractRoutes(message).withdrawn) {
           if (!this.routes.delete(text)) this.#protocolErrors.push(`withdrawn, but never advertised: ${text}`)
@@ -130,12 +139,12 @@ class Session {
     const verdict = acceptOpen(open, { myASN: asn, peerASN: peerAsn, holdSeconds, identifier })
     if (!verdict.ok) return void this.#protocolErrors.push(verdict.error.reason)
     this.#negotiated = verdict.value
-    this.#send(buildOpenMessage(asn, holdSeconds, identifier))
+    this.send(buildOpenMessage(asn, holdSeconds, identifier, { ...defaultCapabilityOffer, routeRefresh: true }))
     this.#beat()
   }
 
   #beat(): void {
-    this.#send({ kind: "keepalive" })
+    this.send({ kind: "keepalive" })
     const seconds = this.#negotiated?.holdSeconds ?? 0
     if (seconds > 0) this.#cancelBeat = this.#environment.timers.after((seconds * 1000) / 3, () => this.#beat())
   }
@@ -143,12 +152,12 @@ class Session {
   #hold(seconds: number): void {
     this.#cancelHold()
     this.#cancelHold = this.#environment.timers.after(seconds * 1000, () => {
-      this.#send({ kind: "notification", code: 4, subcode: 0, data: new Uint8Array(0) })
+      this.send({ kind: "notification", code: 4, subcode: 0, data: new Uint8Array(0) })
       this.drop()
     })
   }
 
-  #send(message: OutgoingMessage): void {
+  send(message: OutgoingMessage): void {
     this.#connection.send(encodeBgpMessage(message, { fourOctet: true }))
   }
 }
