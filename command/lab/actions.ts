@@ -1,5 +1,5 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
-import { fetchSpeakerStatus } from "../admin/connect/debug-client.ts"
+import { fetchMetrics, fetchSpeakerStatus } from "../admin/connect/debug-client.ts"
 import { type LabClient, createNamespaceClient } from "./client.ts"
 import { getTestLabNode, type TestLab } from "./lab.ts"
 import { getDebugSocketPath } from "../admin/connect/local-labs.ts"
@@ -107,6 +107,14 @@ export function waitForNodeReply(lab: LabSegment, ip: string, node: string): Pro
   return pollUntil(`waiting for ${node} to answer ARP or NDP requests for ${ip}`, 15_000, async () =>
     (await waitForArpReply(lab, ip, { limitMs: 10_000 })) === node ? node : undefined,
   )
+}
+
+/** Waits until the speaker on `node` has sent a gratuitous ARP or an unsolicited NA for each address. */
+export async function waitForAnnouncements(lab: LabSegment, node: string, ips: readonly string[]): Promise<void> {
+  await pollUntil(`waiting for ${node} to announce ${ips.join(" and ")}`, 30_000, async () => {
+    const metrics = await fetchMetrics(getDebugSocketPath(lab.layout, node)).catch(() => "")
+    return ips.every((ip) => metrics.includes(`metallb_layer2_gratuitous_sent{ip="${ip}"}`))
+  })
 }
 
 /** Cuts a node's power, as far as the network can tell: its link goes down and its speaker dies. */

@@ -42,6 +42,8 @@ export async function runLabDemo(lab: TestLab, report: (line: string) => void): 
   await runRequestSteps(lab, step, web, (ip) => `${verb} ${ip} from the client`)
   const leader = await step(`ARP responder for ${web.ipv4}`, () => actions.waitForArpReply(lab, web.ipv4))
   await step(`NDP responder for ${web.ipv6}`, () => actions.waitForArpReply(lab, web.ipv6))
+  // A speaker that has just started answers before it announces. Until then, the others may not know that it has the clients.
+  await actions.waitForAnnouncements(lab, leader, [web.ipv4, web.ipv6])
   if (lab.hasDraining)
     await step(`drain and undrain ${leader} with connection draining`, async () => {
       const { to, broken } = await moveWithConnections(lab, web.ipv4)

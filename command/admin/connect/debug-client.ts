@@ -99,6 +99,9 @@ export async function killActor(endpoint: DebugEndpoint, path: string): Promise<
   await sendRequest(endpoint, "POST", `/debug/actors/kill?path=${encodeURIComponent(path)}`)
 }
 
+/** Returns the metrics in Prometheus' text format. */
+export const fetchMetrics = (socketPath: string): Promise<string> => sendRequest(socketPath, "GET", "/metrics")
+
 /**
  * Drains or undrains a speaker, or reads its drain status. Draining and undraining work only over the speaker's Unix socket.
  * @throws {UserError} if the speaker refuses.
