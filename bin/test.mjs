@@ -7,7 +7,8 @@
 //   npm run nightly [-- STAGE…] long runs; all stages, or those named
 //   npm test -- PATH… [FLAG…]   only these files or directories; flags go to ava
 import { spawn } from "node:child_process"
-import { readdirSync } from "node:fs"
+import { randomInt } from "node:crypto"
+import { readdirSync, readFileSync } from "node:fs"
 import { availableParallelism } from "node:os"
 import path from "node:path"
 import { createInterface } from "node:readline"
@@ -43,6 +44,7 @@ const realStages = {
   "Cluster tests": () => runAva(["test/e2e/cluster", twoFiles]),
 }
 const nightlyStages = {
+  properties: runProperties,
   liveness: () => runScript("test/simulation/cluster/liveness/nightly.ts"),
   fleet: () => runScript("test/simulation/fleet/nightly.ts"),
   "dead-nodes": () => runScript("test/simulation/actors/dead-nodes/nightly.ts"),
@@ -110,6 +112,20 @@ function selectNightly(names) {
   return names.length === 0 ? nightlyStages : Object.fromEntries(names.map((name) => [name, nightlyStages[name]]))
 }
 
+/** Runs the property tests that need only Node with new seeds. */
+async function runProperties() {
+  const files = ["test/unit", "test/simulation"]
+    .flatMap(listTestFiles)
+    .filter((file) => readFileSync(file, "utf8").includes('from "fast-check"'))
+  for (let round = 0; round < 5; round++) {
+    const seed = String(randomInt(2 ** 31))
+    if (await runAva([...files, allCores], { TROUPE_TEST_SEED: seed })) continue
+    failures.push(`To repeat it: TROUPE_TEST_SEED=${seed} npm test -- FILE`)
+    return false
+  }
+  return true
+}
+
 /** Runs a program that counts as one test. */
 async function runScript(...nodeArgs) {
   const isOk = await runNode(nodeArgs, console.log)
@@ -118,8 +134,8 @@ async function runScript(...nodeArgs) {
 }
 
 /** Runs Node and passes each line of its output to `onLine`. Resolves to true if it exits with 0. */
-async function runNode(nodeArgs, onLine = printAndCount) {
-  const child = spawn(executable, nodeArgs, { stdio: ["ignore", "pipe", "pipe"], env })
+async function runNode(nodeArgs, onLine = printAndCount, moreEnv = {}) {
+  const child = spawn(executable, nodeArgs, { stdio: ["ignore", "pipe", "pipe"], env: { ...env, ...moreEnv } })
   // Ctrl-C reaches the child through the process group. SIGTERM must be forwarded.
   const terminate = () => {
     child.once("close", () => process.exit(1))
@@ -132,11 +148,11 @@ async function runNode(nodeArgs, onLine = printAndCount) {
   return code === 0
 }
 
-async function runAva(avaArgs) {
-  const total = avaArgs.reduce((sum, arg) => sum + countTestFiles(arg), 0)
+async function runAva(avaArgs, moreEnv) {
+  const total = avaArgs.flatMap(listTestFiles).length
   let finished = 0
   let report
-  const isOk = await runNode(["node_modules/ava/entrypoints/cli.js", "--no-color", ...avaArgs], (line) => {
+  const onLine = (line) => {
     // ava explains its failures after this rule.
     if (line.trim() === "─") report ??= []
     else if (line.trim() !== "") report?.push(line)
@@ -145,17 +161,18 @@ async function runAva(avaArgs) {
     if (file === undefined) return printAndCount(line)
     fileTimes.push({ file, seconds: Number(seconds) })
     console.log(`[${++finished}/${Math.max(total, finished)}] ${line}`)
-  })
+  }
+  const isOk = await runNode(["node_modules/ava/entrypoints/cli.js", "--no-color", ...avaArgs], onLine, moreEnv)
   // In a long run, the reasons are far above the summary, and a CI system may keep only the end of a log.
   if (!isOk && total > 1) failures.push(...(report ?? []).slice(0, 25).map((line) => line.slice(0, 160)))
   return isOk
 }
 
-function countTestFiles(location) {
+function listTestFiles(location) {
   try {
-    return readdirSync(location).reduce((sum, name) => sum + countTestFiles(path.join(location, name)), 0)
+    return readdirSync(location).flatMap((name) => listTestFiles(path.join(location, name)))
   } catch {
-    return location.endsWith(".test.ts") ? 1 : 0
+    return location.endsWith(".test.ts") ? [location] : []
   }
 }
 

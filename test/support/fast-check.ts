@@ -1,6 +1,7 @@
 // ava loads this module before each test file. It configures fast-check for the files that import it.
 import { readFileSync } from "node:fs"
 import ava from "ava"
+import { seed } from "./seed.ts"
 
 /** Shrinking a large input can take minutes, and ava would time out without showing the counterexample. */
 const maxShrinkMs = 5_000
@@ -9,7 +10,7 @@ const maxShrinkMs = 5_000
 if (readFileSync(new URL(ava.meta.file), "utf8").includes('from "fast-check"')) {
   const { default: fc } = await import("fast-check")
   // Otherwise most generators stop at 10 items, whatever their `maxLength`.
-  fc.configureGlobal({ defaultSizeToMaxWhenMaxSpecified: true })
+  fc.configureGlobal({ defaultSizeToMaxWhenMaxSpecified: true, seed })
   // The clock starts at the first failure. `interruptAfterTimeLimit` would also cut short a slow test that has not failed.
   fc.installGlobalPlugin(() => {
     let deadlineMs = Number.POSITIVE_INFINITY

@@ -96,6 +96,6 @@ test("retention and other Services' external IPs change neither the rank of the 
         .join()
     return describe(plain) === describe(actual)
   })
-  fc.assert(property, { numRuns: 3_000, seed: 1 })
+  fc.assert(property, { numRuns: 3_000 })
   t.true(seen.restored > 50 && seen.steered > 200, JSON.stringify(seen))
 })

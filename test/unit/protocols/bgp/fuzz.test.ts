@@ -14,6 +14,7 @@ import {
 import { type BgpEvent, createBgpSession, type BgpSession, stepBgp } from "../../../../protocols/bgp/session.ts"
 import { extractRoutes } from "../../../../protocols/bgp/update.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
+import { seed } from "../../../support/seed.ts"
 import { captured, hex, metallb, recorded, toHex } from "./goldens.ts"
 import { Mutations } from "./mutations.ts"
 
@@ -84,9 +85,8 @@ const goldens = [
 const opens = goldens.filter((message) => message[18] === 1)
 const keepalives = [framed(4, new Uint8Array(0))]
 
-/** For a long run: `TROUPE_FUZZ_RUNS=5000000 npm test -- test/unit/protocols/bgp/fuzz.test.ts`. A failure's seed reproduces it. */
+/** For a long run: `TROUPE_FUZZ_RUNS=5000000 npm test -- test/unit/protocols/bgp/fuzz.test.ts`. */
 const runs = Number(process.env["TROUPE_FUZZ_RUNS"] ?? 200_000)
-const seed = Number(process.env["TROUPE_FUZZ_SEED"] ?? Date.now() % 2 ** 32)
 
 test(`${runs} mutated messages each decode or give a NOTIFICATION, and none throws`, (t) => {
   t.timeout(3_600_000)
