@@ -64,6 +64,8 @@ export async function podGateway(apiUrl: string, token: string): Promise<PodGate
     onward.on("error", () => response.destroy())
     request.pipe(onward)
   })
+  // Relayed answers carry the API server's Keep-Alive header, so clients expect a connection to last as long.
+  server.keepAliveTimeout = 60_000
 
   server.on("upgrade", (request: http.IncomingMessage, socket: Duplex) => {
     requests.push(`UPGRADE ${request.url}`)

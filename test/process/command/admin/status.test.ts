@@ -121,6 +121,12 @@ async function troupeUntil(expected: RegExp, ...args: readonly string[]) {
   return last
 }
 
+/** Returns undefined if the speaker does not listen yet, or if the request has timed out in the speaker. */
+async function readStatus() {
+  const response = await get({ socketPath: socket }, "/debug/status").catch(() => undefined)
+  return response?.status === 200 ? (JSON.parse(response.body) ?? undefined) : undefined
+}
+
 /** Series by name and labels. */
 async function scraped(): Promise<ReadonlyMap<string, number>> {
   const { body } = await get({ socketPath: socket }, "/metrics")
@@ -154,9 +160,7 @@ requires(linux)(
       await end()
     })
     const isSettled = async (wantedUps: number) => {
-      // The socket's file exists a moment before the speaker listens.
-      const response = await get({ socketPath: socket }, "/debug/status").catch(() => undefined)
-      const status = JSON.parse(response?.body ?? "null")
+      const status = await readStatus()
       const sessions: { name: string; prefixesSent: number; ups: number; lastError?: string }[] = status?.sessions ?? []
       return (
         sessions.some(({ name, prefixesSent, ups }) => name === "router" && prefixesSent === 1 && ups === wantedUps) &&
@@ -215,7 +219,7 @@ requires(linux)(
     t.is(unknown.error, "troupe: No BGP session to peer other found on alpha.\n")
     t.regex((await troupe("status", "bgp", "--routes")).error, /--routes needs a peer/)
 
-    await checkDamagedStatuses(t, JSON.parse((await get({ socketPath: socket }, "/debug/status")).body))
+    await checkDamagedStatuses(t, await until(readStatus, "a status", boundMs))
 
     const status = await troupeUntil(/1 of 2 sessions established/, "status")
     t.regex(status.out, /\nalpha\n[^]*BGP +1 Services announced, 1 of 2 sessions established\n/)

@@ -25,7 +25,8 @@ const troupe = (args: readonly string[], input = ""): Promise<Ran> =>
       { timeout: 60_000, env: { ...process.env, KUBECONFIG: "", HOME: "/nowhere" } },
       (error, out, err) => resolve({ code: error === null ? 0 : Number(error.code), out, err }),
     )
-    child.stdin?.end(input)
+    // A command that does not read its input may have exited already.
+    child.stdin?.on("error", () => undefined).end(input)
   })
 
 const yaml = (...objects: JsonObject[]) => objects.map((object) => stringify(object)).join("---\n")

@@ -20,7 +20,8 @@ async function two() {
   const a = set.controller("a", "--pod-name=a", "--address-retention=0")
   await ready(a, "ok")
   await until(() => [...addresses(api).values()].every((address) => address !== ""))
-  const b = set.controller("b", "--pod-name=b", "--address-retention=0")
+  // Only the first leader's Lease must be short. On a busy machine, its successor would lose a short one again.
+  const b = set.controller("b", "--pod-name=b", "--address-retention=0", "--leader-elect-lease-duration=15s")
   await ready(b, "standby")
   const assigned = addresses(api)
   const kept = (among = names) => among.every((name) => addresses(api).get(name) === assigned.get(name))

@@ -1,4 +1,4 @@
-import test from "ava"
+import test, { type ExecutionContext } from "ava"
 import { fetchSpeakerStatus } from "../../../../command/admin/connect/debug-client.ts"
 import { getDebugSocketPath } from "../../../../command/admin/connect/local-labs.ts"
 import * as actions from "../../../../command/lab/actions.ts"
@@ -6,9 +6,10 @@ import { getTestLabNode, startTestLab } from "../../../../command/lab/lab.ts"
 import { createLabLayout } from "../../../../command/lab/layout.ts"
 import { pollUntil } from "../../../../command/lab/wait.ts"
 
-test("links and gossip can be cut on the simulated network", async (t) => {
+/** Each experiment needs its own lab: a cut link holds the leader down, and only gossip tells the others when that ends. */
+async function startLabWithService(t: ExecutionContext, name: string) {
   const lab = await startTestLab(
-    createLabLayout(`cut${process.pid}`, 3),
+    createLabLayout(`${name}${process.pid}`, 3),
     { report: () => undefined },
     { isSimulated: true, speakerFlags: ["--detection-time=200ms"] },
   )
@@ -16,20 +17,26 @@ test("links and gossip can be cut on the simulated network", async (t) => {
   await actions.applyConfiguration(lab)
   await actions.waitForConvergence(lab)
   const ip = await actions.addService(lab, "web")
-  const leader = getTestLabNode(lab.layout, await actions.waitForArpReply(lab, ip))
+  return { lab, ip, leader: getTestLabNode(lab.layout, await actions.waitForArpReply(lab, ip)) }
+}
 
+test.serial("a link can be cut on the simulated network", async (t) => {
+  const { lab, ip, leader } = await startLabWithService(t, "link")
   await lab.network.cutLink(leader, true)
-  const successor = await actions.waitForArpReply(lab, ip)
-  t.not(successor, leader.name)
+  t.not(await actions.waitForArpReply(lab, ip), leader.name)
   await lab.network.cutLink(leader, false)
   await actions.waitForNodeReply(lab, ip, leader.name)
+})
 
+test.serial("gossip can be cut on the simulated network", async (t) => {
+  const { lab, ip, leader } = await startLabWithService(t, "gossip")
+  const observer = getDebugSocketPath(lab.layout, leader.name === "node-1" ? "node-2" : "node-1")
   await lab.network.cutGossip(leader, true)
   await pollUntil("waiting for gossip to suspect the leader", 30_000, async () => {
-    const gossip = (await fetchSpeakerStatus(getDebugSocketPath(lab.layout, successor)))?.gossip
+    const gossip = (await fetchSpeakerStatus(observer).catch(() => undefined))?.gossip
     return (
       typeof gossip === "object" && gossip.members.some(({ name, state }) => name === leader.name && state !== "alive")
     )
   })
-  await actions.waitForNodeReply(lab, ip, leader.name)
+  t.is(await actions.waitForNodeReply(lab, ip, leader.name), leader.name)
 })
