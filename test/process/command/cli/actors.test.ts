@@ -7,7 +7,7 @@ import { promisify } from "node:util"
 import test from "ava"
 import { createActorsHandler } from "../../../../daemon/http/debug.ts"
 import { serveHttp } from "../../../../daemon/http/serve.ts"
-import { type Inside, scripted, start } from "../../../support/supervision/harness.ts"
+import { type Inside, scripted, settled, start } from "../../../support/supervision/harness.ts"
 
 const main = fileURLToPath(new URL("../../../../command/cli/main.ts", import.meta.url))
 
@@ -32,6 +32,7 @@ test("troupe actors lists the topics of a daemon, if it reports any", async (t) 
   spawn("c", (context) => {
     for (const name of ["routes", "keys"]) context.subscribe({ name })
   })
+  await settled()
   t.regex(await run(), /^TOPIC +PUBLISHER +SUBSCRIBERS\nkeys +- +\/c\nroutes +\/a +\/b, \/c$/m)
   const topics = [
     { name: "keys", subscribers: ["/c"] },
