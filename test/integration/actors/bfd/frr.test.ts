@@ -41,7 +41,8 @@ const shows = (frr: Frr, pattern: RegExp): Promise<true> => until(() => pattern.
 live("single-hop: the session comes up, detects a paused FRR, and reports its AdminDown", async (t) => {
   const net = network("frr")
   const frr = await net.frr("client", peer())
-  net.send({ kind: "sessions", sessions: [{ ...direct, profile }] })
+  // The speaker's multiplier sets FRR's detection time, which is not under test.
+  net.send({ kind: "sessions", sessions: [{ ...direct, profile: { ...profile, detectMultiplier: 100 } }] })
   t.is((await net.settled(direct)).detectionTimeMs, 150)
   t.truthy(await shows(frr, /Status: up/))
   const stoppedMs = Date.now()
