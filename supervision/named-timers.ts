@@ -2,7 +2,7 @@ import type { CancelFunction } from "../common/host-network.ts"
 import type { ActorInstance } from "./actor-instance.ts"
 
 interface Timer {
-  readonly message: unknown
+  message: unknown
   readonly periodMs: number | undefined
   /** The time beyond which `debounce` does not postpone this timer. */
   readonly deadlineMs: number | undefined
@@ -41,9 +41,13 @@ export class NamedTimers {
 
   throttle(name: string, intervalMs: number, retry: unknown): boolean {
     this.#passedMs ??= new Map()
-    const waitMs = (this.#passedMs.get(name) ?? -Infinity) + intervalMs - this.#nowMs()
+    const dueMs = (this.#passedMs.get(name) ?? -Infinity) + intervalMs
+    const waitMs = dueMs - this.#nowMs()
     if (waitMs > 0) {
-      this.set(name, waitMs, retry)
+      const pending = this.#timers.get(name)
+      // A flood must not cost a new timer for each message.
+      if (pending !== undefined && Math.abs(pending.dueMs - dueMs) < 1) pending.message = retry
+      else this.set(name, waitMs, retry)
       return false
     }
     this.cancel(name)

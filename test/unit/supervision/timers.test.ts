@@ -39,6 +39,26 @@ test("an urgent change passes a throttle, covers the waiting ones, and starts a 
   t.deepEqual(await listActions(limiter, [0, 50, 60]), [0, 50, 150])
 })
 
+test("a flood of throttled changes starts one timer, which delivers the last message", async (t) => {
+  const { sim, system } = simulated()
+  let started = 0
+  const delivered: number[] = []
+  const start: Inside = ({ timers, environment }) => {
+    const after = environment.timers.after.bind(environment.timers)
+    Object.assign(environment.timers, {
+      after(delayMs: number, run: () => void) {
+        started++
+        return after(delayMs, run)
+      },
+    })
+    for (let i = 1; i <= 1_000; i++) timers.throttle("act", 100, () => void delivered.push(i))
+    t.is(started, 1)
+  }
+  system.spawn({ id: "a", actor: scripted({ start }), config: undefined })
+  await sim.runFor(1_000)
+  t.deepEqual(delivered, [1_000])
+})
+
 test("a debounce acts once after a burst of changes", async (t) => {
   t.deepEqual(await listActions(debounced(1_000), [0, 60, 120, 2_000, 2_060]), [220, 2_160])
 })
