@@ -77,7 +77,11 @@ const nightlyStages = {
   clusters: realStages["Cluster tests"],
   kernel: () => runScript("test/kernel/run.ts"),
 }
-if (args[0] === "--nightly") env.TROUPE_TEST_NIGHTLY = "1"
+if (args[0] === "--nightly") {
+  env.TROUPE_TEST_NIGHTLY = "1"
+  env.TROUPE_TEST_SEED ??= String(randomInt(2 ** 31))
+  console.log(`TROUPE_TEST_SEED=${env.TROUPE_TEST_SEED}`)
+}
 
 for (const [name, run] of Object.entries(selectStages())) {
   const [startMs, failedBefore] = [performance.now(), counts.failed]

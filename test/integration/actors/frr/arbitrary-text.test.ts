@@ -113,8 +113,10 @@ requires("vtysh")("FRR accepts every generated file", (t) => {
   const directory = mkdtempSync(path.join(tmpdir(), "troupe-test-"))
   t.teardown(() => rmSync(directory, { recursive: true }))
   const file = path.join(directory, "frr.conf")
-  for (const logLevel of ["debugging", "informational", "warnings", "error", "emergencies"]) {
-    const peers = fc.sample(anyPeer, 300)
+  const logLevels = ["debugging", "informational", "warnings", "error", "emergencies"]
+  const remaining = fc.sample(anyPeer, 300 * logLevels.length)
+  for (const logLevel of logLevels) {
+    const peers = remaining.splice(0, 300)
     const { configuration, skippedPeers } = buildFrrConfiguration(peers)
     t.true(skippedPeers.size < 280, `${skippedPeers.size} of 300 were left out`)
     writeFileSync(file, renderFrrConf(configuration, { ...options, logLevel }))
