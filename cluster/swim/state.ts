@@ -159,8 +159,8 @@ export type SwimEvent =
   | { readonly kind: "peers"; readonly peers: readonly GossipIpAndPort[] }
   /** Replaces the metadata that this node publishes to the other gossip members. */
   | { readonly kind: "meta"; readonly meta: Uint8Array }
-  /** Starts a push/pull (full state exchange) with the node. */
-  | { readonly kind: "sync"; readonly node: string }
+  /** Starts a push/pull (full state exchange) with the node, or with a random one. */
+  | { readonly kind: "sync"; readonly node: string | undefined }
   /** A request to check whether `node` answers gossip pings. The result carries the same `id` as the request. */
   | {
       readonly kind: "verify"

@@ -38,6 +38,7 @@ import {
   setPeers,
   onSyncTick,
   syncWith,
+  syncWithAny,
 } from "./sync.ts"
 import { onVerifyTimeout, verifyMember, onVerifyTimer } from "./verify.ts"
 import {
@@ -93,7 +94,8 @@ export function stepSwim(
       updateMeta(context, event.meta)
       break
     case "sync":
-      syncWith(context, event.node)
+      if (event.node === undefined) syncWithAny(context)
+      else syncWith(context, event.node)
       break
     case "verify":
       verifyMember(context, event)

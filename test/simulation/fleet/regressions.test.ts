@@ -114,10 +114,10 @@ const regressions: readonly Regression[] = [
     unansweredMs: 300,
   },
   {
-    about: "sticky: one node answers after a leader missed a claim during a cut of half a second",
+    about: "sticky: an address does not flap after a leader missed a claim during a cut of half a second",
     policy: "sticky",
     hosts: 4,
-    seeds: [94],
+    seeds: [2, 6, 7, 8, 94],
     addresses: [ip("192.0.2.246")],
     faults: [
       { kind: "cable-out", host: "charlie", atMs: 19_722, forMs: 533 },

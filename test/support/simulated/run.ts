@@ -61,11 +61,18 @@ export async function runScenario(scenario: Scenario): Promise<Outcome> {
     const healedMs = sim.nowMs() - fromMs
     violation ??= invariants.checkHealed()
     violation ??= await until(sim.nowMs() + 2000)
+    violation ??= findCrash(fleet)
     return await ended(healedMs, violation)
   } catch (error) {
     const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
     return ended(0, { invariant: "crashed", atMs: sim.nowMs(), text })
   }
+}
+
+/** Supervision hides a bug that throws. Only an injected kill may crash an actor. */
+function findCrash({ it }: Fleet): Violation | undefined {
+  const line = it.lines.find(({ fields }) => fields["message"] === "actor crashed" && fields["stack"] !== undefined)
+  return line && { invariant: "crashed", atMs: line.atMs, text: `${line.host}: ${JSON.stringify(line.fields)}` }
 }
 
 function faultSteps({ faults }: Scenario): readonly FaultStep[] {
