@@ -246,7 +246,10 @@ export class FailureDetector {
     // The whole segment carries at most about ten hellos a second.
     const maxMs = isAlone ? 60_000 : Math.max(hasFailures ? 400 : 2000, 100 * this.peers.size)
     this.#helloIntervalMs = Math.min(maxMs, 2 * this.#helloIntervalMs)
-    this.#nextHelloMs = nowMs + this.#helloIntervalMs
+    // Only a hello shows that a partition has healed. If all nodes sent their rare ones together, two would answer until then.
+    const isSpread = hasFailures && this.#helloIntervalMs > 2000
+    const phaseMs = isSpread ? (nowMs + this.#options.session) % this.#helloIntervalMs : 0
+    this.#nextHelloMs = nowMs + this.#helloIntervalMs - phaseMs
   }
 
   #scheduleHello(): void {

@@ -1,4 +1,4 @@
-// Scenarios that found bugs, shrunk from their seeds. The speakers have the shortest detection time.
+// Scenarios that found bugs, shrunk from their seeds. The speakers have the shortest detection time, unless `hasDefaults` is set.
 import test from "ava"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { Ip } from "../../../protocols/ip.ts"
@@ -10,10 +10,12 @@ import { formatFailure } from "./report.ts"
 const both = ["tcp-udp", "raw-ethernet"] as const
 /** Led by charlie, then bravo, then alpha. */
 const web = ip("192.0.2.10")
+const numbered = (numbers: string) => numbers.split(" ").map((number) => `node-${number}`)
 
 interface Regression {
   readonly about: string
   readonly hosts?: number
+  readonly hasDefaults?: true
   readonly addresses?: readonly Ip[]
   readonly policy?: Scenario["policy"]
   /** Set if the network delays matter. */
@@ -308,6 +310,27 @@ const regressions: readonly Regression[] = [
     unansweredMs: 0,
   },
   {
+    about: "50 nodes notice soon that a partition of the segment has healed, although gossip never saw it",
+    hosts: 50,
+    hasDefaults: true,
+    seeds: [1, 2],
+    addresses: [ip("192.0.2.88")],
+    faults: [
+      {
+        kind: "split",
+        planes: ["raw-ethernet"],
+        groups: [
+          ["echo", ...numbered("06 07 09 13 14 15 17 19 20 23 25 27 29 30 31 32 34 35 41 42 43 44 45 46 47 48 49 50")],
+          ["alpha", "bravo", "charlie", "delta", ...numbered("08 10 11 12 16 18 21 22 24 26 28 33 36 37 38 39 40")],
+        ],
+        atMs: 15_300,
+        forMs: 17_748,
+      },
+    ],
+    twoMs: 2500,
+    unansweredMs: 3500,
+  },
+  {
     about: "a Service that is created while its leader has no link is answered",
     faults: [
       { kind: "service-gone", ip: web, atMs: 16_000, forMs: 9000 },
@@ -340,6 +363,7 @@ const regressions: readonly Regression[] = [
 for (const {
   about,
   hosts = 3,
+  hasDefaults,
   addresses = [web],
   policy,
   seeds = [1, 2, 3],
@@ -355,7 +379,7 @@ for (const {
         addresses,
         loss: 0,
         plainHosts: [],
-        isQuick: true,
+        isQuick: hasDefaults ? undefined : (true as const),
         policy,
         faults,
       })
