@@ -84,7 +84,9 @@ test("each probe gives the right result in a healthy cluster and with a fault", 
     await inside(lab, "router", "ip", "route", "add", `${web}/32`, "dev", "wan")
     await inside(lab, "router", "sysctl", "-qw", "net.ipv4.conf.eth0.proxy_arp=1")
     const [proxied] = await see(lab, requester, "default/web", "answerers")
-    t.deepEqual(new Set(proxied?.byBroadcast.replies.map(({ node }) => node)), new Set([leader, undefined]))
+    // The router's reply has a random delay, so it may come first.
+    const answerers = new Set(proxied?.byBroadcast.replies.map(({ node }) => node ?? "another host"))
+    t.deepEqual([...answerers].sort(), ["another host", leader])
     await inside(lab, "router", "sysctl", "-qw", "net.ipv4.conf.eth0.proxy_arp=0")
 
     // The application refuses connections, or a firewall drops them.
