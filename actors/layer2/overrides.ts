@@ -1,5 +1,4 @@
-import type { ElectionOverrides, LivenessCounts } from "../../cluster/liveness/state.ts"
-import { failureCauses } from "../../protocols/heartbeat/message.ts"
+import { type ElectionOverrides, failureCauses, type LivenessCounts } from "../../cluster/liveness/state.ts"
 
 /** The empty failover state: this node has neither taken over nor given up any address. */
 export const noOverrides: ElectionOverrides = { taken: new Set(), yielded: new Set() }

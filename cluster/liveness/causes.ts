@@ -1,6 +1,6 @@
-import type { FailureCause } from "../../protocols/heartbeat/message.ts"
 import type { Machine } from "./machines.ts"
 import type { MonitoredPeer } from "./peer.ts"
+import type { FailureCause } from "./state.ts"
 
 const causes: Readonly<Record<FailureCause, string>> = {
   "process-dead": "the speaker that announced the address has died",

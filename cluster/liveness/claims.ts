@@ -12,8 +12,7 @@ export interface Claim extends Omit<HeartbeatAddressState, "ip"> {
 export function isStronger(ours: Claim, theirs: Claim): boolean {
   const lead = claimPrecedences.indexOf(ours.precedence) - claimPrecedences.indexOf(theirs.precedence)
   if (lead !== 0) return lead > 0
-  // An older speaker that is sure of its rank never yields.
-  const [claimedMs, otherMs] = [ours.claimedMs ?? Infinity, theirs.claimedMs ?? Infinity]
+  const [claimedMs, otherMs] = [ours.claimedMs ?? 0, theirs.claimedMs ?? 0]
   // The newer claim rests on newer information, and its announcements have already drawn the clients.
   return claimedMs === otherMs ? ours.from < theirs.from : claimedMs > otherMs
 }

@@ -312,7 +312,7 @@ export class FailureDetector {
       const isRepeated = nowMs - peer.queriedMs < 2 * this.#intervalMs
       peer.queriedMs = nowMs
       const isConfirmed = peer.failure?.isOwnFault === false || undefined
-      if (peer.isSilent) suspects.push(omitUndefined({ name, cause: "heartbeat-timeout", isConfirmed }))
+      if (peer.isSilent) suspects.push(omitUndefined({ name, isConfirmed }))
       else if (isRepeated && !this.#ring.isSubject(peer)) this.probe(name, "deferred")
     }
     const { from: to, session, sentMs } = ping
@@ -404,9 +404,9 @@ export class FailureDetector {
   }
 
   #confirm(by: string, suspects: readonly HeartbeatSuspect[], atMs: number): void {
-    for (const { name, cause, isConfirmed = false } of suspects) {
+    for (const { name, isConfirmed = false } of suspects) {
       const { suspicion, heardMs = 0, detectionMs = 0 } = this.peers.get(name) ?? {}
-      if (suspicion === undefined || cause === undefined) continue
+      if (suspicion === undefined) continue
       // The other's verdict may be about an earlier silence, and a short gap would then move the clients.
       const isFinal = isConfirmed && atMs - heardMs >= detectionMs
       suspicion.confirm({ by, atMs, isFinal })

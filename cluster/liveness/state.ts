@@ -1,4 +1,4 @@
-import type { FailureCause, Heartbeat } from "../../protocols/heartbeat/message.ts"
+import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
 /** The settings that all segments of a speaker share. */
@@ -116,6 +116,10 @@ export interface ElectionOverrides {
   /** It answers with this MAC, which belongs to a node whose speaker is gone. */
   readonly standIns?: ReadonlyMap<Ip, string>
 }
+
+export const failureCauses = ["process-dead", "node-gone", "heartbeat-timeout", "not-on-segment", "released"] as const
+/** Why an address was taken from a node. */
+export type FailureCause = (typeof failureCauses)[number]
 
 export interface LivenessCounts {
   readonly takeovers: Readonly<Partial<Record<FailureCause, number>>>

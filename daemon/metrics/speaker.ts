@@ -1,7 +1,7 @@
 import type { ElectionPoliciesStatus, SpeakerMetrics } from "../../actors/announcer/messages.ts"
 import type { LivenessReport } from "../../actors/layer2/messages.ts"
 import type { BfdDropReason } from "../../actors/bfd/demultiplex.ts"
-import { failureCauses } from "../../protocols/heartbeat/message.ts"
+import { failureCauses } from "../../cluster/liveness/state.ts"
 import { exportBfdMetrics } from "./bfd.ts"
 import { exportBgpMetrics } from "./bgp.ts"
 import { apiGroup } from "../../common/api-group.ts"

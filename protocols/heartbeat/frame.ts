@@ -6,7 +6,6 @@ import { formatMac } from "../ethernet/mac.ts"
 import { getIpFamily, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
 import {
   type HeartbeatAddressState,
-  failureCauses,
   type Heartbeat,
   heartbeatKinds,
   claimPrecedences,
@@ -20,13 +19,14 @@ import {
  *   Bytes 4-5:   the length without the HMAC tags.
  *   Byte 6:      the number of HMAC tags.
  *   Bytes 7-12:  the sender's MAC address.
- *   From 13 on:  the fields, and then one HMAC tag per key.
+ *   Bytes 13-14: the sender's detection time, in milliseconds.
+ *   From 15 on:  the fields, and then one HMAC tag per key.
  */
 
 /** The first four bytes of a heartbeat frame's payload: the text "Trh" and the protocol version. */
 const magic = 0x54726801
 /** The size of a heartbeat frame's header. The header is followed by the fields, and then by one HMAC tag per key. */
-const fixedBytes = 13
+const fixedBytes = 15
 /** The type numbers of the fields in a heartbeat frame. A receiver skips fields of unknown types. */
 const fields = {
   from: 1,
@@ -35,11 +35,9 @@ const fields = {
   address: 4,
   sample: 5,
   message: 6,
-  confirmedSuspect: 7,
-  machine: 8,
-  detection: 9,
+  machine: 7,
   /** Belongs to the next address. */
-  claimed: 10,
+  claimed: 8,
 } as const
 /** Each field of a heartbeat frame starts with three bytes: its type, a type-specific code, and its value's length. */
 const fieldHeaderBytes = 3
@@ -54,7 +52,6 @@ const maxTags = 5
  */
 const maxBodyBytes = 1280 - maxTags * tagBytes
 const claimedBytes = 6
-const noCause = 255
 const scratch = Buffer.alloc(ethernetHeaderLength + maxBodyBytes + maxTags * tagBytes)
 const scratchBody = scratch.subarray(ethernetHeaderLength)
 const scratchMessage = Buffer.alloc(messageBytes)
@@ -84,7 +81,7 @@ const countAddressBytes = (ip: Ip): number => fieldHeaderBytes + (getIpFamily(ip
 /** Returns how many heartbeats from the start of `messages` fit into one Ethernet frame. The first heartbeat always fits. */
 export function countHeartbeatsPerFrame(messages: readonly Heartbeat[]): number {
   const { from = "", address } = messages[0] ?? {}
-  let length = fixedBytes + countNameBytes(from) + (address ? countAddressBytes(address) : 0) + fieldHeaderBytes + 2
+  let length = fixedBytes + countNameBytes(from) + (address ? countAddressBytes(address) : 0)
   for (const [i, { to, sample, addresses, suspects }] of messages.entries()) {
     length += fieldHeaderBytes + messageBytes + countNameBytes(to)
     if (sample !== undefined) length += countAddressBytes(sample)
@@ -103,7 +100,7 @@ export function encodeHeartbeats(
   destinationMac: string | undefined,
   keys: HeartbeatKeys,
 ): Uint8Array {
-  const { from = "", mac = "", address, detectionMs } = messages[0] ?? {}
+  const { from = "", mac = "", address, detectionMs = 0 } = messages[0] ?? {}
   scratch.write(`${destinationMac ?? "ff:ff:ff:ff:ff:ff"}${mac}`.replaceAll(":", ""), "hex")
   scratch.writeUInt16BE(etherTypes.heartbeat, 12)
   const body = scratchBody
@@ -119,7 +116,6 @@ export function encodeHeartbeats(
   // The first field of a heartbeat frame is the sender's node name.
   add(fields.from, 0, from)
   if (address !== undefined) add(fields.machine, 0, ipToBytes(address))
-  if (detectionMs !== undefined) add(fields.detection, 0, Uint8Array.of(detectionMs >> 8, detectionMs & 255))
   for (const message of messages) {
     scratchMessage.writeUInt8(Number(message.isReplaced), 0)
     scratchMessage.writeUInt32BE(message.session, 1)
@@ -133,15 +129,13 @@ export function encodeHeartbeats(
       if (claimedMs !== undefined) add(fields.claimed, 0, scratchClaimed)
       add(fields.address, claimPrecedences.indexOf(precedence), ipToBytes(ip))
     }
-    for (const { name, cause, isConfirmed } of message.suspects) {
-      const type = isConfirmed === true ? fields.confirmedSuspect : fields.suspect
-      add(type, cause === undefined ? noCause : failureCauses.indexOf(cause), name)
-    }
+    for (const { name, isConfirmed = false } of message.suspects) add(fields.suspect, Number(isConfirmed), name)
   }
   body.writeUInt32BE(magic, 0)
   body.writeUInt16BE(length, 4)
   body.writeUInt8(keys.length, 6)
   scratch.copy(body, 7, 6, 12)
+  body.writeUInt16BE(detectionMs, 13)
   // Sign the frame with each HMAC key, so that a receiver needs to know only one of the keys.
   for (const [i, key] of keys.entries()) body.set(computeTag(key, body.subarray(0, length)), length + i * tagBytes)
   return Buffer.from(scratch.subarray(0, ethernetHeaderLength + length + keys.length * tagBytes))
@@ -175,11 +169,10 @@ type Decoded = { -readonly [Key in keyof Heartbeat]: Heartbeat[Key] } & {
 }
 
 function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> {
-  const mac = formatMac(body.subarray(7, fixedBytes))
+  const [mac, detectionMs] = [formatMac(body.subarray(7, 13)), body.readUInt16BE(13)]
   const messages: Decoded[] = []
   let from = ""
   let address: Ip | undefined
-  let detectionMs: number | undefined
   let claimedMs: number | undefined
   for (let at = fixedBytes; at < body.length; ) {
     const [type, code, start] = [body[at], body[at + 1] ?? 0, at + fieldHeaderBytes]
@@ -188,15 +181,10 @@ function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> 
     const message = messages.at(-1)
     if (type === fields.from) from = body.toString("utf8", start, at)
     else if (type === fields.machine) address = ipFromBytes(body.subarray(start, at))
-    else if (type === fields.detection && at - start === 2) detectionMs = body.readUInt16BE(start)
     else if (type === fields.message) {
       const [kind, sentMs] = [heartbeatKinds[code], at - start < messageBytes ? NaN : body.readDoubleBE(start + 5)]
       if (kind === undefined || !Number.isFinite(sentMs)) return err("malformed")
-      // Older speakers send a count of past failures here, which says nothing about the present.
-      const [isReplaced, session] = [
-        body.readUInt8(start) !== 0 && detectionMs !== undefined,
-        body.readUInt32BE(start + 1),
-      ]
+      const [isReplaced, session] = [body.readUInt8(start) !== 0, body.readUInt32BE(start + 1)]
       messages.push({
         kind,
         from,
@@ -215,11 +203,9 @@ function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> 
     else if (type === fields.to) message.to = body.toString("utf8", start, at)
     else if (type === fields.claimed && at - start === claimedBytes) claimedMs = body.readIntBE(start, claimedBytes)
     else if (type === fields.sample) message.sample = ipFromBytes(body.subarray(start, at))
-    else if (type === fields.suspect || type === fields.confirmedSuspect) {
-      const isConfirmed = type === fields.confirmedSuspect || undefined
-      message.suspects.push(
-        omitUndefined({ name: body.toString("utf8", start, at), cause: failureCauses[code], isConfirmed }),
-      )
+    else if (type === fields.suspect) {
+      const name = body.toString("utf8", start, at)
+      message.suspects.push(code === 0 ? { name } : { name, isConfirmed: true })
     } else if (type === fields.address) {
       const [ip, precedence] = [ipFromBytes(body.subarray(start, at)), claimPrecedences[code]]
       if (ip === undefined || precedence === undefined) return err("malformed")

@@ -2,8 +2,6 @@ import type { Ip } from "../ip.ts"
 
 /** The kinds of heartbeat messages. Heartbeats encode a kind by its position in this list. */
 export const heartbeatKinds = ["hello", "ping", "ack", "suspect-node-alert"] as const
-/** The causes for which a speaker considers another node down. Heartbeats encode a cause by its position in this list. */
-export const failureCauses = ["process-dead", "node-gone", "heartbeat-timeout", "not-on-segment", "released"] as const
 /**
  * The states that a speaker can report for a Service IP, weakest first.
  * If two speakers announce the IP, the stronger state wins. The list index is the wire code.
@@ -21,9 +19,6 @@ export const claimPrecedences = [
   "ranks-above-peer",
 ] as const
 
-/** The reason why a node is considered down. */
-export type FailureCause = (typeof failureCauses)[number]
-
 /** The maximum number of Service addresses in one heartbeat message. */
 export const maxHeartbeatAddresses = 32
 
@@ -36,8 +31,8 @@ export interface Heartbeat {
   readonly mac: string
   /** The address of the sender's machine on this segment, if it has one. */
   readonly address: Ip | undefined
-  /** How long the sender may be silent before it is replaced. Older speakers do not tell. */
-  readonly detectionMs: number | undefined
+  /** How long the sender may be silent before it is replaced. At most 65,535. */
+  readonly detectionMs: number
   /** The recipient's node name. Empty in `hello` and `suspect-node-alert` heartbeats, which are broadcast. */
   readonly to: string
   /** A random ID of the speaker process that sent the ping. It lets a restarted speaker ignore replies to its old pings. */
@@ -57,9 +52,7 @@ export interface Heartbeat {
 /** A node that does not answer the sender's heartbeats. */
 export interface HeartbeatSuspect {
   readonly name: string
-  /** The reason why the suspected node seems down. Set only when a speaker confirms another speaker's suspicion. */
-  readonly cause?: FailureCause
-  /** True if the suspected node is already declared down. Set only when a speaker confirms another speaker's suspicion. */
+  /** The sender has already declared it down. Never set in a ping. */
   readonly isConfirmed?: true
 }
 
@@ -71,7 +64,7 @@ export interface HeartbeatAddressState {
   /**
    * When the sender laid claim to the address, in whole milliseconds of its wall clock. Present while it answers for the address,
    * and with `not-announcing` if it has yielded but is still elected. It is absent once a handover has found its successor.
-   * A stand-in whose replies arrive sends 0 to all but the owner, and older speakers do not tell.
+   * A stand-in whose replies arrive sends 0 to all but the owner.
    */
   readonly claimedMs?: number
 }

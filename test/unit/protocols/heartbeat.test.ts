@@ -20,11 +20,7 @@ const ack: Heartbeat = {
   isReplaced: true,
   address: ip("2001:db8::1"),
   detectionMs: 1500,
-  suspects: [
-    { name: "charlie", cause: "node-gone" },
-    { name: "delta" },
-    { name: "echo", cause: "process-dead", isConfirmed: true },
-  ],
+  suspects: [{ name: "charlie" }, { name: "delta", isConfirmed: true }],
   addresses: [
     { ip: ip("192.0.2.1"), precedence: "ranks-above-peer", claimedMs: 1_800_000_000_123 },
     { ip: ip("192.0.2.2"), precedence: "not-announcing" },
@@ -48,6 +44,11 @@ test("every flipped bit and every truncation of the payload is rejected", (t) =>
     return [frame.subarray(0, at), ...Array.from({ length: 8 }, (_, bit) => frame.with(at, byte ^ (1 << bit)))]
   })
   t.false(damaged.some((each) => decodeHeartbeats(each, keys).ok))
+})
+
+test("a frame of another version is ignored", (t) => {
+  const frame = Uint8Array.from(encodeHeartbeats([ack], undefined, keys))
+  t.deepEqual(decodeHeartbeats(frame.with(14 + 3, 2), keys), { ok: false, error: "other-protocol" })
 })
 
 test("the longest names and a full address list fit an MTU of 1,280 bytes", (t) => {

@@ -360,16 +360,6 @@ test("an ack that was under way does not make the old leader answer beside its s
   t.deepEqual(scene.run(2).gossip("held", 0).run(100).replies, [1])
 })
 
-test("during an upgrade, an older speaker's ack ends a handover whose announcements are lost", (t) => {
-  const scene = start()
-  scene.node(0).drops.in.add("arp")
-  scene.tap = (from, frame) => {
-    if (from.index === 1 && !("type" in frame))
-      for (const claim of frame.flatMap(({ addresses }) => addresses)) Reflect.deleteProperty(claim, "claimedMs")
-  }
-  t.deepEqual(scene.gossip("held", 0).run(400).replies, [1])
-})
-
 test("a handover that changes its successor does not blame the first one", (t) => {
   const scene = start().set(0, rank("handing-over", { ahead: ["node-0001"] }))
   scene.set(0, rank("handing-over", { ahead: ["node-0002"] })).run(11_000)

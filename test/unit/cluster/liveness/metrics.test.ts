@@ -2,7 +2,7 @@ import test from "ava"
 import type { SpeakerMetrics } from "../../../../actors/announcer/messages.ts"
 import { scrape } from "../../../../daemon/metrics/prometheus-text.ts"
 import { exportSpeakerMetrics } from "../../../../daemon/metrics/speaker.ts"
-import { failureCauses } from "../../../../protocols/heartbeat/message.ts"
+import { failureCauses } from "../../../../cluster/liveness/state.ts"
 
 const counts = {
   yields: 1,

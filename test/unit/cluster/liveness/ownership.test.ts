@@ -30,11 +30,6 @@ test("of any two claims, exactly one keeps the address", (t) => {
     for (const b of list("b")) t.not(isStronger(a, b), isStronger(b, a), JSON.stringify([a, b]))
 })
 
-test("during an upgrade, clients are not left with two nodes by an older speaker that never yields", (t) => {
-  const precedence = "ranks-above-peer"
-  t.false(isStronger({ from: "a", precedence, claimedMs: 2 }, { from: "b", precedence }))
-})
-
 test("clients move once if the leader has missed the news that moves them, and an Event names it", (t) => {
   const { model, tell, after, listStale } = start()
   tell(1, { view: [1, 2] })
