@@ -6,20 +6,19 @@ import { getAddressBits, parsePrefix, toEnclosingPrefix } from "../protocols/pre
 /** The type code of each section of a node's gossip metadata. */
 const types = {
   flags: 1,
-  subnets: 3,
-  claims: 4,
-  downLinks: 5,
-  lastResort: 6,
-  missingInterfaces: 7,
+  subnets: 2,
+  downLinks: 3,
+  lastResort: 4,
+  missingInterfaces: 5,
 } as const
-/** The index of a reason is its code on the wire, so add new ones at the end. Code 2 is retired. */
-const lastResortReasons = ["not-ready", "warming-up", undefined, "hold-down"] as const
+/** The index of a reason is its code on the wire, so add new ones at the end. */
+const lastResortReasons = ["not-ready", "warming-up", "hold-down"] as const
 /** Why a speaker reports its own node as last resort (`decisions/announcement/last-resort.ts`). */
-export type ReportedLastResort = NonNullable<(typeof lastResortReasons)[number]>
+export type ReportedLastResort = (typeof lastResortReasons)[number]
 const flags = { drained: 1, isLivenessOff: 2, isRestarting: 4 } as const
 /** Each section of the gossip metadata starts with a type byte and a two-byte big-endian length. */
 const headBytes = 3
-/** The size limit of the subnet list in a node's gossip metadata. It leaves room for the node's Service addresses. */
+/** The size limit of the subnet list in a node's gossip metadata. Each change is gossiped to all members, so it stays small. */
 const maxSubnetBytes = 180
 /**
  * Limits how many failed interfaces and unreachable subnets a node lists in its gossip metadata.
@@ -32,7 +31,7 @@ type Sections = Omit<NodeMeta, "version" | "macs">
 
 /** Encodes the optional sections of a node's gossip metadata. Omits list entries that do not fit into `budgetBytes`. */
 function encodeMetaSections(
-  { subnets, claims, drained, isLivenessOff, isRestarting, downLinks, lastResort, missingInterfaces }: Sections,
+  { subnets, drained, isLivenessOff, isRestarting, downLinks, lastResort, missingInterfaces }: Sections,
   budgetBytes: number,
 ): readonly number[] {
   const bytes: number[] = []
@@ -68,7 +67,6 @@ function encodeMetaSections(
     if (!subnets.complete) content[0] = 0
     add(types.subnets, content)
   }
-  if (claims !== undefined) add(types.claims, encodeClaims(claims, budgetBytes - bytes.length - headBytes))
   return bytes
 }
 
@@ -100,10 +98,6 @@ function decodeMetaSections(bytes: Uint8Array): Sections | undefined {
       const downLinks = decodeDownLinks(content)
       if (downLinks === undefined) return undefined
       sections = { ...sections, downLinks }
-    } else if (bytes[at] === types.claims) {
-      const claims = decodeClaims(content)
-      if (claims === undefined) return undefined
-      sections = { ...sections, claims }
     }
     // Move to the next section. Unknown section types are skipped, so that different Troupe versions interoperate.
     at += headBytes + length
@@ -160,54 +154,6 @@ function decodeSubnets(bytes: Uint8Array): NodeMeta["subnets"] {
   return { list, complete: complete === 1 }
 }
 
-/** Gossip metadata lists Service addresses in groups. This is the size of a group's header. */
-const claimsHeadBytes = 3
-const tagBytes = 3
-const maxGroupSize = 255
-
-/**
- * Encodes the Service addresses that this node wants to keep announcing, for its gossip metadata.
- * Uses at most `budgetBytes`.
- */
-function encodeClaims(claims: readonly NodeMetaClaim[], budgetBytes: number): readonly number[] {
-  const groups: { readonly epoch: number; readonly tags: number[] }[] = []
-  let remainingBytes = budgetBytes
-  for (const { address, epoch } of claims) {
-    // Each address has a sequence number (`epoch`). Group the addresses by that number, to avoid repeating it.
-    const group = groups.find((candidate) => candidate.epoch === epoch && candidate.tags.length < maxGroupSize)
-    remainingBytes -= tagBytes + (group === undefined ? claimsHeadBytes : 0)
-    if (remainingBytes < 0) break
-    if (group === undefined) groups.push({ epoch, tags: [address] })
-    else group.tags.push(address)
-  }
-  // Write each group of addresses as a 2-byte sequence number, a 1-byte count and a 3-byte hash per address.
-  return groups.flatMap(({ epoch, tags }) => [
-    epoch >> 8,
-    epoch & 255,
-    tags.length,
-    ...tags.flatMap((tag) => [(tag >> 16) & 255, (tag >> 8) & 255, tag & 255]),
-  ])
-}
-
-/**
- * Decodes the list of Service addresses that a node wants to keep announcing.
- * Returns undefined if the list is truncated.
- */
-function decodeClaims(bytes: Uint8Array): readonly NodeMetaClaim[] | undefined {
-  const claims: NodeMetaClaim[] = []
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  for (let at = 0; at < bytes.length; ) {
-    if (at + claimsHeadBytes > bytes.length) return undefined
-    const epoch = view.getUint16(at)
-    const end = at + claimsHeadBytes + view.getUint8(at + 2) * tagBytes
-    if (end > bytes.length) return undefined
-    for (at += claimsHeadBytes; at < end; at += tagBytes) {
-      claims.push({ address: (view.getUint8(at) << 16) | view.getUint16(at + 1), epoch })
-    }
-  }
-  return claims
-}
-
 /**
  * The metadata that a Troupe speaker publishes about its node through gossip.
  * It uses memberlist's Meta field, which MetalLB leaves empty.
@@ -218,11 +164,6 @@ export interface NodeMeta {
   readonly macs: readonly string[]
   /** The subnets of the interfaces that can announce. Absent until they are known. */
   readonly subnets?: NodeMetaSubnets
-  /**
-   * The Service addresses that should stay on this node when a preferred node returns (no failback).
-   * If absent, receivers keep the list that the node last sent.
-   */
-  readonly claims?: readonly NodeMetaClaim[]
   /** True if the node is drained: it hands over its addresses and takes none over. */
   readonly drained?: true
   /** True if the node does not take part in layer 2 failure detection. */
@@ -259,64 +200,40 @@ interface NodeMetaSubnet {
   /** The subnet in CIDR notation, such as `192.0.2.0/24`. */
   readonly prefix: string
 }
-/**
- * A Service address that its current node keeps announcing, even after the address's preferred node recovers from a
- * failure.
- */
-export interface NodeMetaClaim {
-  /** The Service address, hashed by `hashIpAddress` to save space in the gossip metadata. */
-  readonly address: number
-  /**
-   * A sequence number (1 to 65535) that shows which node took the address last. Each node that takes the address over
-   * uses the highest known number plus 1.
-   */
-  readonly epoch: number
-}
 
-/** The version of node metadata that this speaker publishes. It says which rules it knows (`decisions/announcement/ring-rules.ts`). */
-export const nodeMetaVersion = 3
+/**
+ * The version of the rules on which speakers must agree. While versions differ, all follow MetalLB's rules
+ * (`decisions/announcement/ring-rules.ts`). A new section needs no new version, because unknown ones are skipped.
+ */
+export const nodeMetaVersion = 1
 const prefix = [0x54, 0x72] as const
-const headerBytes = 3
-/** The size limit of a node's gossip metadata (the Meta field), as in memberlist. */
+/** The header holds the letters `Tr`, the version and the number of MAC addresses. The addresses follow, and then the sections. */
+const headerBytes = 4
+/** The size limit of the Meta field, as in memberlist. */
 const maxBytes = 512
-/**
- * The maximum number of MAC addresses that a node publishes through gossip, by version of the metadata format.
- * Other speakers learn the rest from heartbeats.
- */
-const maxMacs = { 1: 84, 2: 16 } as const
+/** Other speakers learn further MAC addresses from heartbeats. */
+const maxMacs = 16
 
-/** Encodes a node's gossip metadata in at most 512 bytes. Omits any subnets and Service addresses that exceed that size. */
+/** Encodes a node's gossip metadata. Its lists are cut, so that it stays within memberlist's limit of 512 bytes. */
 export function encodeNodeMeta(meta: NodeMeta): Uint8Array {
-  const { version } = meta
-  const macs = meta.macs.slice(0, version === 1 ? maxMacs[1] : maxMacs[2]).flatMap((mac) => {
+  const macs = meta.macs.slice(0, maxMacs).flatMap((mac) => {
     const bytes = parseMac(mac)
     return bytes === undefined ? [] : [bytes]
   })
-  // The header holds the letters `Tr`, a version byte, the MAC count (except in version 1) and the MAC addresses.
-  const head = [...prefix, version, ...(version === 1 ? [] : [macs.length]), ...macs.flatMap((mac) => [...mac])]
-  return Uint8Array.from(version === 1 ? head : [...head, ...encodeMetaSections(meta, maxBytes - head.length)])
+  const head = [...prefix, meta.version, macs.length, ...macs.flatMap((mac) => [...mac])]
+  return Uint8Array.from([...head, ...encodeMetaSections(meta, maxBytes - head.length)])
 }
 
 /** Decodes `NodeMeta`, skipping unknown sections. Returns undefined if it is truncated or not Troupe's. Never throws. */
-export function decodeNodeMeta(meta: Uint8Array | undefined): NodeMeta | undefined {
-  const [first, second, version] = meta ?? []
-  if (meta === undefined || first !== prefix[0] || second !== prefix[1] || version === undefined) return undefined
-  if (version === 0) return undefined
-  const from = headerBytes + (version === 1 ? 0 : 1)
-  const count = version === 1 ? (meta.length - headerBytes) / 6 : (meta[headerBytes] ?? 0)
-  const to = from + count * 6
-  if (!Number.isInteger(count) || (to > meta.length && count > 0)) return undefined
+export function decodeNodeMeta(meta: Uint8Array = new Uint8Array()): NodeMeta | undefined {
+  const [first, second, version = 0, count = 0] = meta
+  const sectionsAt = headerBytes + count * 6
+  if (first !== prefix[0] || second !== prefix[1] || version < 1 || sectionsAt > meta.length) return undefined
   const macs: string[] = []
-  for (let at = from; at < to; at += 6) macs.push(formatMac(meta.subarray(at, at + 6)))
-  if (version === 1) return { version, macs }
-  const sections = decodeMetaSections(meta.subarray(to))
+  for (let at = headerBytes; at < sectionsAt; at += 6) macs.push(formatMac(meta.subarray(at, at + 6)))
+  const sections = decodeMetaSections(meta.subarray(sectionsAt))
   return sections && { version, macs, ...sections }
 }
 
 /** Returns a 16-bit hash of an interface name. Interfaces whose hashes collide are treated as one. */
-export const hashInterfaceName = (name: string): number => hashText(name, 2)
-/** Returns a 24-bit hash of an IP address, to save space in gossip. Addresses with the same hash are treated as one. */
-export const hashIpAddress = (ip: string): number => hashText(ip, 3)
-
-const hashText = (text: string, bytes: number): number =>
-  Number.parseInt(hash("sha256", text, "hex").slice(0, 2 * bytes), 16)
+export const hashInterfaceName = (name: string): number => Number.parseInt(hash("sha256", name, "hex").slice(0, 4), 16)

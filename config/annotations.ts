@@ -15,7 +15,7 @@ export const troupeAnnotations: { readonly [Kind in ConfigurationKind]?: Readonl
   },
   L2Advertisement: {
     [`${apiGroup}/election-policy`]:
-      "Sets how the node that announces an address is elected: sticky (no failback), spread (balance the addresses across nodes) or subnet-aware (only nodes in the address's subnet).",
+      "Sets how the node that announces an address is elected: spread (balance the addresses across nodes) or subnet-aware (only nodes in the address's subnet).",
   },
   BGPAdvertisement: {
     [`${apiGroup}/med`]: "Sets the MED (MULTI_EXIT_DISC) of the advertised routes.",

@@ -12,11 +12,9 @@ const electionPolicyAnnotation = `${apiGroup}/election-policy`
 export type ElectionPolicy =
   /** Addresses are distributed evenly over the nodes. */
   | "spread"
-  /** The announcing node keeps an address for as long as the node remains eligible. */
-  | "sticky"
   /** Only nodes with an interface in the address's subnet can announce the address. */
   | "subnet-aware"
-const electionPolicies: readonly ElectionPolicy[] = ["spread", "sticky", "subnet-aware"]
+const electionPolicies: readonly ElectionPolicy[] = ["spread", "subnet-aware"]
 
 /** Parses the annotation `election-policy` into a sorted list of distinct policies. Undefined if it is absent or invalid. */
 export function parseElectionPolicy(

@@ -9,7 +9,6 @@ import {
   listServingEndpoints,
 } from "../../decisions/announcement/endpoints.ts"
 import { findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
-import { isKnownToAll } from "../../decisions/announcement/ring-rules.ts"
 
 /** Counts the nodes that advertise a Service by BGP, including this node. */
 export type BgpNodeCounter = (
@@ -50,7 +49,7 @@ export function createBgpNodeCounter(clusterState: ClusterView): BgpNodeCounter 
       )
     cache.set(key, announcing)
     if (!hasLocalTrafficPolicy(service)) return announcing.size
-    const ready = isKnownToAll("local-endpoints", view)
+    const ready = !view.isMixedRing
       ? listEndpointNodes(listServingEndpoints(endpoints).filter(isEndpointReady)).intersection(announcing).size
       : 0
     return ready > 0 ? ready : listEndpointNodes(listServingEndpoints(endpoints)).intersection(announcing).size

@@ -3,7 +3,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { Layer2Address, Layer2Event } from "../layer2/messages.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { findUnknownRules } from "../../decisions/announcement/ring-rules.ts"
+import { listForeignSpeakers } from "../../decisions/announcement/ring-rules.ts"
 import type { ShutdownPlan } from "./drain-messages.ts"
 import type { CachedServices } from "./cache.ts"
 import type { Layer2TableState } from "./layer2-table.ts"
@@ -116,9 +116,9 @@ export function findDrainedNodes(
   const drained = new Set<string>(isDrained ? [nodeName] : [])
   const others = listOtherSpeakers(members, nodeName)
   for (const { name, nodeMeta } of others) if (nodeMeta?.drained === true) drained.add(name)
-  const unaware = findUnknownRules(others).get("drain")
+  const unaware = listForeignSpeakers(others)
   return omitUndefined({
     drained: drained.size > 0 ? drained : undefined,
-    withoutDrainSupport: unaware && new Set(unaware),
+    withoutDrainSupport: unaware.length > 0 ? new Set(unaware) : undefined,
   })
 }

@@ -14,7 +14,7 @@ import {
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { selectForSpread } from "../../decisions/announcement/criteria.ts"
 import { type ElectionMeta, buildElectionMeta } from "../../decisions/announcement/policies.ts"
-import { findUnknownRules } from "../../decisions/announcement/ring-rules.ts"
+import { listForeignSpeakers } from "../../decisions/announcement/ring-rules.ts"
 import { resolveServiceAddresses } from "../../decisions/announcement/service.ts"
 import {
   emptySpreadAssignment,
@@ -45,12 +45,10 @@ export function collectElectionMeta(
   ipDistribution: SpreadPolicyState,
 ): ElectionMeta | undefined {
   if (!usesPolicy(snapshot, () => true)) return undefined
-  const [unaware] = findUnknownRules(listOtherSpeakers(members, config.nodeName)).get("election-policies") ?? []
+  const [unaware] = listForeignSpeakers(listOtherSpeakers(members, config.nodeName))
   if (unaware !== undefined) {
-    const reason =
-      members.byName.get(unaware)?.nodeMeta === undefined
-        ? `node ${unaware} does not run a Troupe speaker`
-        : `the speaker on node ${unaware} is too old to support the election-policy annotation`
+    const isTroupe = members.byName.get(unaware)?.nodeMeta !== undefined
+    const reason = `node ${unaware} ${isTroupe ? "runs another version of Troupe" : "does not run a Troupe speaker"}`
     return { kind: "off", reason }
   }
   const metas = new Map<string, NodeMeta>()

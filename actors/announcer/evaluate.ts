@@ -10,7 +10,7 @@ import type { ActorContext } from "../../supervision/actor.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { hasDrainingTaint } from "../../decisions/announcement/node-eligibility.ts"
 import type { ElectionMeta } from "../../decisions/announcement/policies.ts"
-import { findUnknownRules } from "../../decisions/announcement/ring-rules.ts"
+import { listForeignSpeakers } from "../../decisions/announcement/ring-rules.ts"
 import { findSharingServices, buildSharedAddress } from "../../decisions/announcement/shared-address.ts"
 import { compareViews, isAffected } from "../../decisions/announcement/view-change.ts"
 import type { Ip } from "../../protocols/ip.ts"
@@ -31,7 +31,6 @@ function buildView(state: AnnouncerState): ClusterView | undefined {
   const { drained, withoutDrainSupport } = findDrainedNodes(drain, members, config.nodeName)
   // True if any node is being drained. Otherwise it does not matter which speakers support `troupe drain`.
   const isRelevant = drained !== undefined || cache.nodes.values().some(hasDrainingTaint)
-  const unknownRules = findUnknownRules(listOtherSpeakers(members, config.nodeName))
   const isLivenessOn = decideLiveness(config, members) === "on"
   return omitUndefined({
     nodeName: config.nodeName,
@@ -39,7 +38,7 @@ function buildView(state: AnnouncerState): ClusterView | undefined {
     nodes: cache.nodes,
     speakers: config.gossip === undefined ? "off" : members.membership.speakers,
     speakerNodes: config.gossip && new Set(members.byName.keys()),
-    unknownRules: unknownRules.size > 0 ? new Set(unknownRules.keys()) : undefined,
+    isMixedRing: listForeignSpeakers(listOtherSpeakers(members, config.nodeName)).length > 0 || undefined,
     nodesWithoutPeer: findNodesWithoutPeer(state),
     interfaces: layer2.report && listNamedInterfaces(snapshot).intersection(new Set(layer2.report.interfaces)),
     masters: findNamedPorts(snapshot, layer2.report?.masters),

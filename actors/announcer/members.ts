@@ -221,8 +221,7 @@ function mergeNodeMeta(member: Member, before: NodeMeta | undefined): NodeMeta |
   const { nodeMeta } = member
   if (nodeMeta === undefined) return isLiveMember(member) ? undefined : before
   const subnets = nodeMeta.subnets ?? before?.subnets
-  const claims = nodeMeta.claims ?? before?.claims
   // A speaker that has not reported its subnets does not know its interfaces yet.
   const { missingInterfaces } = (nodeMeta.subnets === undefined && before) || nodeMeta
-  return omitUndefined({ ...nodeMeta, subnets, claims, missingInterfaces })
+  return omitUndefined({ ...nodeMeta, subnets, missingInterfaces })
 }

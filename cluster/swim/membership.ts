@@ -141,8 +141,6 @@ export function mergeRemoteState(context: StepContext, nodes: readonly PushPullN
     // forged. An entry about another member is trusted only if this node fetched the list directly from that member.
     const isVerified =
       name === self ? isConfiguredPeer : isRemote(getNodeEndpoint({ addr: addr ?? new Uint8Array(), port }))
-    if (name === self && isVerified && !areOptionalBytesEqual(meta, context.draft.meta))
-      context.draft.formerMeta ??= meta
     switch (nodeStateCodes[state]) {
       case "alive":
         onAlive(context, { kind: "alive", node: name, addr, port, meta, incarnation, vsn }, { isVerified })

@@ -3,7 +3,7 @@ import { type Ip, ipFromBytes } from "../../protocols/ip.ts"
 import type { GossipUdpMessage, GossipTcpMessage } from "../../protocols/memberlist/message.ts"
 import { maxRingSize } from "../../protocols/memberlist/numbers.ts"
 import type { Member } from "../messages.ts"
-import { decodeNodeMeta, type NodeMeta } from "../node-meta.ts"
+import { decodeNodeMeta } from "../node-meta.ts"
 import type { Broadcast } from "./broadcasts.ts"
 import type { SwimSettings } from "./settings.ts"
 
@@ -93,8 +93,6 @@ export interface SwimConfig {
   readonly overheadBytes: number
   /** This node's gossip metadata (memberlist's NodeMeta), in encoded form. MetalLB's speakers publish none. */
   readonly meta?: Uint8Array | undefined
-  /** The metadata of this node's previous process, as another member remembered it. */
-  readonly formerMeta?: Uint8Array | undefined
 }
 
 /** The state of this node's gossip membership protocol (SWIM). */
@@ -159,8 +157,8 @@ export type SwimEvent =
   | { readonly kind: "peers"; readonly peers: readonly GossipIpAndPort[] }
   /** Replaces the metadata that this node publishes to the other gossip members. */
   | { readonly kind: "meta"; readonly meta: Uint8Array }
-  /** Starts a push/pull (full state exchange) with the node, or with a random one. */
-  | { readonly kind: "sync"; readonly node: string | undefined }
+  /** Starts a push/pull (full state exchange) with the node. */
+  | { readonly kind: "sync"; readonly node: string }
   /** A request to check whether `node` answers gossip pings. The result carries the same `id` as the request. */
   | {
       readonly kind: "verify"
@@ -274,13 +272,7 @@ export function initialSwimState(config: SwimConfig): SwimState {
 }
 
 /** Returns the gossip members, sorted by name. */
-export function listMembers({ nodes, name: self, formerMeta }: SwimState): Member[] {
-  const decode = (name: string, meta: Uint8Array | undefined) => {
-    const nodeMeta = decodeNodeMeta(meta)
-    // A restarted speaker keeps its `sticky` claims, as the other members do on its behalf.
-    const claims = nodeMeta?.claims ?? (name === self ? decodeNodeMeta(formerMeta)?.claims : undefined)
-    return nodeMeta && omitUndefined<NodeMeta>({ ...nodeMeta, claims })
-  }
+export function listMembers({ nodes }: SwimState): Member[] {
   return [...nodes.values()]
     .map(({ name, addr, port, state, meta }) =>
       omitUndefined<Member>({
@@ -288,7 +280,7 @@ export function listMembers({ nodes, name: self, formerMeta }: SwimState): Membe
         address: formatNodeAddress(addr),
         port,
         state,
-        nodeMeta: decode(name, meta),
+        nodeMeta: decodeNodeMeta(meta),
       }),
     )
     .sort((a, b) => (a.name < b.name ? -1 : 1))

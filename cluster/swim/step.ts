@@ -38,7 +38,6 @@ import {
   setPeers,
   onSyncTick,
   syncWith,
-  syncWithAny,
 } from "./sync.ts"
 import { onVerifyTimeout, verifyMember, onVerifyTimer } from "./verify.ts"
 import {
@@ -94,8 +93,7 @@ export function stepSwim(
       updateMeta(context, event.meta)
       break
     case "sync":
-      if (event.node === undefined) syncWithAny(context)
-      else syncWith(context, event.node)
+      syncWith(context, event.node)
       break
     case "verify":
       verifyMember(context, event)

@@ -9,14 +9,8 @@ import { openStream, pickRandom, listPushPullNodes, rejectMessage, setTimer, typ
 
 /** Starts the periodic exchange of member lists (push/pull) with a random member. */
 export function onSyncTick(context: StepContext): void {
-  const { draft } = context
-  setTimer(context, "push-pull", computePushPullDelayMs(draft.settings.pushPullIntervalMs, draft.nodes.size))
-  syncWithAny(context)
-}
-
-/** Starts a push/pull (full state exchange) with a random member now. */
-export function syncWithAny(context: StepContext): void {
   const { draft, random } = context
+  setTimer(context, "push-pull", computePushPullDelayMs(draft.settings.pushPullIntervalMs, draft.nodes.size))
   const others = [...draft.nodes.values()].filter((node) => node.state === "alive" && node.name !== draft.name)
   const [partner] = pickRandom(others, 1, random)
   if (partner) exchangeTables(context, partner)

@@ -151,18 +151,12 @@ export function listSpeakerQueues(metrics: SpeakerMetrics): readonly WorkQueueMe
  * Exports the metrics of the L2Advertisement annotation `election-policy`, which changes how the announcing node is
  * chosen.
  */
-function exportPolicyMetrics(exporter: MetricsExporter, { state, claims }: ElectionPoliciesStatus): void {
+function exportPolicyMetrics(exporter: MetricsExporter, { state }: ElectionPoliciesStatus): void {
   exporter.gauge(
     "troupe_layer2_election_policies",
     `1 if the speaker follows the L2Advertisement annotation ${apiGroup}/election-policy to choose the node that announces an address. 0 if it chooses the node as MetalLB does`,
     [],
     toSingleSample(state === "on"),
-  )
-  exporter.gauge(
-    "troupe_layer2_sticky_claims",
-    `Layer 2 addresses that stay on this node because their L2Advertisements disable failback (${apiGroup}/election-policy: sticky)`,
-    [],
-    toSingleSample(claims),
   )
 }
 

@@ -6,7 +6,6 @@ import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { toEnclosingPrefix } from "../../protocols/prefix.ts"
 import { describeLastResort, type LastResortReason } from "./last-resort-reason.ts"
 import { findLastResort } from "./last-resort.ts"
-import { isKnownToAll } from "./ring-rules.ts"
 import { type AdvertisedRoute, toLastResortRoute } from "./route.ts"
 import type { Verdict } from "../verdict.ts"
 import type { ClusterView } from "./cluster-view.ts"
@@ -131,7 +130,7 @@ function findReplacementNode(
 ): string | undefined {
   const { nodeName, speakers, nodes, nodesWithoutPeer } = view
   const ready = listEndpointNodes(serving.filter(isEndpointReady))
-  if (ready.has(nodeName) || !isKnownToAll("local-endpoints", view) || speakers === "unknown") return undefined
+  if (ready.has(nodeName) || view.isMixedRing || speakers === "unknown") return undefined
   return [...ready]
     .sort()
     .find(

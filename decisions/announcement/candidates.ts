@@ -16,7 +16,6 @@ import {
   type SubnetMismatch,
   findSubnetMismatch,
 } from "./policies.ts"
-import { isKnownToAll } from "./ring-rules.ts"
 
 export type ExclusionReason =
   | IneligibleReason
@@ -39,7 +38,7 @@ export interface ElectionContext {
   /** The endpoints per node. Undefined unless `externalTrafficPolicy` is Local. */
   readonly local: LocalEndpoints | undefined
   /** The inputs of the criteria, except those of the election policies. */
-  readonly preferred: Omit<ElectionPrecedence, "claims" | "spread">
+  readonly preferred: Omit<ElectionPrecedence, "spread">
   /** The node whose own IP address is also an address of the Service. No other node may announce the Service. */
   readonly owner: string | undefined
   readonly policies: ActivePolicies | undefined
@@ -78,11 +77,11 @@ export function buildElectionContext(
   const owners = advertisements.flatMap(({ nodeAddresses }) => all.flatMap((ip) => nodeAddresses?.get(ip) ?? []))
   return {
     ips: all,
-    owner: isKnownToAll("node-address", view) ? owners[0] : undefined,
+    owner: view.isMixedRing ? undefined : owners[0],
     advertisements,
     local,
     preferred: {
-      unknownRules: view.unknownRules,
+      isMixedRing: view.isMixedRing,
       local,
       getLastResort: (node) => findLayer2LastResort(view, node, advertisements),
     },

@@ -1,6 +1,6 @@
 import type { LocalEndpoints } from "./endpoints.ts"
 import { describeLastResort, type LastResortReason } from "./last-resort-reason.ts"
-import { isKnownToAll, type RingRule, type RingSupport } from "./ring-rules.ts"
+import type { RingSupport } from "./ring-rules.ts"
 
 /** What the layer 2 election knows about a node. Only a row of `criteria` can add a field. */
 export interface Standing {
@@ -13,8 +13,6 @@ export interface Standing {
   /** The number of Services with `externalTrafficPolicy: Local` that have only terminating endpoints on the node. Absent means 0. */
   readonly terminating?: number
   readonly lastResort?: LastResortReason
-  /** The epoch of the node's `sticky` claim. The highest wins. */
-  readonly claim?: number
   /** The node's rank under `spread`. 0 is best. */
   readonly place?: number
   /** The node's preference score: the sum of its preference weights in the L2Advertisements that select it. */
@@ -25,8 +23,6 @@ export interface Standing {
 export interface ElectionPrecedence extends RingSupport {
   readonly local?: LocalEndpoints | undefined
   readonly getLastResort?: (node: string) => LastResortReason | undefined
-  /** The epoch of each node's claim. */
-  readonly claims?: ReadonlyMap<string, number>
   readonly spread?: readonly string[]
 }
 
@@ -34,8 +30,6 @@ type StandingField = Exclude<keyof Standing, "node">
 
 interface Criterion<Field extends StandingField> {
   readonly field: Field
-  /** While a speaker does not know this rule, the field stays absent. */
-  readonly needs: RingRule
   readonly read: (node: string, inputs: ElectionPrecedence, score: number) => Standing[Field] | undefined
   /** The lower cost wins. */
   readonly cost: (standing: Standing) => number
@@ -52,7 +46,6 @@ interface Criterion<Field extends StandingField> {
 
 const lastResort = {
   field: "lastResort",
-  needs: "last-resort",
   read: (node: string, { getLastResort }: ElectionPrecedence) => getLastResort?.(node),
 } as const
 
@@ -69,7 +62,6 @@ const criteria: readonly { [Field in StandingField]: Criterion<Field> }[Standing
   // With `externalTrafficPolicy: Local`, a node without an endpoint drops the traffic.
   {
     field: "unserved",
-    needs: "local-endpoints",
     read: (node, { local }) => local && omitZero(local.services - (local.byNode.get(node)?.serving ?? 0)),
     cost: ({ unserved = 0 }) => unserved,
     describe: ({ unserved }) =>
@@ -82,7 +74,6 @@ const criteria: readonly { [Field in StandingField]: Criterion<Field> }[Standing
   // A terminating Pod is about to stop serving.
   {
     field: "terminating",
-    needs: "local-endpoints",
     read: (node, { local }) => {
       const counts = local?.byNode.get(node)
       return counts && omitZero(counts.serving - counts.ready)
@@ -98,16 +89,7 @@ const criteria: readonly { [Field in StandingField]: Criterion<Field> }[Standing
     inSpread: "for-now",
   },
   {
-    field: "claim",
-    needs: "election-policies",
-    read: (node, { claims }) => claims?.get(node),
-    cost: ({ claim = 0 }) => -claim,
-    describe: ({ claim }) => claim !== undefined && `claim ${claim}`,
-    inSpread: "never",
-  },
-  {
     field: "place",
-    needs: "election-policies",
     read: (node, { spread }) => (spread?.includes(node) === true ? spread.indexOf(node) : undefined),
     cost: ({ place = Number.MAX_SAFE_INTEGER }) => place,
     describe: ({ place }) => place !== undefined && `place ${place + 1}`,
@@ -115,7 +97,6 @@ const criteria: readonly { [Field in StandingField]: Criterion<Field> }[Standing
   },
   {
     field: "score",
-    needs: "metallb",
     read: (_node, _inputs, score) => score,
     cost: ({ score }) => -score,
     describe: ({ score }) => `score ${score}`,
@@ -125,12 +106,13 @@ const criteria: readonly { [Field in StandingField]: Criterion<Field> }[Standing
 
 const omitZero = (count: number): number | undefined => (count === 0 ? undefined : count)
 
-/** Reads the criteria that all speakers know. */
+/** Reads a node's criteria. In a mixed ring, only the score counts. */
 export function readStanding(node: string, score: number, inputs: ElectionPrecedence, rows = criteria): Standing {
   const standing: Standing & Record<string, unknown> = { node, score }
-  for (const { field, needs, read } of rows) {
+  if (inputs.isMixedRing) return standing
+  for (const { field, read } of rows) {
     const value = read(node, inputs, score)
-    if (value !== undefined && isKnownToAll(needs, inputs)) standing[field as string] = value
+    if (value !== undefined) standing[field as string] = value
   }
   return standing
 }

@@ -12,7 +12,6 @@ import {
   filterBySubnet,
 } from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
-import type { ElectionPrecedence } from "./criteria.ts"
 import { rankCandidates } from "./election.ts"
 import { mergeInterfaces } from "./interfaces.ts"
 import { mayHandOver } from "./layer2.ts"
@@ -38,8 +37,6 @@ export interface FailoverRank {
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
   /** True if this node is no candidate, but may answer until one of the nodes ahead does. */
   readonly isExcluded?: true
-  /** Set under `sticky`. `isDefaultLeader` is true if this node would win without its claim. */
-  readonly sticky?: { readonly isDefaultLeader: boolean }
 }
 
 /** The number of standbys for each address. */
@@ -85,14 +82,11 @@ export function computeFailoverRank(
   )
   const eligible = nodes.filter((node) => findLiveExclusion(node, context) === undefined)
   const [ip] = context.ips
-  const precedence = getElectionPrecedence(ip, policies)
-  const { spread } = precedence
-
+  const criteria = { ...preferred, ...getElectionPrecedence(ip, policies) }
   const getScore = (node: string) => computePreferenceScore(node, advertisements)
-  const rank = (criteria: ElectionPrecedence): readonly string[] =>
-    rankCandidates(eligible, ip, getScore, { ...preferred, ...criteria }).map(({ node }) => node)
+  const rank = () => rankCandidates(eligible, ip, getScore, criteria).map(({ node }) => node)
   // Nodes that gossip reports as dead may still be running and announcing.
-  const order = eligible.length === elected.length ? elected : rank(precedence)
+  const order = eligible.length === elected.length ? elected : rank()
   const ahead = listAhead(order, me, speakers)
   const listCovering = (name: string) => advertisements.filter(({ nodes }) => nodes.has(name))
   const limited = ahead.flatMap((name) => {
@@ -106,8 +100,6 @@ export function computeFailoverRank(
     isDistant: elected.indexOf(me) > maxLiveSpeakersAhead || undefined,
     interfacesOf: limited.length > 0 ? Object.fromEntries(limited) : undefined,
     isExcluded: isExcluded || undefined,
-    sticky:
-      policies?.isSticky && !isExcluded ? { isDefaultLeader: rank(omitUndefined({ spread }))[0] === me } : undefined,
   })
 }
 

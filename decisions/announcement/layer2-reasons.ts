@@ -60,7 +60,6 @@ export function describeLayer2Reason(reason: Layer2Reason): string {
     case "policies-off":
     case "policies-unknown":
     case "policy-not-shared":
-    case "kept":
     case "spread":
       return describePolicy(reason)
   }

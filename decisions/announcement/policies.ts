@@ -1,5 +1,4 @@
-import { omitUndefined } from "../../common/omit-undefined.ts"
-import { hashIpAddress, hashInterfaceName, type NodeMeta } from "../../cluster/node-meta.ts"
+import { hashInterfaceName, type NodeMeta } from "../../cluster/node-meta.ts"
 import type { ElectionPolicy } from "../../config/election-policy.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
@@ -13,8 +12,6 @@ export type ElectionMeta =
   | {
       readonly kind: "on"
       readonly subnets: ReadonlyMap<string, NodeSubnets>
-      /** For each address hash, the epoch of each node's claim. */
-      readonly claims: ReadonlyMap<number, ReadonlyMap<string, number>>
       readonly spread: SpreadAssignment
     }
   /** Election policies need heartbeats, and the support of every speaker. */
@@ -38,7 +35,6 @@ export type PolicyReason =
       readonly policy: ElectionPolicy
       readonly advertisements: readonly string[]
     }
-  | { readonly rule: "kept"; readonly ip: Ip; readonly node: string; readonly epoch: number }
   | { readonly rule: "spread"; readonly ip: Ip; readonly node: string; readonly has: number; readonly of: number }
 
 export type SubnetMismatch =
@@ -46,7 +42,6 @@ export type SubnetMismatch =
   | { readonly kind: "subnets-unknown" }
 
 export interface ActivePolicies {
-  readonly isSticky: boolean
   readonly isSpread: boolean
   readonly inputs: ElectionMeta & { readonly kind: "on" }
 }
@@ -66,36 +61,28 @@ export function resolvePolicies(
   if (inputs.kind === "off") {
     return { policies: undefined, reasons: [{ rule: "policies-off", policies: named, reason: inputs.reason }] }
   }
-  const reasons: PolicyReason[] = []
-  const isSetByAll = (policy: ElectionPolicy): boolean => {
-    if (!named.includes(policy)) return false
-    const without = advertisements.filter(({ election }) => election?.includes(policy) !== true)
-    if (without.length === 0) return true
-    reasons.push({ rule: "policy-not-shared", policy, advertisements: without.map(({ name }) => name) })
-    return false
+  // `spread` applies only if all of the advertisements enable it.
+  const without = advertisements.filter(({ election }) => election?.includes("spread") !== true).map(({ name }) => name)
+  const isIgnored = named.includes("spread") && without.length > 0
+  return {
+    policies: { isSpread: without.length === 0, inputs },
+    reasons: isIgnored ? [{ rule: "policy-not-shared", policy: "spread", advertisements: without }] : [],
   }
-  // `sticky` and `spread` apply only if all of the advertisements enable them.
-  return { policies: { isSticky: isSetByAll("sticky"), isSpread: isSetByAll("spread"), inputs }, reasons }
 }
 
 export function getElectionPrecedence(ip: Ip, policies: ActivePolicies | undefined): ElectionPrecedence {
-  if (policies === undefined) return {}
-  const { inputs } = policies
-  const claims = policies.isSticky ? inputs.claims.get(hashIpAddress(ip)) : undefined
-  const spread = policies.isSpread ? inputs.spread.orders.get(ip) : undefined
-  return omitUndefined({ claims, spread })
+  const spread = policies?.isSpread ? policies.inputs.spread.orders.get(ip) : undefined
+  return spread === undefined ? {} : { spread }
 }
 
-/** Explains how `sticky` or `spread` chose the leader. Empty if neither did. */
+/** Explains how `spread` chose the leader. Empty if it did not. */
 export function listPolicyReasons(
   ip: Ip,
   leader: RankedCandidate | undefined,
   policies: ActivePolicies | undefined,
 ): readonly PolicyReason[] {
-  if (leader === undefined || policies === undefined) return []
-  const { node, claim, place } = leader
-  if (claim !== undefined) return [{ rule: "kept", ip, node, epoch: claim }]
-  if (place === undefined) return []
+  if (leader?.place === undefined || policies === undefined) return []
+  const { node } = leader
   const { shares, orders } = policies.inputs.spread
   return [{ rule: "spread", ip, node, has: shares.get(node) ?? 0, of: orders.size }]
 }
@@ -120,13 +107,8 @@ export function findSubnetMismatch(
 }
 
 export function buildElectionMeta(metas: ReadonlyMap<string, NodeMeta>, ipPlacement: SpreadAssignment): ElectionMeta {
-  const claims = new Map<number, Map<string, number>>()
   const subnets = new Map<string, NodeSubnets>()
   for (const [node, meta] of metas) {
-    for (const { address, epoch } of meta.claims ?? []) {
-      const epochs = claims.get(address) ?? new Map<string, number>()
-      claims.set(address, epochs.set(node, Math.max(epoch, epochs.get(node) ?? 0)))
-    }
     if (meta.subnets === undefined) continue
     const list = meta.subnets.list.flatMap(({ interface: tag, prefix: text }) => {
       const prefix = parsePrefix(text)
@@ -134,14 +116,13 @@ export function buildElectionMeta(metas: ReadonlyMap<string, NodeMeta>, ipPlacem
     })
     subnets.set(node, { isTruncated: !meta.subnets.complete, list })
   }
-  return { kind: "on", subnets, claims, spread: ipPlacement }
+  return { kind: "on", subnets, spread: ipPlacement }
 }
 
 const rules: readonly string[] = [
   "policies-off",
   "policies-unknown",
   "policy-not-shared",
-  "kept",
   "spread",
 ] satisfies readonly PolicyReason["rule"][]
 export const isPolicyReason = (reason: { readonly rule: string }): reason is PolicyReason => rules.includes(reason.rule)
@@ -154,8 +135,6 @@ export function describePolicy(reason: PolicyReason): string {
       return `another node may announce the address, because this prediction ignores the L2Advertisement's election-policy annotation (${reason.policies.join(", ")}). Run \`troupe status layer2\` to see the elected node`
     case "policy-not-shared":
       return `the "${reason.policy}" election policy has no effect unless every L2Advertisement of the Service sets it. It is missing from L2Advertisement ${reason.advertisements.join(", ")}`
-    case "kept":
-      return `${reason.node} keeps ${reason.ip} because the sticky election policy prefers the node that announced it last (claim ${reason.epoch})`
     case "spread":
       return `the "spread" election policy distributes layer 2 addresses evenly over the nodes. Node ${reason.node} gets ${reason.has} of the ${reason.of} addresses`
   }

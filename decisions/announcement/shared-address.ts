@@ -3,7 +3,6 @@ import type { Ip } from "../../protocols/ip.ts"
 import { selectAdvertisements, type SharedAddress, findSharingConflict } from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import { countLocalEndpoints, hasLocalTrafficPolicy, listServingEndpoints } from "./endpoints.ts"
-import { isKnownToAll } from "./ring-rules.ts"
 import { resolveServiceAddresses } from "./service.ts"
 
 /** A Service with its endpoints, which are undefined if it has no EndpointSlice. */
@@ -22,7 +21,7 @@ export function buildSharedAddress(
   sharers: readonly ServiceWithEndpoints[],
   cluster: ClusterView,
 ): SharedAddress | undefined {
-  if (sharers.length < 2 || !isKnownToAll("shared-address", cluster)) return undefined
+  if (sharers.length < 2 || cluster.isMixedRing) return undefined
   // A Service that is not announced must not pull the address away from the Pods of the others.
   const electing = sharers.flatMap(({ service, endpoints }) => {
     const found = resolveServiceAddresses(service, cluster)

@@ -65,9 +65,9 @@ export function buildShortlist(input: ElectionInput): ElectionShortlist | undefi
   }
   const cutoff = candidates[maxLiveSpeakersAhead]
   const listed = [...candidates, ...[...dead, ...drained].filter((ranked) => isBefore(ranked, cutoff))]
-  // A node that `sticky` or `spread` prefers can win even if it would otherwise rank low.
-  const { claims, spread = [] } = getElectionPrecedence(context.ips[0], context.policies)
-  const names = new Set([nodeName, ...listed.map(({ node }) => node), ...(claims?.keys() ?? []), ...spread])
+  // A node that `spread` prefers can win even if it would otherwise rank low.
+  const { spread = [] } = getElectionPrecedence(context.ips[0], context.policies)
+  const names = new Set([nodeName, ...listed.map(({ node }) => node), ...spread])
   return omitUndefined({ nodes: [...names].sort(), cutoff })
 }
 

@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from "node:util"
-import { hashIpAddress } from "../../cluster/node-meta.ts"
 import type { ConfigSnapshot } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ClusterView } from "./cluster-view.ts"
@@ -15,8 +14,8 @@ export interface ViewChange {
   readonly nodes: readonly string[]
   /** The changed nodes that may now win a layer 2 election, for example because their speaker came back. */
   readonly promoted: readonly string[]
-  /** The hashes of the addresses for which `sticky` or `spread` may now prefer other nodes. */
-  readonly addressTags: ReadonlySet<number>
+  /** The addresses for which `spread` may now prefer other nodes. */
+  readonly addresses: ReadonlySet<string>
 }
 
 interface ServiceIpsAndTopCandidates {
@@ -47,8 +46,8 @@ export function compareViews(before: ClusterView, after: ClusterView): ViewChang
     // A node outside a shortlist may now win. Speakers that missed it would keep the old leader.
     if (!hasSameInputs || !old.isAlive || old.ineligibleReason !== undefined) promoted.push(node)
   }
-  const addressTags = findChangedAddresses(before, after)
-  return nodes.length === 0 && addressTags.size === 0 ? undefined : { nodes, promoted, addressTags }
+  const addresses = findChangedAddresses(before, after)
+  return nodes.length === 0 && addresses.size === 0 ? undefined : { nodes, promoted, addresses }
 }
 
 /**
@@ -60,10 +59,10 @@ export function isAffected(
   previousDecision: ServiceIpsAndTopCandidates,
   input: ElectionInput,
 ): boolean {
-  const { nodes, promoted, addressTags } = change
+  const { nodes, promoted, addresses } = change
   const { ips, shortlist } = previousDecision
   const { service, endpoints, shared } = input
-  if (addressTags.size > 0 && (shared?.ips ?? ips).some((ip) => addressTags.has(hashIpAddress(ip)))) return true
+  if ((shared?.ips ?? ips).some((ip) => addresses.has(ip))) return true
   if (shortlist === undefined) return nodes.length > 0
   if (nodes.some((node) => shortlist.nodes.includes(node))) return true
   if (
@@ -139,18 +138,8 @@ function listAdvertisements({ pools }: ConfigSnapshot) {
 function findChangedAddresses(
   { election: before }: ClusterView,
   { election: after }: ClusterView,
-): ReadonlySet<number> {
-  if (before?.kind !== "on" || after?.kind !== "on") return new Set()
-  return new Set([
-    ...findChangedKeys(before.claims, after.claims),
-    // Gossip identifies addresses by hash.
-    ...findChangedKeys(before.spread.orders, after.spread.orders).map(hashIpAddress),
-  ])
+): ReadonlySet<string> {
+  if (before?.kind !== "on" || after?.kind !== "on" || before.spread === after.spread) return new Set()
+  const [old, now] = [before.spread.orders, after.spread.orders]
+  return new Set([...old.keys(), ...now.keys()].filter((ip) => !isDeepStrictEqual(old.get(ip), now.get(ip))))
 }
-
-const findChangedKeys = <Key>(before: ReadonlyMap<Key, unknown>, after: ReadonlyMap<Key, unknown>): readonly Key[] =>
-  before === after
-    ? []
-    : [...new Set([...before.keys(), ...after.keys()])].filter(
-        (key) => !isDeepStrictEqual(before.get(key), after.get(key)),
-      )

@@ -134,13 +134,9 @@ function describeHeartbeats(interfaces: Readonly<Record<string, HeartbeatStatus>
   return lines.length > 0 ? lines : ["none are exchanged with other speakers"]
 }
 
-function describePolicies({ state, reason, claims }: ElectionPoliciesStatus): string[] {
-  if (state === "off") return [`election policies (sticky, spread, subnet-aware) are off: ${reason}`]
-  return [
-    "election policies (sticky, spread, subnet-aware) are on",
-    `the "sticky" policy (no failback) keeps ${claims} IPs on this node`,
-  ]
-}
+const describePolicies = ({ state, reason }: ElectionPoliciesStatus): string[] => [
+  `election policies (spread, subnet-aware) are ${state === "off" ? `off: ${reason}` : "on"}`,
+]
 
 function describeWitness({ displayUrl, up, claims, conflicts }: WitnessStatus): string[] {
   if (up === undefined) return [`Redis has not answered yet at ${displayUrl}`]

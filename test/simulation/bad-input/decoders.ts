@@ -76,7 +76,7 @@ const alive: GossipUdpMessage = {
   node: "charlie",
   addr: Uint8Array.of(10, 0, 0, 3),
   port: 7946,
-  meta: encodeNodeMeta({ version: 2, macs: ["02:00:00:00:00:03"] }),
+  meta: encodeNodeMeta({ version: 1, macs: ["02:00:00:00:00:03"] }),
   vsn: Uint8Array.of(1, 5, 2, 0, 0, 0),
 }
 const messages: readonly Uint8Array[] = [
@@ -179,9 +179,9 @@ export const targets: readonly Target[] = [
     name: "node meta",
     good: [
       encodeNodeMeta({ version: 1, macs: ["02:00:00:00:00:03"] }),
-      encodeNodeMeta({ version: 2, macs: ["02:00:00:00:00:03"], drained: true }),
+      encodeNodeMeta({ version: 1, macs: ["02:00:00:00:00:03"], drained: true }),
       encodeNodeMeta({
-        version: 2,
+        version: 1,
         macs: [],
         downLinks: { interfaces: [7], subnets: [{ interface: 7, prefix: "192.0.2.0/24" }] },
       }),

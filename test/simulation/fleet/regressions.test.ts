@@ -116,38 +116,6 @@ const regressions: readonly Regression[] = [
     unansweredMs: 300,
   },
   {
-    about: "sticky: an address does not flap after a leader missed a claim during a cut of half a second",
-    policy: "sticky",
-    hosts: 4,
-    seeds: [2, 6, 7, 8, 94],
-    addresses: [ip("192.0.2.246")],
-    faults: [
-      { kind: "cable-out", host: "charlie", atMs: 19_722, forMs: 533 },
-      { kind: "short-pause", host: "bravo", atMs: 33_000, forMs: 20 },
-    ],
-    twoMs: 600,
-    unansweredMs: 400,
-  },
-  {
-    about: "sticky: one node answers after a partition that is too short for gossip to notice",
-    policy: "sticky",
-    hosts: 5,
-    faults: [
-      {
-        kind: "split",
-        planes: both,
-        groups: [
-          ["bravo", "echo"],
-          ["alpha", "charlie", "delta"],
-        ],
-        atMs: 19_354,
-        forMs: 6432,
-      },
-    ],
-    twoMs: 1000,
-    unansweredMs: 500,
-  },
-  {
     about: "an address is answered after a standby yields to a rejoined node that considers the silent leader alive",
     hosts: 4,
     seeds: [422],
@@ -178,25 +146,6 @@ const regressions: readonly Regression[] = [
     unansweredMs: 3200,
   },
   {
-    about: "sticky: one node answers after a leader in a gossip partition is briefly ineligible and misses a claim",
-    policy: "sticky",
-    hosts: 4,
-    seeds: [3531],
-    addresses: [ip("192.0.2.50")],
-    faults: [
-      {
-        kind: "split",
-        planes: ["tcp-udp"],
-        groups: [["bravo"], ["charlie", "delta"], ["alpha"]],
-        atMs: 22_377,
-        forMs: 14_355,
-      },
-      { kind: "unavailable", host: "charlie", atMs: 26_208, forMs: 2422 },
-    ],
-    twoMs: 2000,
-    unansweredMs: 500,
-  },
-  {
     about: "both sides of a partition take over from a hung node, and one keeps the address when their claims cross",
     hosts: 4,
     seeds: [3580],
@@ -219,18 +168,6 @@ const regressions: readonly Regression[] = [
     unansweredMs: 6000,
   },
   {
-    about: "sticky: a node without a link claims nothing, although it considers itself the leader",
-    policy: "sticky",
-    seeds: [7043],
-    addresses: [ip("192.0.2.66"), ip("192.0.2.219")],
-    faults: [
-      { kind: "power-off", host: "bravo", atMs: 36_681, forMs: 6436 },
-      { kind: "cable-out", host: "charlie", atMs: 53_914, forMs: 39_544 },
-    ],
-    twoMs: 500,
-    unansweredMs: 500,
-  },
-  {
     about: "an undrained node that is partitioned from its successor gets the address by repeating its claim",
     hosts: 5,
     seeds: [8378],
@@ -250,26 +187,6 @@ const regressions: readonly Regression[] = [
     ],
     twoMs: 2000,
     unansweredMs: 500,
-  },
-  {
-    about: "sticky: a claim crosses a long partition as soon as it heals",
-    policy: "sticky",
-    hosts: 5,
-    seeds: [8443],
-    addresses: [ip("192.0.2.211")],
-    faults: [
-      { kind: "hang", host: "echo", atMs: 22_478, forMs: 555 },
-      {
-        kind: "split",
-        planes: both,
-        groups: [["charlie"], ["alpha", "delta", "echo"], ["bravo"]],
-        atMs: 22_660,
-        forMs: 28_608,
-      },
-    ],
-    twoMs: 1000,
-    // An isolated node cannot know which side is cut off, so gossip decides.
-    unansweredMs: 30_000,
   },
   {
     about: "spread: the conflict is resolved when two partitioned nodes each assign all addresses to themselves",

@@ -127,16 +127,15 @@ export class Invariants {
     return Math.max(...ends, ...causes.map(({ untilMs, settleMs }) => untilMs + settleMs))
   }
 
-  /** Returns a violation unless exactly one node answers for each address. Without `sticky`, it must be the first candidate. */
+  /** Returns a violation unless only the first candidate answers for each address. */
   checkHealed(): Violation | undefined {
     const fleet = this.#fleet
-    const { addresses, policy, pods } = fleet.scenario
+    const { addresses, pods } = fleet.scenario
     const wrong = addresses.flatMap((address) => {
       const answering = fleet.hosts.filter((host) => fleet.answers(host, address))
-      const candidates = fleet.order(address).filter((host) => pods?.includes(host) !== false)
-      const leaders = policy === "sticky" ? candidates : candidates.slice(0, 1)
-      if (answering.length === 1 && leaders.includes(answering.join())) return []
-      return `${address} should be on ${leaders.join(" or ")}, and ${answering.join(", ") || "no node"} answers`
+      const leader = fleet.order(address).find((host) => pods?.includes(host) !== false)
+      if (answering.join() === leader) return []
+      return `${address} should be on ${leader}, and ${answering.join(", ") || "no node"} answers`
     })
     return wrong.length === 0 ? undefined : { invariant: "heals", atMs: fleet.nowMs(), text: wrong.join("; ") }
   }

@@ -17,7 +17,7 @@ export interface Scenario {
   /** Hosts whose speaker behaves like MetalLB's. While there is one, gossip alone decides. */
   readonly plainHosts: readonly string[]
   /** The election policy. If absent, MetalLB's hash decides. */
-  readonly policy?: "sticky" | "spread"
+  readonly policy?: "spread"
   /** With `externalTrafficPolicy: Local`, the hosts that have a ready Pod of each Service. */
   readonly pods?: readonly string[]
   /** The nodes have addresses in the pools' subnets. It allows nine nodes at most. */
@@ -117,7 +117,8 @@ export function generateScenario(seed: number): Scenario {
   )
   const isMild = random.chance(0.25)
   const plainHosts = random.chance(0.06) ? [random.pick(names)] : []
-  const policy = plainHosts.length === 0 && random.chance(0.36) ? random.pick(policies) : undefined
+  const policy =
+    plainHosts.length === 0 && random.chance(0.36) ? random.pick([undefined, "spread"] as const) : undefined
   const isLocal = policy !== "spread" && random.chance(0.35)
   const pods = isLocal ? [...new Set([random.pick(names), ...names.filter(() => random.chance(0.6))])] : undefined
   // Otherwise a node cannot tell by gossip that its link is down, and a lone speaker that has never met it must leave it be.
@@ -154,8 +155,6 @@ export function generateScenario(seed: number): Scenario {
   }
   return { ...cluster, faults }
 }
-
-const policies = ["sticky", "spread"] as const
 
 /** Faults with the same subject never overlap. */
 function getSubject(fault: Fault): string | undefined {

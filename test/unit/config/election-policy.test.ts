@@ -20,28 +20,27 @@ const elections = (...texts: readonly (string | undefined)[]) => {
 
 const table: readonly (readonly [string | undefined, readonly string[] | undefined])[] = [
   [undefined, undefined],
-  ["sticky", ["sticky"]],
   ["spread", ["spread"]],
   ["subnet-aware", ["subnet-aware"]],
-  ["subnet-aware,sticky", ["sticky", "subnet-aware"]],
-  [" sticky , spread, sticky ", ["spread", "sticky"]],
+  ["subnet-aware,spread", ["spread", "subnet-aware"]],
+  [" spread , spread ", ["spread"]],
 ]
 for (const [text, want] of table)
   test(`annotation ${JSON.stringify(text)}`, (t) => t.deepEqual(elections(text), [want]))
 
-for (const text of ["", "Sticky", "sticky,", "sticky spread", "random", "sticky,random"]) {
+for (const text of ["", "Spread", "spread,", "spread subnet-aware", "random", "spread,random"]) {
   test(`${JSON.stringify(text)} gives an error that names the object, the annotation and the allowed values`, (t) => {
     const result = compiled(text)
     t.deepEqual(result.ok ? [] : result.error, [
       {
         object: { kind: "L2Advertisement", name: "lan-0" },
         field: "metadata.annotations",
-        text: `invalid troupe.dev/election-policy ${JSON.stringify(text)}: must be one or more of spread, sticky, subnet-aware, separated by commas`,
+        text: `invalid troupe.dev/election-policy ${JSON.stringify(text)}: must be one or more of spread, subnet-aware, separated by commas`,
       },
     ])
   })
 }
 
 test("advertisements are distinct if only their policies differ, and are merged otherwise", (t) => {
-  t.deepEqual(elections("sticky", undefined, "sticky"), [["sticky"], undefined])
+  t.deepEqual(elections("spread", undefined, "spread"), [["spread"], undefined])
 })

@@ -124,7 +124,7 @@ export const speakerStatus = {
   interfaces: names,
   "lacksNetRaw?": "boolean",
   "liveness?": { ...onOrOff, "report?": liveness },
-  "policies?": { ...onOrOff, claims: "number" },
+  "policies?": onOrOff,
   "witness?": {
     displayUrl: "string",
     "up?": "boolean",

@@ -105,7 +105,7 @@ const witness: WitnessStatus = {
 }
 const lines = async (of: SpeakerMetrics): Promise<string[]> => {
   const text = await scrape((to) => exportSpeakerMetrics(to, of))
-  return text.split("\n").filter((line) => /^troupe_(witness|layer2_(election|sticky))/.test(line))
+  return text.split("\n").filter((line) => /^troupe_(witness|layer2_election)/.test(line))
 }
 
 test("metrics are exported only with a witness or a policy", async (t) => {
@@ -120,8 +120,7 @@ test("metrics are exported only with a witness or a policy", async (t) => {
   ])
   for (const up of [false, undefined])
     t.is((await lines({ ...metrics, witness: { ...witness, up } }))[0], "troupe_witness_up 0")
-  t.deepEqual(
-    await lines({ ...metrics, policies: { state: "off", reason: "bravo is no speaker of ours", claims: 2 } }),
-    ["troupe_layer2_election_policies 0", "troupe_layer2_sticky_claims 2"],
-  )
+  t.deepEqual(await lines({ ...metrics, policies: { state: "off", reason: "bravo is no speaker of ours" } }), [
+    "troupe_layer2_election_policies 0",
+  ])
 })

@@ -328,23 +328,6 @@ for (const [family, address] of [
     t.is(it.cache.get(address), it.leader)
   })
 
-  test(`${family}: with sticky, a restart of the node that has taken over moves nothing`, async (t) => {
-    const it = await start({ policy: "sticky" })
-    await it.shutDown(it.leader)
-    await it.sim.runFor(4000)
-    it.start(it.leader)
-    await it.sim.runFor(4000)
-    const [holder = ""] = it.moves
-    for (const downMs of [2000, 12_000]) {
-      const stopped = it.leave(holder, true)
-      await it.sim.runFor(downMs)
-      await stopped
-      it.start(holder)
-      await it.sim.runFor(6000)
-      t.deepEqual([it.moves, await it.ask(100)], [[holder], [holder]], `${downMs} ms`)
-    }
-  })
-
   test(`${family}: a node that was cut off for long does not announce the others' addresses when it returns`, async (t) => {
     const it = await start()
     for (const cutMs of [20_000, 25_000]) {

@@ -73,7 +73,7 @@ test("nodes are excluded from the clients by address and by MAC", (t) => {
   })
   const nodes = new Map([["alpha", node("alpha", { internalIPs: [ip("192.0.2.11")] })]])
   const bravo = { name: "bravo", address: "192.0.2.12", port: 7946, state: "alive" } as const
-  const members = new Map([["bravo", { ...bravo, nodeMeta: { version: 2, macs: [macOf(12)] } }]])
+  const members = new Map([["bravo", { ...bravo, nodeMeta: { version: 1, macs: [macOf(12)] } }]])
   const requesters = [
     requester("192.0.2.51", 51, 9_000),
     requester("192.0.2.50", 50, 2_000),

@@ -42,7 +42,7 @@ test("a speaker whose Node has not arrived yet is elected by all, so that only o
 test("beside MetalLB, a node's own address goes to the node that MetalLB elects", (t) => {
   const advertisement = l2({ nodeAddresses: new Map([[address, "alpha"]]) })
   t.is(elect({}, advertisement), "alpha")
-  t.is(elect({ unknownRules: new Set(["node-address"]) }, advertisement), "charlie")
+  t.is(elect({ isMixedRing: true }, advertisement), "charlie")
 })
 
 for (const key of ["troupe.dev/drain", "node.kubernetes.io/out-of-service"])
@@ -82,7 +82,7 @@ test("an interface that only other nodes use does not keep an address on a node 
 
 test("under subnet-aware, the leader answers only on the interface that is in the subnet", (t) => {
   const list = [{ interface: hashInterfaceName("eth1"), prefix: "192.0.2.0/24" }]
-  const metas = new Map([["charlie", { version: 3, macs: [], subnets: { complete: true, list } }]])
+  const metas = new Map([["charlie", { version: 1, macs: [], subnets: { complete: true, list } }]])
   const on = (name: string) => l2({ name, interfaces: [name], election: ["subnet-aware"] })
   t.regex(
     explain({ election: buildElectionMeta(metas, emptySpreadAssignment) }, on("eth0"), on("eth1")),
@@ -93,5 +93,5 @@ test("under subnet-aware, the leader answers only on the interface that is in th
 test("an address without spread does not follow a place that is left from it", (t) => {
   const election = buildElectionMeta(new Map(), { orders: new Map([[address, ["alpha"]]]), shares: new Map() })
   t.is(elect({ election }, l2({ election: ["spread"] })), "alpha")
-  t.is(elect({ election }, l2({ election: ["sticky"] })), "charlie")
+  t.is(elect({ election }, l2({ election: ["spread"] }), l2({ name: "other" })), "charlie")
 })

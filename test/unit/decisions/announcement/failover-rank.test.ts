@@ -5,9 +5,7 @@ import type { ClusterView } from "../../../../decisions/announcement/cluster-vie
 import { rankCandidates } from "../../../../decisions/announcement/election.ts"
 import { computeFailoverRank } from "../../../../decisions/announcement/failover-rank.ts"
 import { findSuccessor } from "../../../../decisions/announcement/layer2.ts"
-import { buildElectionMeta } from "../../../../decisions/announcement/policies.ts"
 import { decideService } from "../../../../decisions/announcement/service.ts"
-import { emptySpreadAssignment } from "../../../../decisions/announcement/spread.ts"
 import { endpoints, ip, l2, node, pool, service, snapshot, view } from "../../../support/announcer/objects.ts"
 
 const address = ip("192.0.2.10")
@@ -56,14 +54,6 @@ test("a standby knows on which interfaces the leader answers, so that silence on
   t.deepEqual(decide(2, {}, [leaders, l2({ nodes: new Set([second, third]) })]).rank?.interfacesOf, {
     [first]: ["eth1"],
   })
-})
-
-test("only under sticky does a node keep an address that a better node could take", (t) => {
-  const election = buildElectionMeta(new Map(), emptySpreadAssignment)
-  const sticky = [{ ...all, election: ["sticky" as const] }]
-  t.deepEqual(decide(1, { election }, sticky).rank?.sticky, { isDefaultLeader: false })
-  t.is(decide(0, { election, drained: new Set([first]) }, sticky).rank?.sticky, undefined)
-  t.is(decide(1, { election }, [{ ...all, election: ["spread"] }]).rank?.sticky, undefined)
 })
 
 test("a drained or outranked node answers until its successor does", (t) => {

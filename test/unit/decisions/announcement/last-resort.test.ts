@@ -55,7 +55,7 @@ for (const address of [ip("192.0.2.10"), ip("2001:db8::10")]) {
     t.not(elect(mark(first), l2({ scores: new Map([[first, 100]]) })), first, "even if it is preferred")
     t.is(elect(mark("alpha", "bravo", "charlie")), first)
     t.is(elect(mark(first), l2(), first), first, "it has the only Pod of a Local Service")
-    t.is(elect({ ...mark(first), unknownRules: new Set(["last-resort"]) }), first)
+    t.is(elect({ ...mark(first), isMixedRing: true }), first)
   })
 
   test(`${address}: what a speaker reports counts only with gossip`, (t) => {

@@ -7,7 +7,7 @@ import { decideService } from "../../../../decisions/announcement/service.ts"
 import { type ElectionMeta, buildElectionMeta } from "../../../../decisions/announcement/policies.ts"
 import { emptySpreadAssignment, type SpreadAssignment } from "../../../../decisions/announcement/spread.ts"
 import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
-import { hashIpAddress, hashInterfaceName, type NodeMeta } from "../../../../cluster/node-meta.ts"
+import { hashInterfaceName, type NodeMeta } from "../../../../cluster/node-meta.ts"
 import type { ElectionPolicy } from "../../../../config/election-policy.ts"
 import type { L2Advertisement } from "../../../../config/snapshot.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
@@ -18,24 +18,17 @@ import { endpoints, ip, l2, node, pool, service, snapshot, view } from "../../..
 const web = ip("192.0.2.10")
 const web6 = ip("2001:db8::5")
 
-type AdvertisedMeta = Partial<Pick<NodeMeta, "subnets" | "claims">>
+type AdvertisedMeta = Partial<Pick<NodeMeta, "subnets">>
 const on = (
   metas: Readonly<Record<string, AdvertisedMeta>>,
   spread: SpreadAssignment = emptySpreadAssignment,
 ): ElectionMeta =>
   buildElectionMeta(
-    new Map(
-      ["alpha", "bravo", "charlie"].map(
-        (name) => [name, { version: 2, macs: [], claims: [], ...metas[name] }] as const,
-      ),
-    ),
+    new Map(["alpha", "bravo", "charlie"].map((name) => [name, { version: 1, macs: [], ...metas[name] }] as const)),
     spread,
   )
 const subnets = (...of: readonly (readonly [string, string])[]): AdvertisedMeta => ({
   subnets: { complete: true, list: of.map(([name, prefix]) => ({ interface: hashInterfaceName(name), prefix })) },
-})
-const claims = (epoch: number, address = web): AdvertisedMeta => ({
-  claims: [{ address: hashIpAddress(address), epoch }],
 })
 const spread = (...order: readonly string[]): SpreadAssignment => ({
   orders: new Map([[web, order]]),
@@ -64,66 +57,12 @@ function leader({ advertisements = [l2()], facts, around = {}, ips = [web] }: Ca
 const lan = subnets(["eth0", "192.0.2.0/24"])
 const elsewhere = subnets(["eth0", "10.0.0.0/8"], ["eth1", "198.51.100.0/24"])
 const table: readonly (readonly [string, Case, readonly string[], string | undefined])[] = [
-  [
-    "no policy: claims and spread play no part",
-    { facts: on({ alpha: claims(9) }, spread("alpha")) },
-    ["charlie", "bravo", "alpha"],
-    undefined,
-  ],
-  [
-    "sticky: the node with a claim leads",
-    { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(1) }) },
-    ["alpha", "charlie", "bravo"],
-    "alpha keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last (claim 1)",
-  ],
-  [
-    "sticky: no node has a claim",
-    { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(1, web6) }) },
-    ["charlie", "bravo", "alpha"],
-    undefined,
-  ],
-  [
-    "sticky: of two claims the newer",
-    { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(2), bravo: claims(3) }) },
-    ["bravo", "alpha", "charlie"],
-    "bravo keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last (claim 3)",
-  ],
-  [
-    "sticky: of two of the same epoch the first by the hash",
-    { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(2), bravo: claims(2) }) },
-    ["bravo", "alpha", "charlie"],
-    "bravo keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last (claim 2)",
-  ],
-  [
-    "sticky goes before a preference",
-    {
-      advertisements: [l2({ election: ["sticky"], scores: new Map([["bravo", 50]]) })],
-      facts: on({ alpha: claims(1) }),
-    },
-    ["alpha", "bravo", "charlie"],
-    "alpha keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last (claim 1)",
-  ],
-  [
-    "sticky: the claim of a node that is not a candidate",
-    {
-      advertisements: [withPolicies("sticky")],
-      facts: on({ alpha: claims(1) }),
-      around: { speakers: new Set(["bravo", "charlie"]) },
-    },
-    ["charlie", "bravo"],
-    "alpha is not eligible to announce the address: the node's speaker is not running or not reachable, according to memberlist",
-  ],
+  ["no policy: spread plays no part", { facts: on({}, spread("alpha")) }, ["charlie", "bravo", "alpha"], undefined],
   [
     "spread: its place",
-    { advertisements: [withPolicies("spread")], facts: on({ alpha: claims(1) }, spread("bravo", "alpha")) },
+    { advertisements: [withPolicies("spread")], facts: on({}, spread("bravo", "alpha")) },
     ["bravo", "alpha", "charlie"],
     'the "spread" election policy distributes layer 2 addresses evenly over the nodes. Node bravo gets 3 of the 1 addresses',
-  ],
-  [
-    "both: a claim goes before the place",
-    { advertisements: [withPolicies("spread", "sticky")], facts: on({ charlie: claims(1) }, spread("bravo", "alpha")) },
-    ["charlie", "bravo", "alpha"],
-    "charlie keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last (claim 1)",
   ],
   [
     "subnet-aware: a node in the subnet leads",
@@ -184,19 +123,19 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "alpha is not eligible to announce the address: the node has no address in the subnet of 192.0.2.10",
   ],
   [
-    "two advertisements, one without sticky: it does not count",
-    { advertisements: [withPolicies("sticky"), l2({ name: "other" })], facts: on({ alpha: claims(1) }) },
+    "two advertisements, one without spread: it does not count",
+    { advertisements: [withPolicies("spread"), l2({ name: "other" })], facts: on({}, spread("alpha")) },
     ["charlie", "bravo", "alpha"],
-    'the "sticky" election policy has no effect unless every L2Advertisement of the Service sets it. It is missing from L2Advertisement other',
+    'the "spread" election policy has no effect unless every L2Advertisement of the Service sets it. It is missing from L2Advertisement other',
   ],
   [
     "two advertisements that both request it",
     {
-      advertisements: [withPolicies("sticky"), l2({ name: "other", election: ["sticky", "subnet-aware"] })],
-      facts: on({ alpha: claims(1) }),
+      advertisements: [withPolicies("spread"), l2({ name: "other", election: ["spread", "subnet-aware"] })],
+      facts: on({}, spread("alpha")),
     },
     ["alpha", "charlie", "bravo"],
-    "alpha keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last (claim 1)",
+    'the "spread" election policy distributes layer 2 addresses evenly over the nodes. Node alpha gets 3 of the 1 addresses',
   ],
   [
     "off: a foreign speaker",
@@ -206,9 +145,9 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
   ],
   [
     "off where nothing is known of the others",
-    { advertisements: [withPolicies("sticky")] },
+    { advertisements: [withPolicies("spread")] },
     ["charlie", "bravo", "alpha"],
-    "another node may announce the address, because this prediction ignores the L2Advertisement's election-policy annotation (sticky). Run `troupe status layer2` to see the elected node",
+    "another node may announce the address, because this prediction ignores the L2Advertisement's election-policy annotation (spread). Run `troupe status layer2` to see the elected node",
   ],
 ]
 for (const [name, input, order, text] of table) {
@@ -217,7 +156,7 @@ for (const [name, input, order, text] of table) {
     t.deepEqual(found.order, order)
     if (text === undefined)
       t.false(
-        found.texts.some((each) => /sticky|spread|policy/.test(each)),
+        found.texts.some((each) => /spread|policy/.test(each)),
         found.texts.join("\n"),
       )
     else t.true(found.texts.includes(text), found.texts.join("\n"))
@@ -225,9 +164,9 @@ for (const [name, input, order, text] of table) {
 }
 
 test("the reasons of a decision record the effect of each policy", (t) => {
-  const { reasons } = leader({ advertisements: [withPolicies("sticky")], facts: on({ bravo: claims(4) }) })
+  const { reasons } = leader({ advertisements: [withPolicies("spread")], facts: on({}, spread("bravo")) })
   const rules = reasons.map(({ rule }): Layer2Reason["rule"] => rule)
-  t.deepEqual(rules, ["kept", "election"])
+  t.deepEqual(rules, ["spread", "election"])
 })
 
 function standing(
@@ -235,10 +174,9 @@ function standing(
   speakers: readonly string[],
   nodeName: string,
   around: Partial<ClusterView> = {},
-  policy: ElectionPolicy = "sticky",
 ) {
   const facts = service()
-  const advertisements = [withPolicies(policy)]
+  const advertisements = [withPolicies("spread")]
   const surround = view({
     nodeName,
     snapshot: snapshot(pool({ l2Advertisements: advertisements })),
@@ -255,16 +193,13 @@ function standing(
 
 test("the failover order is the election order", (t) => {
   const all = ["alpha", "bravo", "charlie"]
-  const claimed = on({ alpha: claims(2), bravo: claims(1) })
-  t.deepEqual(standing(claimed, all, "charlie")?.ahead, ["alpha", "bravo"])
-  t.deepEqual(standing(claimed, all, "bravo")?.ahead, ["alpha"])
-  t.like(standing(claimed, all, "alpha"), { ahead: [], sticky: { isDefaultLeader: false } })
-  t.like(standing(on({}), all, "charlie"), { ahead: [], sticky: { isDefaultLeader: true } })
+  const placed = on({}, spread("alpha", "bravo"))
+  t.deepEqual(standing(placed, all, "charlie")?.ahead, ["alpha", "bravo"])
+  t.deepEqual(standing(placed, all, "bravo")?.ahead, ["alpha"])
 })
 
-test("a node that gossip cuts off leaves an address with the node that has claimed it, or that spread has chosen", (t) => {
-  t.deepEqual(standing(on({ bravo: claims(1) }), ["alpha"], "alpha")?.ahead, ["bravo", "charlie"])
-  t.deepEqual(standing(on({}, spread("bravo", "alpha")), ["alpha"], "alpha", {}, "spread")?.ahead, ["bravo"])
+test("a node that gossip cuts off leaves an address with the node that spread has chosen", (t) => {
+  t.deepEqual(standing(on({}, spread("bravo", "alpha")), ["alpha"], "alpha")?.ahead, ["bravo"])
 })
 
 test("a drained node knows all its successors, even those that gossip lists as dead", (t) => {

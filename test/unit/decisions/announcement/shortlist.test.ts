@@ -1,7 +1,7 @@
 // In a large cluster, a speaker ranks only a shortlist, and decides again only what a change can affect.
 import { isDeepStrictEqual } from "node:util"
 import test from "ava"
-import { hashInterfaceName, hashIpAddress, type NodeMeta } from "../../../../cluster/node-meta.ts"
+import { hashInterfaceName, type NodeMeta } from "../../../../cluster/node-meta.ts"
 import type { ParsedNode } from "../../../../config/objects.ts"
 import type { L2Advertisement } from "../../../../config/snapshot.ts"
 import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
@@ -30,19 +30,19 @@ const advertise = (over: Partial<L2Advertisement>, bgpNodes = except()): Around 
 const withNode = (name: string, over: Partial<ParsedNode>): Around => ({
   nodes: new Map(names.map((each) => [each, node(each, each === name ? over : {})])),
 })
-const withMetas = (policy: "sticky" | "subnet-aware", getMeta: (name: string) => Partial<NodeMeta>): Around => ({
-  ...advertise({ election: [policy] }),
-  election: buildElectionMeta(
-    new Map(names.map((name) => [name, { version: 3, macs: [], ...getMeta(name) }])),
-    emptySpreadAssignment,
-  ),
+const placedOn = (holder: string, placed = address): Around => ({
+  ...advertise({ election: ["spread"] }),
+  election: buildElectionMeta(new Map(), { orders: new Map([[placed, [holder]]]), shares: new Map() }),
 })
-const claimedBy = (holder: string, claimed: string = address) =>
-  withMetas("sticky", (name) => ({ claims: name === holder ? [{ address: hashIpAddress(claimed), epoch: 1 }] : [] }))
-const outsideSubnet = (outsider: string) =>
-  withMetas("subnet-aware", (name) => ({
+const outsideSubnet = (outsider: string): Around => {
+  const getMeta = (name: string): NodeMeta => ({
+    version: 1,
+    macs: [],
     subnets: { complete: true, list: [{ interface: 1, prefix: name === outsider ? "10.0.0.0/8" : "192.0.2.0/24" }] },
-  }))
+  })
+  const metas = new Map(names.map((name) => [name, getMeta(name)]))
+  return { ...advertise({ election: ["subnet-aware"] }), election: buildElectionMeta(metas, emptySpreadAssignment) }
+}
 
 const healthy = view({ nodeName: self, speakers: except(), ...advertise({}), ...withNode("", {}) })
 const toInput = (around: Around, over: Partial<ElectionInput> = {}): ElectionInput => ({
@@ -121,7 +121,7 @@ const changes: readonly (readonly [string, Around, Around, Partial<ElectionInput
   ["gossip lists its members", { speakers: "unknown" }, {}],
   ["the leader is no longer selected", {}, advertise({ nodes: except(first) })],
   ["another node is preferred", {}, advertise({ scores: new Map([[far, 1]]) })],
-  ["another node claims the address", claimedBy(""), claimedBy(far)],
+  ["spread chooses another node", placedOn(first), placedOn(far)],
   ["the leader leaves the subnet", outsideSubnet(""), outsideSubnet(first)],
   [
     "the leader misses the interface",
@@ -171,8 +171,8 @@ const nonChanges: typeof changes = [
     { speakers: except(first), speakerNodes: except(first) },
     { speakers: except(first), speakerNodes: except(first), ...withNode(first, { departure: "deleting" }) },
   ],
-  ["another address is claimed", claimedBy(""), claimedBy(far, "192.0.2.11")],
-  ["a node dies that has not claimed the address", claimedBy(first), { ...claimedBy(first), speakers: except(far) }],
+  ["spread moves another address", placedOn(first, ip("192.0.2.11")), placedOn(far, ip("192.0.2.11"))],
+  ["a node dies that spread has not chosen", placedOn(first), { ...placedOn(first), speakers: except(far) }],
   [
     "a node dies and the Service is not on layer 2",
     {},
@@ -188,9 +188,14 @@ for (const [what, from, to, over] of nonChanges)
     t.false(isDecidedAgain(after, before))
   })
 
-test("a small cluster holds no election when only another address is claimed", (t) => {
+test("a small cluster holds no election when spread moves only another address", (t) => {
   const nodes = new Map([...healthy.nodes].slice(0, 8))
-  t.false(isDecidedAgain(toInput({ ...claimedBy(""), nodes }), toInput({ ...claimedBy(far, "192.0.2.11"), nodes })))
+  t.false(
+    isDecidedAgain(
+      toInput({ ...placedOn(first, ip("192.0.2.11")), nodes }),
+      toInput({ ...placedOn(far, ip("192.0.2.11")), nodes }),
+    ),
+  )
 })
 
 test("when most nodes change, all is decided again without a search for what is affected", (t) => {
