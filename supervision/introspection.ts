@@ -11,7 +11,7 @@ export interface ActorTreeNode {
   readonly handled: number
   readonly restarts: number
   readonly lastError?: string
-  /** The names of topics. Each list is absent if it is empty, or if the daemon is too old to have topics. */
+  /** The names of topics. Each list is absent if it is empty. */
   readonly publishes?: readonly string[]
   readonly subscribes?: readonly string[]
   readonly children: readonly ActorTreeNode[]

@@ -102,10 +102,10 @@ export interface History extends Omit<HistoryPage, "lines"> {
   readonly name: string
   /** The daemon's current time, in Unix milliseconds. */
   readonly nowMs: number
-  /** Whether this controller leads. Speakers and older versions omit it. */
+  /** Whether this controller leads. Speakers omit it. */
   readonly leader?: boolean
-  /** The subnets of the daemon's host, in CIDR notation. Older versions of Troupe omit this field. */
-  readonly subnets?: readonly string[]
+  /** The subnets of the daemon's host, in CIDR notation. */
+  readonly subnets: readonly string[]
   /** The entries, oldest first. */
   readonly entries: readonly HistoryEntry[]
 }

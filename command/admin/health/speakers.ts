@@ -112,7 +112,7 @@ function checkKubeProxy(statuses: readonly SpeakerStatus[]): readonly HealthFind
 }
 
 function checkForwarding(statuses: readonly SpeakerStatus[]): readonly HealthFinding[] {
-  const faults = statuses.flatMap(({ node, notForwarding = [] }) => notForwarding.map((fault) => ({ ...fault, node })))
+  const faults = statuses.flatMap(({ node, notForwarding }) => notForwarding.map((fault) => ({ ...fault, node })))
   return [...Map.groupBy(faults, (fault) => `${fault.family} ${fault.interface}`).values()].flatMap((all) =>
     all.slice(0, 1).map(({ family, interface: name }): HealthFinding => {
       const nodes = all.map(({ node }) => node)
@@ -138,7 +138,7 @@ function checkForwarding(statuses: readonly SpeakerStatus[]): readonly HealthFin
   )
 }
 
-const checkConflicts = ({ node, conflicts = [] }: SpeakerStatus): readonly HealthFinding[] =>
+const checkConflicts = ({ node, conflicts }: SpeakerStatus): readonly HealthFinding[] =>
   conflicts.map(({ ip, mac, agoMs, services }) => ({
     kind: "address-conflict",
     result: "warning",
@@ -191,11 +191,6 @@ export function checkSpeakers(
   if (unsure.length > 0) {
     const message = `the state of the BGP sessions on ${formatList(unsure)} is unknown`
     findings.push({ kind: "unchecked", result: "unknown", message, nodes: unsure })
-  }
-  const older = statuses.flatMap(({ node, notForwarding, conflicts }) => (notForwarding && conflicts ? [] : node))
-  if (older.length > 0) {
-    const message = `the ${inflect(older, "speaker", "speakers")} on ${formatList(older)} ${inflect(older, "is", "are")} too old to report IP forwarding and address conflicts`
-    findings.push({ kind: "unchecked", result: "unknown", message, nodes: older })
   }
   const mute = [...silent].filter(([node]) => !down.has(node) && !lost.includes(node))
   const nodes = mute.map(([node]) => node)

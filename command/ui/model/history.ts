@@ -97,7 +97,7 @@ export function watchHistory(
       }
       errors.delete(name)
       next.set(name, response.history.next)
-      subnets.set(name, response.history.subnets ?? [])
+      subnets.set(name, response.history.subnets)
       if (response.history.entries.length === 0) continue
       if (pending.length === 0) setTimeout(flush, gatherMs)
       pending.push(response)

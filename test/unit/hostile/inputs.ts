@@ -285,6 +285,8 @@ function status(n: number, node: string): SpeakerStatus {
   return {
     node,
     synced: true,
+    notForwarding: [],
+    conflicts: [],
     configuration: { loaded: true, stale: true, errors: names(n) },
     gossip: {
       members: members.map((one, i) => (i > 0 ? one : { ...one, nodeMeta: { version: 1, macs: [], subnets } })),

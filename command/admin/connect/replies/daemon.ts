@@ -55,7 +55,7 @@ export const history = {
   name: "string",
   nowMs: "number",
   "leader?": "boolean",
-  "subnets?": ["string"],
+  subnets: ["string"],
   next: "string",
   "oldestMs?": "number",
   "completeSinceMs?": "number",

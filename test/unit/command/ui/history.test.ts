@@ -10,7 +10,16 @@ test("stopping aborts pending long polls", async (t) => {
   const speaker = http.createServer((request, response) => {
     if (request.url?.includes("wait=") === true) waiting.resolve(request)
     else
-      response.end(JSON.stringify({ component: "speaker", name: "node-1", nowMs: Date.now(), next: "a1", entries: [] }))
+      response.end(
+        JSON.stringify({
+          component: "speaker",
+          name: "node-1",
+          nowMs: Date.now(),
+          next: "a1",
+          subnets: [],
+          entries: [],
+        }),
+      )
   })
   const at = path.join(temporaryDirectory(), "speaker.sock")
   await once(speaker.listen(at), "listening")

@@ -100,7 +100,7 @@ test("the layout handles addresses without an eligible node, an available node o
   t.deepEqual([...shares], [[a, 1]])
 })
 
-test("an upgrade moves no address: the layout is that of earlier speakers", (t) => {
+test("an upgrade moves no address: the layout never changes", (t) => {
   const groups = [
     ["a", "b", "c"],
     ["b", "c", "d"],
