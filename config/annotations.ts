@@ -19,7 +19,6 @@ export const troupeAnnotations: { readonly [Kind in ConfigurationKind]?: Readonl
   },
   BGPAdvertisement: {
     [`${apiGroup}/med`]: "Sets the MED (MULTI_EXIT_DISC) of the advertised routes.",
-    [`${apiGroup}/as-path-prepend`]: "Sets how many times the local ASN is prepended to the AS path.",
   },
   BGPPeer: {
     [`${apiGroup}/peer-address-from`]:
@@ -33,11 +32,6 @@ export const troupeAnnotations: { readonly [Kind in ConfigurationKind]?: Readonl
     [`${apiGroup}/ttl-security-hops`]: "Limits the number of hops to the BGP peer (TTL security, RFC 5082).",
     [`${apiGroup}/passive`]: "If true, the speaker waits for the BGP peer to open the connection.",
     [`${apiGroup}/listen-port`]: "Sets the TCP port on which the speaker listens for the BGP peer.",
-    [`${apiGroup}/tcp-ao-secret`]: "Names the Secret that holds the TCP-AO key (RFC 5925).",
-    [`${apiGroup}/tcp-ao-key-id`]: "Sets the TCP-AO KeyID for sent and received segments.",
-    [`${apiGroup}/tcp-ao-receive-key-id`]:
-      "Sets the TCP-AO KeyID for received segments, if it differs from the KeyID for sent segments.",
-    [`${apiGroup}/tcp-ao-algorithm`]: "Selects the TCP-AO algorithm: hmac-sha-1-96 or aes-128-cmac-96.",
     [`${apiGroup}/import-prefixes`]:
       "The speaker imports the BGP peer's routes that match these prefixes into a kernel routing table.",
     [`${apiGroup}/import-maximum`]: "Limits the number of routes that are imported from the BGP peer.",

@@ -34,22 +34,17 @@ export function parseBgpAdvertisements(
   errors: ValidationError[],
 ): ReadonlyMap<string, readonly BGPAdvertisement[]> {
   const attached = new Map<string, BGPAdvertisement[]>([...pools.keys()].map((name) => [name, []]))
-  const withPrependField = new Set(objects.filter(({ spec }) => spec.asPathPrepend).map(({ name }) => name))
   for (const resource of objects) {
     const { addError, isValid } = collectErrors(errors, "BGPAdvertisement", resource.name)
     const advertisement = readAdvertisement(resource, aliases, nodes, addError)
     for (const pool of selectPools(resource.spec, pools, addError)) {
       const present = attached.get(pool.name) ?? []
-      checkAgainstPool(advertisement, pool, present, withPrependField, addError)
+      checkAgainstPool(advertisement, pool, present, addError)
       if (isValid()) present.push(advertisement)
     }
   }
   return attached
 }
-
-/** The maximum number of AS path prepends. Routers may truncate or reject longer AS paths. */
-const maxPrepend = 32
-const prependAnnotation = `${apiGroup}/as-path-prepend`
 
 function readAdvertisement(
   { name, spec, annotations }: BgpAdvertisementResource,
@@ -82,13 +77,10 @@ function readAdvertisement(
     }
   }
   const med = readIntegerAnnotation(annotations, `${apiGroup}/med`, { from: 0, to: 4_294_967_295 }, addError)
-  const annotated = readIntegerAnnotation(annotations, prependAnnotation, { from: 1, to: maxPrepend }, addError)
-  const prepend = spec.asPathPrepend || annotated
-  if (annotated !== undefined && annotated !== prepend)
-    addError(
-      "asPathPrepend",
-      `asPathPrepend ${prepend} differs from the annotation ${prependAnnotation} ${annotated}: remove one`,
-    )
+  const unsupported = `${apiGroup}/as-path-prepend`
+  // Ignoring it would make a backup path as good as the main one.
+  if (annotations?.[unsupported] !== undefined)
+    addError("metadata.annotations", `${unsupported} is not supported in ${name}: set spec.asPathPrepend instead`)
   const eligible = selectNodes(name, spec, nodes, addError)
   return omitUndefined({
     name,
@@ -98,7 +90,7 @@ function readAdvertisement(
     localPref,
     communities: [...resolved.values()].sort(compareCommunities).map(({ text }) => text),
     med,
-    prepend,
+    prepend: spec.asPathPrepend || undefined,
     peers,
     serviceSelectors: parseServiceSelectors(name, spec, addError),
   })
@@ -108,7 +100,6 @@ function checkAgainstPool(
   advertisement: BGPAdvertisement,
   pool: ParsedPool,
   present: readonly BGPAdvertisement[],
-  withPrependField: ReadonlySet<string>,
   addError: AddError,
 ): void {
   for (const entry of pool.entries) {
@@ -130,31 +121,21 @@ function checkAgainstPool(
       "localPref",
       `invalid local preference ${advertisement.localPref}: local preferernce ${other.localPref} was already set for the same type of BGP update. Check existing BGP advertisements with common pools and aggregation lengths`,
     )
-  // As in MetalLB, the field also conflicts with an advertisement that has no count. The annotation does not.
-  const rival = overlapping.find(
-    ({ name, prepend }) =>
-      prepend !== advertisement.prepend && (withPrependField.has(name) || withPrependField.has(advertisement.name)),
-  )
+  // As in MetalLB, a count also conflicts with an advertisement that has none.
+  const rival = overlapping.find(({ prepend }) => prepend !== advertisement.prepend)
   if (rival !== undefined)
     return addError(
       "asPathPrepend",
       `invalid as path prepend ${advertisement.prepend ?? 0}: as path prepend ${rival.prepend ?? 0} was already set for the same type of BGP update. Check existing BGP advertisements with common pools and aggregation lengths`,
     )
-  for (const [attribute, annotation] of annotatedAttributes) {
-    const value = advertisement[attribute]
-    // BGPAdvertisements that cover the same route must not set an attribute to different values.
-    const conflicting = overlapping.find((earlier) => earlier[attribute] !== undefined && earlier[attribute] !== value)
-    if (value === undefined || conflicting === undefined) continue
-    const text = `invalid ${annotation} ${value}: advertisement ${conflicting.name} already sets this annotation to ${conflicting[attribute]} for the same routes`
-    addError("metadata.annotations", text)
-  }
+  const { med } = advertisement
+  const conflicting = overlapping.find((earlier) => earlier.med !== undefined && earlier.med !== med)
+  if (med !== undefined && conflicting !== undefined)
+    addError(
+      "metadata.annotations",
+      `invalid ${apiGroup}/med ${med}: advertisement ${conflicting.name} already sets this annotation to ${conflicting.med} for the same routes`,
+    )
 }
-
-/** The BGP route attributes that can be set by annotating a BGPAdvertisement, each with the name of its annotation. */
-const annotatedAttributes = [
-  ["med", `${apiGroup}/med`],
-  ["prepend", prependAnnotation],
-] as const
 
 /** Returns true if both BGPAdvertisements can announce the same prefix to the same peer from the same node. */
 function overlaps(a: BGPAdvertisement, b: BGPAdvertisement, families: ReadonlySet<IpFamily>): boolean {

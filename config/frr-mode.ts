@@ -2,7 +2,6 @@ import { apiGroup } from "../common/api-group.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { troupeAnnotations } from "./annotations.ts"
 import { parseDurationMs } from "../common/duration.ts"
-import { maxFrrK8sPrepend } from "../protocols/frr/object.ts"
 import { parseIp } from "../protocols/ip.ts"
 import type { BFDProfileSpec, BGPPeerSpec, ConfigResources, ParsedNode, ParsedResource } from "./objects.ts"
 import type { ValidationError } from "./validation-error.ts"
@@ -119,14 +118,12 @@ export function toFrrPeer(spec: BGPPeerSpec, profiles: ReadonlyMap<string, BFDPr
  */
 const omittedByFrrK8s = ["sourceAddress", "localASN"] as const satisfies readonly (keyof BGPPeerSpec)[]
 
-const prependAnnotation = `${apiGroup}/as-path-prepend`
-
 const sourceAnnotations = Object.values(sourcedFields).map(({ annotation }) => annotation)
 
 /** Troupe's annotations that work with each FRR backend. An FRRConfiguration has no field for MED or TTL security. */
-const supportedAnnotations = {
-  frr: [`${apiGroup}/med`, prependAnnotation, `${apiGroup}/ttl-security-hops`, ...sourceAnnotations],
-  "frr-k8s": [prependAnnotation, ...sourceAnnotations],
+const supportedAnnotations: Readonly<Record<"frr" | "frr-k8s", readonly string[]>> = {
+  frr: [`${apiGroup}/med`, `${apiGroup}/ttl-security-hops`, ...sourceAnnotations],
+  "frr-k8s": sourceAnnotations,
 }
 
 /** A warning about a valid setting that may not work with the BGP backend. */
@@ -148,10 +145,6 @@ export function* findUnsupportedSettings(
   for (const { name, annotations } of bgpAdvertisements) {
     const object = { kind: "BGPAdvertisement", name } as const
     yield* findUnsupportedAnnotations(mode, object, annotations)
-    if (mode === "frr-k8s" && Number(annotations?.[prependAnnotation]) > maxFrrK8sPrepend) {
-      const text = `BGPAdvertisement ${name}: ${prependAnnotation} is reduced to ${maxFrrK8sPrepend}, the limit of frr-k8s`
-      yield { object, field: "metadata.annotations", text }
-    }
   }
 }
 

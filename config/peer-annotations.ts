@@ -3,30 +3,29 @@ import { parsePrefixFilter } from "../protocols/bgp/import-filter.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { parsePrefix } from "../protocols/prefix.ts"
 import { readIntegerAnnotation } from "./annotations.ts"
-import type { BGPPeerSpec, ParsedSecret } from "./objects.ts"
+import type { BGPPeerSpec } from "./objects.ts"
 import type { AddError } from "./validation-error.ts"
 import { quoteGoString } from "./go-text.ts"
-import type { Peer, PeerImportSettings, PeerSession } from "./snapshot.ts"
+import type { PeerImportSettings, PeerSession } from "./snapshot.ts"
 
 type Annotations = Readonly<Record<string, string>>
 
 /** The settings that come from a BGPPeer's annotations. */
-export type PeerAnnotationSettings = Pick<Peer, "isPasswordUnread"> &
-  Pick<PeerSession, "ttlSecurityHops" | "passive" | "listenPort" | "authentication" | "import">
+export type PeerAnnotationSettings = Pick<PeerSession, "ttlSecurityHops" | "passive" | "listenPort" | "import">
 
 const field = "metadata.annotations"
 const bgpPort = 179
 
-/**
- * Parses Troupe's annotations of a BGPPeer, and adds an error for each invalid annotation. `secrets` is undefined if the
- * Kubernetes Secrets were not read.
- */
+/** Parses Troupe's annotations of a BGPPeer, and adds an error for each invalid annotation. */
 export function parsePeerAnnotations(
   annotations: Annotations = {},
   spec: BGPPeerSpec,
-  secrets: readonly ParsedSecret[] | undefined,
   addError: AddError,
 ): PeerAnnotationSettings {
+  // Ignoring it would open a session without the protection that was asked for.
+  const tcpAo = Object.keys(annotations).find((name) => name.startsWith(`${apiGroup}/tcp-ao`))
+  if (tcpAo !== undefined)
+    addError(field, `${tcpAo}: TCP-AO is not supported. Remove the annotation, and set passwordSecret for TCP MD5`)
   return omitUndefined({
     ttlSecurityHops: readIntegerAnnotation(
       annotations,
@@ -36,7 +35,6 @@ export function parsePeerAnnotations(
     ),
     import: readImport(annotations, spec, addError),
     ...readListening(annotations, spec, addError),
-    ...readAuthentication(annotations, spec, secrets, addError),
   })
 }
 
@@ -63,38 +61,6 @@ function readBoolean(annotations: Annotations, name: string, addError: AddError)
     addError(field, `invalid ${name} ${quoteGoString(text)}: must be "true" or "false"`)
   }
   return text === "true"
-}
-
-const algorithms = ["hmac-sha-1-96", "aes-128-cmac-96"] as const
-
-/** Reads the TCP-AO settings (RFC 5925, RFC 5926). */
-function readAuthentication(
-  annotations: Annotations,
-  { password, passwordSecret }: BGPPeerSpec,
-  secrets: readonly ParsedSecret[] | undefined,
-  addError: AddError,
-): Pick<PeerAnnotationSettings, "authentication" | "isPasswordUnread"> {
-  const secret = annotations[`${apiGroup}/tcp-ao-secret`]
-  const range = { from: 0, to: 255 }
-  const sendId = readIntegerAnnotation(annotations, `${apiGroup}/tcp-ao-key-id`, range, addError)
-  const receiveId = readIntegerAnnotation(annotations, `${apiGroup}/tcp-ao-receive-key-id`, range, addError)
-  const algorithm = readEnum(algorithms, annotations, `${apiGroup}/tcp-ao-algorithm`, addError)
-  if (secret === undefined) {
-    const unexpected = Object.keys(annotations).find((name) => name.startsWith(`${apiGroup}/tcp-ao-`))
-    if (unexpected !== undefined) addError(field, `${unexpected} has no effect without ${apiGroup}/tcp-ao-secret`)
-    return {}
-  }
-  if (secret === "") addError(field, `invalid ${apiGroup}/tcp-ao-secret "": must be the name of a Secret`)
-  if (sendId === undefined && annotations[`${apiGroup}/tcp-ao-key-id`] === undefined) {
-    addError(field, `${apiGroup}/tcp-ao-secret needs ${apiGroup}/tcp-ao-key-id`)
-  }
-  if (password || passwordSecret?.name) {
-    addError(field, `${apiGroup}/tcp-ao-secret cannot be combined with password or passwordSecret`)
-  }
-  const key = secrets?.find(({ name }) => name === secret)?.password
-  if (key === undefined) return { isPasswordUnread: true }
-  if (sendId === undefined) return {}
-  return { authentication: { key, algorithm, sendId, receiveId: receiveId ?? sendId } }
 }
 
 /** Reads an annotation that must be one of `values`. The first is the default. */

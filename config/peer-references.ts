@@ -1,4 +1,3 @@
-import { apiGroup } from "../common/api-group.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { BFDProfileSpec, BGPPeerSpec, ParsedResource, ParsedSecret } from "./objects.ts"
 import type { ParsedPool } from "./pools.ts"
@@ -20,7 +19,7 @@ export interface PeerReferenceTargets {
 /** The error for a Secret that cannot be used. It is marked as transient if the Secret does not exist yet. */
 type SecretError = Pick<ValidationError, "text" | "isTransient">
 
-/** Validates a peer's references to Secrets and to its BFD profile. MetalLB checks these last. */
+/** Validates a peer's references to its Secret and its BFD profile. MetalLB checks these last. */
 export function validatePeerReferences(peer: BgpPeerResource, targets: PeerReferenceTargets): ValidationError[] {
   const object = { kind: "BGPPeer", name: peer.name } as const
   const errors: ValidationError[] = []
@@ -29,37 +28,12 @@ export function validatePeerReferences(peer: BgpPeerResource, targets: PeerRefer
     const text = `parsing peer ${peer.name} ${secret.text}\nfailed to parse peer ${peer.name} password secret`
     errors.push(omitUndefined({ object, field: "passwordSecret", text, isTransient: secret.isTransient }))
   }
-  const key = validateKeySecret(peer, targets)
-  if (key !== undefined) {
-    const text = `parsing peer ${peer.name} ${key.text}`
-    errors.push(omitUndefined({ object, field: "metadata.annotations", text, isTransient: key.isTransient }))
-  }
   const profile = peer.spec.bfdProfile ?? ""
   if (profile !== "" && targets.profiles !== undefined && !targets.profiles.has(profile)) {
     const text = `peer ${peer.name} referencing non existing bfd profile ${profile}`
     errors.push({ object, field: "bfdProfile", text, isTransient: true })
   }
   return errors
-}
-
-/** Validates the Secret with the TCP-AO key. */
-function validateKeySecret(
-  { annotations }: BgpPeerResource,
-  { namespace, secrets }: PeerReferenceTargets,
-): SecretError | undefined {
-  const annotation = `${apiGroup}/tcp-ao-secret`
-  const secretName = annotations?.[annotation] ?? ""
-  if (secretName === "" || secrets === undefined) return undefined
-  const location = quoteGoString(`${namespace}/${secretName}`)
-  const secret = secrets.find((candidate) => candidate.name === secretName)
-  if (secret === undefined)
-    return { text: `the Secret ${location} named in ${annotation} does not exist`, isTransient: true }
-  if (secret.type !== "kubernetes.io/basic-auth")
-    return { text: `the Secret ${location} named in ${annotation} must have the type "kubernetes.io/basic-auth"` }
-  if (secret.password === undefined)
-    return { text: `the Secret ${location} named in ${annotation} has no key "password"` }
-  if (secret.password.equals("")) return { text: `the Secret ${location} named in ${annotation} has an empty password` }
-  return undefined
 }
 
 function validatePasswordSecret(

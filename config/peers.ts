@@ -73,7 +73,7 @@ function readPeer(
     )
 
   const connectSeconds = readConnectSeconds(spec, addError)
-  const { isPasswordUnread, ...extras } = parsePeerAnnotations(annotations, spec, secrets, addError)
+  const extras = parsePeerAnnotations(annotations, spec, addError)
   const from = parsePeerSources(resource, addError)
   const password = getPassword(spec, secrets)
   if (address === undefined && device === "") return undefined
@@ -102,7 +102,7 @@ function readPeer(
     nodeSelectors,
     session,
     from,
-    isPasswordUnread: isPasswordUnread ?? ((password === undefined && Boolean(spec.passwordSecret?.name)) || undefined),
+    isPasswordUnread: (password === undefined && Boolean(spec.passwordSecret?.name)) || undefined,
     multihop: spec.ebgpMultiHop || undefined,
   })
 }

@@ -163,8 +163,6 @@ export interface PeerSession {
   readonly routerId?: string
   /** The TCP MD5 password, from the BGPPeer or its Secret. */
   readonly password?: string | SecretText
-  /** TCP-AO (RFC 5925), in place of a password. */
-  readonly authentication?: PeerTcpAoSettings
   /** Address families to advertise. Absent: the family of the peer's address. */
   readonly families?: readonly IpFamily[]
   /** Enables graceful restart with this restart time, at most 4095 s (RFC 4724). */
@@ -177,15 +175,6 @@ export interface PeerSession {
   readonly listenPort?: number
   /** Imports the peer's routes into a kernel routing table. */
   readonly import?: PeerImportSettings
-}
-
-/** A TCP-AO master key tuple (RFC 5925 §3.1). */
-interface PeerTcpAoSettings {
-  readonly key: SecretText
-  readonly algorithm: "hmac-sha-1-96" | "aes-128-cmac-96"
-  /** `sendId` is the TCP-AO KeyID of sent segments, and `receiveId` is that of received segments. Both range from 0 to 255. */
-  readonly sendId: number
-  readonly receiveId: number
 }
 
 /** The route import settings of a peer. */

@@ -32,8 +32,6 @@ export const ipv6Option = {
 export const tcpOption = {
   md5Signature: 14,
   userTimeout: 18,
-  addAuthenticationKey: 38,
-  removeAuthenticationKey: 39,
 } as const
 export const messageFlag = { doNotWait: 0x40, noSignal: 0x4000 } as const
 export const socketProtocol = { icmpv6: 58 } as const

@@ -22,7 +22,7 @@ export function parseTcpExt(netstat: string): TcpCounters {
 }
 
 interface SecurityOptions {
-  readonly signed: "md5" | "ao" | undefined
+  readonly isSigned: boolean
   readonly minimumTtl: number | undefined
 }
 
@@ -39,30 +39,19 @@ const meanings = {
     ],
     ["TCPMD5Unexpected", "A peer sent a TCP MD5 signature, but this node has no password for that peer's connection"],
   ],
-  ao: [
-    ["TCPAOBad", "The TCP-AO signature was wrong, so the keys differ"],
-    ["TCPAOKeyNotFound", "The TCP-AO KeyID was unknown"],
-    [
-      "TCPAORequired",
-      "The peer sent no TCP-AO signature. Either the peer has no key for this node, or it refused the connection with an unsigned TCP reset",
-    ],
-  ],
   ttl: [["TCPMinTTLDrop", "The TTL was too low, so the peer is too many hops away or does not send with TTL 255"]],
 } as const
 
 /**
  * Explains a connection timeout by checking which of the kernel's TCP drop counters rose. The kernel silently drops segments with
- * a wrong or missing signature (RFC 2385 §2, RFC 5925 §7.3). Returns undefined if the socket has no security option.
+ * a wrong or missing signature (RFC 2385 §2). Returns undefined if the socket has no security option.
  */
 export function explainConnectTimeout(
-  { signed, minimumTtl }: SecurityOptions,
+  { isSigned, minimumTtl }: SecurityOptions,
   countersBefore: TcpCounters,
   countersNow: TcpCounters,
 ): string | undefined {
-  const relevant = [
-    ...(signed === undefined ? [] : meanings[signed]),
-    ...(minimumTtl === undefined ? [] : meanings.ttl),
-  ]
+  const relevant = [...(isSigned ? meanings.md5 : []), ...(minimumTtl === undefined ? [] : meanings.ttl)]
   const increases = relevant.flatMap(([name, meaning]) => {
     const more = (countersNow.get(name) ?? 0) - (countersBefore.get(name) ?? 0)
     return more > 0
@@ -71,8 +60,7 @@ export function explainConnectTimeout(
   })
   if (increases.length > 0) return increases.join("; ")
   const hints = [
-    ...(signed === "md5" ? ["the TCP MD5 password may be wrong or missing on this host or on the peer"] : []),
-    ...(signed === "ao" ? ["the TCP-AO key may be wrong or missing on this host or on the peer"] : []),
+    ...(isSigned ? ["the TCP MD5 password may be wrong or missing on this host or on the peer"] : []),
     ...(minimumTtl === undefined ? [] : ["TTL security may be enabled on only one side of the connection"]),
   ]
   if (hints.length === 0) return undefined

@@ -4,7 +4,7 @@ import { errno, addressFamily, ipv6Option, socketLevel, socketOption, socketType
 import { syscallSuccess, type SyscallResult, syscallError } from "./outcome.ts"
 import { closeDescriptor, getInterfaceIndex, listen, socket } from "./system-calls.ts"
 import { explainConnectTimeout, readTcpCounters } from "./tcp-counters.ts"
-import { bindSocket, createTcpAuthKeySetter, setIntegerOption, setTcpOptions, type TcpOptions } from "./tcp-options.ts"
+import { bindSocket, setIntegerOption, setTcpMd5Key, setTcpOptions, type TcpOptions } from "./tcp-options.ts"
 
 /** The remote end and the options of an outbound TCP connection. */
 export interface TcpDestination extends TcpOptions {
@@ -41,8 +41,7 @@ export function prepareTcp(target: TcpDestination): SyscallResult<PreparedTcp> {
     closeDescriptor(fd)
     return bound
   }
-  const signed = target.md5Password !== undefined ? "md5" : target.authentication !== undefined ? "ao" : undefined
-  const securityOptions = { signed, minimumTtl: target.minimumTtl } as const
+  const securityOptions = { isSigned: target.md5Password !== undefined, minimumTtl: target.minimumTtl }
   const before = readTcpCounters()
   return {
     ok: true,
@@ -79,28 +78,17 @@ export const tcpWithOptions = {
   prepare: prepareTcp,
   prepareListener: listenTcpWithOptions,
   supportsTcpMd5: true,
-  /** True if the kernel supports TCP-AO. */
-  get supportsTcpAo() {
-    return isTcpAoSupported()
-  },
   supportsTcpRouting: true,
   supportsTcpListening: true,
   interfaceIndex: getInterfaceIndex,
 } as const
 
-function isTcpAoSupported(): boolean {
-  const key = { key: "probe", algorithm: "hmac-sha-1-96", sendId: 1, receiveId: 1 } as const
-  const probed = prepareTcp({ address: "127.0.0.1", port: 1, authentication: key })
-  if (probed.ok) probed.value.socket.destroy()
-  return probed.ok || probed.error.code !== "ENOPROTOOPT"
-}
-
-/** A listening TCP socket that supports a TCP MD5 or TCP-AO key and TTL security for each peer. */
+/** A listening TCP socket that supports a TCP MD5 key and TTL security for each peer. */
 export interface KeyedListener {
   readonly port: number
   readonly server: net.Server
-  /** Sets the TCP MD5 or TCP-AO key for future connections from `peer`. An empty object removes the key. */
-  readonly setKey: (peer: string, key: Pick<TcpOptions, "md5Password" | "authentication">) => SyscallResult<void>
+  /** Sets the TCP MD5 key for future connections from `peer`. Undefined removes the key. */
+  readonly setKey: (peer: string, password: string | undefined) => SyscallResult<void>
   /** Enables TTL security (RFC 5082) on an accepted connection. It applies only to segments after the TCP handshake. */
   readonly setMinimumTtl: (socket: net.Socket, minimumTtl: number) => SyscallResult<void>
 }
@@ -111,7 +99,7 @@ interface ListenAt extends Pick<TcpOptions, "device" | "ttl" | "minimumTtl" | "u
   readonly onlyIpv6?: true
 }
 
-/** Opens a listening TCP socket. Accepted connections inherit the socket options and their peer's TCP MD5 or TCP-AO key. */
+/** Opens a listening TCP socket. Accepted connections inherit the socket options and their peer's TCP MD5 key. */
 export function listenTcpWithOptions(options: ListenAt): Promise<SyscallResult<KeyedListener>> {
   const opened = openStream(options.address)
   if (!opened.ok) return Promise.resolve(opened)
@@ -130,11 +118,8 @@ export function listenTcpWithOptions(options: ListenAt): Promise<SyscallResult<K
     server.listen({ fd }, () => {
       const local = server.address()
       const port = local === null || typeof local === "string" ? options.port : local.port
-      const setPeerKey = createTcpAuthKeySetter(fd)
-      const setKey: KeyedListener["setKey"] = (peer, key) =>
-        isOpen
-          ? setPeerKey(peer, key)
-          : syscallError("cannot set the TCP authentication key of a peer", errno.badDescriptor)
+      const setKey: KeyedListener["setKey"] = (peer, password = "") =>
+        isOpen ? setTcpMd5Key(fd, peer, password) : syscallError("cannot set a TCP MD5 password", errno.badDescriptor)
       resolve({ ok: true, value: { port, server, setKey, setMinimumTtl } })
     })
   })

@@ -60,8 +60,6 @@ export interface SocketApi {
   connectTcp(to: TcpTarget, on: TcpHandlers): TcpConnection
   /** True if `connectTcp` supports TCP MD5 signatures (RFC 2385). */
   readonly supportsTcpMd5?: boolean
-  /** True if `connectTcp` supports TCP-AO (RFC 5925). */
-  readonly supportsTcpAo?: boolean
   /** True if `connectTcp` supports `device`, `ttl`, `minimumTtl`, `userTimeoutMs` and `unnumbered`. */
   readonly supportsTcpRouting?: boolean
   /**
@@ -69,7 +67,7 @@ export interface SocketApi {
    * checksum. Absent if unsupported.
    */
   readonly sendToAllNodes?: (device: string, message: Uint8Array) => NetworkResult<void>
-  /** True if `listenTcp` supports socket options and per-peer TCP MD5 or TCP-AO keys. */
+  /** True if `listenTcp` supports socket options and per-peer TCP MD5 keys. */
   readonly supportsTcpListening?: boolean
   /** Returns the ifindex of a device, or 0 if it does not exist. Absent where sockets cannot be bound to devices. */
   readonly interfaceIndex?: (device: string) => number
@@ -108,15 +106,10 @@ export interface ListenHandlers {
 /** A listening TCP socket. */
 export interface TcpListener {
   readonly local: IpAndPort
-  /** Sets the TCP MD5 or TCP-AO key for new connections from `peer`. `{}` removes the key. Absent if keys are unsupported. */
-  readonly setKey?: (peer: string, key: TcpKey) => NetworkResult<void>
+  /** Sets the TCP MD5 key for new connections from `peer`. Undefined removes the key. Absent if keys are unsupported. */
+  readonly setKey?: (peer: string, password: string | undefined) => NetworkResult<void>
   /** Stops listening. Established connections stay open. */
   close(): void
-}
-/** Either a TCP MD5 password or a TCP-AO key. It must not appear in logs or errors. */
-export interface TcpKey {
-  readonly md5Password?: string
-  readonly authentication?: TcpAoMasterKeyTuple
 }
 
 /** The destination and socket options of an outgoing TCP connection. */
@@ -125,8 +118,6 @@ export interface TcpTarget extends IpAndPort {
   readonly sourceAddress?: string
   /** The TCP MD5 password (RFC 2385). It requires `SocketApi.supportsTcpMd5`, and must not appear in logs or errors. */
   readonly md5Password?: string
-  /** The TCP-AO key (RFC 5925). It requires `SocketApi.supportsTcpAo`, and must not appear in logs or errors. */
-  readonly authentication?: TcpAoMasterKeyTuple
   /** True for BGP unnumbered: the socket ignores the given address, and connects to the router found on the interface. */
   readonly unnumbered?: boolean
   /** Binds the socket to this interface or VRF. It is also the zone of a link-local address. */
@@ -137,15 +128,6 @@ export interface TcpTarget extends IpAndPort {
   readonly minimumTtl?: number
   /** The connection fails with ETIMEDOUT if the peer takes none of the waiting data for this long (TCP_USER_TIMEOUT). */
   readonly userTimeoutMs?: number
-}
-/** A Master Key Tuple of TCP-AO (RFC 5925 §3.1). It is used for the whole connection. */
-export interface TcpAoMasterKeyTuple {
-  /** The shared secret (TCP-AO master key), at most 80 bytes in UTF-8. */
-  readonly key: string
-  readonly algorithm: "hmac-sha-1-96" | "aes-128-cmac-96"
-  /** The TCP-AO KeyID in outgoing TCP segments, from 0 to 255. */
-  readonly sendId: number
-  readonly receiveId: number
 }
 /** Callbacks for the events of a TCP connection. */
 export interface TcpHandlers {

@@ -43,15 +43,7 @@ export const connectTcp: SocketApi["connectTcp"] = (to, callbacks) => {
   return startConnection({ socket }, to, callbacks, () => {
     const validationError =
       validateEndpoint(to) ??
-      rejectOptions(
-        to.md5Password,
-        to.authentication,
-        to.device,
-        to.ttl,
-        to.minimumTtl,
-        to.userTimeoutMs,
-        to.unnumbered,
-      )
+      rejectOptions(to.md5Password, to.device, to.ttl, to.minimumTtl, to.userTimeoutMs, to.unnumbered)
     if (validationError !== undefined) fail(validationError)
     socket.connect({ host: to.address, port: to.port, autoSelectFamily: false, ...source })
   })

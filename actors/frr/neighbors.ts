@@ -26,15 +26,13 @@ export function buildFrrConfiguration(peers: readonly DesiredBgpPeer[]): FrrConf
   const routers = new Map<string, FrrRouter & { readonly neighbors: FrrNeighborConfig[] }>()
   const profiles = new Map(peers.flatMap(({ frr }) => frr?.bfdProfiles ?? []).map((profile) => [profile.name, profile]))
   for (const peer of peers) {
-    const { routerId: id, vrf, authentication, passive, unresolved } = peer.session
+    const { routerId: id, vrf, passive, unresolved } = peer.session
     const neighbor = buildNeighbor(peer)
     const reason =
       unresolved ??
-      (authentication !== undefined
-        ? `${apiGroup}/tcp-ao-secret cannot be used because FRR does not support TCP-AO`
-        : passive === true
-          ? `${apiGroup}/passive cannot be used because the FRR backends do not accept inbound connections`
-          : validateFrrNeighbor(neighbor, peer.session))
+      (passive === true
+        ? `${apiGroup}/passive cannot be used because the FRR backends do not accept inbound connections`
+        : validateFrrNeighbor(neighbor, peer.session))
     if (reason !== undefined) {
       skippedPeers.set(peer.name, reason)
       continue

@@ -38,15 +38,11 @@ export function selectDesiredPeers(
   )
 }
 
-/** Returns the session settings with the secrets in plain text. */
-function buildSessionSettings(
-  { password, authentication, ...settings }: PeerSession,
-  nodeName: string,
-): BgpPeerSettings {
+/** Returns the session settings with the password in plain text. */
+function buildSessionSettings({ password, ...settings }: PeerSession, nodeName: string): BgpPeerSettings {
   return omitUndefined({
     ...settings,
     password: typeof password === "object" ? password.reveal() : password,
-    authentication: authentication && { ...authentication, key: authentication.key.reveal() },
     fallbackRouterId: deriveRouterId(nodeName),
   })
 }

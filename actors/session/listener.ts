@@ -2,7 +2,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getIpFamily, parseIp } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { TcpKey, TcpListenOptions, TcpListener } from "../../supervision/environment.ts"
+import type { TcpListenOptions, TcpListener } from "../../supervision/environment.ts"
 import { type InboundConnection, receiveConnection } from "./incoming.ts"
 import type { ListenerReport } from "./messages.ts"
 import { describeNetworkError } from "./network-error.ts"
@@ -35,7 +35,7 @@ export interface ListenerEvent {
 export interface ConnectionAdmission {
   readonly name: string
   readonly address: string
-  readonly key: TcpKey
+  readonly password?: string
   readonly minimumTtl?: number
   readonly ref: ActorRef<PeerMessage>
 }
@@ -60,7 +60,7 @@ interface ListenerState {
   readonly error?: string
   /** The BGP peers that may connect to this listening socket, by IP address. */
   readonly allowedByAddress: ReadonlyMap<string, ConnectionAdmission>
-  /** The addresses of the peers whose TCP MD5 or TCP-AO key is installed on the listening socket. */
+  /** The addresses of the peers whose TCP MD5 key is installed on the listening socket. */
   readonly keyed: ReadonlySet<string>
   readonly accepted: number
   readonly refused: number
@@ -157,7 +157,7 @@ const buildLogFields = ({ config: { at } }: ListenerState): Readonly<Record<stri
   omitUndefined({ address: at.address, port: at.port, vrf: at.device })
 
 /**
- * Sets the peers that may connect. Each peer's TCP MD5 or TCP-AO key is installed on the socket first, so that no unsigned
+ * Sets the peers that may connect. Each peer's TCP MD5 key is installed on the socket first, so that no unsigned
  * connection from that peer is accepted.
  */
 function setAllowedPeers(
@@ -171,22 +171,21 @@ function setAllowedPeers(
   const notify = ({ ref }: ConnectionAdmission, error: string | undefined): void =>
     context.send(ref, omitUndefined({ kind: "listening", error }))
   for (const peer of allowedPeers) {
-    const { address, key, name } = peer
+    const { address, password, name } = peer
     const other = allowedByAddress.get(address)
     if (other !== undefined) {
       notify(peer, `BGPPeer ${other.name} already accepts connections from ${address} on the same port`)
       continue
     }
-    const needsKey = key.md5Password !== undefined || key.authentication !== undefined
-    const keyResult = needsKey || state.keyed.has(address) ? listener?.setKey?.(address, key) : undefined
+    const needsKey = password !== undefined
+    const keyResult = needsKey || state.keyed.has(address) ? listener?.setKey?.(address, password) : undefined
     if (keyResult?.ok === true && needsKey) keyed.add(address)
     const isKeyMissing = listener !== undefined && needsKey && keyResult?.ok !== true
-    const error =
-      keyResult?.ok === false ? keyResult.error.message : "TCP MD5 and TCP-AO are not supported on this host"
+    const error = keyResult?.ok === false ? keyResult.error.message : "TCP MD5 is not supported on this host"
     notify(peer, isKeyMissing ? `${name}: ${error}` : state.error)
     if (!isKeyMissing) allowedByAddress.set(address, peer)
   }
-  for (const address of state.keyed) if (!allowedByAddress.has(address)) listener?.setKey?.(address, {})
+  for (const address of state.keyed) if (!allowedByAddress.has(address)) listener?.setKey?.(address, undefined)
   return { ...state, allowedByAddress, keyed }
 }
 

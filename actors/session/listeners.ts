@@ -29,7 +29,7 @@ function listDesiredListeners(
 ): ReadonlyMap<string, DesiredListener> {
   const byId = new Map<string, DesiredListener>()
   for (const { name, session } of peers) {
-    const { listenPort, address, vrf, password, authentication, ttlSecurityHops } = session
+    const { listenPort, address, vrf, password, ttlSecurityHops } = session
     const wildcard = getWildcardAddress(address)
     const ref = getPeerRef(name)
     if (listenPort === undefined || wildcard === undefined || ref === undefined) continue
@@ -43,7 +43,7 @@ function listDesiredListeners(
       omitUndefined({
         name,
         address,
-        key: omitUndefined({ md5Password: password, authentication }),
+        password,
         minimumTtl: ttlSecurityHops === undefined ? undefined : computeMinimumTtl(ttlSecurityHops),
         ref,
       }),

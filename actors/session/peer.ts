@@ -15,7 +15,7 @@ import type { PeerConfig, PeerContext, PeerMessage, PeerState } from "./peer-sta
 import { buildSessionReport } from "./report.ts"
 import { buildRoutesReport } from "./routes-report.ts"
 import { tagGracefulShutdown, findDrainingRoutes } from "./routes.ts"
-import { resolveBgpSession, hasSameKeys, isSameRouter } from "./settings.ts"
+import { resolveBgpSession, isSameRouter } from "./settings.ts"
 import { dispatchEvent, dispatchCollidingEvent, onInboundConnection } from "./collision.ts"
 
 /*
@@ -116,7 +116,7 @@ function handle(state: PeerState, message: PeerMessage, context: PeerContext): P
 function configure(state: PeerState, peer: DesiredBgpPeer, context: PeerContext): PeerState {
   context.timers.cancel("drain")
   const before = state.isClosing ? undefined : state.desired
-  const isRekeyed = before !== undefined && !hasSameKeys(before.session, peer.session)
+  const isRekeyed = before !== undefined && before.session.password !== peer.session.password
   const passwordChangedMs = isRekeyed ? context.environment.clock.wallMs() : state.passwordChangedMs
   const next = omitUndefined<PeerState>({ ...state, desired: peer, isClosing: false, passwordChangedMs })
   if (before !== undefined && isDeepStrictEqual(before.session, peer.session))

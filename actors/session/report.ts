@@ -79,11 +79,11 @@ function buildTransportReport(
   local: IpAndPort | undefined,
   remote: IpAndPort = settings,
 ): TransportReport {
-  const { password, authentication, ttlSecurityHops, interface: device, vrf } = settings
+  const { password, ttlSecurityHops, interface: device, vrf } = settings
   return omitUndefined({
     local: local && { address: local.address, port: local.port },
     remote: { address: remote.address, port: remote.port },
-    authentication: authentication !== undefined ? "ao" : password === undefined ? "none" : "md5",
+    authentication: password === undefined ? "none" : "md5",
     ttlSecurityHops,
     interface: device,
     vrf,

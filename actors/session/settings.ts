@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from "node:util"
 import type { SessionConfig } from "../../protocols/bgp/session.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getIpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
@@ -60,7 +59,3 @@ function isIpv4(text: string): boolean {
 
 export const isSameRouter = (a: BgpPeerSettings, b: BgpPeerSettings): boolean =>
   a.address === b.address && a.interface === b.interface && a.vrf === b.vrf
-
-/** Returns true if the TCP MD5 passwords and TCP-AO keys are equal. */
-export const hasSameKeys = (a: BgpPeerSettings, b: BgpPeerSettings): boolean =>
-  a.password === b.password && isDeepStrictEqual(a.authentication, b.authentication)

@@ -20,7 +20,7 @@ export const bgpSocketOptions = { ttl: maxTtl, userTimeoutMs: sendHoldMinutes * 
 
 /** Validates the TCP settings of a BGP peer and returns the socket options. Error messages never contain a secret. */
 export function resolveTcpTarget(settings: BgpPeerSettings, network: SocketApi): Result<TcpTarget, string> {
-  const { address, port, sourceAddress, interface: device, vrf, password, authentication, ttlSecurityHops } = settings
+  const { address, port, sourceAddress, interface: device, vrf, password, ttlSecurityHops } = settings
   const hasNoAddress = isUnnumbered(settings)
   const family = getCanonicalFamily(address)
   if (!hasNoAddress && family === undefined) return err(`peer address "${address}" is not an IP address`)
@@ -35,15 +35,6 @@ export function resolveTcpTarget(settings: BgpPeerSettings, network: SocketApi):
   }
   if (password !== undefined && new TextEncoder().encode(password).length > maxPasswordOctets) {
     return err(`the password exceeds Linux's limit of ${maxPasswordOctets} octets for TCP MD5`)
-  }
-  if (password !== undefined && authentication !== undefined) {
-    return err("a TCP MD5 password and a TCP-AO key cannot both be configured")
-  }
-  if (authentication !== undefined && network.supportsTcpAo !== true) {
-    return err("this kernel does not support TCP-AO, which requires Linux 6.7 or later with CONFIG_TCP_AO")
-  }
-  if (authentication !== undefined && new TextEncoder().encode(authentication.key).length > maxPasswordOctets) {
-    return err(`the TCP-AO key exceeds Linux's limit of ${maxPasswordOctets} octets`)
   }
   if (ttlSecurityHops !== undefined && !(ttlSecurityHops >= 1 && ttlSecurityHops < maxTtl)) {
     return err(`TTL security needs 1 to ${maxTtl - 1} hops, got ${ttlSecurityHops}`)
@@ -66,7 +57,6 @@ export function resolveTcpTarget(settings: BgpPeerSettings, network: SocketApi):
       unnumbered: hasNoAddress || undefined,
       sourceAddress,
       md5Password: password,
-      authentication,
       // If both an interface and a VRF are configured, bind to the interface, which already determines the VRF.
       device: bound,
       ...(network.supportsTcpRouting === true && bgpSocketOptions),

@@ -55,7 +55,7 @@ interface NeighborSpec {
 }
 
 /** The largest `asPathPrepend` that frr-k8s accepts. A larger one would invalidate the whole FRRConfiguration. */
-export const maxFrrK8sPrepend = 10
+const maxFrrK8sPrepend = 10
 
 /**
  * Builds the same spec as MetalLB's speaker. The specs must match exactly, because frr-k8s reports a conflict if two

@@ -133,8 +133,7 @@ function toConfigurationFinding(
     ? "\nThe referenced object is not in the checked files. Add --kubeconfig to include the cluster's objects."
     : ""
   // A missing Secret is only a warning, because users seldom keep Secrets in the same files as their manifests.
-  const isSecretReference = field === "passwordSecret" || field === "metadata.annotations"
-  const severity = isMissing && isSecretReference ? "warning" : "error"
+  const severity = isMissing && field === "passwordSecret" ? "warning" : "error"
   const located = findManifest({ ...object, namespace: installNamespace })
   if (other === undefined)
     return createFinding(severity, located, installNamespace, field ?? "", `${text}${hint}`, object, toFieldPath(field))

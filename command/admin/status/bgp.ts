@@ -16,7 +16,7 @@ import { formatTable, toKeyValueTableRows } from "../table.ts"
 /** One BGP session of one speaker, with its BFD sessions and routes. */
 export interface SessionView {
   readonly node: string
-  /** The node's time, in Unix milliseconds. Older speakers do not give it. */
+  /** The node's time, in Unix milliseconds. */
   readonly nowMs?: number
   readonly session: BgpSessionReport
   /** The BFD sessions to this peer. */
@@ -106,7 +106,7 @@ const formatCount = (count: number): string => (count === 1 ? "once" : `${count}
 
 function describePeer({ transport, myASN, peerASN, negotiated }: BgpSessionReport): string[][] {
   const { local, remote, authentication, ttlSecurityHops, interface: device, vrf } = transport
-  const signed = { none: "no authentication", md5: "signed with TCP MD5", ao: "signed with TCP-AO" }[authentication]
+  const signed = { none: "no authentication", md5: "signed with TCP MD5" }[authentication]
   const ttl = ttlSecurityHops === undefined ? "no TTL security" : `TTL security allows at most ${ttlSecurityHops} hops`
   const options = [signed, ttl]
   if (device !== undefined) options.push(`interface ${device}`)

@@ -1,10 +1,10 @@
 import type { ExecutionContext } from "ava"
 import type { Socket } from "node:net"
 import { setTimeout as sleep } from "node:timers/promises"
-import { encodeTcpAoKey, encodeTcpAoKeyRemoval, encodeTcpMd5Key } from "../../../io/tcp-options.ts"
+import { encodeTcpMd5Key } from "../../../io/tcp-options.ts"
 import { explainConnectTimeout, parseTcpExt } from "../../../io/tcp-counters.ts"
 import { listenTcpWithOptions, prepareTcp, type KeyedListener, type TcpDestination } from "../../../io/tcp-socket.ts"
-import { condition, linux } from "../../support/prerequisites.ts"
+import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 
 const test = requires(linux)
@@ -50,16 +50,16 @@ for (const address of ["127.0.0.1", "::1"]) {
       const { port, setKey } = await listener(t, address)
       const to = { address, port }
       t.is(await tryTo(t, to, 5_000), "connected")
-      t.true(setKey(address, { md5Password: "first" }).ok)
+      t.true(setKey(address, "first").ok)
       t.is(await tryTo(t, { ...to, md5Password: "first" }, 5_000), "connected")
       t.regex(
         await tryTo(t, { ...to, md5Password: "second" }, 300),
         /^silence: .*TCPMD5Failure\)\. .*the passwords differ/,
       )
       t.regex(await tryTo(t, to, 300), /^silence/)
-      t.true(setKey(address, { md5Password: "second" }).ok)
+      t.true(setKey(address, "second").ok)
       t.is(await tryTo(t, { ...to, md5Password: "second" }, 5_000), "connected")
-      t.true(setKey(address, {}).ok)
+      t.true(setKey(address, undefined).ok)
       t.is(await tryTo(t, to, 5_000), "connected")
     },
   )
@@ -123,7 +123,7 @@ test("IPv4 and IPv6 listeners share a port", async (t) => {
 test("setting a password on a closed listener fails", async (t) => {
   const { server, setKey } = await listener(t, "127.0.0.1")
   await new Promise((resolve) => server.close(resolve))
-  const result = setKey("127.0.0.1", { md5Password: "x" })
+  const result = setKey("127.0.0.1", "x")
   t.is(result.ok ? "" : result.error.code, "EBADF")
 })
 
@@ -182,48 +182,7 @@ test("struct tcp_md5sig has the kernel's layout", (t) => {
   t.is(encodeTcpMd5Key("192.0.2.1", "x".repeat(81)), undefined)
 })
 
-test("struct tcp_ao_add has the kernel's layout", (t) => {
-  const key = { key: "geheim", algorithm: "hmac-sha-1-96", sendId: 7, receiveId: 200 } as const
-  const bytes = Buffer.from(encodeTcpAoKey("192.0.2.1", key) ?? [])
-  t.is(bytes.length, 288)
-  t.is(bytes.subarray(0, 8).toString("hex"), "02000000c0000201")
-  t.is(bytes.subarray(128, 139).toString(), "hmac(sha1)\0")
-  t.is(bytes.readUInt32LE(196), 3, "current in both directions")
-  t.deepEqual([...bytes.subarray(202, 208)], [32, 7, 200, 12, 0, 6])
-  t.is(bytes.subarray(208, 214).toString(), "geheim")
-  const six = Buffer.from(encodeTcpAoKey("::1", { ...key, algorithm: "aes-128-cmac-96" }) ?? [])
-  t.is(six[202], 128)
-  t.is(six.subarray(128, 141).toString(), "cmac(aes128)\0")
-  t.is(encodeTcpAoKey("::1", { ...key, key: "" }), undefined)
-  t.is(encodeTcpAoKey("::1", { ...key, key: "x".repeat(81) }), undefined)
-})
-
-test("a listener's struct tcp_ao_add has no current key, and struct tcp_ao_del has the kernel's layout", (t) => {
-  const key = { key: "geheim", algorithm: "hmac-sha-1-96", sendId: 7, receiveId: 200 } as const
-  t.is(Buffer.from(encodeTcpAoKey("192.0.2.1", key, "listening") ?? []).readUInt32LE(196), 0)
-  const bytes = Buffer.from(encodeTcpAoKeyRemoval("192.0.2.1", key) ?? [])
-  t.is(bytes.length, 144)
-  t.is(bytes.subarray(0, 8).toString("hex"), "02000000c0000201")
-  t.deepEqual([...bytes.subarray(128)], [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 32, 7, 200, 0, 0, 0])
-  t.is(encodeTcpAoKeyRemoval("2001:db8::1", key)?.[138], 128)
-})
-
-const authentication = { key: "geheim", algorithm: "hmac-sha-1-96", sendId: 1, receiveId: 2 } as const
-const without = "this kernel has no TCP-AO (Linux 6.7 or later with CONFIG_TCP_AO)"
-const signed = prepareTcp({ ...to, authentication })
-if (signed.ok) signed.value.socket.destroy()
-const withAo = requires(linux, condition(signed.ok, without)).serial
-
-test("TCP-AO works, or the error names the missing kernel feature", (t) => {
-  t.is(signed.ok ? without : signed.error.message, without)
-})
-
-withAo("a TCP-AO connection to a listener without keys gets no response", async (t) => {
-  const { port } = await listener(t, "127.0.0.1")
-  t.regex(await tryTo(t, { address: "127.0.0.1", port, authentication }, 500), /^silence: /)
-})
-
-const netstat = (values: string): string => `TcpExt: SyncookiesSent TCPMD5NotFound TCPMD5Failure TCPMinTTLDrop TCPAOBad
+const netstat = (values: string): string => `TcpExt: SyncookiesSent TCPMD5NotFound TCPMD5Failure TCPMinTTLDrop
 TcpExt: ${values}
 IpExt: InNoRoutes InTruncatedPkts
 IpExt: 7 8
@@ -232,44 +191,41 @@ for (const [signedWith, minimumTtl, values, text] of [
   [
     "md5",
     undefined,
-    "9 0 2 0 0",
+    "9 0 2 0",
     "this host dropped 2 incoming TCP segments (kernel counter TCPMD5Failure). The MD5 signature was wrong, so the passwords differ",
   ],
   [
     "md5",
     undefined,
-    "9 1 0 5 5",
+    "9 1 0 5",
     "this host dropped 1 incoming TCP segment (kernel counter TCPMD5NotFound). The peer sent no MD5 signature. Either the peer has no password for this node, or it refused the connection with an unsigned TCP reset",
   ],
   [
     "md5",
     undefined,
-    "9 0 0 0 0",
+    "9 0 0 0",
     "the TCP MD5 password may be wrong or missing on this host or on the peer. The kernel's counters of rejected TCP segments did not increase on this host. Check the same counters on the peer: TCPMD5Failure, TCPMD5NotFound, TCPMD5Unexpected",
-  ],
-  [
-    "ao",
-    undefined,
-    "0 0 0 0 1",
-    "this host dropped 1 incoming TCP segment (kernel counter TCPAOBad). The TCP-AO signature was wrong, so the keys differ",
   ],
   [
     undefined,
     255,
-    "0 0 0 3 0",
+    "0 0 0 3",
     "this host dropped 3 incoming TCP segments (kernel counter TCPMinTTLDrop). The TTL was too low, so the peer is too many hops away or does not send with TTL 255",
   ],
   [
     undefined,
     255,
-    "0 0 0 0 0",
+    "0 0 0 0",
     "TTL security may be enabled on only one side of the connection. The kernel's counters of rejected TCP segments did not increase on this host. Check the same counters on the peer: TCPMinTTLDrop",
   ],
-  [undefined, undefined, "9 9 9 9 9", undefined],
+  [undefined, undefined, "9 9 9 9", undefined],
 ] as const)
   test(`a timeout is explained: ${signedWith ?? "unsigned"}, ${minimumTtl ?? "any TTL"}, ${values}`, (t) => {
-    const before = parseTcpExt(netstat("0 0 0 0 0"))
-    t.is(explainConnectTimeout({ signed: signedWith, minimumTtl }, before, parseTcpExt(netstat(values))), text)
+    const before = parseTcpExt(netstat("0 0 0 0"))
+    t.is(
+      explainConnectTimeout({ isSigned: signedWith !== undefined, minimumTtl }, before, parseTcpExt(netstat(values))),
+      text,
+    )
   })
 
 test("unreadable counters give no explanation and no error", (t) => {

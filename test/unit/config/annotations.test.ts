@@ -1,9 +1,8 @@
 import test from "ava"
-import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { compileConfiguration } from "../../../config/compile.ts"
-import { bgpModes, findModeWarnings, validateMode } from "../../../config/modes.ts"
-import type { BGPPeerSpec, ConfigResources, ParsedSecret } from "../../../config/objects.ts"
-import { SecretText } from "../../../config/secret-text.ts"
+import { bgpModes, validateMode } from "../../../config/modes.ts"
+import type { BGPPeerSpec, ConfigResources } from "../../../config/objects.ts"
+import { reviewAdmission } from "../../../kubernetes/webhooks/review.ts"
 import { bgpNamed, node, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
 
 const around: ConfigResources = {
@@ -20,11 +19,11 @@ const texts = (...bgpAdvertisements: ConfigResources["bgpAdvertisements"]): stri
   return result.ok ? [] : result.error.map(({ object, field, text }) => `${object.name} ${field}: ${text}`)
 }
 
-test("a BGPAdvertisement gets MED and prepend from annotations", (t) => {
-  const annotations = { "troupe.dev/med": "4294967295", "troupe.dev/as-path-prepend": "32" }
+test("a BGPAdvertisement gets its MED from an annotation", (t) => {
+  const annotations = { "troupe.dev/med": "4294967295" }
   const result = compileConfiguration({ ...around, bgpAdvertisements: [advertisement("a", annotations)] })
   const [read] = (result.ok && result.value.pools.get("p")?.bgpAdvertisements) || []
-  t.like(read, { med: 4_294_967_295, prepend: 32 })
+  t.like(read, { med: 4_294_967_295 })
 })
 
 for (const [name, value, rule] of [
@@ -32,76 +31,54 @@ for (const [name, value, rule] of [
   ["troupe.dev/med", "4294967296", "0 to 4294967295"],
   ["troupe.dev/med", "1e3", "0 to 4294967295"],
   ["troupe.dev/med", "", "0 to 4294967295"],
-  ["troupe.dev/as-path-prepend", "0", "1 to 32"],
-  ["troupe.dev/as-path-prepend", "33", "1 to 32"],
-  ["troupe.dev/as-path-prepend", "two", "1 to 32"],
 ] as const)
   test(`${name} ${JSON.stringify(value)}`, (t) =>
     t.deepEqual(texts(advertisement("a", { [name]: value })), [
       `a metadata.annotations: invalid ${name} ${JSON.stringify(value)}: must be ${rule}`,
     ]))
 
-for (const name of ["troupe.dev/med", "troupe.dev/as-path-prepend"]) {
-  test(`${name}: two values for the same routes conflict`, (t) => {
-    const [a, b] = [advertisement("a", { [name]: "1" }), advertisement("b", { [name]: "2" })]
-    t.deepEqual(texts(a, b), [
-      `b metadata.annotations: invalid ${name} 2: advertisement a already sets this annotation to 1 for the same routes`,
-    ])
-    t.deepEqual(texts(a, { ...b, spec: { aggregationLength: 24 } }), [], "other prefixes")
-    t.deepEqual(texts({ ...a, spec: { peers: ["x"] } }, { ...b, spec: { peers: ["y"] } }), [], "other peers")
-    t.deepEqual(texts(a, advertisement("b", {})), [], "one has no opinion")
-    t.deepEqual(texts(a, advertisement("b", { [name]: "1" })), [], "the same")
-  })
-}
+test("two MEDs for the same routes conflict", (t) => {
+  const name = "troupe.dev/med"
+  const [a, b] = [advertisement("a", { [name]: "1" }), advertisement("b", { [name]: "2" })]
+  t.deepEqual(texts(a, b), [
+    `b metadata.annotations: invalid ${name} 2: advertisement a already sets this annotation to 1 for the same routes`,
+  ])
+  t.deepEqual(texts(a, { ...b, spec: { aggregationLength: 24 } }), [], "other prefixes")
+  t.deepEqual(texts({ ...a, spec: { peers: ["x"] } }, { ...b, spec: { peers: ["y"] } }), [], "other peers")
+  t.deepEqual(texts(a, advertisement("b", {})), [], "one has no opinion")
+  t.deepEqual(texts(a, advertisement("b", { [name]: "1" })), [], "the same")
+})
 
-const prepending = (name: string, asPathPrepend: number, annotations = {}) =>
-  advertisement(name, annotations, { asPathPrepend })
+const prepending = (name: string, asPathPrepend: number) => advertisement(name, {}, { asPathPrepend })
 
-test("asPathPrepend sets the count, and must agree with the annotation", (t) => {
+test("asPathPrepend sets the count, and an annotation for it is not silently ignored", (t) => {
   const result = compileConfiguration({ ...around, bgpAdvertisements: [prepending("a", 3)] })
   t.like(result.ok && result.value.pools.get("p")?.bgpAdvertisements[0], { prepend: 3 })
-  t.deepEqual(texts(prepending("a", 3, { "troupe.dev/as-path-prepend": "3" })), [])
-  t.deepEqual(texts(prepending("a", 3, { "troupe.dev/as-path-prepend": "2" })), [
-    "a asPathPrepend: asPathPrepend 3 differs from the annotation troupe.dev/as-path-prepend 2: remove one",
+  t.deepEqual(texts(advertisement("a", { "troupe.dev/as-path-prepend": "2" })), [
+    "a metadata.annotations: troupe.dev/as-path-prepend is not supported in a: set spec.asPathPrepend instead",
   ])
 })
 
 test("asPathPrepend conflicts with another count for the same routes, and with none", (t) => {
   t.regex(texts(prepending("a", 1), prepending("b", 2)).join(), /^b asPathPrepend: .* 2: as path prepend 1 was/)
   t.regex(texts(prepending("a", 1), advertisement("b", {})).join(), /^b asPathPrepend: .* 0: as path prepend 1 was/)
-  t.deepEqual(texts(prepending("a", 1), advertisement("b", { "troupe.dev/as-path-prepend": "1" })), [])
+  t.deepEqual(texts(prepending("a", 1), prepending("b", 1)), [])
   t.deepEqual(texts(prepending("a", 1), advertisement("b", {}, { aggregationLength: 24 })), [])
 })
 
-test("of MetalLB's backends only frr-k8s takes asPathPrepend, and it limits the annotation", (t) => {
+test("of MetalLB's backends only frr-k8s takes asPathPrepend", (t) => {
   const resources = { ...around, bgpAdvertisements: [prepending("a", 1)] }
   t.deepEqual(
     bgpModes.filter((mode) => validateMode(mode, resources).length > 0),
     ["frr", "metallb-native"],
   )
-  const warn = (count: string) =>
-    findModeWarnings("frr-k8s", {
-      ...around,
-      bgpAdvertisements: [advertisement("a", { "troupe.dev/as-path-prepend": count })],
-    })
-  t.deepEqual(warn("10"), [])
-  t.regex(warn("11")[0]?.text ?? "", /is reduced to 10/)
 })
 
 const peerSpec = { myASN: 64500, peerASN: 64501, peerAddress: "192.0.2.1" }
-const secret = (name: string, password: string | undefined, type = "kubernetes.io/basic-auth"): ParsedSecret => ({
-  name,
-  type,
-  ...(password !== undefined && { password: new SecretText(password) }),
+const withPeer = (annotations: Record<string, string>, spec: Partial<BGPPeerSpec> = {}): ConfigResources => ({
+  ...nothing,
+  peers: [{ ...peerNamed("p", { ...peerSpec, ...spec }), annotations }],
 })
-const readPeer = (
-  annotations: Record<string, string>,
-  spec: Partial<BGPPeerSpec> = {},
-  passwordSecrets: readonly ParsedSecret[] | undefined = [secret("k", "geheim")],
-) => {
-  const peers = [{ ...peerNamed("p", { ...peerSpec, ...spec }), annotations }]
-  return compileConfiguration(omitUndefined({ ...nothing, peers, passwordSecrets }))
-}
 
 for (const [annotations, want] of [
   [{ "troupe.dev/passive": "true" }, { passive: true, listenPort: 179 }],
@@ -111,19 +88,6 @@ for (const [annotations, want] of [
   ],
   [{ "troupe.dev/listen-port": "65535" }, { listenPort: 65_535, passive: undefined }],
   [{ "troupe.dev/passive": "false" }, { passive: undefined, listenPort: undefined }],
-  [
-    { "troupe.dev/tcp-ao-secret": "k", "troupe.dev/tcp-ao-key-id": "0" },
-    { authentication: { algorithm: "hmac-sha-1-96", sendId: 0, receiveId: 0 } },
-  ],
-  [
-    {
-      "troupe.dev/tcp-ao-secret": "k",
-      "troupe.dev/tcp-ao-key-id": "7",
-      "troupe.dev/tcp-ao-receive-key-id": "255",
-      "troupe.dev/tcp-ao-algorithm": "aes-128-cmac-96",
-    },
-    { authentication: { algorithm: "aes-128-cmac-96", sendId: 7, receiveId: 255 } },
-  ],
   [
     { "troupe.dev/import-prefixes": "0.0.0.0/0" },
     { import: { prefixes: ["0.0.0.0/0"], maximum: 1000, beyondMaximum: "warn", table: 1790 } },
@@ -148,9 +112,8 @@ for (const [annotations, want] of [
   ],
 ] as const)
   test(`peer with ${JSON.stringify(annotations)}`, (t) => {
-    const result = readPeer(annotations)
+    const result = compileConfiguration(withPeer(annotations))
     t.like(result.ok ? result.value.peers[0]?.session : result.error, want)
-    t.notRegex(JSON.stringify(result), /geheim/)
   })
 
 for (const [annotations, spec, text] of [
@@ -160,38 +123,6 @@ for (const [annotations, spec, text] of [
     { "troupe.dev/passive": "true" },
     { peerAddress: "", interface: "eth0" },
     "troupe.dev/passive and troupe.dev/listen-port need a peerAddress, because inbound connections are matched by address",
-  ],
-  [{ "troupe.dev/tcp-ao-key-id": "1" }, {}, "troupe.dev/tcp-ao-key-id has no effect without troupe.dev/tcp-ao-secret"],
-  [{ "troupe.dev/tcp-ao-secret": "k" }, {}, "troupe.dev/tcp-ao-secret needs troupe.dev/tcp-ao-key-id"],
-  [
-    { "troupe.dev/tcp-ao-secret": "k", "troupe.dev/tcp-ao-key-id": "256" },
-    {},
-    'invalid troupe.dev/tcp-ao-key-id "256": must be 0 to 255',
-  ],
-  [
-    { "troupe.dev/tcp-ao-secret": "k", "troupe.dev/tcp-ao-key-id": "1", "troupe.dev/tcp-ao-algorithm": "md5" },
-    {},
-    'invalid troupe.dev/tcp-ao-algorithm "md5": must be hmac-sha-1-96 or aes-128-cmac-96',
-  ],
-  [
-    { "troupe.dev/tcp-ao-secret": "k", "troupe.dev/tcp-ao-key-id": "1" },
-    { password: "x" },
-    "troupe.dev/tcp-ao-secret cannot be combined with password or passwordSecret",
-  ],
-  [
-    { "troupe.dev/tcp-ao-secret": "other", "troupe.dev/tcp-ao-key-id": "1" },
-    {},
-    'the Secret "metallb-system/other" named in troupe.dev/tcp-ao-secret does not exist',
-  ],
-  [
-    { "troupe.dev/tcp-ao-secret": "opaque", "troupe.dev/tcp-ao-key-id": "1" },
-    {},
-    'the Secret "metallb-system/opaque" named in troupe.dev/tcp-ao-secret must have the type "kubernetes.io/basic-auth"',
-  ],
-  [
-    { "troupe.dev/tcp-ao-secret": "empty", "troupe.dev/tcp-ao-key-id": "1" },
-    {},
-    'the Secret "metallb-system/empty" named in troupe.dev/tcp-ao-secret has no key "password"',
   ],
   [
     { "troupe.dev/import-table": "100" },
@@ -227,20 +158,20 @@ for (const [annotations, spec, text] of [
   [{ "troupe.dev/import-prefixes": "::/0" }, { vrf: "red" }, "troupe.dev/import-prefixes cannot be combined with vrf"],
 ] as const)
   test(`a peer is rejected: ${text}`, (t) => {
-    const secrets = [secret("k", "geheim"), secret("opaque", "geheim", "Opaque"), secret("empty", undefined)]
-    const result = readPeer(annotations, spec, secrets)
+    const result = compileConfiguration(withPeer(annotations, spec))
     t.deepEqual(result.ok ? [] : result.error.map(({ text }) => text), [`parsing peer p ${text}`])
     t.is(result.ok ? "" : result.error[0]?.field, "metadata.annotations")
-    t.notRegex(JSON.stringify(result), /geheim/)
   })
 
-test("a peer does not connect if the Secret with its key was not read", (t) => {
-  const peers = [
-    {
-      ...peerNamed("p", peerSpec),
-      annotations: { "troupe.dev/tcp-ao-secret": "k", "troupe.dev/tcp-ao-key-id": "1" },
-    },
-  ]
-  const result = compileConfiguration({ ...nothing, peers })
-  t.true(result.ok && result.value.peers[0]?.isPasswordUnread)
-})
+for (const name of ["secret", "key-id", "receive-key-id", "algorithm"].map((end) => `troupe.dev/tcp-ao-${end}`))
+  test(`a peer with ${name} never gets an unprotected session, with any backend`, (t) => {
+    const resources = withPeer({ [name]: "1" })
+    const text = `parsing peer p ${name}: TCP-AO is not supported. Remove the annotation, and set passwordSecret for TCP MD5`
+    for (const mode of bgpModes) {
+      t.like(compileConfiguration(resources, { mode }), { ok: false, error: [{ text }] }, mode)
+      for (const object of resources.peers) {
+        const request = { kind: "BGPPeer", operation: "CREATE", namespace: "ns", object } as const
+        t.deepEqual(reviewAdmission(request, {}, "ns", mode), { decision: "denied", text }, mode)
+      }
+    }
+  })

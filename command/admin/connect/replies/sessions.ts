@@ -18,7 +18,7 @@ const messageCounts = {
   total: "number",
 } as const
 
-export const authentication = oneOf("none", "md5", "ao")
+export const authentication = oneOf("none", "md5")
 
 /** The fields of a BGP session that both the status and a probe report. */
 export const sessionState = {

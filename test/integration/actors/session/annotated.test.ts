@@ -27,7 +27,7 @@ function desired(
   link: Link,
   peerASN: number,
   annotations: Record<string, string>,
-  spec = {},
+  spec: object = { asPathPrepend: 2 },
 ): readonly DesiredBgpPeer[] {
   const result = compileConfiguration({
     ...nothing,
@@ -48,7 +48,7 @@ function desired(
   }))
 }
 
-const annotations = { "troupe.dev/med": "70", "troupe.dev/as-path-prepend": "2" }
+const annotations = { "troupe.dev/med": "70" }
 const prefix = `${address}/32`
 
 for (const [title, peerAsn, path] of [

@@ -4,7 +4,7 @@ import { once } from "node:events"
 import net from "node:net"
 import type { DesiredBgpPeer, ListenerReport, BgpPeerSettings } from "../../../../actors/session/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
-import { birdRouter, condition, frrRouter, gobgpRouter, namespaces } from "../../../support/prerequisites.ts"
+import { birdRouter, frrRouter, gobgpRouter, namespaces } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { network } from "../../../support/session/network.ts"
 import { addLink, Bird, cleanUp, Frr, GoBgp, type Link } from "../../../support/session/routers.ts"
@@ -194,39 +194,6 @@ for (const [title, routerId] of [
     await speaker.system.stop()
     await bird.stop()
   })
-
-const withAo = requires(namespaces, condition(network.supportsTcpAo === true, "this kernel has no TCP-AO")).serial
-withAo("TCP-AO works between an active and a passive speaker, and a wrong key gets no response", async (t) => {
-  const port = await freePort()
-  const key = { key: "geheim", algorithm: "hmac-sha-1-96", sendId: 1, receiveId: 1 } as const
-  const waiting = start()
-  const settings = { myASN: 64513, peerASN: 64512, routerId: "10.0.0.1", authentication: key }
-  waiting.want(passive("router", "127.0.0.1", port, settings))
-  const connecting = start()
-  const to = (authentication: typeof key): DesiredBgpPeer => ({
-    name: "router",
-    session: { myASN: 64512, peerASN: 64513, address: "127.0.0.1", port, holdSeconds: 90, authentication },
-    routes,
-  })
-  connecting.want(to({ ...key, key: "falsch" } as unknown as typeof key))
-  await until(() => (connecting.session("router")?.lastError ?? "").includes("no answer"), "silence")
-  connecting.want(to(key))
-  await connecting.reached("router", "established")
-  t.is(waiting.session("router")?.transport.authentication, "ao")
-  await Promise.all([connecting.system.stop(), waiting.system.stop()])
-})
-
-test("without kernel support for TCP-AO, the session stays Idle and names the required version", async (t) => {
-  const speaker = startSpeaker({ parts: { network: { ...network, supportsTcpAo: false } } })
-  const authentication = { key: "geheim", algorithm: "hmac-sha-1-96", sendId: 1, receiveId: 1 } as const
-  const { passive: _, listenPort: _port, ...session } = passive("router", "100.127.0.1", 1, { authentication }).session
-  speaker.want({ name: "router", session, routes })
-  const want = "this kernel does not support TCP-AO, which requires Linux 6.7 or later with CONFIG_TCP_AO"
-  await until(() => speaker.session("router")?.lastError === want, "the report")
-  t.is(speaker.session("router")?.state, "idle")
-  t.notRegex(JSON.stringify([speaker.reports, speaker.lines]), /geheim/)
-  await speaker.system.stop()
-})
 
 requires(namespaces).serial(
   "a listener in a VRF accepts connections again after the device is recreated",

@@ -13,7 +13,6 @@ const sessionsOf = (...peers: readonly Peer[]): BgpPeerSettings[] =>
 test("a session has its resolved secrets, and a fallback router ID for nodes without an IPv4 address", (t) => {
   const settings: PeerSession = { ...session, vrf: "red", passive: true }
   const want = { ...settings, fallbackRouterId: "160.112.56.60" }
-  const keys = { algorithm: "hmac-sha-1-96", sendId: 1, receiveId: 2 } as const
   const withSession = (more: Partial<PeerSession>): Peer => ({
     ...peer,
     session: { ...settings, ...more },
@@ -23,14 +22,8 @@ test("a session has its resolved secrets, and a fallback router ID for nodes wit
       withSession({}),
       withSession({ password: "inline" }),
       withSession({ password: new SecretText("from a Secret") }),
-      withSession({ authentication: { ...keys, key: new SecretText("k") } }),
     ),
-    [
-      want,
-      { ...want, password: "inline" },
-      { ...want, password: "from a Secret" },
-      { ...want, authentication: { ...keys, key: "k" } },
-    ],
+    [want, { ...want, password: "inline" }, { ...want, password: "from a Secret" }],
   )
 })
 

@@ -58,11 +58,9 @@ const advertisementFields: { readonly [Field in keyof Required<BGPAdvertisementS
   }
 const annotations: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "troupe.dev/med": { "troupe.dev/med": "7" },
-  "troupe.dev/as-path-prepend": { "troupe.dev/as-path-prepend": "2" },
   "troupe.dev/ttl-security-hops": { "troupe.dev/ttl-security-hops": "1" },
   "troupe.dev/passive": { "troupe.dev/passive": "true" },
   "troupe.dev/listen-port": { "troupe.dev/listen-port": "1790" },
-  "troupe.dev/tcp-ao-…": { "troupe.dev/tcp-ao-secret": "secret", "troupe.dev/tcp-ao-key-id": "1" },
   "troupe.dev/import-…": { "troupe.dev/import-prefixes": "0.0.0.0/0" },
 }
 

@@ -50,7 +50,6 @@ for (const [more, want] of [
     t.deepEqual(made.ok ? made.value.session : made.error, { ...session, ...want } as unknown)
   })
 
-const key = { key: "hunter2", algorithm: "hmac-sha-1-96", sendId: 1, receiveId: 1 } as const
 for (const [more, network, text] of [
   [{ address: "router.example" }, able, 'peer address "router.example" is not an IP address'],
   [{ address: "fe80::1" }, able, "link-local peer address fe80::1 needs an interface"],
@@ -77,17 +76,6 @@ for (const [more, network, text] of [
     { vrf: "red" },
     unable,
     "this host lacks the TCP socket options needed for the peer's interface, VRF or TTL security",
-  ],
-  [
-    { authentication: key },
-    unable,
-    "this kernel does not support TCP-AO, which requires Linux 6.7 or later with CONFIG_TCP_AO",
-  ],
-  [{ authentication: key, password: "hunter2" }, able, "a TCP MD5 password and a TCP-AO key cannot both be configured"],
-  [
-    { authentication: { ...key, key: "hunter2".repeat(12) } },
-    { ...able, supportsTcpAo: true },
-    "the TCP-AO key exceeds Linux's limit of 80 octets",
   ],
   [{ passive: true }, able, "a passive BGP session requires a port to listen on"],
   [

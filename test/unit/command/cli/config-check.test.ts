@@ -255,7 +255,7 @@ test("invalid annotations are errors, and unknown ones are warnings", (t) => {
   t.deepEqual(check(around + annotated('troupe.dev/med: "10", example.com/med: "x"')), [])
   t.deepEqual(check(around + annotated('troupe.dev/med: "ten", troupe.dev/MED: "10"')), [
     '22 BGPAdvertisement metallb-system/a metadata.annotations: invalid troupe.dev/med "ten": must be 0 to 4294967295',
-    "warning 22 BGPAdvertisement metallb-system/a metadata.annotations: BGPAdvertisement does not support the annotation troupe.dev/MED. Available: troupe.dev/med, troupe.dev/as-path-prepend",
+    "warning 22 BGPAdvertisement metallb-system/a metadata.annotations: BGPAdvertisement does not support the annotation troupe.dev/MED. Available: troupe.dev/med",
   ])
 })
 
