@@ -59,7 +59,8 @@ export const poolActor: Actor<PoolActorConfig, PoolState, PoolMessage> = {
         return sendCountersIfChanged(state, context)
       }
       case "release":
-        return state.addresses.release(message.key) ? sendCountersIfChanged(state, context) : state
+        state.addresses.release(message.key)
+        return sendCountersIfChanged(state, context)
       default:
         return message satisfies never
     }

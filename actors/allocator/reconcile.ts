@@ -41,7 +41,7 @@ export function startResync(state: AllocatorState, changedPools: ReadonlySet<str
 
 function isSettled(last: ServiceReconcileResult | undefined, changed: ReadonlySet<string>): boolean {
   const decision = last?.verdict?.decision
-  if (last?.kind !== "done" || !last.isCertain || decision === undefined) return false
+  if (!last?.isCertain || decision === undefined) return false
   if (decision.state === "not-wanted") return true
   return (
     decision.state === "assigned" &&
@@ -212,11 +212,8 @@ export function onReconciled(
     if (mayHaveChanged) requeueWaiting(state)
   } else state.waitingForRelease.delete(key)
   // Retry the address allocation shortly if the actor that manages an IPAddressPool was unavailable.
-  if (mode === "converge" && outcome.kind === "retry") {
+  if (outcome.kind === "retry") {
     state.stalled.add(key)
-    // Set a timer to retry this Service's address allocation.
-    // The other reconcile mode, which registers a Service's existing addresses with a pool, needs no timer.
-    // The allocator repeats that registration whenever a pool restarts.
     context.timers.set("retry", retryMs, { kind: "retry" })
   }
   cacheExhaustedPools(state, outcome.verdict?.reasons ?? [], mayHaveChanged)

@@ -187,8 +187,9 @@ async function adopt(
       requestTimeoutMs,
     )
     if (!reply.ok || reply.value.kind !== "response" || !reply.value.response.ok) {
+      // This needs no retry: a pool that restarts has all its Services adopt again.
       const next = { ...state, assignment: undefined, isCertain: false }
-      return [next, toResult(reply.ok ? "done" : "retry", next)]
+      return [next, toResult("done", next)]
     }
     adopted.set(name, addresses)
   }

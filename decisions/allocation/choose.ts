@@ -192,8 +192,7 @@ function* chooseFromPools(
   own: readonly Ip[],
 ): AllocationSteps<Choice> {
   let firstRefusal: AllocationRefusal | undefined
-  // For a requested pool, MetalLB tries dual-stack, IPv4 and IPv6 in this order, even if the Service lists IPv6 first.
-  for (const families of options.toSorted((a, b) => b.length - a.length || (a.includes("ipv4") ? -1 : 1))) {
+  for (const families of options) {
     const keep = own.filter((address) => families.includes(getIpFamily(address))).slice(0, 1)
     const missing = families.filter((family) => !keep.map(getIpFamily).includes(family))
     const granted = yield* missing.length > 0

@@ -213,13 +213,9 @@ export class PoolAllocator {
     return space !== undefined
   }
 
-  /** Releases the addresses of a Service. Returns false if it had none. */
-  release(key: ServiceKey): boolean {
-    const assignment = this.#assignments.get(key)
-    if (assignment === undefined) return false
+  release(key: ServiceKey): void {
+    for (const address of this.#assignments.get(key)?.addresses ?? []) this.#vacate(key, address)
     this.#assignments.delete(key)
-    for (const address of assignment.addresses) this.#vacate(key, address)
-    return true
   }
 
   #record(terms: SharingConstraints, addresses: readonly Ip[]): void {

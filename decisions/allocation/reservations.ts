@@ -95,7 +95,7 @@ export class Reservations {
     const terms = getSharingConstraints(service)
     const claims = listClaims(service, pools).filter((ip) => !checkSharing(terms, ip, this.#holders.get(ip) ?? []))
     const addresses = [...new Set([...shown, ...claims])].filter((ip) => !assigned.includes(ip))
-    return this.#setHeld(terms.key, addresses.length > 0 ? { terms, addresses } : undefined, shown)
+    return this.#setHeld(terms.key, { terms, addresses }, shown)
   }
 
   /** Ends a Service's `hold`. Returns true if it held an address. */

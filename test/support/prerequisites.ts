@@ -26,7 +26,7 @@ function succeeds([program = "", ...args]: readonly string[], reason: string): P
 }
 
 /** Returns a prerequisite that is met if `isMet` is true. */
-export function condition(isMet: boolean, reason: string): Prerequisite {
+function condition(isMet: boolean, reason: string): Prerequisite {
   return () => (isMet ? undefined : reason)
 }
 

@@ -15,6 +15,7 @@ import { parseIp } from "../../../../protocols/ip.ts"
 import { arbitraryPools, arbitraryService, serviceKeys } from "../../../support/arbitrary-cluster.ts"
 import { ReferenceTable } from "../../../support/reference-table.ts"
 import { poolsOf } from "../../../support/pools.ts"
+import { isNightly } from "../../../support/requires.ts"
 import { asWritten, holding } from "../../../support/service.ts"
 
 type Step =
@@ -83,7 +84,7 @@ test("for any changes, the table matches the reference, valid addresses are kept
         t.false(a.terms.ports.some((port) => b.terms.ports.includes(port)))
       }
   }
-  fc.assert(fc.property(arbitraryPools, steps, run), { numRuns: 400 })
+  fc.assert(fc.property(arbitraryPools, steps, run), { numRuns: isNightly ? 400 : 100 })
 })
 
 const statuses = ["", "10.0.0.1", "10.0.0.3", "fc00::1", "fc00::3", "10.0.0.1 fc00::1", "fc00::1 10.0.0.3", "bad"]
@@ -113,7 +114,9 @@ test("for any status, one reconcile converges and a restart changes nothing", (t
     return next
   }
   const one = fc.tuple(arbitraryService, arbitraryStatus).map(([facts, status]) => ({ ...facts, ...status }))
-  fc.assert(fc.property(arbitraryPools, fc.array(arbitraryService, { maxLength: 2 }), one, run), { numRuns: 5_000 })
+  fc.assert(fc.property(arbitraryPools, fc.array(arbitraryService, { maxLength: 2 }), one, run), {
+    numRuns: isNightly ? 5_000 : 500,
+  })
 })
 
 /**

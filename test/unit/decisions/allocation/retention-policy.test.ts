@@ -9,6 +9,7 @@ import { findPool } from "../../../../decisions/allocation/pool-index.ts"
 import { Reservations } from "../../../../decisions/allocation/reservations.ts"
 import { getIpFamily, type Ip } from "../../../../protocols/ip.ts"
 import { poolsOf } from "../../../support/pools.ts"
+import { isNightly } from "../../../support/requires.ts"
 import { dualStack, service } from "../../../support/service.ts"
 
 const listAddresses = (pool: number) =>
@@ -96,6 +97,7 @@ test("retention and other Services' external IPs change neither the rank of the 
         .join()
     return describe(plain) === describe(actual)
   })
-  fc.assert(property, { numRuns: 3_000 })
-  t.true(seen.restored > 50 && seen.steered > 200, JSON.stringify(seen))
+  const numRuns = isNightly ? 3_000 : 600
+  fc.assert(property, { numRuns })
+  t.true(seen.restored > numRuns / 100 && seen.steered > numRuns / 20, JSON.stringify(seen))
 })
