@@ -36,7 +36,7 @@ export interface PacketSocketApi {
   /** Opens a socket that captures received and sent frames, for `troupe capture`. Undefined if capturing is unsupported. */
   readonly capture?: (at: PacketCaptureFilter, on: PacketSocketHandlers) => NetworkResult<PacketSocket>
   /**
-   * Reports the TCP segments with SYN or RST that this host receives for `address` or sends from it, on any interface.
+   * Reports the TCP segments with SYN, FIN or RST, and the empty UDP datagrams, to or from `address` on any interface.
    * Call the returned function once. It first reports what is still queued, up to a limit, and returns the number of
    * packets that were dropped or left unread. Undefined if capturing is unsupported.
    */

@@ -61,8 +61,9 @@ export const toSomeNodes = "to some of the nodes"
 
 /** The only gaps that leave the exit code at 0. Each gives a sentence for the list below the verdict. */
 const limits = {
-  outside: () => "Other clients' paths, and all that follows the handshake, cannot be tested.",
+  outside: () => "Other clients' paths, and the application's replies, cannot be tested.",
   client: () => "No client has connected. Run this command on one, without --from.",
+  family: (name: string) => `No client has connected over ${name}: this machine has no route for it.`,
   udp: (port: string) => `${port} may be open or filtered.`,
   sctp: (port: string) => `${port} cannot be tested.`,
   /** `checkIngress` allows this one only if the port accepts connections on another path. */

@@ -1,11 +1,18 @@
-import { omitUndefined } from "../common/omit-undefined.ts"
 import { getObservation } from "./checks.ts"
+import type { Diagnosis } from "./diagnosis.ts"
 import type { ClientConnection, ClientTarget, DiagnosisInput } from "./input.ts"
 import type { ObservedHandshake, ServicePort } from "./observations.ts"
-import { findSubnet } from "./subnets.ts"
+import type { ProbePlan } from "./plan.ts"
+import { findSubnet, isSameFamily } from "./subnets.ts"
 import { deduplicate, listServiceAddresses } from "./text.ts"
 
 const maxTargets = 128
+/** With eight connections for each of two paths, one run in 65,536 misses the broken one. */
+const connectionsPerPath = 8
+const maxConnections = { port: 32, address: 64 }
+/** DNS servers limit a client's rate, AdGuard Home to 20 queries a second. */
+const maxQueries = 16
+const maxOtherWatchers = 64
 
 const stripLength = (cidr: string): string => cidr.replace(/\/.*/, "")
 
@@ -33,11 +40,16 @@ export function explainNoConnection(input: DiagnosisInput, address: string): str
   return own.includes(address) ? `${describeMachine(input)} has the address ${address} itself` : undefined
 }
 
-const dnsPort = 53
+export const dnsPort = 53
 
-/** Lists the ports at which a client can expect an answer without knowing the application. */
+export const isDnsPort = ({ protocol, port }: ServicePort): boolean => protocol === "UDP" && port === dnsPort
+
+/** Returns true if a client can expect an answer without knowing the application. */
+export const expectsAnswer = (port: ServicePort): boolean => port.protocol === "TCP" || isDnsPort(port)
+
+/** Lists the ports to which the command can send. */
 export const listClientPorts = ({ service }: DiagnosisInput): readonly ServicePort[] =>
-  service.ports.filter(({ protocol, port }) => protocol === "TCP" || (protocol === "UDP" && port === dnsPort))
+  service.ports.filter(({ protocol }) => protocol === "TCP" || protocol === "UDP")
 
 /** Lists the addresses and ports to which the command connects. */
 export const planConnections = (input: DiagnosisInput): readonly ClientTarget[] =>
@@ -49,22 +61,62 @@ export const planConnections = (input: DiagnosisInput): readonly ClientTarget[] 
         .map(({ protocol, port }) => ({ address, protocol, port })),
     )
 
-/** Lists the command's connections. An ARP entry counts only for one that passed no router. */
-export function listConnections(input: DiagnosisInput): readonly ClientConnection[] {
-  const { connections = [] } = input.network.kind === "probed" ? input.network : {}
-  return connections.map((made) => (isOnLink(input, made) ? made : omitUndefined({ ...made, mac: undefined })))
+/** Returns how many connections a target gets. Each takes one path, through one announcing node to one endpoint. */
+export function countConnections(input: DiagnosisInput, { announcers }: ProbePlan, target: ClientTarget): number {
+  if (!expectsAnswer(target)) return 1
+  const endpoints = input.endpoints.filter(
+    ({ ready = true, addresses: [address = ""] }) => ready && isSameFamily(address, target.address),
+  )
+  const paths =
+    input.service.externalTrafficPolicy === "Local"
+      ? endpoints.filter(({ nodeName = "" }) => announcers.includes(nodeName)).length
+      : endpoints.length * Math.max(1, announcers.length)
+  const share = Math.ceil(maxConnections.address / listClientPorts(input).filter(expectsAnswer).length)
+  return Math.min(
+    paths > 1 ? paths * connectionsPerPath : 2,
+    share,
+    isDnsPort(target) ? maxQueries : maxConnections.port,
+  )
 }
+
+/**
+ * Lists the nodes that watch the connections. Those that do not announce watch only after a client's test has not passed, and
+ * former announcers come first.
+ */
+export function planWatchers(
+  input: DiagnosisInput,
+  { announcers }: ProbePlan,
+  previous?: Diagnosis,
+): readonly string[] {
+  if (planConnections(input).length === 0) return []
+  const result = previous?.steps.find(({ step }) => step === "client")?.result ?? "passed"
+  const others = deduplicate([...input.disruptions.map(({ by }) => by), ...input.speakers]).filter(
+    (node) => input.speakers.includes(node) && !input.silentSpeakers.has(node) && !announcers.includes(node),
+  )
+  return [...announcers, ...(result === "passed" ? [] : others.slice(0, maxOtherWatchers))]
+}
+
+/** Lists the command's connections. */
+export const listConnections = ({ network }: DiagnosisInput): readonly ClientConnection[] =>
+  (network.kind === "probed" && network.connections) || []
+
+/** Returns the machine's ARP entry for the address. It counts only for a connection that passed no router. */
+export const getNeighborMac = (input: DiagnosisInput, connection: ClientConnection): string | undefined =>
+  isOnLink(input, connection) ? connection.mac : undefined
+
+export const isSameTarget = (a: Partial<ClientTarget>, b: Partial<ClientTarget>): boolean =>
+  a.address === b.address && a.protocol === b.protocol && a.port === b.port
 
 /** A handshake, and the node that saw it. */
 export type Sighting = ObservedHandshake & { readonly node: string }
 
 /** Lists the handshakes that may be this connection's, the best matches only. A NAT may have changed its source. */
 export function listSightings(input: DiagnosisInput, connection: ClientConnection): readonly Sighting[] {
-  const { address, protocol, port, source, outcome } = connection
-  if (source === undefined || protocol !== "TCP") return []
+  const { source, outcome } = connection
+  if (source === undefined) return []
   const all = input.speakers.flatMap((node) =>
     (getObservation(input, node, "handshakes")?.handshakes ?? [])
-      .filter((seen) => seen.address === address && seen.port === port)
+      .filter((seen) => isSameTarget(seen, connection))
       .map((seen) => ({ ...seen, node })),
   )
   const exact = all.filter((seen) => seen.source === source.address && seen.sourcePort === source.port)
@@ -74,7 +126,16 @@ export function listSightings(input: DiagnosisInput, connection: ClientConnectio
   const samePort = others.filter(({ sourcePort }) => sourcePort === source.port)
   // No router translates between neighbors, so the rest is from other clients.
   if (samePort.length > 0 || isOnLink(input, connection)) return samePort
-  return others.filter(({ reply }) => outcome === "silent" || (reply?.accepted === true) === (outcome === "accepted"))
+  const fitting = others.filter(
+    ({ reply }) => outcome === "silent" || (reply?.accepted === true) === (outcome === "accepted"),
+  )
+  // If one source alone has as many fitting handshakes as the command has such connections, they pair up in order.
+  const alike = listConnections(input).filter((made) => isSameTarget(made, connection) && made.outcome === outcome)
+  const [only, another] = Map.groupBy(fitting, (seen) => seen.source)
+    .values()
+    .map((group) => [...Map.groupBy(group, ({ sourcePort }) => sourcePort).values()])
+    .filter((flows) => flows.length === alike.length)
+  return (another === undefined && only?.[alike.indexOf(connection)]) || fitting
 }
 
 /** Returns the connection as a node saw it. Returns undefined if none did, or if it could be any of several handshakes. */

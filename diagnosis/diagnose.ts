@@ -19,7 +19,7 @@ import { isProbeInapplicable, getObservation, buildUnknownCheck } from "./checks
 import { findServiceReport, preferReported } from "./reported.ts"
 import { checkAddress } from "./steps/address.ts"
 import { checkAnnounced } from "./steps/announced.ts"
-import { describeMachine, listClientPorts } from "./connections.ts"
+import { describeMachine } from "./connections.ts"
 import { selectCause, weighChecks } from "./evidence.ts"
 import { checkConnections } from "./steps/client.ts"
 import { checkEndpoints } from "./steps/endpoints.ts"
@@ -28,17 +28,10 @@ import { checkIngress, checkSourceRanges } from "./steps/ingress.ts"
 import { checkReturnPath } from "./steps/return-path.ts"
 import { checkRoutes } from "./steps/routes.ts"
 import { checkTroupe } from "./steps/troupe.ts"
-import { summarizeChecks, type CheckSummary } from "./summary.ts"
+import { summarizeChecks } from "./summary.ts"
 import { collectWarnings } from "./warnings.ts"
-import {
-  listServiceAddresses,
-  formatList,
-  formatPorts,
-  getFamilyName,
-  pluralize,
-  deduplicate,
-  inflect,
-} from "./text.ts"
+import { listServiceAddresses, deduplicate } from "./text.ts"
+import { describeEffect, formatOutcomeLine, formatUnreachedLine, isAnswer } from "./verdict-line.ts"
 
 const emptyFields = {
   steps: [],
@@ -100,8 +93,7 @@ export function diagnose(input: DiagnosisInput): Diagnosis {
       .slice(0, checks.indexOf(cause))
       .filter(({ needsClient }) => cause.step !== "client" || !needsClient)
     const isComplete = summarizeChecks(earlier).unknown.length === 0 && hasAllAnswers(input, plan)
-    const effect =
-      describePartialEffect(input, plan, checks, cause) ?? describeFamilies(input, checks, cause) ?? finding.effect
+    const effect = describeEffect(input, plan, checks, cause) ?? finding.effect
     return omitUndefined({ ...common, ...toCauseFields({ ...finding, effect }, isComplete) })
   }
   const unreached = checks.filter(({ isUnreached }) => isUnreached)
@@ -127,6 +119,7 @@ export function diagnose(input: DiagnosisInput): Diagnosis {
         ? formatUnreachedLine(input, checks, unreached, known)
         : formatOutcomeLine(input, checks, summary, common.warnings.length),
     unreachedFrom: unreached.length > 0 ? describeMachine(input) : undefined,
+    silent: summary.unknown.join() === noAnswer ? true : undefined,
     untested: summary.state === "works" ? summary.untestable : [],
     skippedReason: network.kind === "skipped" ? network.reason : undefined,
   })
@@ -164,9 +157,7 @@ function runChecks(input: DiagnosisInput, plan: ProbePlan): readonly StepCheck[]
   return checks
 }
 
-/** Returns true if the check got an answer from a port at the Service's address. */
-const isAnswer = ({ step, result }: StepCheck): boolean =>
-  result === "passed" && (step === "client" || step === "ingress")
+const noAnswer = "no port has answered"
 
 /** Neither a step that checked nothing nor a Service of which no port has answered may pass. */
 function withGaps(checks: readonly StepCheck[]): readonly StepCheck[] {
@@ -176,42 +167,9 @@ function withGaps(checks: readonly StepCheck[]): readonly StepCheck[] {
     ...checks,
     ...empty.map((step) => ({ step, ...buildUnknownCheck({}, `the step "${step}" found nothing to test`) })),
   ]
-  if (summarizeChecks(all).state !== "works" || all.some(isAnswer)) return all
+  if (summarizeChecks(all).state !== "works" || all.some((check) => isAnswer(check) || check.isOneWay)) return all
   const fix = [{ text: "Send a request with the application's own client" }]
-  return [...all, { step: "client", ...buildUnknownCheck({}, "no port has answered", { fix }) }]
-}
-
-/** Returns the effect of a failure that takes one address of a dual-stack Service, and spares the other. */
-function describeFamilies(input: DiagnosisInput, checks: readonly StepCheck[], { address }: StepCheck) {
-  const other = listServiceAddresses(input).find((one) => one !== address)
-  if (address === undefined || other === undefined) return undefined
-  const hasAnswered = (at: string) => checks.some((check) => isAnswer(check) && check.address === at)
-  const isSpared = !checks.some(({ result, address: at = other }) => result === "failed" && at === other)
-  if (hasAnswered(address) || !hasAnswered(other) || !isSpared) return undefined
-  return `${input.service.key} works over ${getFamilyName(other)}, but not over ${getFamilyName(address)} (${address})`
-}
-
-/** Returns the effect of a failure that is limited to some of the next hops or routers, or undefined for any other. */
-function describePartialEffect(
-  input: DiagnosisInput,
-  { nextHops }: ProbePlan,
-  checks: readonly StepCheck[],
-  first: StepCheck,
-): string | undefined {
-  const failed = checks.filter(({ result }) => result === "failed")
-  // A client's connection tests only one of the next hops.
-  if ((first.step === "found" && first.peer === undefined) || first.step === "announced" || first.step === "client")
-    return undefined
-  // The narrow link may be that of the probing node, so the failed checks do not count the affected nodes.
-  if (first.finding?.cause === "large-packets-lost") return undefined
-  const field = first.peer === undefined ? "node" : "peer"
-  const all =
-    field === "node" ? nextHops.map(({ node }) => node) : deduplicate(checks.flatMap(({ peer }) => peer ?? []))
-  const bad = all.filter((name) => failed.some((check) => check[field] === name))
-  if (!bad.includes(first[field] ?? "") || bad.length === all.length) return undefined
-  const addresses = formatList(first.address === undefined ? listServiceAddresses(input) : [first.address])
-  const share = `${bad.length} of ${all.length} ${field === "node" ? "nodes" : "routers"} ${inflect(bad, "fails", "fail")}`
-  return `${input.service.key} is unreliable at ${addresses} (${share})`
+  return [...all, { step: "client", ...buildUnknownCheck({}, noAnswer, { fix }) }]
 }
 
 const sanitize = ({ text, run }: Advice): Advice =>
@@ -253,41 +211,4 @@ function summarizeStep(step: StepName, all: readonly StepCheck[]): DiagnosisStep
     ? "not-applicable"
     : ({ works: "passed", broken: "failed", unknown: "unknown" } as const)[state]
   return { step, result, text: [...messages.slice(0, maxMessages), ...more].join("; ") }
-}
-
-function formatOutcomeLine(
-  input: DiagnosisInput,
-  checks: readonly StepCheck[],
-  summary: CheckSummary,
-  warnings: number,
-): string {
-  const { key } = input.service
-  if (summary.state !== "works") return `${key} was not fully tested because ${summary.unknown[0] ?? "no check passed"}`
-  const suffix = warnings === 0 ? "" : `, with ${pluralize(warnings, "warning")}`
-  const answers = checks.filter(isAnswer)
-  const own = answers.filter(({ step }) => step === "client")
-  const addresses = deduplicate((own.length > 0 ? own : answers).flatMap(({ address }) => address ?? []))
-  return `${key} works at ${formatList(addresses)} from ${own.length > 0 ? describeMachine(input) : "the nodes"}${suffix}`
-}
-
-/** Names addresses and ports only if others do answer. */
-function formatUnreachedLine(
-  input: DiagnosisInput,
-  checks: readonly StepCheck[],
-  unreached: readonly StepCheck[],
-  known: Pick<StepCheck, "message"> | undefined,
-) {
-  const addresses = deduplicate(unreached.flatMap(({ address }) => address ?? []))
-  const tried = listClientPorts(input)
-  const ports = tried.filter(({ protocol, port }) =>
-    unreached.some((one) => one.protocol === protocol && one.port === port),
-  )
-  const at = addresses.length < listServiceAddresses(input).length ? ` at ${formatList(addresses)}` : ""
-  const on = ports.length < tried.length ? ` on ${formatPorts(ports)}` : ""
-  const isOpen = ({ address, protocol, port }: StepCheck) =>
-    checks.some((one) => isAnswer(one) && one.address === address && one.protocol === protocol && one.port === port)
-  const nodes = unreached.every(isOpen)
-    ? `it works from the nodes${known === undefined ? "" : `, but ${known.message}`}`
-    : (known?.message ?? "the nodes cannot test it")
-  return `${input.service.key} does not answer${at}${on} from ${describeMachine(input)}; ${nodes}`
 }

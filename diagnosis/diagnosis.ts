@@ -29,6 +29,8 @@ export interface Diagnosis {
   readonly past?: string
   /** Names the command's machine if it gets no answer, although no fault of the Service was found. */
   readonly unreachedFrom?: string
+  /** True if the state is `unknown` only because no port has answered: the Service has no TCP port, and no client has tested it. */
+  readonly silent?: true
   /** What the verdict `works` does not cover, as complete sentences. */
   readonly untested: readonly string[]
   readonly skippedReason?: string
@@ -88,6 +90,10 @@ export interface ServiceCheck extends CheckOutcome, CheckSubject {
   readonly isWarning?: boolean
   /** True if the result is `unknown` because the command's machine gets no answer, and may not be meant to get one. */
   readonly isUnreached?: boolean
+  /** True if the command's machine has no route in the IP family of the address. */
+  readonly isUnrouted?: boolean
+  /** True if the check passed because a datagram arrived, although nothing answered. */
+  readonly isOneWay?: boolean
 }
 
 export type StepCheck = ServiceCheck & { readonly step: StepName }
@@ -213,6 +219,7 @@ export const diagnosisCauses = [
   "kube-proxy-down",
   "node-drops-traffic",
   "node-refuses-traffic",
+  "some-connections-fail",
   "large-packets-lost",
   "endpoints-refuse",
   "some-endpoints-refuse",
@@ -227,6 +234,8 @@ export const diagnosisCauses = [
   "pool-outside-node-subnets",
   "client-not-in-source-ranges",
   "client-requests-lost",
+  "client-reaches-wrong-node",
+  "client-handshake-stalls",
   "client-replies-lost",
   "client-cannot-connect",
 ] as const

@@ -6,7 +6,7 @@
  * guesses only if nothing is known.
  */
 import { buildUntestableCheck, toSomeNodes } from "./checks.ts"
-import { listClientPorts, listConnections } from "./connections.ts"
+import { expectsAnswer, getNeighborMac, isSameTarget, listClientPorts, listConnections } from "./connections.ts"
 import type { StepCheck, StepName } from "./diagnosis.ts"
 import type { DiagnosisInput } from "./input.ts"
 import { deduplicate, describeUnreliable, listServiceAddresses } from "./text.ts"
@@ -27,14 +27,17 @@ const listAddresses = (input: DiagnosisInput, { address }: StepCheck) =>
 
 /** Returns true if a stronger check among `all` got a connection at each address and port that `check` is about. */
 function isOutranked(input: DiagnosisInput, check: StepCheck, all: readonly StepCheck[]): boolean {
-  const tried = listClientPorts(input)
+  // A datagram that arrives shows that clients find the node. It refutes no failure.
+  const needsAnswer = check.finding !== undefined || check.untestable !== undefined
+  const tried = listClientPorts(input).filter((port) => !needsAnswer || expectsAnswer(port))
   const wanted = check.protocol ?? (tried.some(({ protocol }) => protocol === "TCP") ? "TCP" : "UDP")
   const proofs = all.filter(
-    ({ step, result, protocol, client }) =>
+    ({ step, result, protocol, client, isOneWay }) =>
       strength[step] > strength[check.step] &&
       // A Pod that answers says nothing about the way to the address.
       step !== "endpoints" &&
       result === "passed" &&
+      !(needsAnswer && isOneWay) &&
       protocol === wanted &&
       (check.client === undefined || check.client === client),
   )
@@ -58,7 +61,7 @@ function isRefuted(input: DiagnosisInput, check: StepCheck, all: readonly StepCh
   if (entrances > 1 && (check.step === "found" || check.peer !== undefined)) return false
   // A neighbor cache lets connections succeed long after ARP or NDP has broken.
   const hasResolved = listConnections(input).some(
-    ({ address, mac, wasCached }) => address === check.address && mac && !wasCached,
+    (made) => made.address === check.address && getNeighborMac(input, made) && !made.wasCached,
   )
   if (check.step === "found" && check.finding && layer2 !== undefined && !hasResolved) return false
   return isOutranked(input, check, check.node === undefined ? all : all.filter(({ node }) => node === check.node))
@@ -82,8 +85,15 @@ export function weighChecks(
   // A probe that fails on a node that works says nothing by failing in the same way on the other nodes.
   const getSymptom = ({ finding, address, port }: StepCheck) => `${finding?.cause} ${address} ${port}`
   const falseSymptoms = new Set([...refuted].map(getSymptom))
+  const clientFailures = all.filter(({ step, result }) => step === "client" && result === "failed")
   const warnings = new Map<string, string>()
   const checks = all.map((check): StepCheck => {
+    const unrouted = all.find(({ isUnrouted, address }) => isUnrouted && address === check.address)
+    if (check.needsClient && unrouted?.untestable && passed.some(({ step }) => step === "client"))
+      return { ...check, untestable: unrouted.untestable }
+    // The client's failure at this port answers the doubt about the probe through the router.
+    if (check.needsClient && check.peer && clientFailures.some((one) => isSameTarget(one, check)))
+      return { ...check, result: "not-applicable" }
     if (!outranked.has(check)) return check
     const { finding, advice: _, ...rest } = check
     const { message, step } = check
@@ -93,7 +103,9 @@ export function weighChecks(
         ...check,
         finding: { ...finding, effect: describeUnreliable(input.service.key, listAddresses(input, check)) },
       }
-    if (finding !== undefined)
+    // Where some of the client's connections fail, a probe that fails too is no news.
+    const isKnown = clientFailures.some(({ address }) => address === check.address)
+    if (finding !== undefined && (finding.isPast || !isKnown))
       warnings.set(getSymptom(check), finding.isPast ? message : `the address accepts connections, although ${message}`)
     else if (check.isWarning) warnings.set(message, message)
     const path = check.peer === undefined ? toSomeNodes : `through ${check.peer}`

@@ -85,13 +85,15 @@ export interface ClientMachine {
   readonly addresses: readonly string[]
 }
 
-/** An address of the Service, and one of its TCP ports or its DNS port. */
+/** An address of the Service, and one of its TCP or UDP ports. */
 export interface ClientTarget extends ServicePort {
   readonly address: string
 }
 
-/** The result of the command's own connection. A DNS query is `accepted` if it gets any reply. */
+/** The result of the command's own connection. A datagram is `accepted` if it gets any reply. */
 export interface ClientConnection extends ClientTarget, Pick<ConnectionAttempt, "outcome"> {
+  /** What followed the client's FIN on a TCP connection: the server's data or FIN, a RST, or nothing. */
+  readonly ending?: "answered" | "reset" | "silent"
   /** The system's error code, such as `EHOSTUNREACH`. */
   readonly error?: string
   /** Absent if the machine could not send, for example without a route. */

@@ -100,19 +100,22 @@ export interface HandshakesObservation {
   readonly omitted: number
 }
 
-/** A SYN for a Service's address and port that arrived on a node. */
-export interface ObservedHandshake {
+/** A SYN or an empty datagram for a Service's address and port that arrived on a node. */
+export interface ObservedHandshake extends ServicePort {
   readonly address: string
-  readonly port: number
   readonly source: string
   readonly sourcePort: number
   /** True if the source port is one of those that speakers probe from. */
   readonly fromProbePort: boolean
   readonly interface: string
-  /** How often the SYN arrived. A client repeats it while it gets no reply. */
+  /** How often the SYN or datagram arrived. A client repeats it while it gets no reply. */
   readonly syns: number
   /** The first SYN-ACK (`accepted`) or RST that left the node. */
   readonly reply?: { readonly interface: string; readonly accepted: boolean }
+  /** True if a FIN or RST of either side followed, which shows that more than the SYN has arrived. */
+  readonly closed?: boolean
+  /** True if the server repeated its SYN-ACK, after any first FIN or RST. It then still waits for the client's ACK. */
+  readonly waiting?: boolean
 }
 
 /** A node's network interfaces and neighbor entries, as reported by the `interfaces` probe. */
@@ -258,6 +261,8 @@ export interface PortProbeResult extends Omit<ConnectionAttempt, "outcome">, Ser
   readonly mss?: number
   /** The size of an IP packet that the path loses, although it passes small ones. Only one open port of a path is tested. */
   readonly lostBytes?: number
+  /** How many of several SYNs failed, this one included. Set for one open and one failed port, if there are several endpoints. */
+  readonly sample?: { readonly sent: number; readonly failed: number }
 }
 
 /** A port probe that was sent through a router that has a BGP session with this node. */

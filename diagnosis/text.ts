@@ -60,6 +60,10 @@ export const describeUnreachable = (service: string, addresses: readonly string[
 export const describeUnreliable = (service: string, addresses: readonly string[]): string =>
   `${service} is unreliable at ${formatList(addresses)}`
 
+/** Returns that statement with the number of connections that failed. */
+export const describeShare = (service: string, address: string, failed: number, total: number): string =>
+  `${describeUnreliable(service, [address])} (${failed} of ${total} connections ${failed === 1 ? "fails" : "fail"})`
+
 /** Returns the sysctl key of an interface setting. A dot in the interface name becomes a slash. */
 export const formatSysctlName = (interfaceName: string, setting: string): string =>
   `net.ipv4.conf.${interfaceName.replaceAll(".", "/")}.${setting}`

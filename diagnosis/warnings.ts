@@ -2,6 +2,7 @@ import { describeHostBits } from "../config/host-bits.ts"
 import { ipToNumber, parseIp } from "../protocols/ip.ts"
 import { prefixContains } from "../protocols/prefix.ts"
 import { findAnnotationWarnings } from "./annotations.ts"
+import { dnsPort, isDnsPort } from "./connections.ts"
 import { selectPathFindings } from "./findings.ts"
 import { listDisruptionWarnings } from "./flapping.ts"
 import type { DiagnosisInput } from "./input.ts"
@@ -16,6 +17,7 @@ export const collectWarnings = (input: DiagnosisInput): readonly string[] => [
   ),
   ...listNodeAddressWarnings(input),
   ...listHostBitsWarnings(input),
+  ...listDnsWarnings(input),
   ...findAnnotationWarnings(input.service),
   ...listDisruptionWarnings(input),
 ]
@@ -24,6 +26,19 @@ function listNodeAddressWarnings(input: DiagnosisInput): readonly string[] {
   const leader = input.nodes.get(input.announced.layer2?.node ?? "")
   const own = leader?.internalIPs.filter((ip) => listServiceAddresses(input).includes(ip)) ?? []
   return own.map((ip) => `${ip} cannot fail over because it is also the node IP of ${leader?.name}`)
+}
+
+/** A port without a protocol is a TCP port, and DNS clients ask over UDP. */
+function listDnsWarnings({ service, sharers = [] }: DiagnosisInput): readonly string[] {
+  if (!service.ports.some(({ protocol, port }) => protocol === "TCP" && port === dnsPort)) return []
+  const hasUdp = (address: string) =>
+    [service, ...sharers].some(
+      ({ ingress, ports }) => ingress.some(({ ip }) => ip === address) && ports.some(isDnsPort),
+    )
+  if (listServiceAddresses({ service }).every(hasUdp)) return []
+  return [
+    `Port ${dnsPort} is open for TCP only, so DNS queries over UDP get no answer. Add a second port ${dnsPort} with "protocol: UDP" to the Service`,
+  ]
 }
 
 /** Warns if the Service's address lies below the one that its pool names. */

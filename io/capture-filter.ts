@@ -19,6 +19,7 @@ const headerLength: LabeledInstruction = { code: 0xb1, operand: 14 }
 const jumpIfEqual = (operand: number, yes?: string, no?: string): LabeledInstruction =>
   omitUndefined({ code: 0x15, operand, yes, no })
 const jumpIfAnyBit = 0x45
+const loadIndex = 0x01
 const end: readonly LabeledInstruction[] = [
   { name: "refuse", code: 0x06, operand: 0 },
   { name: "accept", code: 0x06, operand: 0x40000 },
@@ -37,28 +38,31 @@ export function compileCaptureFilter({ address, gossip }: PacketCaptureFilter): 
 
 /** SKF_AD_OFF + SKF_AD_PROTOCOL: a load from this offset gives the EtherType. */
 const etherTypeOffset = 0xfffff000
-const synOrRst = 0x06
+const finSynOrRst = 0x07
+const udpHeaderBytes = 8
 
-/** Compiles a filter for TCP segments with SYN or RST, from or to the address. The packets must begin with the IP header. */
+/**
+ * Compiles a filter for TCP segments with SYN, FIN or RST and for empty UDP datagrams, from or to the address. The packets
+ * must begin with the IP header.
+ */
 export function compileHandshakeFilter(address: string): Buffer | undefined {
   const bytes = parseAddressBytes(address)
   if (bytes === undefined) return undefined
-  const { type, protocol, source, loadFlags } =
+  const { type, protocol, source, loadHeaderLength } =
     bytes.length === 4
-      ? {
-          type: ipv4,
-          protocol: 9,
-          source: 12,
-          loadFlags: [{ ...headerLength, operand: 0 }, loadAt("byteBehindHeader", 13)],
-        }
-      : { type: ipv6, protocol: 6, source: 8, loadFlags: [loadAt("byte", 53)] }
+      ? { type: ipv4, protocol: 9, source: 12, loadHeaderLength: { ...headerLength, operand: 0 } }
+      : { type: ipv6, protocol: 6, source: 8, loadHeaderLength: { code: loadIndex, operand: 40 } }
   return resolveLabels([
     loadAt("word", etherTypeOffset),
     jumpIfEqual(type, undefined, "refuse"),
+    loadHeaderLength,
     loadAt("byte", protocol),
-    jumpIfEqual(tcp, undefined, "refuse"),
-    ...loadFlags,
-    { code: jumpIfAnyBit, operand: synOrRst, no: "refuse" },
+    jumpIfEqual(tcp, "flags"),
+    jumpIfEqual(udp, undefined, "refuse"),
+    loadAt("halfWordBehindHeader", 4),
+    jumpIfEqual(udpHeaderBytes, "source", "refuse"),
+    loadAt("byteBehindHeader", 13, "flags"),
+    { code: jumpIfAnyBit, operand: finSynOrRst, no: "refuse" },
     ...acceptIfEqual(bytes, source, "source", "destination"),
     ...acceptIfEqual(bytes, source + bytes.length, "destination", "refuse"),
     ...end,

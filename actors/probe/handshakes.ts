@@ -111,8 +111,8 @@ export class HandshakeProber {
       }
       transmit()
     })
-    // Send a RST, so that the server does not keep the half-open connection.
-    if (result.outcome === "accepted") {
+    // Send a RST, so that the server does not keep the half-open connection, nor the proxy its choice of an endpoint.
+    if (result.outcome === "accepted" || (result.outcome === "silent" && !isUdp)) {
       const reset = { ...segment, sequence: (segment.sequence + 1) >>> 0, syn: false, rst: true }
       this.#socket.send(buildTcpFrame(mac, this.#link.mac, reset), "direct")
     }

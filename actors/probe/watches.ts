@@ -1,6 +1,6 @@
 import type { CancelFunction, TappedPacket } from "../../common/host-network.ts"
 import type { HandshakesObservation, ObservedHandshake, ProbeResult } from "../../diagnosis/observations.ts"
-import { decodeTcpPacket } from "../../protocols/tcp/answer.ts"
+import { decodeTransportPacket } from "../../protocols/tcp/answer.ts"
 import { type ProbeContext, toProbeFailure, toProbeSuccess, toProbeSystemError } from "./context.ts"
 import { isProbePort } from "./handshakes.ts"
 
@@ -9,7 +9,7 @@ const maxHandshakes = 2_048
 /** A watch that nobody reads ends after this time. */
 const maxWatchMs = 20_000
 
-/** Records the TCP handshakes with a Service's addresses, while `troupe diagnose` connects as a client. */
+/** Records the TCP handshakes and empty datagrams at a Service's addresses, while `troupe diagnose` connects as a client. */
 export class HandshakeWatches {
   /** By ID, the function that ends a watch. */
   readonly #running = new Map<string, () => HandshakesObservation>()
@@ -46,7 +46,7 @@ export class HandshakeWatches {
   }
 }
 
-/** Pairs each SYN with its reply. A packet passes a bond or VLAN and its port. The upper one counts, as in routes. */
+/** Pairs each SYN with what follows it. A packet passes a bond or VLAN and its port. The upper one counts, as in routes. */
 class HandshakeLog {
   readonly #context: ProbeContext
   readonly #flows = new Map<string, { readonly firstIndex: number; handshake: ObservedHandshake }>()
@@ -57,26 +57,25 @@ class HandshakeLog {
   }
 
   add({ bytes, interfaceIndex, isOutgoing }: TappedPacket): void {
-    const decoded = decodeTcpPacket(bytes)
+    const decoded = decodeTransportPacket(bytes)
     if (!decoded.ok) return
-    const { source, sourcePort, destination, destinationPort, syn, ack } = decoded.value.segment
+    const { protocol, source, sourcePort, destination, destinationPort, syn = false, ack } = decoded.value
     const { links, subject } = this.#context
     const name = links.find(({ index }) => index === interfaceIndex)?.name ?? `interface ${interfaceIndex}`
     const [from, to] = [`${source} ${sourcePort}`, `${destination} ${destinationPort}`]
-    const key = isOutgoing ? `${to} ${from}` : `${from} ${to}`
+    const key = isOutgoing ? `${protocol} ${to} ${from}` : `${protocol} ${from} ${to}`
     const flow = this.#flows.get(key)
-    if (isOutgoing) {
-      if (flow !== undefined && flow.handshake.reply === undefined)
-        flow.handshake = { ...flow.handshake, reply: { interface: name, accepted: syn } }
+    if (protocol === "TCP" && (isOutgoing || !syn)) {
+      if (flow !== undefined) flow.handshake = advance(flow.handshake, name, isOutgoing, syn)
       return
     }
-    const isForService = subject.ports.some(({ port, protocol }) => protocol === "TCP" && port === destinationPort)
-    if (!syn || ack || !isForService) return
+    const isForService = subject.ports.some((one) => one.protocol === protocol && one.port === destinationPort)
+    if (isOutgoing || ack || !isForService) return
     if (flow !== undefined) {
       const syns = flow.handshake.syns + Number(interfaceIndex === flow.firstIndex)
       flow.handshake = { ...flow.handshake, interface: name, syns }
     } else if (this.#flows.size < maxHandshakes) {
-      const ends = { source, sourcePort, address: destination, port: destinationPort }
+      const ends = { protocol, source, sourcePort, address: destination, port: destinationPort }
       const handshake = { ...ends, interface: name, syns: 1, fromProbePort: isProbePort(sourcePort) }
       this.#flows.set(key, { firstIndex: interfaceIndex, handshake })
     } else this.#omitted++
@@ -89,4 +88,14 @@ class HandshakeLog {
   read(): HandshakesObservation {
     return { handshakes: [...this.#flows.values()].map(({ handshake }) => handshake), omitted: this.#omitted }
   }
+}
+
+/** Applies a segment that follows the SYN: a SYN-ACK of the server, or a FIN or RST of either side. */
+function advance(handshake: ObservedHandshake, name: string, isOutgoing: boolean, isSyn: boolean): ObservedHandshake {
+  const { reply, closed } = handshake
+  if (isOutgoing && reply === undefined) return { ...handshake, reply: { interface: name, accepted: isSyn } }
+  // The same SYN-ACK also passes the port below the interface.
+  if (isSyn) return name === reply?.interface ? { ...handshake, waiting: true } : handshake
+  // A client repeats its FIN as long as the server does not get it.
+  return closed && !isOutgoing ? handshake : { ...handshake, closed: true, waiting: false }
 }

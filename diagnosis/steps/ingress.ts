@@ -21,11 +21,13 @@ import {
   listServiceAddresses,
   formatList,
   formatPorts,
+  describeShare,
   describeUnreachable,
   describeUnreliable,
   deduplicate,
   usesProtocol,
 } from "../text.ts"
+import { explainSomeFailures } from "./client-causes.ts"
 import { isDroppedByRpFilter } from "./return-path.ts"
 import { collectRouterProbes } from "./routes.ts"
 
@@ -148,6 +150,14 @@ function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: Servic
   if (allowed.length === 0)
     return reportUntestable("loadBalancerSourceRanges excludes the nodes that send the test packets")
   const probes = allowed.filter(({ outcome }) => path.kind !== "router" || outcome !== "looped-back")
+  // This comes first, because chance then explains any difference between two single probes.
+  for (const { sample, from } of probes)
+    if (sample !== undefined && sample.failed > 0 && sample.failed < sample.sent)
+      return buildFailedCheck(subject, {
+        ...explainSomeFailures(input, subject, [path.name]),
+        effect: describeShare(input.service.key, subject.address, sample.failed, sample.sent),
+        measured: `${sample.failed} of ${sample.sent} connections to ${name} fail ${place} (probed from ${from})`,
+      })
   const bad = probes.find(({ outcome }) => outcome !== "accepted" && (protocol === "TCP" || outcome !== "silent"))
   if (bad !== undefined) {
     const finding = explainPortFailure(input, path, bad)
@@ -175,7 +185,7 @@ function explainLostSize({ service }: DiagnosisInput, { name }: Path, probe: Pro
     certainty: "probable",
     effect: `${service.key} is unreliable at ${address}`,
     reason: `packets of ${lostBytes} bytes from ${from} to ${name} are lost, probably because of an MTU mismatch`,
-    measured: `${formatPorts([probe])} answers small packets on ${name}, but none of ${lostBytes} bytes (probed from ${from})`,
+    measured: `${formatPorts([probe])} answers small packets on ${name}, but loses those of ${lostBytes} bytes (probed from ${from})`,
     evidence: ["Connections open, and hang at the first large request or TLS handshake."],
     candidates: [
       { text: `A switch port or virtual network between ${from} and ${name} has a smaller MTU than the nodes` },

@@ -1,9 +1,9 @@
 import { shell } from "../../common/plain-text.ts"
 import { apiGroup } from "../../common/api-group.ts"
 import { type DiagnosedClient, selectClient } from "../client.ts"
-import { listConnections } from "../connections.ts"
+import { findSighting, listConnections } from "../connections.ts"
 import type { DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
-import type { DiagnosisInput } from "../input.ts"
+import type { ClientConnection, DiagnosisInput } from "../input.ts"
 import type { IngressInterface, ReturnPathObservation, SourceRoute } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
 import {
@@ -78,7 +78,9 @@ function checkRouterBypass(input: DiagnosisInput, announcers: readonly string[])
   )
   for (const { address, source = "", port, peer } of routed) {
     const subnet = findAttachedSubnet(input, node, source)?.text
-    if (subnet === undefined) continue
+    const isInside = (made: ClientConnection) => findSubnet(findSighting(input, made)?.source ?? "", [subnet ?? ""])
+    // The command's own connection from that subnet is the test.
+    if (subnet === undefined || listConnections(input).some(isInside)) continue
     const message = `replies to clients in ${subnet} bypass ${peer}, so a stateful firewall on it would drop their connections`
     if (client === undefined) return [buildUntestableCheck({}, ["bypass", subnet], message)]
     if (findSubnet(client, [subnet]) === undefined) continue

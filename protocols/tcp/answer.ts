@@ -60,10 +60,24 @@ export function decodeProbeResponse(bytes: Uint8Array): Result<ProbeResponse, Pr
 
 type SegmentResult = Result<{ readonly segment: TcpSegment; readonly mss?: number }, ProbeResponseError>
 
-/** Decodes an IP packet with a TCP segment. Never throws. */
-export function decodeTcpPacket(bytes: Uint8Array): SegmentResult {
+/** Decodes an IP packet with a TCP segment or a UDP datagram, which has no flags. Never throws. */
+export function decodeTransportPacket(
+  bytes: Uint8Array,
+): Result<TcpFlow & Partial<TcpSegment> & { readonly protocol: "TCP" | "UDP" }, ProbeResponseError> {
   const packet = decodePacket(bytes)
-  return packet.ok ? decodeSegment(packet.value) : packet
+  if (!packet.ok) return packet
+  if (packet.value.protocol === protocolNumbers.udp) {
+    const flow = decodeFlow(packet.value)
+    return flow.ok ? ok({ ...flow.value, protocol: "UDP" }) : flow
+  }
+  const decoded = decodeSegment(packet.value)
+  return decoded.ok ? ok({ ...decoded.value.segment, protocol: "TCP" }) : decoded
+}
+
+function decodeFlow({ source, destination, payload }: Packet): Result<TcpFlow, TruncatedError> {
+  if (payload.length < 4) return err({ kind: "truncated", need: 4, actual: payload.length })
+  const view = new DataView(payload.buffer, payload.byteOffset, payload.byteLength)
+  return ok({ source, destination, sourcePort: view.getUint16(0), destinationPort: view.getUint16(2) })
 }
 
 function decodeSegment({ protocol, payload: content, source, destination }: Packet): SegmentResult {
@@ -163,11 +177,10 @@ function decodeIcmp({ source: by, payload }: Packet, reasons: Reasons): Result<P
   if (known === undefined) return err({ kind: "icmp-type", actual: type })
   const original = decodePacket(payload.subarray(8))
   if (!original.ok) return original
-  const { source, destination, protocol, payload: transportHeader } = original.value
+  const { protocol } = original.value
   const isUdp = protocol === protocolNumbers.udp
   if (protocol !== protocolNumbers.tcp && !isUdp) return err({ kind: "protocol", actual: protocol })
-  if (transportHeader.length < 4) return err({ kind: "truncated", need: 4, actual: transportHeader.length })
-  const view = new DataView(transportHeader.buffer, transportHeader.byteOffset, transportHeader.byteLength)
-  const flow = { source, destination, sourcePort: view.getUint16(0), destinationPort: view.getUint16(2) }
-  return ok({ kind: "undelivered", by, reason: known[code] ?? known.other, flow, ...(isUdp && { isUdp }) })
+  const flow = decodeFlow(original.value)
+  if (!flow.ok) return flow
+  return ok({ kind: "undelivered", by, reason: known[code] ?? known.other, flow: flow.value, ...(isUdp && { isUdp }) })
 }

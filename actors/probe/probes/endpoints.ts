@@ -55,8 +55,9 @@ function connect(
 }
 
 function classifyConnectError(error: NetworkError | undefined): Pick<ConnectionAttempt, "outcome" | "unreachable"> {
-  if (error === undefined) return { outcome: "accepted" }
-  if (error.code === "ECONNREFUSED" || error.code === "ECONNRESET") return { outcome: "refused" }
+  // Only an established connection can be reset.
+  if (error === undefined || error.code === "ECONNRESET") return { outcome: "accepted" }
+  if (error.code === "ECONNREFUSED") return { outcome: "refused" }
   if (error.code === "ETIMEDOUT") return { outcome: "silent" }
   return { outcome: "unreachable", unreachable: { by: "", reason: error.message } }
 }

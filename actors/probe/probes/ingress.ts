@@ -1,9 +1,8 @@
-import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { PortProbeResult, ProbeResult } from "../../../diagnosis/observations.ts"
 import { formatMac, parseMac } from "../../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip, parseIp } from "../../../protocols/ip.ts"
 import { probePorts } from "../handshakes.ts"
-import { findLostSize } from "../packet-size.ts"
+import { samplePort } from "../sample.ts"
 import { toProbeFailure, type ProbeLink, type ProbeContext, toProbeSuccess, combineProbeResults } from "../context.ts"
 import { openNeighborResolver, findSourceAddress } from "../resolver.ts"
 import { resolveNextHopMac, findRouterPath, selectSourceAddress } from "../router-path.ts"
@@ -68,15 +67,18 @@ async function probeThrough(
     const source = selectSourceAddress(link, getIpFamily(address), address)
     const probed = await probePortsWithRetry(link, { source, destination: address, mac }, context)
     if (!("observation" in probed)) return probed
-    const open = probed.observation.find(({ mss }) => mss !== undefined)
-    const lostBytes =
-      open?.mss === undefined || source === undefined
-        ? undefined
-        : await findLostSize(link, { source, destination: address, mac, port: open.port }, open.mss, context)
+    const tcp = probed.observation.filter(({ protocol }) => protocol === "TCP")
+    const failed = tcp.find(({ outcome }) => outcome !== "accepted")
+    const open = tcp.find(({ mss }) => mss !== undefined)
+    const results = new Map<unknown, Partial<PortProbeResult>>()
+    for (const first of new Set([failed, open]))
+      if (first !== undefined && source !== undefined)
+        results.set(
+          first,
+          await samplePort(link, { source, destination: address, mac, port: first.port }, first, context),
+        )
     return toProbeSuccess(
-      probed.observation.map((attempt) =>
-        omitUndefined({ ...attempt, mac: formatMac(mac), lostBytes: attempt === open ? lostBytes : undefined }),
-      ),
+      probed.observation.map((attempt) => ({ ...attempt, mac: formatMac(mac), ...results.get(attempt) })),
     )
   })
   return combineProbeResults(probes)

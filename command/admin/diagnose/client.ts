@@ -4,7 +4,7 @@ import type { ClientConnection, ClientMachine, ClientTarget } from "../../../dia
 import { findDefaultKubeconfig } from "../../../kubernetes/client/connection/default-config.ts"
 import type { ClusterSelection } from "../connect/cluster.ts"
 import { findLabByKubeconfig, getLabNamespace } from "../connect/local-labs.ts"
-import { connectOnce, listOwnAddresses } from "./connect.ts"
+import { connectSeries, listOwnAddresses } from "./connect.ts"
 
 /** In the bundle, the extension differs. */
 const connectProgram = path.join(import.meta.dirname, `connect-process${path.extname(import.meta.filename)}`)
@@ -12,8 +12,8 @@ const connectProgram = path.join(import.meta.dirname, `connect-process${path.ext
 /** The place from which `troupe diagnose` connects to Services. */
 export interface TestClient {
   readonly machine: ClientMachine
-  /** Resolves to undefined if the attempt could not be made. */
-  connect(target: ClientTarget): Promise<ClientConnection | undefined>
+  /** Resolves to undefined if the attempts could not be made. */
+  connect(target: ClientTarget, count: number): Promise<readonly ClientConnection[] | undefined>
   close(): void
 }
 
@@ -34,7 +34,7 @@ export async function openTestClient({ kubeconfig }: ClusterSelection): Promise<
   const namespace = process.env["TROUPE_CLIENT_NETNS"]
   if (namespace) return enterNamespace(namespace, "host")
   const kind = files === "in-cluster" ? "pod" : "host"
-  return { machine: { kind, addresses: listOwnAddresses() }, connect: connectOnce, close: () => undefined }
+  return { machine: { kind, addresses: listOwnAddresses() }, connect: connectSeries, close: () => undefined }
 }
 
 async function enterNamespace(namespace: string, kind: ClientMachine["kind"]): Promise<TestClient | undefined> {
@@ -46,18 +46,18 @@ async function enterNamespace(namespace: string, kind: ClientMachine["kind"]): P
   })
   const addresses = await Promise.race([ended, new Promise<string[]>((resolve) => child.once("message", resolve))])
   if (addresses === undefined) return undefined
-  const waiting = new Map<number, (connection: ClientConnection) => void>()
+  const waiting = new Map<number, (connections: ClientConnection[]) => void>()
   let nextId = 0
-  child.on("message", ({ id, connection }: { id: number; connection: ClientConnection }) => {
-    waiting.get(id)?.(connection)
+  child.on("message", ({ id, connections }: { id: number; connections: ClientConnection[] }) => {
+    waiting.get(id)?.(connections)
     waiting.delete(id)
   })
   return {
     machine: { kind, addresses },
-    connect(target) {
+    connect(target, count) {
       const id = nextId++
-      child.send({ id, target })
-      return Promise.race([ended, new Promise<ClientConnection>((resolve) => waiting.set(id, resolve))])
+      child.send({ id, target, count })
+      return Promise.race([ended, new Promise<ClientConnection[]>((resolve) => waiting.set(id, resolve))])
     },
     close: () => void child.kill(),
   }

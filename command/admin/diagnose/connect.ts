@@ -3,23 +3,35 @@ import dgram from "node:dgram"
 import fs from "node:fs"
 import net from "node:net"
 import os from "node:os"
+import { setTimeout as sleep } from "node:timers/promises"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { isDnsPort } from "../../../diagnosis/connections.ts"
 import type { ClientConnection, ClientTarget } from "../../../diagnosis/input.ts"
 
 /** Long enough for a second SYN, which follows after one second. */
 const timeoutMs = 1_800
+/** Long enough for a server that misses the client's ACK to repeat its SYN-ACK, which it does after one second. */
+const endingTimeoutMs = 1_150
+/** A connection starts when the one before has ended, or after this time. A burst could overflow a server's backlog. */
+const maxGapMs = 10
 
 /** Lists this machine's addresses with their prefix lengths. */
 export const listOwnAddresses = (): readonly string[] =>
   Object.values(os.networkInterfaces()).flatMap((all = []) => all.flatMap(({ cidr }) => cidr ?? []))
 
-type Attempt = Pick<ClientConnection, "outcome" | "error" | "source">
+type Attempt = Pick<ClientConnection, "outcome" | "error" | "source" | "ending">
 
-/** Opens a TCP connection and closes it without sending data, or sends a DNS query to a UDP port. Never rejects. */
-export async function connectOnce(target: ClientTarget): Promise<ClientConnection> {
+/** Opens `count` TCP connections and closes them without sending data, or sends datagrams from as many ports. Never rejects. */
+export async function connectSeries(target: ClientTarget, count: number): Promise<readonly ClientConnection[]> {
   const wasCached = Boolean(readArpEntry(target.address))
-  const attempt = await (target.protocol === "TCP" ? connectTcp : queryDns)(target)
-  return omitUndefined({ ...target, ...attempt, wasCached, mac: readArpEntry(target.address) })
+  const running: Promise<Attempt>[] = []
+  while (running.length < count) {
+    running.push((target.protocol === "TCP" ? connectTcp : sendDatagram)(target))
+    await Promise.race([running.at(-1), sleep(maxGapMs)])
+  }
+  const attempts = await Promise.all(running)
+  const mac = readArpEntry(target.address)
+  return attempts.map((attempt) => omitUndefined({ ...target, ...attempt, wasCached, mac }))
 }
 
 const classifyError = (code: string | undefined) => (code === "ECONNREFUSED" ? "refused" : "unreachable")
@@ -33,18 +45,27 @@ function connectTcp({ address, port }: ClientTarget): Promise<Attempt> {
       const { localAddress, localPort } = socket
       if (localAddress && localPort) source = { address: localAddress, port: localPort }
     })
-    function end(outcome: Attempt["outcome"], error?: string) {
+    function end(result: Omit<Attempt, "source">) {
       clearTimeout(timer)
       socket.destroy()
-      resolve(omitUndefined({ outcome, error, source }))
+      resolve(omitUndefined({ ...result, source }))
     }
-    // A busy process handles timers first, although the connection may be open by now.
-    const timer = setTimeout(() => setImmediate(end, "silent"), timeoutMs)
-    socket.on("connect", () => end("accepted"))
+    let isOpen = false
+    // A busy process handles timers first, although the answer may have arrived by now.
+    const giveUp = () =>
+      setImmediate(() => end(isOpen ? { outcome: "accepted", ending: "silent" } : { outcome: "silent" }))
+    let timer = setTimeout(giveUp, timeoutMs)
+    socket.on("connect", () => {
+      isOpen = true
+      clearTimeout(timer)
+      timer = setTimeout(giveUp, endingTimeoutMs)
+      socket.end()
+    })
+    for (const event of ["data", "end"]) socket.on(event, () => end({ outcome: "accepted", ending: "answered" }))
     socket.on("error", ({ code }: NodeJS.ErrnoException) => {
       // Only an established connection can be reset.
-      if (code === "ECONNRESET") end("accepted")
-      else end(classifyError(code), code)
+      if (isOpen || code === "ECONNRESET" || code === "EPIPE") end({ outcome: "accepted", ending: "reset" })
+      else end(omitUndefined({ outcome: classifyError(code), error: code }))
     })
   })
 }
@@ -55,12 +76,14 @@ function connectTcp({ address, port }: ClientTarget): Promise<Attempt> {
  */
 const dnsQuery = Buffer.from("\0\0\0\x01\0\0\0\0\0\0\x09localhost\0\0\x01\0\x01", "latin1")
 
-async function queryDns({ address, port }: ClientTarget): Promise<Attempt> {
+/** Sends a query to a DNS port, and an empty datagram to any other. */
+async function sendDatagram(target: ClientTarget): Promise<Attempt> {
+  const { address, port } = target
   const socket = dgram.createSocket(net.isIPv6(address) ? "udp6" : "udp4")
   const { promise, resolve } = Promise.withResolvers<Attempt>()
   let source: Attempt["source"]
   const end = (outcome: Attempt["outcome"], error?: string) => resolve(omitUndefined({ outcome, error, source }))
-  const send = () => source && socket.send(Buffer.concat([randomBytes(2), dnsQuery]))
+  const send = () => source && socket.send(Buffer.concat(isDnsPort(target) ? [randomBytes(2), dnsQuery] : []))
   socket.on("message", () => end("accepted"))
   socket.on("error", ({ code }: NodeJS.ErrnoException) => end(classifyError(code), code))
   socket.on("connect", () => {

@@ -113,8 +113,5 @@ async function probeAndDiagnose(
 ): Promise<Diagnosis> {
   const fromState = diagnose(input)
   if (fromState.state === "unmanaged" || planProbes(input).probeNames.size === 0) return fromState
-  return diagnose({
-    ...input,
-    network: await prober.probe(input, previous?.cause?.startsWith("arp-") === true),
-  })
+  return diagnose({ ...input, network: await prober.probe(input, previous) })
 }

@@ -1,11 +1,12 @@
 import { setTimeout } from "node:timers/promises"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { UserError } from "../../../common/user-error.ts"
-import { planConnections } from "../../../diagnosis/connections.ts"
-import type { DiagnosisInput, NetworkEvidence } from "../../../diagnosis/input.ts"
+import { countConnections, planConnections, planWatchers } from "../../../diagnosis/connections.ts"
+import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
+import type { ClientTarget, DiagnosisInput, NetworkEvidence } from "../../../diagnosis/input.ts"
 import type { Observations, ProbeTargets, ProbeName } from "../../../diagnosis/observations.ts"
 import { isAnnounced, planProbes } from "../../../diagnosis/plan.ts"
-import { listServiceAddresses } from "../../../diagnosis/text.ts"
+import { deduplicate, listServiceAddresses } from "../../../diagnosis/text.ts"
 import type { Daemon } from "../connect/daemons.ts"
 import { RateLimitError, requestProbe } from "../connect/debug-client.ts"
 import type { TestClient } from "./client.ts"
@@ -37,17 +38,18 @@ export class SpeakerProber {
 
   /**
    * Runs the network probes for one Service, as soon as the speakers' rate and concurrency limits allow.
-   * @param shouldCountRequests If true, also asks the announcing node how many ARP and NDP requests it received.
+   * @param previous The last attempt's result. What failed there is examined more closely.
    */
-  async probe(input: DiagnosisInput, shouldCountRequests: boolean): Promise<NetworkEvidence> {
+  async probe(input: DiagnosisInput, previous: Diagnosis | undefined): Promise<NetworkEvidence> {
+    const watchers = planWatchers(input, planProbes(input), previous)
     const finished = Promise.withResolvers<void>()
-    this.#queue = this.#queue.then(() => this.#admit(input, finished.promise))
+    this.#queue = this.#queue.then(() => this.#admit(input, watchers, finished.promise))
     await this.#queue
     try {
       if (this.#signal.aborted) return { kind: "skipped", reason: timedOut }
       const [probed, { watched, connections }] = await Promise.all([
-        this.#run(input, shouldCountRequests),
-        this.#connect(input),
+        this.#run(input, previous?.cause?.startsWith("arp-") === true),
+        this.#connect(input, watchers),
       ])
       return { kind: "probed", observations: [...probed, ...watched], connections }
     } finally {
@@ -56,10 +58,9 @@ export class SpeakerProber {
     }
   }
 
-  async #admit(input: DiagnosisInput, finished: Promise<void>): Promise<void> {
-    const { probeNames, leader, resolvers, announcers } = planProbes(input)
-    const watchers = planConnections(input).length > 0 ? announcers : []
-    const nodes = [...probeNames.keys()]
+  async #admit(input: DiagnosisInput, watchers: readonly string[], finished: Promise<void>): Promise<void> {
+    const { probeNames, leader, resolvers } = planProbes(input)
+    const nodes = deduplicate([...probeNames.keys(), ...watchers])
     const isBusy = (node: string) =>
       [...this.#running.values()].filter((used) => used.includes(node)).length >= maxServicesPerNode
     while (nodes.some(isBusy)) await Promise.race(this.#running.keys())
@@ -77,18 +78,22 @@ export class SpeakerProber {
     return setTimeout(ms, undefined, { signal: this.#signal }).catch(() => undefined)
   }
 
-  /** Connects to the Service as a client, while the announcing nodes watch. */
-  async #connect(input: DiagnosisInput) {
+  /** Connects to the Service as a client, while the `watchers` watch. */
+  async #connect(input: DiagnosisInput, watchers: readonly string[]) {
     const [client, plan, targets] = [this.#client, planProbes(input), planConnections(input)]
     if (client === undefined || targets.length === 0 || !isAnnounced(plan)) return { watched: [], connections: [] }
-    const started = await Promise.all(plan.announcers.map((node) => this.#request(input, node, ["watch"], {})))
-    const connections = this.#signal.aborted ? [] : await Promise.all(targets.map((target) => client.connect(target)))
-    const ended = started.flatMap(({ node, answers: { watch } }) =>
-      watch && "observation" in watch ? [this.#request(input, node, ["handshakes"], { watch: watch.observation })] : [],
-    )
-    return { watched: await Promise.all(ended), connections: connections.filter((made) => made !== undefined) }
+    const started = await Promise.all(watchers.map((node) => this.#request(input, node, ["watch"], {})))
+    const connect = (target: ClientTarget) => client.connect(target, countConnections(input, plan, target))
+    const series = this.#signal.aborted ? [] : await Promise.all(targets.map(connect))
+    const ended = started.flatMap(({ node, answers: { watch } }) => {
+      if (watch === undefined || !("observation" in watch)) return []
+      const more = plan.probeNames.get(node)?.includes("interfaces") ? [] : (["interfaces"] as const)
+      return this.#request(input, node, ["handshakes", ...more], { watch: watch.observation })
+    })
+    return { watched: await Promise.all(ended), connections: series.flatMap((made) => made ?? []) }
   }
 
+  /** @param shouldCountRequests If true, also asks the announcing node how many ARP and NDP requests it received. */
   async #run(input: DiagnosisInput, shouldCountRequests: boolean): Promise<readonly Observations[]> {
     const { probeNames, leader, nextHops } = planProbes(input)
     const { interfaces } = input.announced.layer2 ?? {}

@@ -29,14 +29,15 @@ export function describeDiagnosis(diagnosis: Diagnosis, width: number, isVerbose
     items.length === 0 ? [] : [`${title}:`, ...items.flat()]
   const render = (...last: readonly string[]) =>
     [
-      [line],
+      wrapText(line, width, "", ""),
       formatSection("Possible causes", candidates),
       formatSection("Fix", fix),
       state === "works" ? steps.flat() : formatSection("Evidence", [...steps, ...evidence]),
       formatSection("Inspect", commands),
       formatSection("Warnings", warnings),
       formatSection("Not tested", format(diagnosis.untested)),
-      [...(past === undefined ? [] : [past]), ...last],
+      [...(past === undefined ? [] : wrapText(past, width, "", "")), ...last],
+      diagnosis.unreachedFrom === undefined ? [] : wrapText(suggestSkipping(diagnosis.unreachedFrom), width, "", ""),
     ]
       .flatMap((lines) => (lines.length === 0 ? [] : lines.join("\n")))
       .join("\n\n")
@@ -60,6 +61,10 @@ export function describeDiagnosis(diagnosis: Diagnosis, width: number, isVerbose
     }
   return text
 }
+
+/** This is no fix: it ends the testing. */
+const suggestSkipping = (machine: string): string =>
+  `If ${machine} is not meant to have access, --from nodes skips its test. That repairs nothing.`
 
 /** Unless it is verbose, a diagnosis shows the first check of each step that kept it from passing, failures first. */
 function selectSteps({ state, steps, checks }: Diagnosis, isVerbose: boolean): readonly DiagnosisStep[] {
@@ -142,8 +147,9 @@ export function describeDiagnoses(
     : [...broken, ...unknown.filter(({ skippedReason }) => skippedReason === undefined)]
         .slice(0, 1)
         .map(({ service }) => shell`For details, run: troupe diagnose service ${service}`)
-  const wayOut = unreached.length > 0 ? ["On a machine that is not meant to reach the Services, add --from nodes."] : []
-  return [...details, ...summary, ...hint, ...wayOut].join("\n")
+  const wayOut = unreached.slice(0, 1).map(({ unreachedFrom = "" }) => suggestSkipping(unreachedFrom))
+  const wrap = (lines: readonly string[]) => lines.flatMap((line) => wrapText(line, width, "", "  "))
+  return [...(isVerbose ? details : wrap(details)), ...wrap(summary), ...hint, ...wrap(wayOut)].join("\n")
 }
 
 const maxUntestable = 4

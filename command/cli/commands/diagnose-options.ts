@@ -26,13 +26,13 @@ Without a name, tests the LoadBalancer Services of all namespaces, or those that
 selection, the findings of "troupe status" count too.
 
 Checks Troupe itself, and then follows a client's packet: address, announcement, ARP, NDP or route, ingress, endpoints, return path.
-It also connects to each TCP port while the announcing nodes watch, and sends a DNS query to UDP port 53.
+It also opens several connections to each TCP port while the nodes watch. UDP ports get an empty datagram, or a DNS query.
 
 Permissions: list services, endpointslices, nodes, namespaces, pods and the resources of metallb.io; create
 pods/portforward and serviceaccounts/token. The output names missing permissions.
 
-Exit code: 0 all checks passed; 2 a check failed; 1 a check could not be completed, this machine does not reach
-the Service, or no port has answered.`)
+Exit code: 0 all checks passed; 2 a check failed; 1 a check could not be completed, or this machine does not
+reach the Service.`)
     .action(async (words: string[], options) => {
       const { name, ...selection } = await (await import("./diagnose-target.ts")).resolveDiagnoseTarget(words, options)
       const verbose = options.verbose === true || options.output === "wide"

@@ -25,7 +25,8 @@ export async function runDiagnoseCommand(name: string | undefined, options: Diag
   const signal =
     timeout === undefined ? new AbortController().signal : AbortSignal.timeout(Math.ceil(parseTimeoutMs({ timeout })))
   // Without a selection, the question is whether all is well, which includes Troupe itself.
-  const isWhole = name === undefined && options.only === undefined && options.namespace === undefined
+  const isUnnamed = name === undefined && options.only === undefined
+  const isWhole = isUnnamed && options.namespace === undefined
   // Both the exit code and the output come from these two, and from nothing else.
   let found: readonly Diagnosis[] = []
   let findings: readonly HealthFinding[] = []
@@ -40,7 +41,11 @@ export async function runDiagnoseCommand(name: string | undefined, options: Diag
     )
     // The diagnosis of a named Service has its findings as warnings.
     findings = name === undefined ? later.findings.filter(isRelevant) : []
-    return Math.max(summarizeChecks(found.flatMap(({ checks }) => checks)).exitCode, judgeFindings(findings).exitCode)
+    // A cluster must be able to pass although it has a Service that answers no stranger, such as a VPN.
+    const checks = found.flatMap(({ checks: own, silent }) =>
+      silent && isUnnamed ? own.filter(({ result }) => result !== "unknown") : own,
+    )
+    return Math.max(summarizeChecks(checks).exitCode, judgeFindings(findings).exitCode)
   }
   const code = await repeatUntilOk(
     { ...options, timeout: timeout ?? "5m" },
@@ -53,10 +58,13 @@ export async function runDiagnoseCommand(name: string | undefined, options: Diag
   if (isStructuredOutput(output)) {
     printStructured(output, name === undefined ? found : only)
     if (health !== "") printError(health)
-  } else if (name !== undefined && only !== undefined) print(describeDiagnosis(only, width, verbose))
+  } else if (name !== undefined && only !== undefined)
+    print(`${describeDiagnosis(only, width, verbose)}${only.state === "works" ? `\n\n${pingNote}` : ""}`)
   else print([health, describeDiagnoses(found, width, verbose, findings)].filter(Boolean).join("\n\n"))
   return code
 }
+
+const pingNote = "No answer to ping is normal: only the Service's ports are forwarded."
 
 const barWidth = 30
 

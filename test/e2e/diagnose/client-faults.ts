@@ -1,5 +1,5 @@
 import type { LabLayout } from "../../../command/lab/layout.ts"
-import { layer2, pool, service, slice } from "./broken-services.ts"
+import { slice } from "./broken-services.ts"
 import { type Fixture, listen, startDnsmasq } from "./fixture.ts"
 import { rule, sh } from "./injected-faults.ts"
 import { filtered, ownEndpoints, type ReportedFault } from "./reported-faults.ts"
@@ -80,7 +80,12 @@ ip route add ${subnets.wan.cidr} dev vpn${id} table ${id}; ip rule add from ${ad
         "2001:db8:1::304",
       ),
     },
-    "vpn-takes-replies": { verdict: "probable client-replies-lost", line: asymmetric, build: routed(vpn) },
+    "vpn-takes-replies": {
+      verdict: "probable client-replies-lost",
+      line: asymmetric,
+      fix: /remove the route or rule/,
+      build: routed(vpn),
+    },
     "vpn-and-named-client": { verdict: "unknown", from: subnets.wan.client, line: asymmetric, build: routed(vpn) },
     "healthy-nat": { verdict: "works", line: /from the lab's client/, build: routed(nat) },
     "nat-and-lost-replies": {
@@ -108,29 +113,23 @@ ip route add ${subnets.wan.cidr} dev vpn${id} table ${id}; ip rule add from ${ad
       build: udp(53, true, ["--local-service"]),
     },
     "dns-hangs": { verdict: "probable dns-unanswered", build: udp(53, false) },
-    "silent-udp": { verdict: "unknown", line: /no port has answered$/, build: udp(5_000, true) },
+    "silent-udp": { verdict: "unknown", from: "nodes", line: /no port has answered$/, build: udp(5_000, true) },
     "application-only-on-ipv4": {
       verdict: "certain endpoints-refuse",
       line: /works over IPv4, but not over IPv6/,
       fix: /listen on "::"/,
-      async build({ lab, name, id, leader, address, servers }) {
+      async build(s) {
+        const { lab, name, id, leader, address, servers } = s
         const [port, address6] = [8_000 + id, "2001:db8:1::305"]
         servers.push(await listen(leader, port, "0.0.0.0"))
-        await sh(leader, `ip route append local ${address} dev lo`)
         await sh(
           client,
           `ip route add ${address} via ${subnets.wan.router}; ip route add ${address6} via ${subnets.wan6.router}`,
         )
         const six = slice(name, [{ address: leader.address6, node: leader.name }], port)
-        const spec = { ...ownEndpoints, ipFamilyPolicy: "RequireDualStack", ports: [{ name: "http", port }] }
-        for (const object of [
-          pool(name, "", { addresses: [`${address}/32`, `${address6}/128`] }),
-          layer2(name, { nodeSelectors: [{ matchLabels: { "kubernetes.io/hostname": leader.name } }] }),
-          slice(name, [{ address: leader.address, node: leader.name }], port),
-          { ...six, metadata: { ...six.metadata, name: `${name}-six` }, addressType: "IPv6" },
-          service(name, { annotations: { "address-pool": name }, spec }),
-        ])
-          await lab.kube.apply(object)
+        await lab.kube.apply(slice(name, [{ address: leader.address, node: leader.name }], port))
+        await lab.kube.apply({ ...six, metadata: { ...six.metadata, name: `${name}-six` }, addressType: "IPv6" })
+        await s.announceDualStack(address6, { ...ownEndpoints, ports: [{ name: "http", port }] })
       },
     },
     "stray-packet": {

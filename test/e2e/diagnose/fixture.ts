@@ -6,9 +6,13 @@ import type { Host } from "../../../command/lab/layout.ts"
 import { bgp, layer2, pool, service, slice } from "./broken-services.ts"
 import { rule, sh } from "./injected-faults.ts"
 
-/** Starts a TCP server that closes each connection, and a silent UDP socket, on `port`. The caller kills the process. */
-export async function listen(host: Host, port: number, bind = "::"): Promise<ChildProcess> {
-  const script = `dgram.createSocket("udp4").bind(${port}); net.createServer((c) => c.destroy()).listen(${port}, "${bind}", () => console.log())`
+/**
+ * Starts a TCP server and a silent UDP socket on `port`. The caller kills the process.
+ * @param onConnect The code that handles the connection `c`.
+ */
+export async function listen(host: Host, port: number, bind = "::", onConnect = "c.destroy()"): Promise<ChildProcess> {
+  const server = `net.createServer({ allowHalfOpen: true }, (c) => (c.on("error", () => 0), ${onConnect}))`
+  const script = `dgram.createSocket("udp4").bind(${port}); ${server}.listen(${port}, "${bind}", () => console.log())`
   const child = spawn("ip", ["netns", "exec", host.namespace, process.execPath, "-e", script], {
     stdio: ["ignore", "pipe", "inherit"],
   })
@@ -100,6 +104,18 @@ nft 'table ip proxy${this.id} {
   announceByLayer2(advertisement: object = {}, spec: object = {}): Promise<void> {
     const nodeSelectors = [{ matchLabels: { "kubernetes.io/hostname": this.leader.name } }]
     return this.#create(layer2(this.name, { nodeSelectors, ...advertisement }), spec)
+  }
+
+  /** Announces the address and `address6` by layer 2. */
+  async announceDualStack(address6: string, spec: object): Promise<void> {
+    const { name, address, leader } = this
+    await sh(leader, `ip route append local ${address} dev lo`)
+    for (const object of [
+      pool(name, "", { addresses: [`${address}/32`, `${address6}/128`] }),
+      layer2(name, { nodeSelectors: [{ matchLabels: { "kubernetes.io/hostname": leader.name } }] }),
+      service(name, { annotations: { "address-pool": name }, spec: { ipFamilyPolicy: "RequireDualStack", ...spec } }),
+    ])
+      await this.lab.kube.apply(object)
   }
 
   announceByBgp(peer = "router", address = `198.51.100.${100 + this.id}`, spec: object = {}): Promise<void> {

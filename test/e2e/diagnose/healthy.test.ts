@@ -16,7 +16,7 @@ import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/
 import { labTest, withoutStandIn } from "../../support/lab/support.ts"
 import { rule } from "./injected-faults.ts"
 import { diagnoseLab } from "./diagnose-lab.ts"
-import { startDnsmasq } from "./fixture.ts"
+import { listen, startDnsmasq } from "./fixture.ts"
 import { fileURLToPath } from "node:url"
 
 const test = labTest("bird", "birdc", "dnsmasq")
@@ -51,13 +51,20 @@ test("diagnose raises no alarm for varied Services on three nodes, before and af
     await actions.waitForArpReply(lab, web)
     const nodes = lab.layout.nodes.map(({ name }) => name)
     await actions.waitForRoute(lab, `${shop}/32`, nodes)
-    for (const server of await Promise.all(lab.layout.nodes.map((node) => startDnsmasq(node))))
+    for (const server of await Promise.all(
+      lab.layout.nodes.flatMap((node) => [startDnsmasq(node), listen(node, vpnPort)]),
+    ))
       t.teardown(() => void server.kill())
     const shapes = otherShapes()
     for (const object of shapes) await lab.kube.apply(object)
     const all = 3 + shapes.length
     await isQuiet(t, lab, all)
     await throughTheApi(t, lab)
+    await checkRuns(t, lab, [
+      [["diagnose", "--from", "nodes"], 0, /5 work, 2 not fully tested/],
+      [["diagnose", "vpn", "--from", "nodes"], 1, /no port has answered/],
+      [["diagnose", "vpn"], 0, /no answer was\sexpected[^]*\nNo answer to ping is normal/],
+    ])
 
     // Fail over by killing the announcing speaker.
     const leader = await actions.waitForArpReply(lab, web)
@@ -86,7 +93,7 @@ async function fromOtherMachines(t: ExecutionContext, lab: TestLab): Promise<voi
   const file = `${temporaryDirectory()}/kubeconfig`
   fs.writeFileSync(file, kubeconfig(gateway.url, { user: { token: "a-token" } }))
   const runs = [
-    ["client", "web", {}, "works", /^this machine connects to TCP port 80 on node-1$/],
+    ["client", "web", {}, "works", /^this machine connects to TCP port 80 twice on node-1$/],
     ["client", "web", { probe: false }, "unknown", /--no-probe/],
     ["client", "shop", {}, "works", /^this machine connects/],
     ["client", "shop", { from: "nodes" }, "unknown", /^--from nodes makes no connection$/],
@@ -135,14 +142,27 @@ async function isQuiet(
 
 const command = fileURLToPath(new URL("../../../command/cli/main.ts", import.meta.url))
 
+const runTroupe = (lab: TestLab, ...args: readonly string[]) =>
+  runProgram(process.execPath, [command, ...args, "--lab", lab.layout.name], { timeoutMs: 90_000 })
+
+async function checkRuns(
+  t: ExecutionContext,
+  lab: TestLab,
+  runs: readonly (readonly [args: readonly string[], code: number, text: RegExp])[],
+): Promise<void> {
+  for (const [args, code, text] of runs) {
+    const ran = await runTroupe(lab, ...args)
+    t.regex(ran.out + ran.error, text)
+    t.is(ran.code, code, args.join(" "))
+  }
+}
+
 /** All Services are tested. Untested ones give exit code 1. */
 async function lastIsDead(t: ExecutionContext, lab: TestLab): Promise<void> {
-  const troupe = (...args: readonly string[]) =>
-    runProgram(process.execPath, [command, ...args, "--lab", lab.layout.name], { timeoutMs: 90_000 })
   const dead = await actions.addService(lab, "zulu")
   await actions.waitForArpReply(lab, dead)
   for (const node of lab.layout.nodes) await rule(node, "inet", "input", `ip daddr ${dead} drop`).inject()
-  const runs = [
+  await checkRuns(t, lab, [
     [
       ["diagnose", "--no-probe"],
       1,
@@ -157,14 +177,9 @@ async function lastIsDead(t: ExecutionContext, lab: TestLab): Promise<void> {
       /^No problems found in 43 Services, 3 speakers, the controller and the configuration\.\nBased on .* Traffic was not tested/,
     ],
     [["diagnose"], 2, /^default\/zulu does not answer[^]*\n43 Services: 42 work, 1 broken\./],
-  ] as const
-  for (const [args, code, text] of runs) {
-    const ran = await troupe(...args)
-    t.regex(ran.out + ran.error, text)
-    t.is(ran.code, code, args.join(" "))
-  }
+  ])
   await lab.kube.apply(buildService("pending", "missing"))
-  const status = await troupe("status")
+  const status = await runTroupe(lab, "status")
   t.regex(status.out, /^1 problem found:\n {2}default\/pending has no address/)
   t.is(status.code, 2)
 
@@ -173,12 +188,14 @@ async function lastIsDead(t: ExecutionContext, lab: TestLab): Promise<void> {
   const spec = { routerPrefix: { hosts: "::100-::1ff" } }
   await lab.kube.apply({ apiVersion: "troupe.dev/v1beta1", kind: "AddressSource", metadata, spec })
   for (const names of [["web"], ["web", "shop"]]) {
-    const ran = await troupe("diagnose", "svc", ...names)
+    const ran = await runTroupe(lab, "diagnose", "svc", ...names)
     t.is(ran.code, 0, ran.out)
   }
 }
 
-/** Returns two Services that share an address, and one with the traffic policy Local. */
+const vpnPort = 51_820
+
+/** Returns two Services that share an address, one with the traffic policy Local, and one with a silent UDP port. */
 function otherShapes(): readonly LabObject[] {
   const sharing = (name: string, protocol: "TCP" | "UDP"): LabObject => {
     const one = buildService(name)
@@ -186,11 +203,12 @@ function otherShapes(): readonly LabObject[] {
     const ports = [{ name: "http", port: protocol === "TCP" ? 80 : 53, protocol }]
     return { ...one, metadata: { ...one.metadata, annotations }, spec: { ...(one["spec"] as object), ports } }
   }
-  const local = buildService("local")
+  const [local, vpn] = [buildService("local"), buildService("vpn")]
   return [
     sharing("shares", "TCP"),
     sharing("shares-too", "UDP"),
     { ...local, spec: { ...(local["spec"] as object), externalTrafficPolicy: "Local" } },
+    { ...vpn, spec: { ...(vpn["spec"] as object), ports: [{ name: "vpn", port: vpnPort, protocol: "UDP" }] } },
   ]
 }
 

@@ -7,7 +7,9 @@ import { createLabLayout } from "../../../command/lab/layout.ts"
 import { getServiceIps } from "../../../command/lab/observe.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
+import { isNightly } from "../../support/requires.ts"
 import { clientFaults } from "./client-faults.ts"
+import { connectionFaults } from "./connection-faults.ts"
 import { diagnoseLab, findContradiction } from "./diagnose-lab.ts"
 import { rule, sh } from "./injected-faults.ts"
 import { pathFaults } from "./path-faults.ts"
@@ -62,6 +64,15 @@ test("each fault on the path gets the right verdict in the first run", async (t)
   await checkFaults(t, (layout) => ({ ...pathFaults(layout), ...clientFaults(layout) }), 9)
 })
 
+test("a fault that one handshake does not show gets the right verdict in every run", async (t) => {
+  const { lab } = await checkFaults(t, connectionFaults, 0)
+  for (let run = 0; run < (isNightly ? 20 : 0); run++) {
+    const found = await Promise.all(["layer2", "bgp", "in-turns"].map((name) => diagnoseLab(lab, `one-way-${name}`)))
+    for (const [one] of found) t.is(one?.cause, "some-connections-fail", one?.line)
+    t.timeout(60_000)
+  }
+})
+
 test("each reported fault gets the right verdict in the first run", async (t) => {
   const { lab, last, all } = await checkFaults(t, reportedFaults, 20)
   const intercepted = all.find(({ service }) => service === "default/ebpf-data-plane")
@@ -78,7 +89,7 @@ test("each reported fault gets the right verdict in the first run", async (t) =>
   const [contested] = await diagnoseLab(lab, "contested")
   t.regex(contested?.line ?? "", /another program \("k3s"\) also writes status\.loadBalancer/)
   await rule(lab.layout.router, "inet", "forward", `ip daddr ${last} drop`).inject()
-  t.regex((await diagnoseLab(lab, "contested"))[0]?.line ?? "", /does not answer from the lab's client/)
+  t.regex((await diagnoseLab(lab, "contested"))[0]?.line ?? "", /router does not forward to the nodes/)
   for (const text of [/field manager "k3s"/, /has the master interface br1\. Add br1/])
     await pollUntil(`waiting for an Event with ${text}`, 20_000, async () =>
       (await lab.kube.list("/api/v1/namespaces/default/events")).some(

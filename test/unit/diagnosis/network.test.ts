@@ -1,6 +1,7 @@
 import test from "ava"
 import fc from "fast-check"
 import { combineAttempts } from "../../../diagnosis/attempts.ts"
+import { countConnections, planWatchers } from "../../../diagnosis/connections.ts"
 import { planProbes } from "../../../diagnosis/plan.ts"
 import { buildDiagnosisIndex } from "../../../command/admin/diagnose/diagnosis-index.ts"
 import { describeDiagnosis } from "../../../command/admin/diagnose/text.ts"
@@ -735,7 +736,7 @@ const clientSyn = {
   syns: 1,
   fromProbePort: false,
 }
-const answered = { ...clientSyn, reply: { interface: "eth0", accepted: true } }
+const answered = { ...clientSyn, reply: { interface: "eth0", accepted: true }, closed: true }
 
 /** Adds the command's own connection, and the handshakes that the leader saw meanwhile. */
 function withClient(
@@ -743,7 +744,7 @@ function withClient(
   network: NetworkEvidence,
   { outcome }: ConnectionAttempt,
   handshakes: ObservationByProbe["handshakes"]["handshakes"],
-  entry: Pick<ClientConnection, "mac" | "wasCached"> = {},
+  entry: Pick<ClientConnection, "mac" | "wasCached" | "ending"> = {},
 ): DiagnosisInput {
   const watched = nodes.map((node) =>
     by(node, { handshakes: { handshakes: node === leader ? handshakes : [], omitted: 0 } }),
@@ -820,9 +821,60 @@ test("other clients' handshakes are not taken for a connection through a NAT", (
   t.is(judge(accepted, [2_000, 2_001]).state, "unknown", "one busy client")
   const unreached = { state: "unknown", line: "default/web does not answer from this machine; it works from the nodes" }
   t.like(judge(silent, [clientSource.port]), unreached, "a served client with the same port")
+  t.deepEqual(judge(silent, []).fix, [], "skipping the test is no fix")
   const excluded = judge(silent, [2_000], 2, ["192.0.2.0/24"])
   t.like(excluded, unreached)
-  t.regex(describeDiagnosis(excluded, 80, false), /--from nodes[^]*loadBalancerSourceRanges excludes 203\.0\.113\.1/)
+  t.regex(describeDiagnosis(excluded, 80, false), /loadBalancerSourceRanges excludes 203\.0\.113\.1[^]*--from nodes/)
+})
+
+test("a connection is stalled only if the server is known to wait, and works only if it is known to have opened", (t) => {
+  const open = { ...answered, closed: false }
+  for (const [ending, seen, verdict] of [
+    ["answered", open, "works"],
+    ["silent", answered, "works"],
+    ["reset", answered, "works"],
+    // With direct server return, the reply leaves another node.
+    ["reset", clientSyn, "works"],
+    // A proxy on the way may hold the connection open.
+    ["silent", open, "unknown"],
+    ["silent", { ...open, waiting: true }, "client-handshake-stalls"],
+    ["reset", open, "client-handshake-stalls"],
+    ["silent", { ...answered, waiting: true }, "node-drops-traffic"],
+  ] as const) {
+    const { cause, state } = diagnose(withClient(knownOf(layer2), segment(), accepted, [seen], { ending }))
+    t.is(cause ?? state, verdict, `${ending} ${JSON.stringify(seen)}`)
+  }
+})
+
+test("a watch that has missed packets proves no stall", (t) => {
+  const lossy = by(leader, { handshakes: { handshakes: [{ ...answered, closed: false, waiting: true }], omitted: 1 } })
+  const healthy = segment()
+  const observations = [lossy, ...(healthy.kind === "probed" ? healthy.observations : [])]
+  const input = withClient(knownOf(layer2), { kind: "probed", observations }, accepted, [], { ending: "silent" })
+  t.is(diagnose(input).state, "unknown")
+})
+
+test("the number of connections follows the paths up to a limit, and other nodes watch only after a failure", (t) => {
+  const count = (objects: readonly JsonObject[]) =>
+    countConnections(knownOf(objects), planProbes(knownOf(objects)), http)
+  t.deepEqual([count([...layer2, endpoints("web", "n1")]), count(layer2), count(routed)], [2, 24, 32])
+
+  const [served, lost] = [accepted, silent].map((made) => withClient(knownOf(layer2), segment(), made, [answered]))
+  for (const [input, watchers] of [
+    [served, 1],
+    [lost, 3],
+  ] as const)
+    t.is(input && planWatchers(input, planProbes(input), diagnose(input)).length, watchers)
+})
+
+test("port 53 for TCP only is a warning, unless a Service at the same address has it for UDP", (t) => {
+  const annotations = { "metallb.io/allow-shared-ip": "dns" }
+  const dns = (name: string, protocol: string, ip: string) =>
+    service(name, { ip, annotations, spec: { ports: [{ protocol, port: 53 }] } })
+  const warn = (ip: string) =>
+    verdictOf([...layer2, dns("web", "TCP", address), dns("udp", "UDP", ip)], segment()).warnings.join()
+  t.regex(warn("192.0.2.201"), /TCP only.*"protocol: UDP"/)
+  t.is(warn(address), "")
 })
 
 test("a connection from the ARP cache does not prove that ARP works", (t) => {
@@ -916,7 +968,8 @@ test("each broken answer fits a terminal, with the fix above the evidence", (t) 
       false,
     )
     t.true(countRows(text) <= 23, text)
-    t.regex(text, /^.*\n\n(Possible causes|Fix):[^]*\nEvidence:\n {2}FAIL/)
+    t.notRegex(text, /^\S.{80}/m)
+    t.regex(text, /^(.+\n)+\n(Possible causes|Fix):[^]*\nEvidence:\n {2}FAIL/)
   }
 })
 

@@ -540,8 +540,9 @@ test("an annotation cannot add lines to the output", (t) => {
 test("a cause that breaks many Services is reported once", (t) => {
   const found = verdictOf([...machines, segment, pods, web])
   const many = Array.from({ length: 40 }, (_, i) => ({ ...found, service: `a/s${i}` }))
-  t.deepEqual(describeDiagnoses(many, 80, false).split("\n").slice(0, 2), [
-    "40 Services are broken because no advertisement selects pool segment (a/s0, a/s1, a/s2 and 37 more)",
+  t.deepEqual(describeDiagnoses(many, 80, false).split("\n").slice(0, 3), [
+    "40 Services are broken because no advertisement selects pool segment (a/s0,",
+    "  a/s1, a/s2 and 37 more)",
     "40 Services: 40 broken.",
   ])
 })

@@ -32,6 +32,7 @@ const portProbe = {
   mac: "string",
   "mss?": "number",
   "lostBytes?": "number",
+  "sample?": { sent: "number", failed: "number" },
 } as const
 
 const resolution = {
@@ -128,6 +129,7 @@ const byProbe = {
     handshakes: [
       {
         address: ip,
+        protocol: "string",
         port: "number",
         source: ip,
         sourcePort: "number",
@@ -135,6 +137,8 @@ const byProbe = {
         interface: "string",
         syns: "number",
         "reply?": { interface: "string", accepted: "boolean" },
+        "closed?": "boolean",
+        "waiting?": "boolean",
       },
     ],
     omitted: "number",
