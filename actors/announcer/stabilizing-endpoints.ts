@@ -1,21 +1,11 @@
-import type { EndpointSliceEntry, ServiceEndpoints } from "../../config/objects.ts"
-import {
-  canServe,
-  isEndpointReady,
-  listEndpointNodes,
-  listServingEndpoints,
-} from "../../decisions/announcement/endpoints.ts"
+import type { ServiceEndpoints } from "../../config/objects.ts"
+import { isEndpointReady, listEndpointNodes, listServingEndpoints } from "../../decisions/announcement/endpoints.ts"
 
 /**
  * How long a node that gains its first endpoint waits before it may take over the Service's address, if other nodes can
  * serve the Service. kube-proxy can need a second or more to sync.
  */
 const delayMs = 3_000
-/**
- * How long a node with a new endpoint waits for kube-proxy before it may announce the Service.
- * Applies if an older endpoint is terminating, and so may soon stop serving.
- */
-const shortDelayMs = 1_000
 
 export interface StabilizingEndpoints {
   readonly all: ServiceEndpoints
@@ -43,26 +33,22 @@ export function selectStableEndpoints(
 } {
   const known = listEndpointNodes(listServingEndpoints(previousResult.counted))
   const established = listServingEndpoints(allEndpoints).filter(({ nodeName = "" }) => known.has(nodeName))
-  if (established.length === 0) return { counted: allEndpoints }
-  // With `externalTrafficPolicy: Local`, a node drops requests until kube-proxy has synced its new endpoint.
-  const waitMs = established.every(isEndpointReady) ? delayMs : shortDelayMs
+  // A terminating Pod may have closed its port already, as nginx does. Waiting would refuse connections, whereas a late
+  // kube-proxy only drops a SYN, which the client repeats.
+  if (established.length === 0 || !established.every(isEndpointReady)) return { counted: allEndpoints }
   // The delay is the same on every speaker, so all still elect the same node.
   const sinceMs = new Map(
     [...listEndpointNodes(listServingEndpoints(allEndpoints)).difference(known)]
       .map((node) => [node, previousResult.stabilizing?.sinceMs.get(node) ?? nowMs] as const)
-      .filter(([, atMs]) => nowMs < atMs + waitMs),
+      .filter(([, atMs]) => nowMs < atMs + delayMs),
   )
   if (sinceMs.size === 0) return { counted: allEndpoints }
-  // A node whose Pod starts to terminate keeps its rank until the wait ends, so that the address moves only once.
-  const wasReady = listEndpointNodes(listServingEndpoints(previousResult.counted).filter(isEndpointReady))
-  const keepRank = (endpoint: EndpointSliceEntry): EndpointSliceEntry =>
-    canServe(endpoint) && wasReady.has(endpoint.nodeName ?? "") ? { ...endpoint, ready: true } : endpoint
   return {
     counted: {
       ...allEndpoints,
-      endpoints: allEndpoints.endpoints.filter(({ nodeName = "" }) => !sinceMs.has(nodeName)).map(keepRank),
+      endpoints: allEndpoints.endpoints.filter(({ nodeName = "" }) => !sinceMs.has(nodeName)),
       waitingNodes: [...sinceMs.keys()],
     },
-    stabilizing: { all: allEndpoints, sinceMs, dueMs: Math.min(...sinceMs.values()) + waitMs },
+    stabilizing: { all: allEndpoints, sinceMs, dueMs: Math.min(...sinceMs.values()) + delayMs },
   }
 }

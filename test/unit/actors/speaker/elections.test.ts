@@ -96,14 +96,14 @@ for (const [family, addressOf] of Object.entries(families)) {
     t.deepEqual(speaker.advertising(), [first])
   })
 
-  test(`${family}: in a rolling update, the address moves once kube-proxy has had a second for the new Pod`, async (t) => {
+  test(`${family}: in a rolling update, the address leaves a terminating Pod at once, because its port may be closed`, async (t) => {
     const speaker = await ring("troupe", (cluster) => {
       cluster.putEndpoints(endpointsOn("a", [first]))
       put(cluster, "a", address, local)
     })
-    await speaker.change(terminating, 900)
+    await speaker.change((cluster) => cluster.putEndpoints(endpointsOn("a", [first, second])), 100)
     t.deepEqual([speaker.answering(address), speaker.advertising()], [[first], [first]])
-    await speaker.change(() => undefined, 100)
+    await speaker.change(terminating)
     t.deepEqual([speaker.answering(address), speaker.advertising()], [[second], [second]])
   })
 
@@ -116,10 +116,9 @@ for (const [family, addressOf] of Object.entries(families)) {
       await speaker.change((cluster) => cluster.putEndpoints(endpointsOn("a", ready, ending)), thenMs)
       return speaker.answering(address)
     }
-    t.deepEqual(await roll([first, third], [second], 900), [second])
     t.deepEqual(await roll([first, third], [second], 100), [first])
     t.deepEqual(await roll([third], [first], 100), [third])
-    t.deepEqual(await roll([second, third], [first], 100), [third])
+    t.deepEqual(await roll([second, third], [first], 100), [second])
   })
 
   test(`${family}: MetalLB's rules stay in force in a mixed ring`, async (t) => {
