@@ -1,6 +1,6 @@
 import { hash } from "node:crypto"
 import { formatMac, parseMac } from "../protocols/ethernet/mac.ts"
-import { getIpFamily, ipFromBytes, ipToBytes } from "../protocols/ip.ts"
+import { getIpFamily, type Ip, ipFromBytes, ipToBytes } from "../protocols/ip.ts"
 import { getAddressBits, parsePrefix, toEnclosingPrefix } from "../protocols/prefix.ts"
 
 /** The type code of each section of a node's gossip metadata. */
@@ -10,6 +10,7 @@ const types = {
   downLinks: 3,
   lastResort: 4,
   missingInterfaces: 5,
+  addresses: 6,
 } as const
 /** The index of a reason is its code on the wire, so add new ones at the end. */
 const lastResortReasons = ["not-ready", "warming-up", "hold-down"] as const
@@ -31,7 +32,7 @@ type Sections = Omit<NodeMeta, "version" | "macs">
 
 /** Encodes the optional sections of a node's gossip metadata. Omits list entries that do not fit into `budgetBytes`. */
 function encodeMetaSections(
-  { subnets, drained, isLivenessOff, isRestarting, downLinks, lastResort, missingInterfaces }: Sections,
+  { subnets, addresses, drained, isLivenessOff, isRestarting, downLinks, lastResort, missingInterfaces }: Sections,
   budgetBytes: number,
 ): readonly number[] {
   const bytes: number[] = []
@@ -67,6 +68,8 @@ function encodeMetaSections(
     if (!subnets.complete) content[0] = 0
     add(types.subnets, content)
   }
+  const encoded = encodeAddresses(addresses ?? [], budgetBytes - bytes.length - headBytes)
+  if (encoded.length > 0) add(types.addresses, encoded)
   return bytes
 }
 
@@ -90,6 +93,8 @@ function decodeMetaSections(bytes: Uint8Array): Sections | undefined {
       sections = { ...sections, lastResort: lastResortReasons[content[0] ?? 0] ?? "not-ready" }
     } else if (bytes[at] === types.missingInterfaces) {
       sections = { ...sections, missingInterfaces: decodeTags(content) }
+    } else if (bytes[at] === types.addresses) {
+      sections = { ...sections, addresses: decodeAddresses(content) }
     } else if (bytes[at] === types.subnets) {
       const subnets = decodeSubnets(content)
       if (subnets === undefined) return undefined
@@ -108,6 +113,23 @@ function decodeMetaSections(bytes: Uint8Array): Sections | undefined {
 const encodeTags = (tags: readonly number[]): number[] => tags.flatMap((tag) => [tag >> 8, tag & 255])
 const decodeTags = (bytes: Uint8Array): number[] =>
   Array.from({ length: bytes.length >> 1 }, (_, i) => ((bytes[2 * i] ?? 0) << 8) | (bytes[2 * i + 1] ?? 0))
+
+/** Encodes each address as its length and its bytes, as far as they fit. */
+function encodeAddresses(addresses: readonly Ip[], budgetBytes: number): readonly number[] {
+  const content: number[] = []
+  for (const bytes of addresses.map(ipToBytes))
+    if (content.length + 1 + bytes.length <= budgetBytes) content.push(bytes.length, ...bytes)
+  return content
+}
+
+function decodeAddresses(bytes: Uint8Array): readonly Ip[] {
+  const addresses: Ip[] = []
+  for (let at = 0; at < bytes.length; at += 1 + (bytes[at] ?? 0)) {
+    const ip = ipFromBytes(bytes.subarray(at + 1, at + 1 + (bytes[at] ?? 0)))
+    if (ip !== undefined) addresses.push(ip)
+  }
+  return addresses
+}
 
 function decodeDownLinks(bytes: Uint8Array): DownLinks | undefined {
   const [length = 0] = bytes
@@ -164,6 +186,8 @@ export interface NodeMeta {
   readonly macs: readonly string[]
   /** The subnets of the interfaces that can announce. Absent until they are known. */
   readonly subnets?: NodeMetaSubnets
+  /** With connection draining: the node's address in each of those subnets. */
+  readonly addresses?: readonly Ip[]
   /** True if the node is drained: it hands over its addresses and takes none over. */
   readonly drained?: true
   /** True if the node does not take part in layer 2 failure detection. */

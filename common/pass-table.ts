@@ -12,38 +12,57 @@ export const probeAddresses = {
 } as const
 
 /** Returns the source port by which a table tells its probes from those of another installation. */
-export const getProbePort = (tableName: string): number => 0xc000 | (crc32(tableName) & 0x3fff)
+export const getProbePort = (installation: string): number => 0xc000 | (crc32(installation) & 0x3fff)
 
-/** The contents of one family's table. All addresses are canonical text of that family. */
-export interface PassTable {
-  /** The only interface on which packets are passed. */
+/** The interface on which a table passes packets, and the other nodes on it. Addresses are canonical text of one family. */
+export interface PassLink {
+  /** Also the sequence number of the table's probes. */
   readonly interfaceIndex: number
-  /** The node address for each MAC of the other nodes. A packet that one of them has passed here goes back to it. */
+  readonly interfaceName: string
+  /** The nodes' addresses. A probe to the destination port N goes to the Nth, counted from 1. */
+  readonly nodes: readonly string[]
+  /** The node address for each MAC of those nodes. A packet that one of them has passed here goes back to it. */
   readonly peers: ReadonlyMap<string, string>
-  /** For each Service address, the nodes that a packet of an unknown connection visits, in order. The list may be empty. */
-  readonly hops: ReadonlyMap<string, readonly string[]>
+}
+
+/** What a table knows of one Service address. */
+export interface PassEntry {
+  /** The nodes that a packet of an unknown connection visits, in order. The list may be empty. */
+  readonly hops: readonly string[]
+  /** The TCP ports whose packets are passed. */
+  readonly ports: readonly number[]
+  /** The addresses of the Pods. This node takes no passed packet of a connection to another Pod. */
+  readonly endpoints: readonly string[]
+}
+
+export interface PassCounts {
+  /** The packets that this node has passed on since the table was created. */
+  readonly passed: number
+  /** Those that it has not passed on, because their address was flooded. */
+  readonly limited: number
 }
 
 export interface PassReadings {
-  /** The time since a probe came back, by node address. */
+  /** The time since a probe came back, by the MAC that returned it. */
   readonly answeredAgoMs: ReadonlyMap<string, number>
-  /** The packets that this node has passed on since the table was created. */
-  readonly passedPackets: number
+  readonly packets: PassCounts
 }
 
-/** One family's table. Each call needs CAP_NET_ADMIN. */
+/** The table of one interface and family. Each call needs CAP_NET_ADMIN. A write is one transaction, and lasts for 90 s. */
 export interface PassTableApi {
-  /** Returns the hops of a table that is still in effect, such as the previous speaker's. */
-  readHops(): NetworkResult<PassTable["hops"]>
-  /**
-   * Writes the table in one transaction. It stays in effect for 90 s. With `before`, only the difference is written, which
-   * fails if somebody else has changed or deleted the table.
-   */
-  write(table: PassTable, before?: PassTable): NetworkResult<void>
-  /** Fails with ENOENT if the table is gone. */
+  /** Returns the hops of a table that is still in effect, such as the previous speaker's, by Service address. */
+  readHops(): NetworkResult<ReadonlyMap<string, readonly string[]>>
+  /** Writes a new table in place of any other. */
+  create(link: PassLink, entries: ReadonlyMap<string, PassEntry | undefined>): NetworkResult<void>
+  /** Writes what differs from the last write to the same interface. Undefined deletes an entry. After a failure, call `create`. */
+  update(link: PassLink, changes: ReadonlyMap<string, PassEntry | undefined>): NetworkResult<void>
+  /** Fails if the table is gone, or if somebody has loaded a saved copy. */
   read(): NetworkResult<PassReadings>
   /** Deletes the table, if it exists. */
   remove(): NetworkResult<void>
   /** Calls `visit` for each established TCP connection that this node tracks. Fails if conntrack has over 500,000 entries. */
   scanConnections(visit: (source: string, destination: string) => void): NetworkResult<void>
 }
+
+/** Returns access to a table. That of the interface with the node's InternalIP has no `interfaceName`. */
+export type PassTableOpener = (family: "ipv4" | "ipv6", interfaceName?: string) => PassTableApi

@@ -31,41 +31,43 @@ const appendFlag = 0x800
 /** The size of struct nfgenmsg, which precedes the attributes. */
 export const netfilterHeaderBytes = 4
 
-function encodePayload(payload: Payload): Uint8Array {
-  if (payload instanceof Uint8Array) return payload
-  if (typeof payload === "string") return Buffer.from(`${payload}\0`)
-  if (typeof payload === "object") {
-    const pairs = Array.isArray(payload)
-      ? payload.map((item: Attributes) => [1, item] as const)
-      : Object.entries(payload)
-    return Buffer.concat(pairs.map(([type, item]) => encodeAttribute(Number(type), item as Payload)))
+/** Each message is built here, and then copied. Its attributes have 16 bits for their length. */
+const scratch = Buffer.alloc(0x20000)
+
+/** Writes a payload at `at`, and returns its end. */
+function writePayload(payload: Payload, at: number): number {
+  if (typeof payload === "number") return scratch.writeUInt32BE(payload >>> 0, at)
+  if (typeof payload === "bigint") return scratch.writeBigInt64BE(payload, at)
+  if (typeof payload === "string") return at + scratch.write(`${payload}\0`, at)
+  if (payload instanceof Uint8Array) {
+    scratch.set(payload, at)
+    return at + payload.length
   }
-  const bytes = Buffer.allocUnsafe(8)
-  bytes.writeBigInt64BE(BigInt(payload))
-  return typeof payload === "bigint" ? bytes : bytes.subarray(4)
+  if (Array.isArray(payload)) return payload.reduce((end: number, item) => writeAttribute(1, item, end), at)
+  return Object.entries(payload).reduce((end, [type, item]) => writeAttribute(Number(type), item as Payload, end), at)
 }
 
-function encodeAttribute(type: number, payload: Payload): Uint8Array {
-  const body = encodePayload(payload)
-  const bytes = Buffer.allocUnsafe(4 + ((body.length + 3) & ~3)).fill(0)
+function writeAttribute(type: number, payload: Payload, at: number): number {
+  let end = writePayload(payload, at + 4)
   const isNested = typeof payload === "object" && !(payload instanceof Uint8Array)
-  bytes.writeUInt16LE(4 + body.length, 0)
-  bytes.writeUInt16LE(isNested ? type | nestedFlag : type, 2)
-  bytes.set(body, 4)
-  return bytes
+  scratch.writeUInt16LE(end - at, at)
+  scratch.writeUInt16LE(isNested ? type | nestedFlag : type, at + 2)
+  while (end % 4 !== 0) scratch[end++] = 0
+  return end
 }
 
 /** Encodes a request to a netfilter subsystem. An attribute must stay below 64 KiB. */
 export function encodeNetfilterMessage(type: number, family: number, attributes: Attributes, flags = 0): Uint8Array {
-  const header = Buffer.alloc(16 + netfilterHeaderBytes)
-  const body = encodePayload(attributes)
-  header.writeUInt32LE(header.length + body.length, 0)
-  header.writeUInt16LE(type, 4)
-  header.writeUInt16LE(netlinkFlag.request | flags, 6)
-  header.writeUInt8(family, 16)
+  const headerBytes = 16 + netfilterHeaderBytes
+  const length = writePayload(attributes, headerBytes)
+  scratch.fill(0, 0, headerBytes)
+  scratch.writeUInt32LE(length, 0)
+  scratch.writeUInt16LE(type, 4)
+  scratch.writeUInt16LE(netlinkFlag.request | flags, 6)
+  scratch.writeUInt8(family, 16)
   // The marks of a batch name its subsystem here. Other messages ignore the field.
-  if (type === batchType.begin || type === batchType.end) header.writeUInt16BE(nftables(0) >> 8, 18)
-  return Buffer.concat([header, body])
+  if (type === batchType.begin || type === batchType.end) scratch.writeUInt16BE(nftables(0) >> 8, 18)
+  return Buffer.from(scratch.subarray(0, length))
 }
 
 /** The flags of a message that adds something. A rule goes to the end of its chain. */
@@ -97,14 +99,21 @@ export type Expressions = readonly Attributes[]
 const express = (name: string, data: Attributes): Expressions => [{ 1: name, 2: data }]
 const operators = { "==": 0, "!=": 1, "<": 2, "<=": 3, ">": 4, ">=": 5 }
 const headers = { link: 0, network: 1, transport: 2 }
-const metaKeys = { iif: 4, iiftype: 8, l4proto: 16 }
+const metaKeys = { iif: 4, iifname: 6, iiftype: 8, l4proto: 16 }
 const verdicts = { drop: 0, accept: 1, jump: -3, goto: -4 }
 
-export const loadHeader = (header: keyof typeof headers, offset: number, length: number): Expressions =>
-  express("payload", { 1: 1, 2: headers[header], 3: offset, 4: length })
+/** Returns the register in which a concatenation continues after `bytes` bytes (NFT_REG32_00 and up). */
+export const registerAfter = (bytes: number): number => 8 + bytes / 4
+
+export const loadHeader = (header: keyof typeof headers, offset: number, length: number, register = 1): Expressions =>
+  express("payload", { 1: register, 2: headers[header], 3: offset, 4: length })
 export const loadMeta = (key: keyof typeof metaKeys): Expressions => express("meta", { 1: 1, 2: metaKeys[key] })
 export const loadConntrackState = express("ct", { 1: 1, 2: 0 })
-const loadValue = (value: Uint8Array, register = 1) => express("immediate", { 1: register, 2: { 1: value } })
+export const loadConntrackStatus = express("ct", { 1: 1, 2: 2 })
+/** Loads the address from which conntrack expects replies. After DNAT, that is the Pod's. */
+export const loadReplySource = (family: "ipv4" | "ipv6", register: number): Expressions =>
+  express("ct", { 1: register, 2: family === "ipv4" ? 19 : 21, 3: Uint8Array.of(1) })
+const loadValue = (value: Uint8Array) => express("immediate", { 1: 1, 2: { 1: value } })
 
 export const compare = (operator: keyof typeof operators, value: Uint8Array): Expressions =>
   express("cmp", { 1: 1, 2: operators[operator], 3: { 1: value } })
@@ -122,6 +131,11 @@ export const isNotIn = (set: string): Expressions => express("lookup", { 1: set,
 export const lookUp = (map: string): Expressions => express("lookup", { 1: map, 2: 1, 3: 1 })
 /** Adds the register to the set, or renews its timeout. */
 export const updateSet = (set: string): Expressions => express("dynset", { 1: set, 3: 1, 4: 1 })
+/** Needs Linux 5.4. */
+export const deleteFromSet = (set: string): Expressions => express("dynset", { 1: set, 3: 2, 4: 1 })
+/** Ends the rule unless packets come faster than `perSecond`, after a burst of as many. */
+export const exceedsRate = (perSecond: number): Expressions =>
+  express("limit", { 1: BigInt(perSecond), 2: 1n, 3: perSecond, 4: 0, 5: 1 })
 export const count = (counter: string): Expressions => express("objref", { 1: 1, 2: counter })
 
 /** Overwrites one byte of the network header, and mends the checksum at `checksumOffset`. */
@@ -137,10 +151,7 @@ export const setHeaderByte = (offset: number, value: number, checksumOffset?: nu
 ]
 
 /** Sends a copy of the packet to the neighbor whose address is in the register. The copy's TTL is one lower. */
-export const duplicate = (interfaceIndex: number): Expressions => [
-  ...loadValue(toHostOrder(interfaceIndex), 2),
-  ...express("dup", { 1: 1, 2: 2 }),
-]
+export const duplicate = express("dup", { 1: 1 })
 
 export const decide = (verdict: keyof typeof verdicts, chain?: string): Expressions =>
   express("immediate", { 1: 0, 2: { 2: { 1: verdicts[verdict], ...(chain !== undefined && { 2: chain }) } } })

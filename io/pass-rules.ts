@@ -4,6 +4,9 @@
  *
  * The TTL records the position. A client's packet gets 23. It is odd on the first node, and even on a node that it visits.
  * Each step lowers it and no rule raises it, so no contents of the maps can make a loop.
+ *
+ * Administrators save their firewall with `nft list ruleset`, and load it at the next boot. So nft must be able to read back
+ * each rule: a key has the type of its set, and no rule needs an interface to exist.
  */
 import { maxHops, probeAddresses } from "../common/pass-table.ts"
 import { parseAddressBytes } from "./ip-address.ts"
@@ -22,7 +25,10 @@ export const hopMaps = Array.from({ length: maxHops }, (_, index) => `hop${index
 const firstTtl = 9 + 2 * maxHops
 const loopbackIndex = 1
 const conntrackStates = { invalid: 1, established: 2, related: 4, new: 8 }
+const dnatStatus = 0x20
 const synFlag = 2
+/** More packets a second that no node takes are a flood. Late packets of closed connections stay far below it. */
+const maxStraysPerSecond = 200
 const byte = (value: number) => Uint8Array.of(value)
 
 const hasState = (...states: readonly (keyof typeof conntrackStates)[]) => [
@@ -30,11 +36,16 @@ const hasState = (...states: readonly (keyof typeof conntrackStates)[]) => [
   nft.testBits("any", nft.toHostOrder(states.reduce((mask, state) => mask | conntrackStates[state], 0))),
 ]
 const hasProtocol = (protocol: number) => [nft.loadMeta("l4proto"), nft.compare("==", byte(protocol))]
-const lacksTcpFlags = (mask: number) => [
-  ...hasProtocol(6),
-  nft.loadHeader("transport", 13, 1),
-  nft.testBits("none", byte(mask)),
-]
+const isTcp = hasProtocol(6)
+const lacksSyn = [nft.loadHeader("transport", 13, 1), nft.testBits("none", byte(synFlag))]
+const sourceMac = [nft.loadMeta("iiftype"), nft.compare("==", Uint8Array.of(1, 0)), nft.loadHeader("link", 6, 6)]
+
+/** Compares a field of the transport header. */
+function hasField(offset: number, length: number, value: number): readonly nft.Expressions[] {
+  const bytes = Buffer.alloc(length)
+  bytes.writeUIntBE(value, 0, length)
+  return [nft.loadHeader("transport", offset, length), nft.compare("==", bytes)]
+}
 
 /** A rule, as the parts that are evaluated in order. */
 type Rule = readonly nft.Expressions[]
@@ -44,72 +55,72 @@ export function buildPassRules(
   family: keyof typeof families,
   interfaceIndex: number,
   probePort: number,
-): Readonly<Record<"prerouting" | "probe" | "pass", readonly Rule[]>> {
+): Readonly<Record<"prerouting" | "probe" | "pass" | "back", readonly Rule[]>> {
   const header = families[family]
+  const second = nft.registerAfter(header.bytes)
   const source = nft.loadHeader("network", header.source, header.bytes)
   const destination = nft.loadHeader("network", header.destination, header.bytes)
+  const flow = [source, nft.loadHeader("transport", 0, 2, second)]
   const loadTtl = nft.loadHeader("network", header.ttl, 1)
   const ttl = (operator: Parameters<typeof nft.compare>[0], value: number) => [
     loadTtl,
     nft.compare(operator, byte(value)),
   ]
   const begin = nft.setHeaderByte(header.ttl, firstTtl, header.checksum)
-  const send = [nft.duplicate(interfaceIndex), nft.decide("drop")]
-  const [accept, pass] = [nft.decide("accept"), nft.decide("goto", "pass")]
+  const [accept, drop] = [nft.decide("accept"), nft.decide("drop")]
+  const [pass, back] = [nft.decide("goto", "pass"), nft.decide("jump", "back")]
+  const needsLease = [nft.loadMeta("iifname"), nft.isNotIn("lease"), accept]
   const isProbe = [
     source,
     nft.compare("==", parseAddressBytes(probeAddresses[family].source) ?? new Uint8Array()),
-    nft.loadHeader("transport", 0, 2),
-    nft.compare("==", Uint8Array.of(probePort >> 8, probePort)),
+    ...isTcp,
+    ...hasField(0, 2, probePort),
   ]
-  const probedNode = nft.loadHeader("transport", 20, header.bytes)
-  const needsLease = [nft.loadMeta("iif"), nft.isNotIn("lease"), accept]
-  const isTooBig = [
-    ...hasProtocol(header.icmp),
-    nft.loadHeader("transport", 0, 1),
-    nft.compare("==", byte(header.tooBig)),
-  ]
-  const sourceMac = [nft.loadMeta("iiftype"), nft.compare("==", Uint8Array.of(1, 0)), nft.loadHeader("link", 6, 6)]
+  const isTranslated = [nft.loadConntrackStatus, nft.testBits("any", nft.toHostOrder(dnatStatus))]
+  const isPodGone = [destination, nft.loadReplySource(family, second), nft.isNotIn("endpoints")]
+  const hasLostPod = [...hasState("established"), ...isTranslated, destination, nft.isIn("addresses"), ...isPodGone]
+  const isFromLoopback = [nft.loadMeta("iif"), nft.compare("==", nft.toHostOrder(loopbackIndex))]
+  const isOwnProbe = [...isFromLoopback, ...isTcp, ...hasField(4, 4, interfaceIndex)]
+  const isVisitor = [...ttl(">", firstTtl - 2 * maxHops), loadTtl, nft.testBits("none", byte(1))]
+  const sendTo = (map: string) => [nft.lookUp(map), nft.duplicate, drop]
+  const hasServicePort = [destination, nft.loadHeader("transport", 2, 2, second), nft.isIn("ports")]
   return {
     prerouting: [
-      [...hasState("established", "related"), accept],
+      // A stranger can make conntrack know the probes' ports, so its state does not count for them.
       [...isProbe, nft.decide("goto", "probe")],
+      [...ttl("<", firstTtl), ...hasLostPod, nft.loadMeta("iifname"), nft.isIn("lease"), back],
+      [...hasState("established", "related"), accept],
       [destination, nft.isNotIn("addresses"), accept],
       needsLease,
-      [...hasState("new", "invalid"), ...lacksTcpFlags(synFlag), pass],
-      [...hasState("invalid"), ...isTooBig, pass],
+      [...hasState("new", "invalid"), ...isTcp, ...lacksSyn, ...hasServicePort, pass],
+      [...hasState("invalid"), ...hasProtocol(header.icmp), ...hasField(0, 1, header.tooBig), pass],
     ],
-    // The speaker sends a probe to its own loopback interface, with the node's address as its data. From there it travels as a client's packet does.
+    // The speaker sends a probe to its own loopback interface. From there it travels as a client's packet does.
     probe: [
-      [nft.loadMeta("iif"), nft.compare("==", nft.toHostOrder(loopbackIndex)), begin, probedNode, ...send],
+      [...isOwnProbe, begin, nft.loadHeader("transport", 2, 2), ...sendTo("nodes")],
       needsLease,
-      [...ttl("==", firstTtl - 1), pass],
-      [
-        ...ttl("==", firstTtl - 2),
-        probedNode,
-        nft.isIn("nodes"),
-        probedNode,
-        nft.updateSet("answered"),
-        nft.decide("drop"),
-      ],
+      [...ttl("==", firstTtl - 1), back],
+      [...ttl("==", firstTtl - 2), ...sourceMac, nft.isIn("macs"), ...sourceMac, nft.updateSet("answered")],
+      [drop],
     ],
     pass: [
       [...ttl(">", firstTtl), begin],
+      [back],
+      // A flow stays in `flows` unless its packet comes back from the last hop. So a flood spares those that a node has taken.
+      [destination, nft.isIn("flooded"), ...flow, nft.isNotIn("flows"), nft.count("limited"), accept],
+      [...ttl("==", firstTtl), ...flow, nft.updateSet("flows")],
       ...hopMaps.map((map, index) => [
         ...ttl("==", firstTtl - 2 * index),
         destination,
         nft.lookUp(map),
         ...(index === 0 ? [nft.count("passed")] : []),
-        ...send,
+        nft.duplicate,
+        drop,
       ]),
-      [
-        ...ttl(">", firstTtl - 2 * maxHops),
-        loadTtl,
-        nft.testBits("none", byte(1)),
-        ...sourceMac,
-        nft.lookUp("peers"),
-        ...send,
-      ],
+      [...flow, nft.deleteFromSet("flows")],
+      [nft.exceedsRate(maxStraysPerSecond), destination, nft.updateSet("flooded")],
     ],
+    // Returns a packet that another node has passed here.
+    back: [[...isVisitor, ...sourceMac, ...sendTo("peers")]],
   }
 }

@@ -1,7 +1,15 @@
-import { getProbePort, type PassReadings, type PassTable, type PassTableApi } from "../common/pass-table.ts"
-import { ok } from "../common/result.ts"
+import { randomBytes } from "node:crypto"
+import { setOrDelete } from "../common/collections.ts"
+import {
+  getProbePort,
+  type PassEntry,
+  type PassLink,
+  type PassReadings,
+  type PassTableApi,
+} from "../common/pass-table.ts"
+import { err, ok } from "../common/result.ts"
 import { scanConnections } from "./conntrack.ts"
-import { formatAddress, parseAddressBytes } from "./ip-address.ts"
+import { formatAddress } from "./ip-address.ts"
 import { addressFamily, netlinkFlag, netlinkNetfilter } from "./linux.ts"
 import { listNetlinkAttributes, readNestedAttribute } from "./netlink.ts"
 import { dumpNetlink, queryNetlink, withNetlinkSocket } from "./netlink-socket.ts"
@@ -15,17 +23,23 @@ import {
   toHostOrder,
 } from "./nftables.ts"
 import type { SyscallResult } from "./outcome.ts"
+import { ElementChanges } from "./pass-elements.ts"
 import { buildPassRules, families, hopMaps } from "./pass-rules.ts"
 
 /** How long the rules act after a write. It outlasts an upgrade, and ends the effect of a table that nobody maintains. */
 const leaseMs = 90_000
 const answerTimeoutMs = 60_000
+/** How long a flooded address passes no further flows. */
+const floodMs = 1_000
+/** How long a flow that another node has taken may be idle and still pass during a flood, and how many may. */
+const flows = { timeoutMs: 120_000, size: 65_535 }
 /** Between conntrack (-200) and mangle (-150). */
 const priority = -160
 const elementsPerMessage = 500
 const setFlags = { map: 8, timeout: 0x10, dynamic: 0x20 }
 /** The types of keys, which only `nft list` reads. */
-const keyTypes = { mac: 9, interfaceIndex: 20 }
+const keyTypes = { mac: 9, port: 13, mark: 19, interfaceName: 41 }
+const interfaceNameBytes = 16
 /** Tells `nft list` that a set's keys are in host byte order (NFTNL_UDATA_SET_KEYBYTEORDER). */
 const hostOrderNote = Uint8Array.of(0, 4, ...toHostOrder(1))
 const counterType = 1
@@ -36,18 +50,45 @@ interface TableId {
   readonly family: keyof typeof families
 }
 
-/** Returns access to the nftables table `name` of one family. */
-export function createPassTableApi(name: string, family: TableId["family"]): PassTableApi {
-  const id = { name, family }
-  const title = `the nftables table ${family === "ipv4" ? "ip" : "ip6"} ${name}`
+/** Returns access to the nftables table `installation`, or with an interface to `installation.interfaceName`. */
+export function createPassTableApi(
+  installation: string,
+  family: TableId["family"],
+  interfaceName?: string,
+): PassTableApi {
+  // nft cannot read other characters in a name.
+  const suffix = interfaceName === undefined ? "" : `.${interfaceName.replaceAll(/[^\w.-]/g, "/")}`
+  const id = { name: installation + suffix, family }
+  const title = `the nftables table ${family === "ipv4" ? "ip" : "ip6"} ${id.name}`
+  const written = new Map<string, PassEntry>()
+  let writtenLink: PassLink | undefined
+  /** Each write replaces it, so a saved copy of the table has another. */
+  let serial: Uint8Array | undefined
+
+  function write(first: readonly Uint8Array[], link: PassLink, entries: ReadonlyMap<string, PassEntry | undefined>) {
+    const changes = new ElementChanges()
+    changes.compareLinks(writtenLink, link)
+    for (const [address, entry] of entries) {
+      changes.compareEntries(address, written.get(address), entry)
+      setOrDelete(written, address, entry)
+    }
+    if (serial !== undefined) changes.deleted.set("serial", [{ 1: { 1: serial } }])
+    writtenLink = link
+    serial = randomBytes(4)
+    const name = Buffer.concat([Buffer.from(link.interfaceName)], interfaceNameBytes)
+    changes.added.set("serial", [{ 1: { 1: serial } }]).set("lease", [{ 1: { 1: name } }])
+    return commitBatch([...first, ...encodeChanges(id, changes)], `cannot write ${title}`)
+  }
+
   return {
     readHops: () => readHops(id),
-    write(table, before) {
-      const known = before?.interfaceIndex === table.interfaceIndex ? before : undefined
-      const created = known === undefined ? encodeTable(id, table.interfaceIndex) : []
-      return commitBatch([...created, ...encodeChanges(id, table, known)], `cannot write ${title}`)
+    create(link, entries) {
+      written.clear()
+      writtenLink = serial = undefined
+      return write(encodeTable(id, link.interfaceIndex, getProbePort(installation)), link, entries)
     },
-    read: () => readState(id, `cannot read ${title}`),
+    update: (link, changes) => write([encode(id, nftType.deleteElements, { 2: "lease" })], link, changes),
+    read: () => readState(id, serial, `cannot read ${title}`),
     remove: () => commitBatch(encodeRemoval(id), `cannot delete ${title}`),
     scanConnections: (visit) => scanConnections(family, visit),
   }
@@ -61,27 +102,40 @@ const encode = ({ name, family }: TableId, type: number, attributes: Attributes 
 const encodeRemoval = (id: TableId) => [encode(id, nftType.newTable, {}, addFlags), encode(id, nftType.deleteTable)]
 
 /** Replaces the table by one with the rules and empty sets. */
-function encodeTable(id: TableId, interfaceIndex: number): readonly Uint8Array[] {
+function encodeTable(id: TableId, interfaceIndex: number, probePort: number): readonly Uint8Array[] {
   const add = (type: number, attributes?: Attributes) => encode(id, type, attributes, addFlags)
   const { type, bytes } = families[id.family]
-  const [key, toAddress] = [
-    { 4: type, 5: bytes },
-    { 3: setFlags.map, 6: type, 7: bytes },
-  ]
+  const address = { 4: type, 5: bytes }
+  const addressAnd = (second: number, secondBytes: number) => ({ 4: (type << 6) | second, 5: bytes + secondBytes })
+  const mac = { 4: keyTypes.mac, 5: 6 }
+  const toAddress = { 3: setFlags.map, 6: type, 7: bytes }
+  const filledByRules = (timeoutMs: number) => ({ 3: setFlags.timeout | setFlags.dynamic, 11: BigInt(timeoutMs) })
   const sets: Record<string, Attributes> = {
-    lease: { 3: setFlags.timeout, 4: keyTypes.interfaceIndex, 5: 4, 11: BigInt(leaseMs), 13: hostOrderNote },
-    addresses: key,
-    nodes: key,
-    answered: { ...key, 3: setFlags.timeout | setFlags.dynamic, 11: BigInt(answerTimeoutMs) },
-    peers: { 4: keyTypes.mac, 5: 6, ...toAddress },
-    ...Object.fromEntries(hopMaps.map((map) => [map, { ...key, ...toAddress }])),
+    lease: {
+      3: setFlags.timeout,
+      4: keyTypes.interfaceName,
+      5: interfaceNameBytes,
+      11: BigInt(leaseMs),
+      13: hostOrderNote,
+    },
+    serial: { 4: keyTypes.mark, 5: 4, 13: hostOrderNote },
+    addresses: address,
+    ports: addressAnd(keyTypes.port, 4),
+    endpoints: addressAnd(type, bytes),
+    nodes: { 4: keyTypes.port, 5: 2, ...toAddress },
+    macs: mac,
+    peers: { ...mac, ...toAddress },
+    ...Object.fromEntries(hopMaps.map((map) => [map, { ...address, ...toAddress }])),
+    answered: { ...mac, ...filledByRules(answerTimeoutMs) },
+    flows: { ...addressAnd(keyTypes.port, 4), ...filledByRules(flows.timeoutMs), 9: { 1: flows.size } },
+    flooded: { ...address, ...filledByRules(floodMs) },
   }
-  const chains = Object.entries(buildPassRules(id.family, interfaceIndex, getProbePort(id.name)))
+  const chains = Object.entries(buildPassRules(id.family, interfaceIndex, probePort))
   const hook = { 4: { 1: 0, 2: priority }, 7: "filter" }
   return [
     ...encodeRemoval(id),
     add(nftType.newTable),
-    add(nftType.newObject, { 2: "passed", 3: counterType, 4: {} }),
+    ...["passed", "limited"].map((counter) => add(nftType.newObject, { 2: counter, 3: counterType, 4: {} })),
     ...Object.entries(sets).map(([set, attributes], index) =>
       add(nftType.newSet, { 2: set, 10: index, ...attributes }),
     ),
@@ -90,55 +144,16 @@ function encodeTable(id: TableId, interfaceIndex: number): readonly Uint8Array[]
   ]
 }
 
-/** The elements of a set or map. Those of a set have an empty value. */
-type Elements = ReadonlyMap<string, string>
-
-function listElements({ peers, hops }: Omit<PassTable, "interfaceIndex">): ReadonlyMap<string, Elements> {
-  const toSet = (keys: Iterable<string>) => new Map([...keys].map((key) => [key, ""]))
-  const toHopMap = (index: number) =>
-    new Map([...hops].flatMap(([ip, nodes]) => nodes.slice(index, index + 1).map((node) => [ip, node] as const)))
-  return new Map([
-    ["addresses", toSet(hops.keys())],
-    ["nodes", toSet(peers.values())],
-    ["peers", peers],
-    ...hopMaps.map((map, index) => [map, toHopMap(index)] as const),
-  ])
-}
-
-function encodeChanges(id: TableId, table: PassTable, before: PassTable | undefined): readonly Uint8Array[] {
-  const messages = [
-    encode(id, nftType.deleteElements, { 2: "lease" }),
-    encode(id, nftType.newElements, { 2: "lease", 3: [{ 1: { 1: toHostOrder(table.interfaceIndex) } }] }, addFlags),
-  ]
-  if (table === before) return messages
+function encodeChanges(id: TableId, { deleted, added }: ElementChanges): readonly Uint8Array[] {
+  const messages: Uint8Array[] = []
   const push = (type: number, set: string, elements: readonly Attributes[], flags?: number) => {
     for (let at = 0; at < elements.length; at += elementsPerMessage)
       messages.push(encode(id, type, { 2: set, 3: elements.slice(at, at + elementsPerMessage) }, flags))
   }
-  const old = before && listElements(before)
-  for (const [set, wanted] of listElements(table)) {
-    const known: Elements = old?.get(set) ?? new Map()
-    const toKey = (key: string) => ({
-      1: set === "peers" ? { 1: Buffer.from(key.replaceAll(":", ""), "hex") } : toData(key),
-    })
-    const removed = [...known].filter(([key, value]) => wanted.get(key) !== value)
-    const added = [...wanted].filter(([key, value]) => known.get(key) !== value)
-    push(
-      nftType.deleteElements,
-      set,
-      removed.map(([key]) => toKey(key)),
-    )
-    push(
-      nftType.newElements,
-      set,
-      added.map(([key, value]) => ({ ...toKey(key), ...(value && { 2: toData(value) }) })),
-      addFlags,
-    )
-  }
+  for (const [set, elements] of deleted) push(nftType.deleteElements, set, elements)
+  for (const [set, elements] of added) push(nftType.newElements, set, elements, addFlags)
   return messages
 }
-
-const toData = (address: string): Attributes => ({ 1: parseAddressBytes(address) ?? new Uint8Array() })
 
 interface Element {
   readonly key: Uint8Array
@@ -165,7 +180,7 @@ const toAttributes = ({ buffer, byteOffset, byteLength }: DataView) =>
 const toNumber = (bytes: Uint8Array | undefined) =>
   bytes?.length === 8 ? Number(Buffer.from(bytes).readBigUInt64BE()) : 0
 
-function readHops(id: TableId): SyscallResult<PassTable["hops"]> {
+function readHops(id: TableId): ReturnType<PassTableApi["readHops"]> {
   const lease = readElements(id, "lease")
   if (!lease.ok) return lease
   const hops = new Map<string, readonly string[]>()
@@ -180,16 +195,27 @@ function readHops(id: TableId): SyscallResult<PassTable["hops"]> {
   return ok(hops)
 }
 
-function readState(id: TableId, operation: string): SyscallResult<PassReadings> {
-  const request = encode(id, nftType.getObject, { 2: "passed", 3: counterType })
+function readCounter(id: TableId, name: string, operation: string): SyscallResult<number> {
+  const request = encode(id, nftType.getObject, { 2: name, 3: counterType })
   const counter = withNetlinkSocket((fd) => queryNetlink(fd, request, nftType.newObject, operation), netlinkNetfilter)
-  if (!counter.ok) return counter
+  return counter.ok ? ok(toNumber(readNestedAttribute(toAttributes(counter.value), 4, 2))) : counter
+}
+
+const formatMac = (mac: Uint8Array) => Array.from(mac, (byte) => byte.toString(16).padStart(2, "0")).join(":")
+
+function readState(id: TableId, serial: Uint8Array | undefined, operation: string): SyscallResult<PassReadings> {
+  const serials = readElements(id, "serial")
+  if (!serials.ok) return serials
+  if (serial === undefined || !Buffer.concat(serials.value.map(({ key }) => key)).equals(serial))
+    return err({ code: "ESTALE", message: `${operation}: it was deleted or replaced` })
+  const passed = readCounter(id, "passed", operation)
+  if (!passed.ok) return passed
+  const limited = readCounter(id, "limited", operation)
+  if (!limited.ok) return limited
   const answered = readElements(id, "answered")
   if (!answered.ok) return answered
   return ok({
-    answeredAgoMs: new Map(
-      answered.value.map(({ key, expiresMs }) => [formatAddress(key), answerTimeoutMs - expiresMs]),
-    ),
-    passedPackets: toNumber(readNestedAttribute(toAttributes(counter.value), 4, 2)),
+    answeredAgoMs: new Map(answered.value.map(({ key, expiresMs }) => [formatMac(key), answerTimeoutMs - expiresMs])),
+    packets: { passed: passed.value, limited: limited.value },
   })
 }

@@ -9,7 +9,7 @@ import type {
   NetworkResult,
   PacketSocketApi,
 } from "../common/host-network.ts"
-import type { PassTableApi } from "../common/pass-table.ts"
+import type { PassTableOpener } from "../common/pass-table.ts"
 
 /**
  * An actor's only access to time, random numbers and the network. `real-environment.ts` uses the operating system. The
@@ -27,7 +27,7 @@ export interface Environment {
   /** Access to the kernel's routes and policy rules. Absent in threads that do not manage them. */
   readonly routing?: KernelRoutingApi
   /** The nftables tables of connection draining. Absent in threads that do not manage them. */
-  readonly passTables?: Readonly<Record<"ipv4" | "ipv6", PassTableApi>>
+  readonly openPassTable?: PassTableOpener
   /** Read-only access to the host's network configuration. Absent in threads that do not inspect it. */
   readonly host?: HostNetworkConfigReader
   /** Requests or releases real-time priority for this thread. Absent if unsupported. */

@@ -1,4 +1,4 @@
-import { type Announcers, listAnnouncers } from "../../decisions/draining/announcers.ts"
+import { type DrainingAddress, describeAddress } from "../../decisions/draining/announcers.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import type { DrainingNode } from "../../decisions/draining/segment.ts"
@@ -6,20 +6,21 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { AnnouncerCache } from "./cache.ts"
 import { isLiveMember, type KnownMembers } from "./members.ts"
 
-/** Returns the announcers of an address, for connection draining. Undefined if no Service in a pool has it. */
-export function collectAnnouncers(ip: Ip, cache: AnnouncerCache, view: ClusterView): Announcers | undefined {
+/** Describes an address for connection draining. Undefined if no Service in a pool has it. */
+export function collectAddress(ip: Ip, cache: AnnouncerCache, view: ClusterView): DrainingAddress | undefined {
   const services = cache.byAddress.get(ip).flatMap((key) => {
     const { service, decided } = cache.records.get(key) ?? {}
     if (service === undefined || decided?.ips.includes(ip) !== true) return []
     return {
       service,
       ips: decided.ips,
-      endpoints: cache.endpoints.get(key),
+      endpoints: cache.stabilizing.get(key)?.all ?? cache.endpoints.get(key),
+      announcement: decided.announcement,
       leader: decided.leader,
       standby: decided.standby,
     }
   })
-  return services.length === 0 ? undefined : listAnnouncers(services, view)
+  return services.length === 0 ? undefined : describeAddress(ip, services, view)
 }
 
 export const listDrainingNodes = ({ byName }: KnownMembers, view: ClusterView): readonly DrainingNode[] =>
@@ -28,5 +29,6 @@ export const listDrainingNodes = ({ byName }: KnownMembers, view: ClusterView): 
     const isUp = isLiveMember(member) || nodeMeta?.isRestarting === true
     const isBroken = ["network-unavailable", "out-of-service"].includes(findIneligibleReason(view, name) ?? "")
     const state = isBroken ? "down" : isUp ? "up" : member.state === "left" ? "leaving" : "down"
-    return { name, addresses: view.nodes.get(name)?.internalIPs ?? [], macs: nodeMeta?.macs ?? [], state }
+    const { addresses: linkIps = [], macs = [] } = nodeMeta ?? {}
+    return { name, internalIps: view.nodes.get(name)?.internalIPs ?? [], linkIps, macs, state }
   })

@@ -7,7 +7,7 @@ import type { AnnouncerConfig } from "./wiring.ts"
 
 /** Builds this node's gossip metadata. Returns undefined if it publishes none, or if the inputs are not known yet. */
 export function buildOwnNodeMeta(
-  config: Pick<AnnouncerConfig, "nodeName" | "gossip" | "livenessConfig">,
+  config: Pick<AnnouncerConfig, "nodeName" | "gossip" | "livenessConfig" | "hasDraining">,
   layer2Status: Layer2Report | undefined,
   isNodeDrained: boolean,
   clusterState: ClusterView | undefined,
@@ -21,6 +21,7 @@ export function buildOwnNodeMeta(
     version: nodeMetaVersion,
     macs: layer2Status?.macs ?? [],
     subnets: layer2Status?.subnets,
+    addresses: config.hasDraining ? layer2Status?.addresses : undefined,
     lastResort,
     missingInterfaces,
     downLinks: clusterState && layer2Status?.down && selectDownLinks(layer2Status.down, clusterState),

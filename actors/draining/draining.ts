@@ -1,10 +1,10 @@
 import type { CancelFunction, HostNetworkConfigReader, NetworkResult, PacketSocket } from "../../common/host-network.ts"
 import { getProbePort, probeAddresses } from "../../common/pass-table.ts"
-import type { Announcers } from "../../decisions/draining/announcers.ts"
+import type { DrainingAddress } from "../../decisions/draining/announcers.ts"
 import { probeIntervalMs, probeTimeoutMs } from "../../decisions/draining/probes.ts"
-import { type DrainingNode, findSegment } from "../../decisions/draining/segment.ts"
-import { describeDrainingProblem, type FamilyStatus, findBypass } from "../../decisions/draining/status.ts"
-import { getIpFamily, type Ip, type IpFamily, ipToBytes } from "../../protocols/ip.ts"
+import type { DrainingNode } from "../../decisions/draining/segment.ts"
+import { describeDrainingProblem, type LinkStatus } from "../../decisions/draining/status.ts"
+import type { Ip, IpFamily } from "../../protocols/ip.ts"
 import { buildTcpFrame } from "../../protocols/tcp/packet.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import { DesiredStateReplica } from "../../supervision/desired-state.ts"
@@ -16,7 +16,8 @@ import {
   type DrainingCommand,
   drainingTopic,
 } from "./messages.ts"
-import { TableKeeper } from "./table-keeper.ts"
+import type { Probe } from "./table-keeper.ts"
+import { Tables } from "./tables.ts"
 
 export interface DrainingConfig {
   readonly nodeName: string
@@ -31,17 +32,17 @@ type Message =
 
 interface DrainingState {
   readonly config: DrainingConfig
-  readonly keepers: ReadonlyMap<IpFamily, TableKeeper>
-  readonly announcers: DesiredStateReplica<readonly DrainingNode[], Ip, Announcers>
+  readonly tables: Tables
+  readonly announcers: DesiredStateReplica<readonly DrainingNode[], Ip, DrainingAddress>
   /** Sends the probes. */
   readonly loopback: PacketSocket
   readonly unwatch: CancelFunction
-  /** The names of the interfaces. Undefined if they or the nodes have changed since the last round. */
-  interfaces: readonly string[] | undefined
+  /** False if the interfaces or the nodes have changed since the last round. */
+  isNetworkKnown: boolean
   /** Undefined while kube-proxy may still pass its first health check. */
   isKubeProxyUp: boolean | undefined
-  /** The last problem that was logged for each family. */
-  readonly logged: Map<IpFamily, string>
+  /** The last problem that was logged, by family and interface. */
+  readonly logged: Map<string, string>
   counted?: { readonly reply: ConnectionCount; readonly untilMs: number }
   isRemoved: boolean
 }
@@ -53,24 +54,23 @@ const proxyWaitMs = 30_000
 export const drainingActor: Actor<DrainingConfig, DrainingState, Message> = {
   kind: "draining",
   start(config, context) {
-    const { packets, passTables } = context.environment
-    if (passTables === undefined) throw new Error("internal error: this thread was started without access to nftables")
+    const { packets, openPassTable } = context.environment
+    if (openPassTable === undefined)
+      throw new Error("internal error: this thread was started without access to nftables")
     // No heartbeat arrives on the loopback interface, so this socket only sends.
     const loopback = unwrap(packets.open({ interfaceIndex: 1, frames: "heartbeat" }, { frame() {}, error() {} }))
     const unwatch = unwrap(packets.watchInterfaces(() => context.send(context.self, { kind: "links-changed" })))
     context.subscribe(announcersTopic)
     context.subscribe(healthTopic)
     context.timers.set("proxy", proxyWaitMs, { kind: "proxy-overdue" })
-    const families = ["ipv4", "ipv6"] as const
+    const announcers: DrainingState["announcers"] = new DesiredStateReplica()
     return {
       config,
-      keepers: new Map(
-        families.map((family) => [family, new TableKeeper(family, config.nodeName, passTables[family])]),
-      ),
-      announcers: new DesiredStateReplica(),
+      tables: new Tables(config.nodeName, openPassTable, announcers.entries),
+      announcers,
       loopback,
       unwatch,
-      interfaces: undefined,
+      isNetworkKnown: false,
       isKubeProxyUp: undefined,
       logged: new Map(),
       isRemoved: false,
@@ -97,7 +97,7 @@ function handle(state: DrainingState, message: Message, context: Context): void 
     case "announcers":
       return onAnnouncers(state, message, context)
     case "links-changed":
-      state.interfaces = undefined
+      state.isNetworkKnown = false
       return
     case "node-health":
       state.isKubeProxyUp ||= message.isKubeProxyUp ?? state.isKubeProxyUp
@@ -111,7 +111,7 @@ function handle(state: DrainingState, message: Message, context: Context): void 
       return checkProbes(state, context)
     case "remove-table":
       state.isRemoved = true
-      for (const keeper of state.keepers.values()) keeper.remove()
+      state.tables.remove()
       return context.send(message.replyTo, { kind: "done" })
     case "count-connections":
       return context.send(message.replyTo, countConnections(state, context))
@@ -119,75 +119,63 @@ function handle(state: DrainingState, message: Message, context: Context): void 
 }
 
 function onAnnouncers(state: DrainingState, { update }: AnnouncersUpdate, context: Context): void {
-  const { announcers, keepers } = state
+  const { announcers, tables } = state
   // Until now, the previous speaker's tables were left alone.
   if (announcers.header === undefined) context.send(context.self, { kind: "probes-due" })
-  for (const ip of announcers.apply(update).keys())
-    keepers.get(getIpFamily(ip))?.setAnnouncers(ip, announcers.entries.get(ip))
-  if (update.header !== undefined) state.interfaces = undefined
+  for (const ip of announcers.apply(update).keys()) tables.onAddress(ip)
+  if (update.header !== undefined) state.isNetworkKnown = false
 }
 
-function updateSegments(state: DrainingState, { environment }: Context): void {
+function updateNetwork(state: DrainingState, { environment }: Context): void {
   const interfaces = environment.packets.interfaces("cached")
-  if (!interfaces.ok) return
-  state.interfaces = interfaces.value.map(({ name }) => name)
-  for (const [family, keeper] of state.keepers)
-    keeper.setSegment(findSegment(family, state.config.nodeName, state.announcers.header ?? [], interfaces.value))
+  if (interfaces.ok) state.tables.setNetwork(state.announcers.header ?? [], interfaces.value)
+  state.isNetworkKnown = interfaces.ok
 }
 
 const loopbackMac = new Uint8Array(6)
 
 /** A probe is a TCP reset, because no host replies to one. */
-function buildProbe(node: Ip, { tableName }: DrainingConfig): Uint8Array {
-  const { source, destination } = probeAddresses[getIpFamily(node)]
-  const ends = {
-    source: source as Ip,
-    destination: destination as Ip,
-    sourcePort: getProbePort(tableName),
-    destinationPort: 9,
-  }
-  const segment = { ...ends, sequence: 0, acknowledgement: 0, syn: false, ack: false, rst: true }
-  return buildTcpFrame(loopbackMac, loopbackMac, segment, ipToBytes(node))
+function buildProbe(family: IpFamily, probe: Probe, { tableName }: DrainingConfig): Uint8Array {
+  const { source, destination } = probeAddresses[family]
+  const ends = { source: source as Ip, destination: destination as Ip, sourcePort: getProbePort(tableName) }
+  const segment = { ...ends, ...probe, acknowledgement: 0, syn: false, ack: false, rst: true }
+  return buildTcpFrame(loopbackMac, loopbackMac, segment)
 }
 
 function sendProbes(state: DrainingState, context: Context): void {
   const { clock } = context.environment
-  if (state.interfaces === undefined) updateSegments(state, context)
-  for (const keeper of state.keepers.values()) {
+  if (!state.isNetworkKnown) updateNetwork(state, context)
+  for (const [family, keeper] of state.tables.listKeepers()) {
     keeper.write(clock.monotonicMs())
-    for (const address of keeper.startProbes(clock.monotonicMs()))
-      state.loopback.send(buildProbe(address, state.config))
+    for (const probe of keeper.startProbes(clock.monotonicMs()))
+      state.loopback.send(buildProbe(family, probe, state.config))
   }
   context.timers.set("round", probeTimeoutMs, { kind: "check-due" })
 }
 
 function checkProbes(state: DrainingState, context: Context): void {
   const { clock } = context.environment
-  const keepers = [...state.keepers.values()]
+  const keepers = state.tables.listKeepers().map(([, keeper]) => keeper)
   for (const keeper of keepers) keeper.checkProbes(clock.monotonicMs())
   for (const keeper of keepers) keeper.write(clock.monotonicMs())
-  report(state, context)
+  const links = state.tables.listStatuses(state.isKubeProxyUp !== false)
+  logProblems(state.logged, links, context)
+  const isSettled = keepers.every((keeper) => keeper.isSettled())
+  context.publish(drainingTopic, { kind: "draining-report", status: { links }, isSettled })
   const delaysMs = keepers.map((keeper) => keeper.getDelayMs(clock.monotonicMs()))
   const delayMs = Math.ceil(Math.min(probeIntervalMs - probeTimeoutMs, ...delaysMs))
   context.timers.set("round", Math.max(0, delayMs), { kind: "probes-due" })
 }
 
-function report(state: DrainingState, context: Context): void {
-  const bypass = findBypass(state.interfaces ?? [], state.isKubeProxyUp !== false)
-  const families = [...state.keepers.values()].flatMap((keeper) => keeper.getStatus(bypass) ?? [])
-  logProblems(state.logged, families, context)
-  const isSettled = state.keepers.values().every((keeper) => keeper.isSettled())
-  context.publish(drainingTopic, { kind: "draining-report", status: { families }, isSettled })
-}
-
-/** Logs each change once. Families with the same news share a line. */
-function logProblems(logged: DrainingState["logged"], families: readonly FamilyStatus[], { log }: Context): void {
-  const getRule = ({ problem }: FamilyStatus) => problem?.rule ?? "active"
-  const changed = families.filter((status) => ![logged.get(status.family), "starting"].includes(getRule(status)))
-  for (const [rule, group] of Map.groupBy(changed, getRule)) {
-    for (const { family } of group) logged.set(family, rule)
-    const fields = { event: "connectionDraining", families: group.map(({ family }) => family) }
-    const problem = group[0]?.problem
+/** Logs each change once. The families of an interface share a line if they have the same news. */
+function logProblems(logged: DrainingState["logged"], links: readonly LinkStatus[], { log }: Context): void {
+  const getRule = ({ problem }: LinkStatus) => problem?.rule ?? "active"
+  const getKey = (link: LinkStatus) => `${link.family} ${link.interface}`
+  const changed = links.filter((link) => ![logged.get(getKey(link)), "starting"].includes(getRule(link)))
+  for (const group of Map.groupBy(changed, (link) => `${getRule(link)} ${link.interface}`).values()) {
+    for (const link of group) logged.set(getKey(link), getRule(link))
+    const [{ problem, interface: name }] = group as [LinkStatus]
+    const fields = { event: "connectionDraining", interface: name, families: group.map(({ family }) => family) }
     if (problem === undefined) log.info("connection draining is active", fields)
     else log.warn(`connection draining has no effect because ${describeDrainingProblem(problem)}`, fields)
   }
@@ -199,7 +187,7 @@ function countConnections(state: DrainingState, { environment }: Context): Conne
   const fromMs = clock.monotonicMs()
   if (state.counted !== undefined && fromMs < state.counted.untilMs) return state.counted.reply
   if (state.announcers.header === undefined || host === undefined) return { kind: "connections" }
-  const counts = [...state.keepers.values()].map((keeper) => keeper.countConnections(createClientTest(host)))
+  const counts = state.tables.listKeepers().map(([, keeper]) => keeper.countConnections(createClientTest(host)))
   const count = counts.reduce((sum, one) => (sum === undefined || one === undefined ? undefined : sum + one), 0)
   const reply: ConnectionCount = { kind: "connections", ...(count !== undefined && { count }) }
   state.counted = { reply, untilMs: fromMs + 10 * (clock.monotonicMs() - fromMs) }

@@ -1,4 +1,4 @@
-import type { Announcers } from "../../decisions/draining/announcers.ts"
+import type { DrainingAddress } from "../../decisions/draining/announcers.ts"
 import type { DrainingNode } from "../../decisions/draining/segment.ts"
 import type { DrainingStatus } from "../../decisions/draining/status.ts"
 import type { Ip } from "../../protocols/ip.ts"
@@ -12,7 +12,7 @@ export const drainingTopic: Topic<DrainingReport> = { name: "draining-report" }
 /** The Service addresses with their announcers. The header lists the nodes, including this one. */
 export interface AnnouncersUpdate {
   readonly kind: "announcers"
-  readonly update: StateUpdate<readonly DrainingNode[], Ip, Announcers>
+  readonly update: StateUpdate<readonly DrainingNode[], Ip, DrainingAddress>
 }
 
 export interface DrainingReport {
@@ -22,7 +22,7 @@ export interface DrainingReport {
   readonly isSettled: boolean
 }
 
-export const noDrainingReport: DrainingReport = { kind: "draining-report", status: { families: [] }, isSettled: false }
+export const noDrainingReport: DrainingReport = { kind: "draining-report", status: { links: [] }, isSettled: false }
 
 export type DrainingCommand =
   /** Deletes the tables for good. */

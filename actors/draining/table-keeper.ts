@@ -1,8 +1,9 @@
 import { isDeepStrictEqual } from "node:util"
+import { setOrDelete } from "../../common/collections.ts"
 import type { NetworkError } from "../../common/host-network.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { PassTable, PassTableApi } from "../../common/pass-table.ts"
-import type { Announcers } from "../../decisions/draining/announcers.ts"
+import type { PassCounts, PassEntry, PassLink, PassTableApi } from "../../common/pass-table.ts"
+import type { DrainingAddress } from "../../decisions/draining/announcers.ts"
 import { planHops, updateRecent, visitsAll } from "../../decisions/draining/hops.ts"
 import {
   checkProbe,
@@ -12,103 +13,126 @@ import {
   type ProbeRecord,
 } from "../../decisions/draining/probes.ts"
 import { mapPeerMacs, type Peer, type Segment } from "../../decisions/draining/segment.ts"
-import { classifyFailure, type DrainingProblem, type FamilyStatus } from "../../decisions/draining/status.ts"
-import type { Ip, IpFamily } from "../../protocols/ip.ts"
+import { classifyFailure, type DrainingProblem, type LinkStatus } from "../../decisions/draining/status.ts"
+import type { Ip } from "../../protocols/ip.ts"
 
 /** The table's lease is 90 s. A failed write is repeated as seldom, because each may make the kernel search for modules. */
 const renewMs = 10_000
 const maxSilent = 10
 
-/** Keeps one family's table in line with the announcers and the probes. */
+interface KnownAddress extends DrainingAddress {
+  readonly recent: readonly string[]
+}
+
+/** The fields by which a table finds the node to probe. */
+export interface Probe {
+  readonly sequence: number
+  readonly destinationPort: number
+}
+
+/** Keeps the table of one segment in line with the announcers and the probes. A change costs what it changes. */
 export class TableKeeper {
-  readonly #family: IpFamily
   readonly #self: string
   readonly #api: PassTableApi
-  readonly #addresses = new Map<Ip, { readonly announcers: Announcers; readonly recent: readonly string[] }>()
+  readonly #addresses = new Map<Ip, KnownAddress>()
   /** By peer address. A peer that is down has none. */
   readonly #records = new Map<string, ProbeRecord>()
-  #segment: Segment | undefined
-  /** The peers that get packets if this node gets traffic now, or soon. */
-  #needed: ReadonlySet<string> | "all" = "all"
+  /** For each node, the number of addresses for which it gets packets if this node gets traffic now, or soon. */
+  readonly #needs = new Map<string, number>()
+  /** The number of addresses that too many nodes announce. */
+  #skipped = 0
+  #segment: Segment
   #probed: readonly Peer[] = []
-  #isDirty = true
-  #written: PassTable | undefined
+  /** The addresses to write. */
+  readonly #changed = new Set<Ip>()
+  /** True if the nodes have changed since the last write. That can concern each address. */
+  #hasNewPeers = true
+  /** Undefined while the kernel has no table of this keeper. */
+  #written: PassLink | undefined
   #writtenMs = Number.NEGATIVE_INFINITY
   #failure: NetworkError | undefined
-  #passedPackets: number | undefined
-
-  constructor(family: IpFamily, self: string, api: PassTableApi) {
-    this.#family = family
-    this.#self = self
-    this.#api = api
-  }
-
-  /** Undefined announcers remove the address. */
-  setAnnouncers(ip: Ip, announcers: Announcers | undefined): void {
-    const recent = this.#addresses.get(ip)?.recent ?? []
-    if (announcers === undefined) this.#addresses.delete(ip)
-    else this.#addresses.set(ip, { announcers, recent: updateRecent(recent, announcers) })
-    this.#isDirty = true
-  }
-
-  setSegment(segment: Segment | undefined): void {
-    if (isDeepStrictEqual(segment, this.#segment)) return
-    const isFirst = this.#segment === undefined
-    this.#segment = segment
-    this.#isDirty = true
-    if (segment === undefined) return this.remove()
-    if (isFirst) this.#resume(segment)
-    const live = new Set<string>(this.#listLivePeers().map(({ address }) => address))
-    for (const address of this.#records.keys()) if (!live.has(address)) this.#records.delete(address)
-  }
+  #packets: PassCounts | undefined
 
   /** Continues with the hops that the previous speaker left. Starting without them would reset the connections that they carry. */
-  #resume({ peers }: Segment): void {
-    const left = this.#api.readHops()
-    const names = new Map<string, string>(peers.map(({ address, name }) => [address, name]))
-    for (const [ip, { announcers }] of this.#addresses) {
-      const hops = (left.ok && left.value.get(ip)) || []
+  constructor(self: string, api: PassTableApi, segment: Segment, addresses: Iterable<readonly [Ip, DrainingAddress]>) {
+    this.#self = self
+    this.#api = api
+    this.#segment = segment
+    const left = api.readHops()
+    const names = new Map<string, string>(this.#listLivePeers().map(({ address, name }) => [address, name]))
+    for (const [ip, address] of addresses) {
+      const hops = ((left.ok && left.value.get(ip)) || []).filter((hop) => names.has(hop))
       for (const hop of hops) this.#records.set(hop, { ...newRecord, isReachable: true })
-      const recent = updateRecent(
-        hops.flatMap((hop) => names.get(hop) ?? []),
-        announcers,
-      )
-      this.#addresses.set(ip, { announcers, recent })
+      const recent = hops.flatMap((hop) => names.get(hop) ?? [])
+      this.setAddress(ip, address, recent)
     }
+  }
+
+  /** Undefined removes the address. */
+  setAddress(ip: Ip, address: DrainingAddress | undefined, recent = this.#addresses.get(ip)?.recent ?? []): void {
+    const known = address && { ...address, recent: updateRecent(recent, address.announcers) }
+    this.#tally(this.#addresses.get(ip), -1)
+    this.#tally(known, 1)
+    setOrDelete(this.#addresses, ip, known)
+    this.#changed.add(ip)
+  }
+
+  #tally(address: KnownAddress | undefined, step: 1 | -1): void {
+    if (address === undefined) return
+    const { announcers, recent } = address
+    if (announcers === "many") this.#skipped += step
+    else if ([...announcers.active, announcers.standby].includes(this.#self))
+      for (const node of recent) setOrDelete(this.#needs, node, (this.#needs.get(node) ?? 0) + step || undefined)
+  }
+
+  setSegment(segment: Segment): void {
+    if (isDeepStrictEqual(segment, this.#segment)) return
+    // The rules name the interface.
+    if (segment.interfaceIndex !== this.#segment.interfaceIndex) this.#written = undefined
+    this.#segment = segment
+    this.#hasNewPeers = true
+    const live = new Set<string>(this.#listLivePeers().map(({ address }) => address))
+    for (const address of this.#records.keys()) if (!live.has(address)) this.#records.delete(address)
   }
 
   /** Writes the table if it has changed, or if its lease is due. */
   write(nowMs: number): void {
     const isDue = nowMs - this.#writtenMs >= renewMs
-    if (this.#segment === undefined || !(isDue || (this.#isDirty && this.#failure === undefined))) return
+    if (!(isDue || (this.#isDirty() && this.#failure === undefined))) return
+    const { interfaceIndex, interfaceName, peers } = this.#segment
     const before = this.#written
-    const table = this.#isDirty || before === undefined ? this.#plan(this.#segment) : before
-    let result = this.#api.write(table, before)
+    const link =
+      before !== undefined && !this.#hasNewPeers
+        ? before
+        : { interfaceIndex, interfaceName, nodes: peers.map(({ address }) => address), peers: mapPeerMacs(peers) }
+    const plan = this.#createPlanner()
+    const planAll = (ips: Iterable<Ip>) => new Map(Array.from(ips, (ip) => [ip, plan(ip)]))
+    const changed = this.#hasNewPeers ? [...this.#addresses.keys(), ...this.#changed] : this.#changed
+    let result = before && this.#api.update(link, planAll(changed))
     // Somebody may have changed the table.
-    if (!result.ok && before !== undefined) result = this.#api.write(table)
+    if (!result?.ok) result = this.#api.create(link, planAll(this.#addresses.keys()))
     // The old hops would stay in effect although nobody checks them.
     if (!result.ok) this.remove()
-    else this.#written = table
+    else this.#written = link
     this.#failure = result.ok ? undefined : result.error
     this.#writtenMs = nowMs
-    this.#isDirty = false
+    this.#changed.clear()
+    this.#hasNewPeers = false
   }
 
-  #plan({ interfaceIndex, peers, addresses }: Segment): PassTable {
-    const isAll = visitsAll(peers)
+  #isDirty(): boolean {
+    return this.#hasNewPeers || this.#changed.size > 0
+  }
+
+  #createPlanner(): (ip: Ip) => PassEntry | undefined {
+    const isAll = visitsAll(this.#segment.peers)
     const reachable = new Map(this.#listReachable().map(({ name, address }) => [name, address]))
-    const own = this.#addresses
-      .values()
-      .filter(
-        ({ announcers }) => announcers !== "many" && [...announcers.active, announcers.standby].includes(this.#self),
-      )
-    this.#needed = isAll ? "all" : new Set(own.flatMap(({ recent }) => recent))
-    // Other nodes connect to the host at such an address. Passed to them, their own packets would not come back.
-    const hops = this.#addresses
-      .entries()
-      .filter(([ip]) => !addresses.includes(ip))
-      .map(([ip, { recent }]) => [ip, planHops(recent, reachable, isAll)] as const)
-    return { interfaceIndex, peers: mapPeerMacs(peers), hops: new Map(hops) }
+    return (ip) => {
+      const known = this.#addresses.get(ip)
+      // Other nodes connect to the host at such an address. Passed to them, their own packets would not come back.
+      if (known === undefined || this.#segment.addresses.includes(ip)) return undefined
+      return { hops: planHops(known.recent, reachable, isAll), ports: known.tcpPorts, endpoints: known.endpoints }
+    }
   }
 
   /** Returns the time until a probe is due. */
@@ -116,19 +140,20 @@ export class TableKeeper {
     return Math.min(...this.#listProbeDelays(nowMs).map(({ delayMs }) => delayMs))
   }
 
-  /** Returns the addresses to probe now. Call `checkProbes` when they have had time to return. */
-  startProbes(nowMs: number): readonly Ip[] {
+  /** Returns the probes to send now. Call `checkProbes` when they have had time to return. */
+  startProbes(nowMs: number): readonly Probe[] {
     this.#probed = this.#listProbeDelays(nowMs).flatMap(({ peer, delayMs }) => (delayMs <= 0 ? peer : []))
-    return this.#probed.map(({ address }) => address)
+    const { interfaceIndex: sequence = 0, nodes = [] } = this.#written ?? {}
+    return this.#probed.map(({ address }) => ({ sequence, destinationPort: nodes.indexOf(address) + 1 }))
   }
 
   #listProbeDelays(nowMs: number) {
-    const needed = this.#needed
+    const isAll = visitsAll(this.#segment.peers)
     // Without a carrier, a probe would start an ARP request whose retry, a second later, all traffic to that node waits for.
-    const canProbe = this.#written !== undefined && this.#segment?.isUp === true
+    const canProbe = this.#written !== undefined && this.#segment.isUp
     return (canProbe ? this.#listLivePeers() : []).map((peer) => ({
       peer,
-      delayMs: getProbeDelayMs(peer, this.#getRecord(peer), needed === "all" || needed.has(peer.name), nowMs),
+      delayMs: getProbeDelayMs(peer, this.#getRecord(peer), isAll || this.#needs.has(peer.name), nowMs),
     }))
   }
 
@@ -136,60 +161,61 @@ export class TableKeeper {
     if (this.#written === undefined) return
     const read = this.#api.read()
     if (!read.ok) {
-      // A reload of the host's firewall deletes all tables.
+      // A reload of the host's firewall deletes all tables, and may bring back an old copy.
       this.#written = undefined
-      this.#isDirty = true
+      this.#hasNewPeers = true
       return
     }
-    this.#passedPackets = read.value.passedPackets
+    const { packets, answeredAgoMs } = read.value
+    this.#packets = packets
     const probed = new Set(this.#probed.map(({ address }) => address))
     for (const peer of this.#listLivePeers().filter(({ address }) => probed.has(address))) {
       const before = this.#getRecord(peer)
-      const after = checkProbe(peer, before, read.value.answeredAgoMs.get(peer.address), nowMs)
+      const agoMs = Math.min(...peer.macs.flatMap((mac) => answeredAgoMs.get(mac) ?? []))
+      const after = checkProbe(peer, before, agoMs, nowMs)
       this.#records.set(peer.address, after)
-      this.#isDirty ||= after.isReachable !== before.isReachable
+      this.#hasNewPeers ||= after.isReachable !== before.isReachable
     }
   }
 
   remove(): void {
     this.#api.remove()
     this.#written = undefined
-    this.#passedPackets = undefined
+    this.#packets = undefined
   }
 
   /** Returns true if the table has all hops that it is going to get for now. */
   isSettled(): boolean {
-    if (this.#segment === undefined || this.#failure !== undefined) return true
-    return !this.#isDirty && !this.#listLivePeers().some((peer) => isUndecided(this.#getRecord(peer)))
+    if (this.#failure !== undefined) return true
+    const isProbing = this.#segment.isUp && this.#listLivePeers().some((peer) => isUndecided(this.#getRecord(peer)))
+    return !this.#isDirty() && !isProbing
   }
 
   /** Counts the connections whose source `isClient` accepts, unless a move resets them anyway. Undefined if that fails. */
   countConnections(isClient: (source: string, interfaceIndex: number) => boolean): number | undefined {
     if (this.#written === undefined) return this.isSettled() ? 0 : undefined
-    const { interfaceIndex, hops } = this.#written
+    const plan = this.#createPlanner()
     let count = 0
     const scanned = this.#api.scanConnections((source, destination) => {
-      if ((hops.get(destination)?.length ?? 0) > 0 && isClient(source, interfaceIndex)) count++
+      if (plan(destination as Ip)?.hops.length && isClient(source, this.#segment.interfaceIndex)) count++
     })
     return scanned.ok ? count : undefined
   }
 
-  /** `bypass` is the interface of a data plane that bypasses netfilter. Undefined if the node has no address of this family. */
-  getStatus(bypass: string | undefined): FamilyStatus | undefined {
-    if (this.#segment === undefined) return undefined
+  /** `bypass` is the interface of a data plane that bypasses netfilter. */
+  getStatus(bypass: string | undefined): LinkStatus {
     const silent = this.#listLivePeers().filter((peer) => {
       const record = this.#getRecord(peer)
       return peer.state === "up" && !record.isReachable && !isUndecided(record)
     })
-    const many = this.#addresses.values().filter(({ announcers }) => announcers === "many")
     return omitUndefined({
-      family: this.#family,
+      family: this.#segment.family,
       interface: this.#segment.interfaceName,
       problem: this.#findProblem(bypass),
       reachable: this.#written === undefined ? 0 : this.#listReachable().length,
       silent: silent.slice(0, maxSilent).map(({ name }) => name),
-      skipped: visitsAll(this.#segment.peers) ? 0 : many.toArray().length,
-      passedPackets: this.#passedPackets,
+      skipped: visitsAll(this.#segment.peers) ? 0 : this.#skipped,
+      packets: this.#packets,
     })
   }
 
@@ -207,7 +233,7 @@ export class TableKeeper {
   }
 
   #listLivePeers(): readonly Peer[] {
-    return this.#segment?.peers.filter(({ state }) => state !== "down") ?? []
+    return this.#segment.peers.filter(({ state }) => state !== "down")
   }
 
   #listReachable(): readonly Peer[] {

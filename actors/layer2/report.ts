@@ -2,6 +2,7 @@ import type { NetworkInterface } from "../../common/host-network.ts"
 import type { ElectionOverrides, MonitoredNodes } from "../../cluster/liveness/state.ts"
 import { memoize } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
+import { selectLinkAddresses } from "../../decisions/draining/segment.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix } from "../../protocols/prefix.ts"
@@ -23,7 +24,7 @@ export function listAnsweringMacs(interfacesByName: ReadonlyMap<string, ActiveIn
 }
 
 /** The fields of the layer 2 thread's status report that describe this node's network interfaces. */
-type NetworkInterfacesSummary = Pick<Layer2Report, "interfaces" | "masters" | "macs" | "subnets" | "down">
+type NetworkInterfacesSummary = Pick<Layer2Report, "interfaces" | "masters" | "macs" | "subnets" | "addresses" | "down">
 
 /** Returns the names, MACs and subnets of this node's network interfaces, for use in layer 2 elections. */
 export const summarizeLinks = (state: Layer2State): NetworkInterfacesSummary =>
@@ -33,6 +34,7 @@ export const summarizeLinks = (state: Layer2State): NetworkInterfacesSummary =>
     macs: state.macs,
     down: describeDownLinks(state),
     subnets: collectSubnets(state.answering.values().map(({ link }) => link)),
+    addresses: selectLinkAddresses(Array.from(state.answering.values(), ({ link }) => link)),
   })
 
 function describeDownLinks({ down, answering }: Layer2State): Layer2Report["down"] {

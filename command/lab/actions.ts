@@ -65,7 +65,8 @@ export interface DualStackAddresses {
 export const readServiceAddress = async (lab: TestLab, name: string): Promise<string | undefined> =>
   (await readServiceAddresses(lab, name))[0]
 
-async function readServiceAddresses(lab: TestLab, name: string): Promise<readonly string[]> {
+/** Returns all addresses of a Service in the default namespace. */
+export async function readServiceAddresses(lab: TestLab, name: string): Promise<readonly string[]> {
   const services = await lab.kube.list("/api/v1/namespaces/default/services")
   const found = services.find((candidate) => candidate.metadata.name === name)
   return found === undefined ? [] : getServiceIps(found)

@@ -21,7 +21,7 @@ export async function moveWithConnections(lab: TestLab, ip: string): Promise<{ t
   )
   await pollUntil("waiting for connection draining to be active", 15_000, async () => {
     const statuses = await Promise.all(sockets.map((socket) => fetchSpeakerStatus(socket)))
-    return statuses.every((status) => status?.draining?.families[0]?.reachable === sockets.length - 1)
+    return statuses.every((status) => status?.draining?.links[0]?.reachable === sockets.length - 1)
   })
   const from = await waitForArpReply(lab, ip)
   const socket = getDebugSocketPath(lab.layout, from)
@@ -43,7 +43,7 @@ export async function moveWithConnections(lab: TestLab, ip: string): Promise<{ t
 
 if (process.argv[1] === self) {
   const { createPassTableApi } = await import("../../io/pass-table.ts")
-  const table = { interfaceIndex: 1, peers: new Map(), hops: new Map() }
+  const link = { interfaceIndex: 1, interfaceName: "lo", nodes: [], peers: new Map() }
   const families = ["ipv4", "ipv6"] as const
-  process.exit(Number(!families.every((family) => createPassTableApi("troupe", family).write(table).ok)))
+  process.exit(Number(!families.every((family) => createPassTableApi("troupe", family).create(link, new Map()).ok)))
 }

@@ -1,21 +1,31 @@
+import type { PassCounts } from "../../common/pass-table.ts"
 import type { DrainingStatus } from "../../decisions/draining/status.ts"
 import type { MetricsExporter } from "./exporter.ts"
 
 /** Exports the metrics of connection draining. Does nothing if it is off. */
 export function exportDrainingMetrics(exporter: MetricsExporter, status: DrainingStatus | undefined): void {
   if (status === undefined) return
+  const labels = ["family", "interface"] as const
   exporter.gauge(
     "troupe_connection_draining_active",
     "1 if this node can pass packets to another node, otherwise 0. Absent while connection draining is off",
-    ["family"],
-    status.families.map(({ family, problem }) => [[family], Number(problem === undefined)]),
+    labels,
+    status.links.map((link) => [[link.family, link.interface], Number(link.problem === undefined)]),
   )
+  const listCounts = (kind: keyof PassCounts) =>
+    status.links.flatMap(({ family, interface: name, packets }) =>
+      packets === undefined ? [] : [[[family, name], packets[kind]] as const],
+    )
   exporter.counter(
     "troupe_connection_draining_packets_total",
     "Packets of unknown connections that this node has passed to other nodes",
-    ["family"],
-    status.families.flatMap(({ family, passedPackets }) =>
-      passedPackets === undefined ? [] : [[[family], passedPackets] as const],
-    ),
+    labels,
+    listCounts("passed"),
+  )
+  exporter.counter(
+    "troupe_connection_draining_limited_packets_total",
+    "Packets of unknown connections that this node has not passed, because their address was flooded",
+    labels,
+    listCounts("limited"),
   )
 }

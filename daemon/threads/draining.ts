@@ -8,6 +8,5 @@ export type DrainingThreadConfig = DrainingConfig & PacketThreadConfig
 
 servePacketThread(drainingActor, (_, config) => {
   const { tableName } = config as DrainingThreadConfig
-  const passTables = { ipv4: createPassTableApi(tableName, "ipv4"), ipv6: createPassTableApi(tableName, "ipv6") }
-  return { host: hostNetworkReader, passTables }
+  return { host: hostNetworkReader, openPassTable: (family, link) => createPassTableApi(tableName, family, link) }
 })

@@ -37,15 +37,9 @@ export function getProbeDelayMs(peer: Peer, record: ProbeRecord, isNeeded: boole
   return record.checkedMs + intervalMs - probeTimeoutMs - slackMs - nowMs
 }
 
-/** Records the result of a probe. A late answer to an earlier probe counts too. */
-export function checkProbe(
-  peer: Peer,
-  record: ProbeRecord,
-  answeredAgoMs: number | undefined,
-  nowMs: number,
-): ProbeRecord {
-  if (answeredAgoMs !== undefined && nowMs - answeredAgoMs > record.checkedMs - slackMs)
-    return { isReachable: true, misses: 0, checkedMs: nowMs }
+/** Records the result of a probe. A late answer to an earlier probe counts too. Without any answer, its age is infinite. */
+export function checkProbe(peer: Peer, record: ProbeRecord, answeredAgoMs: number, nowMs: number): ProbeRecord {
+  if (nowMs - answeredAgoMs > record.checkedMs - slackMs) return { isReachable: true, misses: 0, checkedMs: nowMs }
   const misses = record.misses + 1
   return { isReachable: record.isReachable && misses < maxMisses[peer.state], misses, checkedMs: nowMs }
 }

@@ -1,15 +1,20 @@
+import type { PassCounts } from "../../common/pass-table.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
 
 /** The state of connection draining on one node. */
 export interface DrainingStatus {
-  /** One entry for each family in which the node has an internal address. Empty until the speaker knows the other nodes. */
-  readonly families: readonly FamilyStatus[]
+  /**
+   * One entry for each InternalIP, and for each other interface and family for which this node announces an address.
+   * Empty until the speaker knows the other nodes.
+   */
+  readonly links: readonly LinkStatus[]
 }
 
-export interface FamilyStatus {
+export interface LinkStatus {
   readonly family: IpFamily
-  /** The only interface on which packets are passed. */
   readonly interface: string
+  /** The addresses that this node announces on the interface: their number, and up to three. Absent for that of the InternalIP. */
+  readonly addresses?: { readonly count: number; readonly first: readonly string[] }
   /** Why no connection is saved. Absent if connection draining is active. */
   readonly problem?: DrainingProblem
   /** The number of nodes that return probes. */
@@ -18,8 +23,8 @@ export interface FamilyStatus {
   readonly silent: readonly string[]
   /** The number of addresses that too many nodes announce. A move breaks their connections. */
   readonly skipped: number
-  /** The packets that this node has passed on. Absent without a table. */
-  readonly passedPackets?: number
+  /** Absent without a table. */
+  readonly packets?: PassCounts
 }
 
 export type DrainingProblem =
@@ -53,13 +58,13 @@ export function describeDrainingProblem(problem: DrainingProblem): string {
     case "starting":
       return "the first probes are on their way"
     case "no-peers":
-      return "no other live node is in this node's subnet"
+      return "this node shares no subnet with another live node on that interface"
     case "no-reply":
       return "no node returns its probes: the others lack the table, a switch checks source addresses, or a firewall drops untracked output"
     case "no-net-admin":
       return "the speaker lacks the capability NET_ADMIN"
     case "no-kernel-support":
-      return `the kernel lacks nf_tables, nft_ct, nft_dup_ipv4 or nft_dup_ipv6 (${problem.error})`
+      return `the kernel is older than 5.4, or lacks nf_tables, nft_ct, nft_dup_ipv4 or nft_dup_ipv6 (${problem.error})`
     case "failed":
       return problem.error
     case "bypassed":

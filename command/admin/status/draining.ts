@@ -1,32 +1,29 @@
 import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
 import { ipFamilyNames } from "../../../decisions/allocation/reasons.ts"
-import { type DrainingStatus, describeDrainingProblem, type FamilyStatus } from "../../../decisions/draining/status.ts"
+import { type DrainingStatus, describeDrainingProblem, type LinkStatus } from "../../../decisions/draining/status.ts"
 import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
 import { deduplicate, formatList, inflect, pluralize } from "../../../diagnosis/text.ts"
 
-/** Returns a cell for the table of speakers. */
+/** Returns a cell for the column `KEEPS CONNS` of the table of speakers. */
 export function summarizeDraining(status: DrainingStatus | undefined): string {
   if (status === undefined) return "off"
-  const active = status.families.filter(({ problem }) => problem === undefined)
-  if (active.length === 0) return "inactive"
-  return active.length === status.families.length ? "active" : `${formatFamilies(active)} only`
+  const active = status.links.filter(({ problem }) => problem === undefined)
+  return active.length === 0 ? "no" : active.length === status.links.length ? "yes" : "partly"
 }
 
-const formatFamilies = (families: readonly FamilyStatus[]) =>
-  formatList(families.map(({ family }) => ipFamilyNames[family]))
-
-/** Returns one line for each family. */
-export function describeDraining({ families }: DrainingStatus): readonly string[] {
-  if (families.length === 0) return ["inactive until an interface has this node's InternalIP, and gossip has started"]
-  return families.map(({ family, problem, interface: name, reachable, passedPackets = 0 }) =>
-    problem === undefined
-      ? `${ipFamilyNames[family]} active on ${name} with ${pluralize(reachable, "node")}, ${pluralize(passedPackets, "packet")} passed`
-      : `${ipFamilyNames[family]} inactive because ${describeDrainingProblem(problem)}`,
-  )
+/** Returns one line for each interface and family. */
+export function describeDraining({ links }: DrainingStatus): readonly string[] {
+  if (links.length === 0) return ["inactive until an interface has this node's InternalIP, and gossip has started"]
+  return links.map(({ family, problem, interface: name, reachable, packets: { passed = 0, limited = 0 } = {} }) => {
+    if (problem !== undefined)
+      return `${ipFamilyNames[family]} inactive on ${name} because ${describeDrainingProblem(problem)}`
+    const flood = limited === 0 ? "" : `, ${limited} not passed in a flood`
+    return `${ipFamilyNames[family]} active on ${name} with ${pluralize(reachable, "node")}, ${pluralize(passed, "packet")} passed${flood}`
+  })
 }
 
 /** Says what keeps connection draining from saving a connection. The nodes in `down` have a finding already. */
-function describeGap({ problem, silent, skipped }: FamilyStatus, down: ReadonlySet<string>): string | undefined {
+function describeGap({ problem, silent, skipped }: LinkStatus, down: ReadonlySet<string>): string | undefined {
   if (problem?.rule === "starting") return undefined
   if (problem !== undefined) return `is inactive because ${describeDrainingProblem(problem)}`
   const nodes = silent.filter((node) => !down.has(node))
@@ -34,12 +31,25 @@ function describeGap({ problem, silent, skipped }: FamilyStatus, down: ReadonlyS
   return skipped === 0 ? undefined : `leaves out ${pluralize(skipped, "address", "addresses")} with too many next hops`
 }
 
+/** Names the part of a node that has a gap: addresses on another interface, or one of the families of its InternalIPs. */
+function describeScope(link: LinkStatus, gap: string, all: readonly LinkStatus[], down: ReadonlySet<string>): string {
+  if (link.addresses !== undefined) {
+    const { count, first } = link.addresses
+    const names = count > first.length ? [...first, `${count - first.length} more`] : first
+    return ` for ${formatList(names)} on ${link.interface}`
+  }
+  const isWhole = all.every((other) => other.addresses !== undefined || describeGap(other, down) === gap)
+  return isWhole ? "" : ` for ${ipFamilyNames[link.family]}`
+}
+
 /** Makes one warning of each gap, for all nodes and families that have it. */
 export function checkDraining(statuses: readonly SpeakerStatus[], down: ReadonlySet<string>): readonly HealthFinding[] {
-  const gaps = statuses.flatMap(({ node, draining: { families } = { families: [] } }) =>
-    [...Map.groupBy(families, (family) => describeGap(family, down))].flatMap(([gap, some]) => {
-      const scope = some.length < families.length ? ` for ${formatFamilies(some)}` : ""
-      return gap === undefined ? [] : { node, text: `connection draining${scope} ${gap}` }
+  const gaps = statuses.flatMap(({ node, draining: { links } = { links: [] } }) =>
+    links.flatMap((link) => {
+      const gap = describeGap(link, down)
+      return gap === undefined
+        ? []
+        : { node, text: `connection draining${describeScope(link, gap, links, down)} ${gap}` }
     }),
   )
   return [...Map.groupBy(gaps, ({ text }) => text)].map(([text, all]) => {

@@ -28,5 +28,5 @@ export function formatSpeakerTable(statuses: readonly SpeakerStatus[]): string {
     return lastResort === undefined ? [] : `${node} is the last resort: ${describeLastResort(lastResort)}`
   })
   const titles = ["NODE", "L2 SERVICES", "BGP SERVICES", "BGP SESSIONS", "GOSSIP MEMBERS"]
-  return [formatTable([hasDraining ? [...titles, "DRAINING"] : titles, ...rows]), ...notes].join("\n")
+  return [formatTable([hasDraining ? [...titles, "KEEPS CONNS"] : titles, ...rows]), ...notes].join("\n")
 }

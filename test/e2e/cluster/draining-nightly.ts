@@ -47,7 +47,7 @@ const turn = (isOn: boolean) =>
 const waitForActive = () =>
   pollUntil("waiting for connection draining", 60_000, async () => {
     const { out } = await run("status")
-    return out.match(/ active$/gm)?.length === nodes.length && !out.includes("connection draining")
+    return out.match(/ yes$/gm)?.length === nodes.length && !out.includes("connection draining")
   })
 
 async function countTables(): Promise<number> {

@@ -8,17 +8,23 @@ import ava, { type ExecutionContext } from "ava"
 import type { TrafficReport } from "../../../command/admin/chaos/traffic.ts"
 import { fetchSpeakerStatus, killActor, requestDrain } from "../../../command/admin/connect/debug-client.ts"
 import { getDebugSocketPath } from "../../../command/admin/connect/local-labs.ts"
-import type { FamilyStatus } from "../../../decisions/draining/status.ts"
+import type { LinkStatus } from "../../../decisions/draining/status.ts"
 import { runShellOnHost } from "../../dev-cluster/stacked.ts"
 import * as actions from "../../../command/lab/actions.ts"
+import { createNamespaceClient } from "../../../command/lab/client.ts"
+import type { LabObject } from "../../../command/lab/kube.ts"
+import { runProgram } from "../../../command/lab/run.ts"
 import { getTestLabNode, startTestLab, type TestLab } from "../../../command/lab/lab.ts"
 import { createLabLayout, type Host } from "../../../command/lab/layout.ts"
+import { buildEndpointSlice, buildLayer2Pool, buildService } from "../../../command/lab/objects.ts"
 import { trafficInNamespace } from "../../../command/lab/traffic.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
+import { getProbePort, probeAddresses } from "../../../common/pass-table.ts"
 import { labTest, troupe } from "../../support/lab/support.ts"
 
 const layout = createLabLayout(`draining${process.pid}`, 3)
 const names = layout.nodes.map(({ name }) => name)
+const [strayPort, echoPort, foreignPort] = [81, 82, 83]
 let lab: TestLab
 let web: actions.DualStackAddresses
 let shop: actions.DualStackAddresses
@@ -47,6 +53,9 @@ async function start(): Promise<void> {
   await actions.applyConfiguration(lab)
   await actions.waitForConvergence(lab)
   web = await actions.addDualStackService(lab, "web")
+  const service = buildService("web", undefined, true)
+  const ports = [80, strayPort, echoPort].map((port) => ({ name: `port-${port}`, port }))
+  await lab.kube.apply({ ...service, spec: { ...(service["spec"] as object), ports } })
   shop = await actions.addDualStackService(lab, "shop", "routed")
   leader = await actions.waitForArpReply(lab, web.ipv4)
 }
@@ -57,10 +66,10 @@ const run = (...args: readonly string[]) => troupe([...args, `--lab=${layout.nam
 const getLeaderMac = () => [...lab.macs].find(([, node]) => node === leader)?.[0] ?? ""
 const listOthers = () => names.filter((name) => name !== leader)
 
-const waitForFamilies = (node: string, isMet: (family: FamilyStatus) => boolean) =>
+const waitForFamilies = (node: string, isMet: (family: LinkStatus) => boolean) =>
   pollUntil(`waiting for connection draining on ${node}`, 60_000, async () => {
-    const { families = [] } = (await fetchSpeakerStatus(getSocket(node)).catch(() => undefined))?.draining ?? {}
-    return families.length === 2 && families.every(isMet)
+    const { links = [] } = (await fetchSpeakerStatus(getSocket(node)).catch(() => undefined))?.draining ?? {}
+    return links.length >= 2 && links.every(isMet)
   })
 
 async function waitForRoutes(nodes: readonly string[]): Promise<void> {
@@ -130,19 +139,19 @@ test("a drain breaks no connection, nor do a crash and an upgrade that follow, a
     const successor = await actions.waitForArpReply(lab, web.ipv4)
     await killActor(getSocket(successor), "/speaker/draining")
     await restartSpeaker(successor, "SIGTERM")
-    await waitForFamilies(successor, ({ reachable, passedPackets = 0 }) => reachable === 2 && passedPackets > 0)
+    await waitForFamilies(successor, ({ reachable, packets }) => reachable === 2 && Boolean(packets?.passed))
     const metrics = await onNode(
       successor,
       `curl --silent --unix-socket ${getSocket(successor)} http://speaker/metrics`,
     )
-    t.regex(metrics, /^troupe_connection_draining_packets_total\{family="ipv6"\} [1-9]/m)
-    t.regex(metrics, /^troupe_connection_draining_active\{family="ipv4"\} 1$/m)
+    t.regex(metrics, /^troupe_connection_draining_packets_total\{family="ipv6",interface="eth0"\} [1-9]/m)
+    t.regex(metrics, /^troupe_connection_draining_active\{family="ipv4",interface="eth0"\} 1$/m)
   })
   t.deepEqual(countBroken(reports), [0, 0, 0, 0])
   const { code, out } = await run("drain", leader, "--wait")
   t.is(code, 0, out)
   t.regex(out, /no connection depends on this node/)
-  t.regex((await run("status")).out, /DRAINING\n(node-\d .* active\n){3}/)
+  t.regex((await run("status")).out, /KEEPS CONNS\n(node-\d .* yes\n){3}/)
 })
 
 test("a dead node's connections are reset, and its return breaks none", async (t) => {
@@ -217,12 +226,27 @@ test("a speaker without NET_ADMIN warns once, and its missing table costs no oth
   t.is(fs.readFileSync(`${layout.directory}/${plain}.log`, "utf8").match(/"warn".*NET_ADMIN/g)?.length, 1)
 })
 
-/** Sends the leader one ACK of no connection, and returns how many frames with it cross the switch before its reset. */
-async function countStrayFrames(t: ExecutionContext, ip: string): Promise<number> {
-  const remove = await addRules(t, layout.switch, "bridge", "forward", "tcp dport 81 counter; tcp sport 81 counter")
+/** Sends segments from the client to the leader's MAC, `count` times. */
+function sendSegments(count: number, ...segments: readonly object[]): Promise<string> {
+  const script = fileURLToPath(new URL("../../support/lab/send-segments.ts", import.meta.url))
+  const json = JSON.stringify(segments.map((one) => ({ sequence: 1, acknowledgement: 1, ack: true, ...one })))
+  return runShellOnHost(layout.client, `${process.execPath} ${script} ${getLeaderMac()} ${count} '${json}'`)
+}
+
+/** Below the client's own ports. Conntrack remembers a stray packet, so none is used twice. */
+let nextPort = 1_024
+
+function sendStrays(ip: string, count: number, destinationPort = strayPort): Promise<string> {
   const source = ip.includes(":") ? layout.client.address6 : layout.client.address
-  const script = fileURLToPath(new URL("../../support/lab/stray-segment.ts", import.meta.url))
-  await runShellOnHost(layout.client, `${process.execPath} ${script} ${source} ${ip} ${getLeaderMac()}`)
+  nextPort += count
+  return sendSegments(count, { source, destination: ip, sourcePort: nextPort - count, destinationPort })
+}
+
+/** Sends the leader one ACK of no connection, and returns how many frames with it cross the switch before its reset. */
+async function countStrayFrames(t: ExecutionContext, ip: string, port = strayPort): Promise<number> {
+  const rules = `tcp dport ${port} counter; tcp sport ${port} counter`
+  const remove = await addRules(t, layout.switch, "bridge", "forward", rules)
+  await sendStrays(ip, 1, port)
   const frames = await pollUntil("waiting for the reset", 10_000, async () => {
     const counters = await runShellOnHost(layout.switch, "nft list table bridge test")
     return /packets (\d+)[^]*packets 1 /.exec(counters)?.[1]
@@ -230,6 +254,29 @@ async function countStrayFrames(t: ExecutionContext, ip: string): Promise<number
   await remove()
   return Number(frames)
 }
+
+/** Waits until a new probe of the leader has returned. */
+async function waitForProbe(family: "ip" | "ip6"): Promise<void> {
+  await onNode(leader, `nft flush set ${family} troupe answered`)
+  const isAnswered = async () => (await onNode(leader, `nft list set ${family} troupe answered`)).includes("elements")
+  await pollUntil("waiting for a probe to return", 10_000, isAnswered)
+}
+
+const forward = (value: number) => `sysctl --write net.ipv4.ip_forward=${value} net.ipv6.conf.all.forwarding=${value}`
+
+test("probes that a stranger forges do not stop the real ones", async (t) => {
+  const routes = (verb: string) => `ip route ${verb} 192.0.0.0/24 dev eth0; ip route ${verb} 100::/64 dev eth0`
+  await onNode(leader, `${forward(1)}; ${routes("add")}`)
+  t.teardown(() => onNode(leader, `${forward(0)}; ${routes("delete")}`))
+  // Packets in both directions make conntrack call them established. The ports are those of the two other nodes.
+  for (const { source, destination } of Object.values(probeAddresses))
+    for (const port of [1, 2]) {
+      const there = { source, destination, sourcePort: getProbePort("troupe"), destinationPort: port }
+      const back = { source: destination, destination: source, sourcePort: port, destinationPort: there.sourcePort }
+      await sendSegments(1, back, there, back, there)
+    }
+  await t.notThrowsAsync(Promise.all([waitForProbe("ip"), waitForProbe("ip6")]))
+})
 
 test("a stray packet visits each node once, does not loop on wrong maps, and is left alone once the lease is over", async (t) => {
   const [other] = layout.nodes.filter(({ name }) => name !== leader)
@@ -262,27 +309,216 @@ test("the table returns after a reload of the host's firewall", async (t) => {
 
 test("the table of a second installation swallows no probe", async (t) => {
   const module = new URL("../../../io/pass-table.ts", import.meta.url)
-  const table = "{ interfaceIndex: 2, peers: new Map(), hops: new Map() }"
-  const script = `require("${fileURLToPath(module)}").createPassTableApi("other", "ipv4").write(${table})`
-  await onNode(leader, `${process.execPath} -e '${script}'; nft flush set ip troupe answered`)
-  const isAnswered = async () => (await onNode(leader, "nft list set ip troupe answered")).includes("elements")
-  await pollUntil("waiting for a probe to return", 10_000, isAnswered)
+  const link = `{ interfaceIndex: 2, interfaceName: "eth0", nodes: [], peers: new Map() }`
+  const script = `require("${fileURLToPath(module)}").createPassTableApi("other", "ipv4").create(${link}, new Map())`
+  await onNode(leader, `${process.execPath} -e '${script}'`)
+  await waitForProbe("ip")
   t.is(await onNode(leader, "nft delete table ip other"), "")
 })
 
-const echoServer = `net.createServer((s) => s.on("error", () => {}).pipe(s)).listen(82, "::", () => console.log())`
-/** Prints a line once it is connected. After a line of input, it waits for the echo of 20 kB, and prints whether that came. */
-const echoClient = `const socket = net.connect(82, process.argv[1], () => console.log())
-process.stdin.once("data", () => socket.setTimeout(10_000, () => console.log("silent")).write(Buffer.alloc(20_000)))
-socket.on("error", ({ code }) => console.log(code)).on("data", () => socket.bytesRead === 20_000 && console.log("whole"))`
+test("a saved ruleset loads before the interfaces exist, and a speaker replaces the old table in it", async (t) => {
+  const file = `${layout.directory}/nftables.conf`
+  await addRules(t, getTestLabNode(layout, leader), "inet", "input", "tcp dport 23 drop")
+  await countStrayFrames(t, web.ipv4)
+  await onNode(leader, `{ echo flush ruleset; nft list ruleset; } >${file}`)
+  t.regex(await onNode(leader, `unshare --net sh -c 'nft --file ${file} && nft list ruleset'`), /tcp dport 23 drop/)
+  const late = await actions.addDualStackService(lab, "late")
+  const waitForLate = () =>
+    pollUntil("waiting for the new addresses in the tables", 30_000, async () => {
+      const ruleset = await onNode(leader, "nft list ruleset")
+      return ruleset.includes(late.ipv4) && ruleset.includes(late.ipv6)
+    })
+  await waitForLate()
+  await onNode(leader, `nft --file ${file}`)
+  await waitForLate()
+  // A copy that is still current may stay, so its rules must work as nft has read them.
+  await onNode(leader, `{ echo flush ruleset; nft list ruleset; } | nft --file -`)
+  await Promise.all([waitForProbe("ip"), waitForProbe("ip6")])
+  t.deepEqual(countBroken(await holding([web.ipv4, web.ipv6], () => drainLeader(t))), [0, 0])
+})
+
+const echoServer = `net.createServer((s) => s.on("error", () => {}).pipe(s)).listen(${echoPort}, "::", () => console.log())`
+/** Prints a line once it is connected. After each line of input, it waits for the echo of 20 kB, and prints whether that came. */
+const echoClient = `const socket = net.connect(${echoPort}, process.argv[1], () => console.log())
+process.stdin.on("data", () => socket.setTimeout(10_000).write(Buffer.alloc(20_000)))
+socket.on("error", ({ code }) => console.log(code)).on("timeout", () => console.log("silent"))
+socket.on("data", () => socket.bytesRead % 20_000 === 0 && socket.setTimeout(0) && console.log("whole"))`
+
+async function startNode(t: ExecutionContext, { namespace }: Pick<Host, "namespace">, ...args: readonly string[]) {
+  const child = spawn("ip", ["netns", "exec", namespace, process.execPath, "-e", ...args])
+  t.teardown(() => child.kill())
+  await once(child.stdout, "data")
+  return child
+}
+
+/** Opens an idle connection to each address. The result asks each for an echo, and returns `whole`, `silent` or an error code. */
+async function openEchoes(t: ExecutionContext, ips: readonly string[]): Promise<() => Promise<readonly string[]>> {
+  const clients = await Promise.all(ips.map((ip) => startNode(t, layout.client, echoClient, ip)))
+  return () =>
+    Promise.all(
+      clients.map(async ({ stdin, stdout }) => {
+        stdin.write("\n")
+        return String(await once(stdout, "data")).trim()
+      }),
+    )
+}
+
+/** Waits until the client sends the addresses' packets to this node. */
+const waitForClient = (ips: readonly string[], node: string) =>
+  pollUntil(`waiting for the client to use ${node}`, 30_000, async () => {
+    const client = createNamespaceClient(layout)
+    const macs = await Promise.all(ips.map((ip) => client.getLearnedMac(ip)))
+    return macs.every((mac) => lab.macs.get(mac ?? "") === node)
+  })
+
+test("a flood is hardly passed on, spares the connections that have moved, and has no lasting effect", async (t) => {
+  const ips = [web.ipv4, web.ipv6]
+  for (const ip of ips) t.is(await countStrayFrames(t, ip, foreignPort), 1)
+  await drainLeader(t)
+  const standby = await actions.waitForArpReply(lab, web.ipv4)
+  await startNode(t, getTestLabNode(layout, standby), echoServer)
+  const echo = await openEchoes(t, ips)
+  await requestDrain(getSocket(leader), "undo", false)
+  await waitForClient(ips, leader)
+  t.deepEqual(await echo(), ["whole", "whole"])
+  const count = 10_000
+  for (const ip of ips) {
+    const remove = await addRules(
+      t,
+      layout.switch,
+      "bridge",
+      "forward",
+      `iifname "node-*" tcp dport ${strayPort} counter`,
+    )
+    await sendStrays(ip, count)
+    t.deepEqual(await echo(), ["whole", "whole"])
+    const frames = Number(/packets (\d+)/.exec(await runShellOnHost(layout.switch, "nft list table bridge test"))?.[1])
+    await remove()
+    // Without a limit, each would cause four.
+    t.true(frames > 0 && frames < count, `${count} packets have caused ${frames} frames`)
+    await pollUntil("waiting for the flood's end", 30_000, async () => (await countStrayFrames(t, ip)) === 1 + 2 * 2)
+  }
+  await waitForFamilies(leader, ({ packets }) => (packets?.limited ?? 0) > count / 2)
+})
+
+/** Starts an echo server in a Pod of the node, to which the node sends these addresses as kube-proxy does. */
+async function startPod(t: ExecutionContext, node: string, { ipv4, ipv6 }: actions.DualStackAddresses) {
+  const host = getTestLabNode(layout, node)
+  const pod = { ...host, namespace: `${host.namespace}-pod`, address: "", address6: "" }
+  const [net, net6] = [`10.244.${node.at(-1)}.`, `fd00:244:${node.at(-1)}::`]
+  await runProgram("ip", ["netns", "add", pod.namespace])
+  t.teardown(() => runProgram("ip", ["netns", "delete", pod.namespace]))
+  await onNode(
+    node,
+    `ip link add pod up type veth peer name eth0 netns ${pod.namespace}; ${forward(1)}
+    ip address add ${net}1/24 dev pod; ip address add ${net6}1/64 dev pod nodad
+    nft 'table inet proxy { chain c { type nat hook prerouting priority dstnat;
+      ip daddr ${ipv4} tcp dport ${echoPort} dnat ip to ${net}2; ip6 daddr ${ipv6} tcp dport ${echoPort} dnat ip6 to ${net6}2; }; }'`,
+  )
+  t.teardown(() => onNode(node, `ip link delete pod; nft delete table inet proxy; ${forward(0)}`))
+  await runShellOnHost(
+    pod,
+    `ip link set eth0 up; ip address add ${net}2/24 dev eth0; ip address add ${net6}2/64 dev eth0 nodad
+    ip route add default via ${net}1; ip route add default via ${net6}1`,
+  )
+  await startNode(t, pod, echoServer)
+  return { ...pod, address: `${net}2`, address6: `${net6}2` }
+}
+
+test("a terminating Pod keeps the connections that have moved, and they are reset when it is gone", async (t) => {
+  const service = buildService("video", undefined, true)
+  const spec = { ...(service["spec"] as object), selector: undefined, externalTrafficPolicy: "Local" }
+  await lab.kube.apply({ ...service, spec: { ...spec, ports: [{ port: echoPort }] } })
+  const video = await pollUntil("waiting for the addresses", 30_000, async () => {
+    const [ipv4, ipv6] = await actions.readServiceAddresses(lab, "video")
+    return ipv4 !== undefined && ipv6 !== undefined && { ipv4, ipv6 }
+  })
+  const ips = [video.ipv4, video.ipv6]
+  const [old, next] = [await startPod(t, "node-1", video), await startPod(t, "node-2", video)]
+  async function setPods(ready: Host, terminating?: Host): Promise<void> {
+    for (const family of ["IPv4", "IPv6"] as const) {
+      const build = (pod: Host) => buildEndpointSlice({ namespace: "default", name: "video" }, family, [pod])
+      const conditions = { ready: false, serving: false, terminating: true }
+      const ending = terminating && (build(terminating)["endpoints"] as object[]).map((one) => ({ ...one, conditions }))
+      await lab.kube.apply({
+        ...build(ready),
+        endpoints: [...(build(ready)["endpoints"] as object[]), ...(ending ?? [])],
+      })
+    }
+    for (const node of [old.name, next.name])
+      await pollUntil("waiting for the tables", 30_000, async () => {
+        const ruleset = await onNode(node, "nft list ruleset")
+        const isListed = (pod: Host) => [pod.address, pod.address6].map((ip) => ruleset.includes(` . ${ip}`))
+        return [old, next, ready].every((pod) => isListed(pod).every((is) => is === [ready, terminating].includes(pod)))
+      })
+  }
+  await setPods(old)
+  for (const ip of ips) await actions.waitForNodeReply(lab, ip, old.name)
+  const moved = await openEchoes(t, ips)
+  await setPods(next, old)
+  await waitForClient(ips, next.name)
+  const stayed = await openEchoes(t, ips)
+  t.deepEqual(await moved(), ["whole", "whole"])
+  await runShellOnHost(old, "ip address flush dev eth0")
+  // The second Pod leaves the EndpointSlices too, as when its labels change.
+  await setPods({ ...next, address: "10.244.2.3", address6: "fd00:244:2::3" })
+  t.deepEqual(await moved(), ["ECONNRESET", "ECONNRESET"])
+  t.deepEqual(await stayed(), ["whole", "whole"])
+})
+
+test("clients on a second interface keep their connections, and status names the address where they cannot", async (t) => {
+  const vlan = { ipv4: "203.0.113.200", ipv6: "2001:db8:4::200" }
+  await runShellOnHost(layout.switch, "ip link add lan2 up type bridge")
+  t.teardown(() => runShellOnHost(layout.switch, "ip link delete lan2"))
+  for (const [i, host] of [layout.client, ...layout.nodes].entries()) {
+    const port = `${host.name}-2`
+    await runShellOnHost(
+      layout.switch,
+      `ip link add ${port} up master lan2 type veth peer name eth1 netns ${host.namespace}`,
+    )
+    t.teardown(() => runShellOnHost(layout.switch, `ip link delete ${port}`))
+    await runShellOnHost(
+      host,
+      `sysctl --write net.ipv4.conf.eth0.rp_filter=1 net.ipv6.conf.eth1.accept_dad=0; ip link set eth1 up
+      ip address add 203.0.113.13${i}/25 dev eth1; ip address add 2001:db8:4::13${i}/64 dev eth1`,
+    )
+    t.teardown(() => runShellOnHost(host, "sysctl --write net.ipv4.conf.eth0.rp_filter=0"))
+    if (i > 0)
+      await runShellOnHost(host, `ip route add local ${vlan.ipv4} dev lo; ip route add local ${vlan.ipv6} dev lo`)
+  }
+  const [pool, advertisement] = buildLayer2Pool("vlan", [`${vlan.ipv4}/32`, `${vlan.ipv6}/128`]) as [
+    LabObject,
+    LabObject,
+  ]
+  await lab.kube.apply({ ...pool, spec: { ...(pool["spec"] as object), autoAssign: false } })
+  await lab.kube.apply({ ...advertisement, spec: { ipAddressPools: ["vlan"], interfaces: ["eth1"] } })
+  await actions.addDualStackService(lab, "vlan", "vlan")
+  t.teardown(() => lab.kube.remove(buildService("vlan")))
+  const ips = [vlan.ipv4, vlan.ipv6]
+  const findNode = async (ip: string) => /node-\d/.exec(await actions.waitForHttpResponse(lab, ip))?.[0] ?? ""
+  const old = await findNode(vlan.ipv4)
+  await findNode(vlan.ipv6)
+  for (const node of names)
+    await pollUntil("waiting for the tables of eth1", 30_000, async () => {
+      const script = "nft list map ip troupe.eth1 hop2; nft list map ip6 troupe.eth1 hop2"
+      const maps = await onNode(node, script).catch(() => "")
+      return ips.every((ip) => maps.includes(ip))
+    })
+  t.teardown(() => requestDrain(getSocket(old), "undo", false))
+  const reports = await holding(ips, async () => {
+    await requestDrain(getSocket(old), "drain", false)
+    for (const ip of ips) await pollUntil("waiting for the move", 30_000, async () => (await findNode(ip)) !== old)
+  })
+  t.deepEqual(countBroken(reports), [0, 0])
+  const next = await findNode(vlan.ipv4)
+  await onNode(next, "ip address flush dev eth1 scope global")
+  await pollUntil("waiting for the warnings", 30_000, async () => {
+    const { out } = await run("status")
+    return ips.every((ip) => out.includes(`${next}: connection draining for ${ip} on eth1 is inactive because`))
+  })
+})
 
 test("path MTU discovery works for a connection that has stayed behind", async (t) => {
-  async function startNode(host: Host, ...args: readonly string[]) {
-    const child = spawn("ip", ["netns", "exec", host.namespace, process.execPath, "-e", ...args])
-    t.teardown(() => child.kill())
-    await once(child.stdout, "data")
-    return child
-  }
   const { wan, wan6 } = layout.subnets
   const viaRouter = (verb: string) =>
     runShellOnHost(
@@ -291,8 +527,8 @@ test("path MTU discovery works for a connection that has stayed behind", async (
     )
   await viaRouter("add")
   t.teardown(() => viaRouter("delete"))
-  await startNode(getTestLabNode(layout, leader), echoServer)
-  const clients = await Promise.all([web.ipv4, web.ipv6].map((ip) => startNode(layout.client, echoClient, ip)))
+  await startNode(t, getTestLabNode(layout, leader), echoServer)
+  const echo = await openEchoes(t, [web.ipv4, web.ipv6])
   await requestDrain(getSocket(leader), "drain", false)
   t.teardown(() => requestDrain(getSocket(leader), "undo", false))
   await pollUntil("waiting for the router to follow", 30_000, async () => {
@@ -303,10 +539,7 @@ test("path MTU discovery works for a connection that has stayed behind", async (
     layout.router,
     `for ip in ${wan.client} ${wan6.client}; do ip route add $ip dev wan mtu lock 1300; done`,
   )
-  for (const client of clients) {
-    client.stdin.write("\n")
-    t.is(String(await once(client.stdout, "data")).trim(), "whole")
-  }
+  t.deepEqual(await echo(), ["whole", "whole"])
 })
 
 // The leader is held down afterwards, so this test comes last.

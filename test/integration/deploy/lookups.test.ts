@@ -32,6 +32,10 @@ requires(helmProgram, "kubectl")("the command in the notes creates a pool", asyn
   const server = await cluster(t, [], crds)
   const { text } = await notes(server, { crds: { enabled: false } })
   t.notRegex(text, /Ignored|WARNING/)
+  t.regex(
+    text,
+    /^With externalTrafficPolicy Local, we recommend --set speaker.connectionDraining.enabled=true.*\nTroupe /,
+  )
   const script = `kubectl() { command kubectl --server=${server} --cache-dir=${temporaryDirectory()} "$@"; }\n${text.slice(text.indexOf("kubectl"))}`
   const { stdout } = await promisify(execFile)("sh", ["-ec", script])
   t.is(stdout, "ipaddresspool.metallb.io/first created\nl2advertisement.metallb.io/first created\n")

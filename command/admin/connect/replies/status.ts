@@ -94,15 +94,16 @@ const liveness = {
 } as const satisfies Shape<LivenessReport>
 
 const draining = {
-  families: [
+  links: [
     {
       family: oneOf("ipv4", "ipv6"),
       interface: "string",
+      "addresses?": { count: "number", first: names },
       "problem?": describable(describeDrainingProblem),
       reachable: "number",
       silent: names,
       skipped: "number",
-      "passedPackets?": "number",
+      "packets?": { passed: "number", limited: "number" },
     },
   ],
 } as const satisfies Shape<DrainingStatus>

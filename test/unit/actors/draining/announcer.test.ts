@@ -1,6 +1,6 @@
 import test from "ava"
 import { DesiredStateReplica } from "../../../../supervision/desired-state.ts"
-import type { Announcers } from "../../../../decisions/draining/announcers.ts"
+import type { DrainingAddress } from "../../../../decisions/draining/announcers.ts"
 import type { DrainingNode } from "../../../../decisions/draining/segment.ts"
 import { node } from "../../../support/announcer/objects.ts"
 import { plain, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
@@ -18,7 +18,7 @@ const start = (configuration: Partial<typeof plain> = plain) =>
   })
 
 function readAnnouncers({ draining }: Speaker) {
-  const replica = new DesiredStateReplica<readonly DrainingNode[], string, Announcers>()
+  const replica = new DesiredStateReplica<readonly DrainingNode[], string, DrainingAddress>()
   for (const message of draining.at(-1) ?? []) if (message.kind === "announcers") replica.apply(message.update)
   return replica
 }
@@ -50,7 +50,7 @@ test("a new BGP node becomes an announcer for the others, which need it when it 
   await it.drainingSettled()
   await it.members("alpha", "bravo", "charlie", "delta")
   await it.pass(1_000)
-  t.like(readAnnouncers(it).entries.get(address), { active: ["alpha", "bravo", "charlie", "delta"] })
+  t.like(readAnnouncers(it).entries.get(address)?.announcers, { active: ["alpha", "bravo", "charlie", "delta"] })
 })
 
 test("a node whose network is unavailable gets no packets, because they would not reach the Pods", async (t) => {

@@ -25,7 +25,14 @@ function readDocumentedTopics() {
 }
 
 const refuse = () => err({ code: "ENOENT", message: "no nftables" })
-const noTable = { readHops: refuse, write: refuse, read: refuse, remove: refuse, scanConnections: refuse }
+const noTable = {
+  readHops: refuse,
+  create: refuse,
+  update: refuse,
+  read: refuse,
+  remove: refuse,
+  scanConnections: refuse,
+}
 
 test("ARCHITECTURE.md lists the topics of a speaker that uses every feature", async (t) => {
   const it = cluster(1, {
@@ -35,7 +42,7 @@ test("ARCHITECTURE.md lists the topics of a speaker that uses every feature", as
     // The simulator has neither nftables nor a loopback interface.
     environmentOf: (_, { packets, ...environment }) => ({
       ...environment,
-      passTables: { ipv4: noTable, ipv6: noTable },
+      openPassTable: () => noTable,
       packets: { ...packets, open: (at, on) => packets.open({ ...at, interfaceIndex: 2 }, on) },
     }),
     threads: {

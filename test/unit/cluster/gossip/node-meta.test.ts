@@ -2,6 +2,7 @@
 import test from "ava"
 import fc from "fast-check"
 import { decodeNodeMeta, encodeNodeMeta, hashInterfaceName, type NodeMeta } from "../../../../cluster/node-meta.ts"
+import type { Ip } from "../../../../protocols/ip.ts"
 
 const mac = "02:00:00:00:00:0a"
 const eth0 = hashInterfaceName("eth0")
@@ -32,6 +33,7 @@ const examples: readonly (readonly [string, NodeMeta])[] = [
     },
   ],
   ["last resort", { version: 1, macs: [mac], lastResort: "warming-up", missingInterfaces: [1, 65_535] }],
+  ["addresses", { version: 1, macs: [mac], addresses: ["192.0.2.1", "2001:db8::1"] as Ip[] }],
   ["restarting", { version: 1, macs: [mac], isRestarting: true }],
   ["drained", { version: 1, macs: [mac], drained: true }],
   ["drained, and it does not listen", { version: 1, macs: [], drained: true, isLivenessOff: true }],
@@ -49,6 +51,7 @@ test("the longest lists are cut to fit into memberlist's 512 bytes, and cut subn
     subnets: { list, complete: true },
     downLinks: { interfaces: tags, subnets: list },
     missingInterfaces: tags,
+    addresses: list.map(() => "192.0.2.1" as Ip),
     lastResort: "hold-down",
     drained: true,
   })

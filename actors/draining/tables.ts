@@ -1,0 +1,120 @@
+import { isDeepStrictEqual } from "node:util"
+import type { NetworkInterface } from "../../common/host-network.ts"
+import type { PassTableOpener } from "../../common/pass-table.ts"
+import type { DrainingAddress } from "../../decisions/draining/announcers.ts"
+import { type DrainingNode, listSegments, type Segment } from "../../decisions/draining/segment.ts"
+import { findBypass, type LinkStatus } from "../../decisions/draining/status.ts"
+import { getIpFamily, type Ip, type IpFamily } from "../../protocols/ip.ts"
+import { LinkUsage } from "./link-usage.ts"
+import { TableKeeper } from "./table-keeper.ts"
+
+const families = ["ipv4", "ipv6"] as const
+const maxListed = 3
+
+/** The tables of one node: one for each InternalIP, and one for each other segment that has further nodes. */
+export class Tables {
+  readonly #self: string
+  readonly #open: PassTableOpener
+  readonly #addresses: ReadonlyMap<Ip, DrainingAddress>
+  /** By family and interface name. That of the InternalIP has no name, so its table stays if the address changes interfaces. */
+  readonly #keepers: Record<IpFamily, Map<string | undefined, TableKeeper>> = { ipv4: new Map(), ipv6: new Map() }
+  #interfaces: readonly NetworkInterface[] = []
+  #subnets: ConstructorParameters<typeof LinkUsage>[0] = []
+  #usage = new LinkUsage([])
+
+  /** Call `onAddress` for each later change of `addresses`. */
+  constructor(self: string, open: PassTableOpener, addresses: ReadonlyMap<Ip, DrainingAddress>) {
+    this.#self = self
+    this.#open = open
+    this.#addresses = addresses
+  }
+
+  listKeepers(): readonly (readonly [IpFamily, TableKeeper])[] {
+    return families.flatMap((family) =>
+      Array.from(this.#keepers[family].values(), (keeper) => [family, keeper] as const),
+    )
+  }
+
+  onAddress(ip: Ip): void {
+    const address = this.#addresses.get(ip)
+    for (const keeper of this.#keepers[getIpFamily(ip)].values()) keeper.setAddress(ip, address)
+    this.#usage.set(ip, address?.approaches ?? [])
+  }
+
+  setNetwork(nodes: readonly DrainingNode[], interfaces: readonly NetworkInterface[]): void {
+    this.#interfaces = interfaces
+    const segments = families.flatMap((family) => {
+      const some = listSegments(family, this.#self, nodes, interfaces)
+      this.#setSegments(family, some)
+      return some
+    })
+    const subnets = segments.map(({ interfaceName, subnets }) => ({ interfaceName, subnets }))
+    // Each new Pod is a change of the interfaces, but none of the subnets.
+    if (isDeepStrictEqual(subnets, this.#subnets)) return
+    this.#subnets = subnets
+    this.#usage = new LinkUsage(subnets)
+    for (const [ip, { approaches }] of this.#addresses) this.#usage.set(ip, approaches)
+  }
+
+  #setSegments(family: IpFamily, segments: readonly Segment[]): void {
+    const keepers = this.#keepers[family]
+    const wanted = new Map(
+      segments
+        .filter(({ isInternal, peers }) => isInternal || peers.length > 0)
+        .map((segment) => [segment.isInternal ? undefined : segment.interfaceName, segment]),
+    )
+    for (const [name, keeper] of keepers) {
+      if (wanted.has(name)) continue
+      keeper.remove()
+      keepers.delete(name)
+    }
+    for (const [name, segment] of wanted) {
+      const addresses = this.#addresses.entries().filter(([ip]) => getIpFamily(ip) === family)
+      const keeper = keepers.get(name) ?? new TableKeeper(this.#self, this.#open(family, name), segment, addresses)
+      keeper.setSegment(segment)
+      keepers.set(name, keeper)
+    }
+  }
+
+  /** Also deletes the previous speaker's main tables, if this one has not taken them over yet. */
+  remove(): void {
+    for (const [, keeper] of this.listKeepers()) keeper.remove()
+    for (const family of families) if (!this.#keepers[family].has(undefined)) this.#open(family).remove()
+  }
+
+  /** Leaves out the interfaces on which no client arrives, such as a storage network, except that of the InternalIP. */
+  listStatuses(isKubeProxyUp: boolean): readonly LinkStatus[] {
+    const bypass = findBypass(
+      this.#interfaces.map(({ name }) => name),
+      isKubeProxyUp,
+    )
+    return families.flatMap((family) => {
+      const internal = this.#keepers[family].get(undefined)?.getStatus(bypass)
+      const others = [...this.#usage.get(family)].flatMap(([given, ips]) => {
+        const name = this.#findReceiver(given)
+        if (name === undefined || name === internal?.interface) return []
+        const alone = {
+          family,
+          interface: name,
+          problem: { rule: "no-peers" },
+          reachable: 0,
+          silent: [],
+          skipped: 0,
+        } as const
+        const status = this.#keepers[family].get(name)?.getStatus(bypass) ?? alone
+        return { ...status, addresses: { count: ips.size, first: ips.values().take(maxListed).toArray() } }
+      })
+      return [
+        ...(internal === undefined ? [] : [internal]),
+        ...new Map(others.map((one) => [one.interface, one])).values(),
+      ]
+    })
+  }
+
+  /** The packets of a port arrive on its bridge or bond. Undefined if this node has no such interface. */
+  #findReceiver(name: string): string | undefined {
+    const link = this.#interfaces.find((one) => one.name === name)
+    if (link === undefined || link.addresses.length > 0) return link?.name
+    return this.#interfaces.find(({ index }) => index === link.masterIndex)?.name ?? name
+  }
+}

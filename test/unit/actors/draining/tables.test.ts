@@ -1,0 +1,317 @@
+// The kernel's part is tested in test/e2e/lab/connection-draining.test.ts. These clusters are too large for a lab.
+import test from "ava"
+import { Tables } from "../../../../actors/draining/tables.ts"
+import { checkDraining, summarizeDraining } from "../../../../command/admin/status/draining.ts"
+import { setOrDelete } from "../../../../common/collections.ts"
+import type { NetworkError, NetworkInterface } from "../../../../common/host-network.ts"
+import type { PassEntry, PassLink, PassTableApi } from "../../../../common/pass-table.ts"
+import { err, ok } from "../../../../common/result.ts"
+import {
+  type Announcers,
+  type Approach,
+  type DrainingAddress,
+  describeAddress,
+} from "../../../../decisions/draining/announcers.ts"
+import type { DrainingNode } from "../../../../decisions/draining/segment.ts"
+import type { Ip } from "../../../../protocols/ip.ts"
+import { bgp, endpoints, ip, pool, service, snapshot, view } from "../../../support/announcer/objects.ts"
+
+const web = ip("192.0.2.200")
+const getAddress = (node: string, subnet = "192.0.2") => ip(`${subnet}.${node.slice(1)}`)
+const getName = (address: string) => `n${address.split(".")[3]}`
+const listNames = (count: number) => Array.from({ length: count }, (_, i) => `n${i + 1}`)
+const toNode = (name: string): DrainingNode => ({
+  name,
+  internalIps: [getAddress(name)],
+  linkIps: [getAddress(name, "203.0.113"), ip("172.17.0.1")],
+  macs: [name],
+  state: "up",
+})
+const toLink = (name: string, index: number, address?: string, up = true) =>
+  ({ name, index, up, addresses: address ? [{ address, prefixLength: 24 }] : [] }) as unknown as NetworkInterface
+
+interface Table {
+  link: PassLink | undefined
+  readonly entries: Map<string, PassEntry>
+  readonly answeredMs: Map<string, number>
+}
+
+/** The tables of node n1, with a kernel in memory. `left` are the hops of `web` that the previous speaker left. */
+function createSite(count: number, left: readonly string[] = []) {
+  const byName = new Map<string | undefined, Table>()
+  const kernel = { failure: undefined as NetworkError | undefined, nowMs: 0, writes: 0, entries: 0, probes: 0 }
+  function open(family: string, name?: string): PassTableApi {
+    const table: Table = { link: undefined, entries: new Map(), answeredMs: new Map() }
+    const update: PassTableApi["update"] = (link, changes) => {
+      kernel.writes++
+      kernel.entries += changes.size
+      if (family === "ipv4") byName.set(name, Object.assign(table, { link }))
+      for (const [address, entry] of changes) setOrDelete(table.entries, address, entry)
+      return kernel.failure ? err(kernel.failure) : ok(undefined)
+    }
+    const listAges = () => [...table.answeredMs].map(([mac, ms]) => [mac, kernel.nowMs - ms] as const)
+    return {
+      readHops: () => ok(new Map([[web, left]])),
+      create: update,
+      update,
+      read: () => ok({ packets: { passed: 0, limited: 0 }, answeredAgoMs: new Map(listAges()) }),
+      remove: () => ok(void byName.delete(name)),
+      scanConnections: (visit) => ok(visit("198.51.100.2", web)),
+    }
+  }
+  const addresses = new Map<Ip, DrainingAddress>()
+  const tables = new Tables("n1", open, addresses)
+  const listKeepers = () => tables.listKeepers().map(([, keeper]) => keeper)
+  /** Names of nodes, or single addresses of them. */
+  const silent = new Set<string>()
+  function answer({ sequence, destinationPort }: { sequence: number; destinationPort: number }): void {
+    kernel.probes++
+    const table = byName.values().find(({ link }) => link?.interfaceIndex === sequence)
+    const address = table?.link?.nodes[destinationPort - 1] ?? ""
+    if (!silent.has(getName(address)) && !silent.has(address)) table?.answeredMs.set(getName(address), kernel.nowMs)
+  }
+  const write = () => listKeepers().forEach((keeper) => keeper.write(kernel.nowMs))
+  return {
+    tables,
+    byName,
+    kernel,
+    silent,
+    write,
+    setAnnouncers(address: Ip, announcers: Announcers | undefined, ...approaches: readonly Approach[]) {
+      setOrDelete(addresses, address, announcers && { announcers, tcpPorts: [80], endpoints: [], approaches })
+      tables.onAddress(address)
+    },
+    setNodes(changes: Readonly<Record<string, Partial<DrainingNode>>> = {}, links = [toLink("eth0", 2, "192.0.2.1")]) {
+      const nodes = listNames(count).map((name) => ({ ...toNode(name), ...changes[name] }))
+      tables.setNetwork(nodes, links)
+    },
+    run(ms: number) {
+      for (const endMs = kernel.nowMs + ms; kernel.nowMs < endMs; write()) {
+        write()
+        for (const keeper of listKeepers()) keeper.startProbes(kernel.nowMs).forEach(answer)
+        kernel.nowMs += 100
+        for (const keeper of listKeepers()) keeper.checkProbes(kernel.nowMs)
+      }
+    },
+    getKeeper: () => listKeepers()[0],
+    listHops: () => byName.get(undefined)?.entries.get(web)?.hops.map(getName),
+  }
+}
+
+const layer2 = (leader: string, standby: string): Announcers => ({ active: [leader], standby })
+
+function startSite(count: number, announcers: Announcers) {
+  const site = createSite(count)
+  site.setAnnouncers(web, announcers)
+  site.setNodes()
+  site.run(2_000)
+  return site
+}
+
+test("among 100 nodes, a packet visits the recent announcers, the last one first", (t) => {
+  const site = startSite(100, layer2("n50", "n60"))
+  for (const announcers of [layer2("n60", "n70"), layer2("n1", "n70")]) site.setAnnouncers(web, announcers)
+  site.run(100)
+  t.deepEqual(site.listHops(), ["n60", "n50", "n70"])
+  for (const leader of listNames(30).toReversed()) site.setAnnouncers(web, layer2(leader, "n70"))
+  site.run(100)
+  t.deepEqual(site.listHops(), ["n2", "n3", "n4", "n5", "n6", "n7", "n70"])
+})
+
+test("among 100 nodes, the BGP nodes that a roll-out has just left stay hops, however many came before", (t) => {
+  const site = startSite(100, { active: ["n1"] })
+  for (let i = 10; i <= 30; i++) site.setAnnouncers(web, { active: ["n1", `n${i}`, `n${i + 1}`] })
+  site.run(100)
+  t.deepEqual(site.listHops(), ["n30", "n31", "n29", "n28", "n27", "n26", "n25"])
+})
+
+test("a Service address that the node has itself is left alone, because other nodes connect to the host there", (t) => {
+  const site = startSite(3, layer2("n1", "n2"))
+  site.setAnnouncers(ip("192.0.2.1"), layer2("n1", "n2"))
+  site.run(100)
+  t.deepEqual([...(site.byName.get(undefined)?.entries.keys() ?? [])], [web])
+})
+
+test("a drain does not wait for connections that the move has reset", (t) => {
+  const site = startSite(3, layer2("n2", "n3"))
+  t.is(
+    site.getKeeper()?.countConnections(() => true),
+    1,
+  )
+  site.silent.add("n2").add("n3")
+  site.run(5_000)
+  t.is(
+    site.getKeeper()?.countConnections(() => true),
+    0,
+  )
+})
+
+test("among 100 nodes, one at rest sends 14 probes a second, and writes once in 10 s", (t) => {
+  const site = startSite(100, { active: ["n1", "n2", "n3"] })
+  const { kernel } = site
+  Object.assign(kernel, { probes: 0, writes: 0 })
+  site.run(100_000)
+  t.is(Math.round(kernel.probes / 100), 14)
+  t.is(kernel.writes, 10)
+})
+
+test("a node that has just booted reaches the connections of any node of a small cluster", (t) => {
+  t.deepEqual(startSite(4, layer2("n1", "n3")).listHops(), ["n3", "n2", "n4"])
+})
+
+test("a new speaker goes on passing to the nodes that only its predecessor knew", (t) => {
+  const site = createSite(100, [getAddress("n90")])
+  site.setAnnouncers(web, layer2("n1", "n2"))
+  site.setNodes()
+  site.write()
+  t.deepEqual(site.listHops(), ["n90"])
+})
+
+test("a node that pauses for 3 s keeps its connections, and those of a dead one are reset after 5 s", (t) => {
+  const site = startSite(3, layer2("n1", "n2"))
+  site.silent.add("n2")
+  site.run(3_500)
+  t.deepEqual(site.listHops(), ["n2", "n3"])
+  site.run(1_500)
+  t.deepEqual(site.listHops(), ["n3"])
+})
+
+test("while its own link is down, a node sends no probe that would prolong the outage, and keeps its hops", (t) => {
+  const site = startSite(3, layer2("n1", "n2"))
+  site.setNodes({}, [toLink("eth0", 2, "192.0.2.1", false)])
+  site.kernel.probes = 0
+  site.run(10_000)
+  t.is(site.kernel.probes, 0)
+  t.deepEqual(site.listHops(), ["n2", "n3"])
+})
+
+test("a node that has said that it goes keeps its connections while it is there, and no longer", (t) => {
+  const site = startSite(3, layer2("n1", "n2"))
+  site.setNodes({ n2: { state: "leaving" } })
+  site.run(10_000)
+  t.deepEqual(site.listHops(), ["n2", "n3"])
+  site.silent.add("n2")
+  site.run(300)
+  t.deepEqual(site.listHops(), ["n3"])
+})
+
+test("a dead node whose kernel still answers gets no packets, because it would swallow them", (t) => {
+  const site = startSite(3, layer2("n1", "n2"))
+  site.setNodes({ n2: { state: "down" } })
+  site.run(100)
+  t.deepEqual(site.listHops(), ["n3"])
+})
+
+test("nodes in another subnet get no packets, and a shared MAC sends none back to the wrong node", (t) => {
+  const site = startSite(4, layer2("n1", "n2"))
+  site.setNodes({
+    n2: { internalIps: [ip("198.51.100.2")] },
+    n3: { macs: ["n3", "same"] },
+    n4: { macs: ["same", "n4"] },
+  })
+  site.run(100)
+  t.deepEqual(site.listHops(), ["n3", "n4"])
+  t.deepEqual([...(site.byName.get(undefined)?.link?.peers.keys() ?? [])], ["n3", "n4"])
+})
+
+test("an address with too many next hops behaves as without connection draining, and is counted", (t) => {
+  const names = listNames(20)
+  const cluster = view({
+    snapshot: snapshot(pool({ bgpAdvertisements: [bgp({ nodes: new Set(names) })] })),
+    speakerNodes: new Set(names),
+  })
+  const list = (externalTrafficPolicy: "Local" | "Cluster") => {
+    const announced = { ips: [web], endpoints: endpoints("n4", "n9") }
+    return describeAddress(web, [{ ...announced, service: service({ externalTrafficPolicy }) }], cluster).announcers
+  }
+  t.deepEqual(startSite(20, list("Local")).listHops(), ["n4", "n9"])
+  const site = startSite(20, list("Cluster"))
+  t.deepEqual(site.listHops(), [])
+  t.is(site.getKeeper()?.getStatus(undefined)?.skipped, 1)
+})
+
+test("a kernel without the modules is named, keeps no table, and is asked again only every 10 s", (t) => {
+  const site = createSite(3)
+  site.kernel.failure = { code: "ENOENT", message: "cannot write" }
+  site.setAnnouncers(web, layer2("n1", "n2"))
+  site.setNodes()
+  site.run(25_000)
+  t.deepEqual(site.getKeeper()?.getStatus(undefined)?.problem, { rule: "no-kernel-support", error: "cannot write" })
+  t.like(site.kernel, { writes: 3, probes: 0 })
+  t.is(site.byName.size, 0)
+  t.true(site.getKeeper()?.isSettled(), "BGP does not wait")
+})
+
+test("an eBPF data plane is named, but not Cilium beside kube-proxy", (t) => {
+  const site = startSite(3, layer2("n1", "n2"))
+  function findProblem(device: string, isKubeProxyUp: boolean) {
+    site.setNodes({}, [toLink("eth0", 2, "192.0.2.1"), toLink(device, 3)])
+    return site.tables.listStatuses(isKubeProxyUp)[0]?.problem
+  }
+  t.deepEqual(findProblem("cilium_host", false), { rule: "bypassed", device: "cilium_host" })
+  t.deepEqual(findProblem("bpfin.cali", true), { rule: "bypassed", device: "bpfin.cali" })
+  t.is(findProblem("cilium_host", true), undefined)
+})
+
+test("among 5,000 addresses, one that moves or goes is the only one that is written", (t) => {
+  const site = startSite(3, layer2("n1", "n2"))
+  for (let i = 0; i < 5_000; i++) site.setAnnouncers(ip(`10.0.${i >> 8}.${i & 255}`), layer2("n2", "n3"))
+  site.run(100)
+  site.kernel.entries = 0
+  site.setAnnouncers(web, layer2("n3", "n1"))
+  site.setAnnouncers(ip("10.0.0.7"), undefined)
+  site.run(30_000)
+  t.is(site.kernel.entries, 2)
+  t.deepEqual(site.listHops(), ["n3", "n2"])
+  t.is(site.byName.get(undefined)?.entries.size, 5_000)
+})
+
+const vlan = ip("203.0.113.200")
+const manyLinks = [
+  toLink("eth0", 2, "192.0.2.1"),
+  toLink("eth1", 3, "203.0.113.1"),
+  toLink("docker0", 4, "172.17.0.1"),
+  toLink("bare", 5),
+  toLink("uplink", 6, "198.51.100.1"),
+]
+
+function startWithLinks(...approaches: readonly Approach[]) {
+  const site = createSite(3)
+  site.setAnnouncers(vlan, layer2("n1", "n2"), ...approaches)
+  site.setNodes({}, manyLinks)
+  site.run(2_000)
+  const getStatus = () => ({ links: site.tables.listStatuses(true) })
+  const listWarnings = () =>
+    checkDraining([{ node: "n1", draining: getStatus() } as never], new Set()).map(({ message }) => message)
+  return { ...site, listWarnings, summarize: () => summarizeDraining(getStatus()) }
+}
+
+test("packets are passed on the interface on which they arrive, and its table goes with it", (t) => {
+  const site = startWithLinks({ neighbor: vlan })
+  t.deepEqual([...site.byName.keys()], [undefined, "eth1"])
+  t.deepEqual(site.byName.get("eth1")?.entries.get(vlan)?.hops, ["203.0.113.2", "203.0.113.3"])
+  t.deepEqual([site.summarize(), site.listWarnings()], ["yes", []])
+  site.setNodes()
+  t.deepEqual([...site.byName.keys()], [undefined])
+})
+
+test("status names an address whose clients arrive where nothing can be passed, by layer 2 or from a router", (t) => {
+  const reason = "is inactive because this node shares no subnet with another live node on that interface"
+  const named = startWithLinks({ interface: "bare" }, { interface: "missing" })
+  t.deepEqual(named.listWarnings(), [`n1: connection draining for ${vlan} on bare ${reason}`])
+  t.is(named.summarize(), "partly")
+  t.deepEqual(startWithLinks({ neighbor: ip("198.51.100.254") }).listWarnings(), [
+    `n1: connection draining for ${vlan} on uplink ${reason}`,
+  ])
+})
+
+test("a second network that drops probes is a warning only while an address is announced on it", (t) => {
+  const site = startWithLinks({ neighbor: vlan })
+  site.silent.add("203.0.113.3")
+  site.run(10_000)
+  t.deepEqual(site.listWarnings(), [
+    `n1: connection draining for ${vlan} on eth1 leaves out n3, which returns no probes`,
+  ])
+  site.setAnnouncers(vlan, layer2("n2", "n1"))
+  t.deepEqual(site.listWarnings(), [])
+})
