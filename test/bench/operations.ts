@@ -1,9 +1,9 @@
 // A month of a cluster's life in minutes: upgrade, roll-out, crash, pauses, carrier flap, API server restart, three kinds of reboot, and a
 // power loss. Counts what a client with open connections sees, for layer 2 and BGP at the same time. test/bench/README.md has the
-// method. Needs the prerequisites of `npm run cluster` and Debian's `conntrack`. One run of one program takes about 5 minutes:
+// method. Needs the prerequisites of `npm run cluster` and Debian's `conntrack` and `nginx-light`. One run of one program takes about 6 minutes:
 //
 //     node bin/with-node.mjs test/bench/operations.ts [--runs 1] [--programs troupe,draining,metallb] [--metallb DIRECTORY] [--logs DIRECTORY]
-//         [--events upgrade,local-roll-out,crash,pause,long-pause,flap,api-restart,troupe-drain,drain,reboot,shutdown,killall,power-loss]
+//         [--events upgrade,local-roll-out,crash,pause,long-pause,flap,api-restart,troupe-drain,drain,reboot,shutdown,killall,power-loss,ingress-roll-out]
 //
 // `draining` is Troupe with connection draining. MetalLB is measured only with `--metallb`, a folder with its `controller` and `speaker`. It also needs
 // Debian's `frr`. `--logs` keeps the first failures of each event and the logs of the speakers.
@@ -22,24 +22,28 @@ import { trafficInNamespace } from "../../command/lab/traffic.ts"
 import { pollUntil } from "../../command/lab/wait.ts"
 import { median } from "./bgp/statistics.ts"
 import { events, type Site, waitForSpeaker } from "./operations/events.ts"
+import { formatIngressTable, type IngressResult, measureIngress } from "./operations/ingress.ts"
 import { type Balancer, metallb, troupe } from "./operations/programs.ts"
 import { exitWithUsageError, parseBenchOptions } from "./support/arguments.ts"
 import { onClusters } from "./support/cluster.ts"
 
+const ingressEvent = "ingress-roll-out"
 const options = parseBenchOptions({
   runs: 1,
   programs: ["troupe", "draining", "metallb"],
   metallb: "",
   logs: "",
-  events: Object.keys(events),
+  events: [...Object.keys(events), ingressEvent],
 })
 const programs = options.programs.filter((name) => name !== "metallb" || options.metallb !== "")
 if (programs.length === 0) exitWithUsageError("--programs metallb needs --metallb DIRECTORY")
+const nodeEvents = options.events.filter((event) => event !== ingressEvent)
 
 const protocols = ["layer 2", "layer 2, IPv6", "BGP"]
 /** How long the client goes on after the recovery, to see late effects such as a second move. */
 const afterMs = 5_000
 const results: { event: string; protocol: string; program: string; report: TrafficReport }[] = []
+const ingressResults: IngressResult[] = []
 
 /** A site, and one address for each of `protocols`. */
 interface Services extends Site {
@@ -137,7 +141,7 @@ function formatCell(reports: readonly TrafficReport[], summarize = worst): strin
 
 function printTable(title: string, summarize: Summary): void {
   const columns = protocols.flatMap((protocol) => programs.map((program) => ({ protocol, program })))
-  const rows = options.events.map((event) => [
+  const rows = nodeEvents.map((event) => [
     event,
     ...columns.map(({ protocol, program }) => {
       const runs = results.filter((one) => one.event === event && one.protocol === protocol && one.program === program)
@@ -152,17 +156,25 @@ function printTable(title: string, summarize: Summary): void {
   )
   const titles = (["protocol", "program"] as const).map((key) => ["", ...columns.map((column) => column[key])])
   console.log(formatTable([...titles, ...rows]))
+  if (ingressResults.length === 0) return
+  console.log(
+    `\nnginx rolls out. New connections fail for / cut downloads / failed keep-alive requests, ${title} of all runs:`,
+  )
+  console.log(formatIngressTable(ingressResults, protocols, summarize))
 }
 
 let isDone = true
 for (const program of programs) {
   const isMetallb = program === "metallb"
-  const needs = { conntrack: "conntrack", ...(isMetallb && { vtysh: "frr" }) }
+  const needs = { conntrack: "conntrack", nginx: "nginx-light", ...(isMetallb && { vtysh: "frr" }) }
   isDone &&= await onClusters({ names: ["operations"], frr: isMetallb, needs }, async (clusters) => {
     for (const cluster of clusters) {
       const services = await prepare(cluster, isMetallb ? metallb(options.metallb) : troupe(program === "draining"))
       for (let run = 0; run < options.runs; run++)
-        for (const event of options.events) await measure(services, program, event)
+        for (const event of nodeEvents) await measure(services, program, event)
+      // Its Pods run on each node, so it comes last.
+      if (options.events.includes(ingressEvent))
+        ingressResults.push(...(await measureIngress(cluster, program, options.runs)))
     }
   })
 }

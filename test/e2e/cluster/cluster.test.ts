@@ -10,6 +10,7 @@ import { succeeds } from "../../dev-cluster/administrator.ts"
 import { type DevCluster, startCluster } from "../../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../../dev-cluster/demo.ts"
 import { listDenied } from "../../dev-cluster/firewall.ts"
+import { addIngress, rollOutIngress, startDownloads } from "../../dev-cluster/ingress.ts"
 import { frrK8sBuild, frrSidecar, kubernetesBuild } from "../../support/prerequisites.ts"
 import { probe } from "../../support/lab/arp-watch.ts"
 import { isNightly, requires } from "../../support/requires.ts"
@@ -35,7 +36,7 @@ import type { SessionView } from "../../../command/admin/status/bgp.ts"
 // All tests share one cluster and run in order. Each depends on the state that the previous one left.
 
 const missing = await findMissingRequirements()
-const withCluster = requires(frrSidecar, "prometheus", kubernetesBuild, frrK8sBuild, () => missing)
+const withCluster = requires(frrSidecar, "prometheus", "nginx", kubernetesBuild, frrK8sBuild, () => missing)
 let cluster: DevCluster
 let web: { readonly ipv4: string; readonly ipv6: string }
 let shop: typeof web
@@ -291,6 +292,21 @@ test(
     await assertExitCode(t, cluster, 0, "diagnose", "web")
   },
 )
+
+test("with connection draining, a roll-out of nginx with policy Local cuts no download", 5, async (t) => {
+  await installTroupe(cluster, "--reset-then-reuse-values", "--set", "speaker.connectionDraining.enabled=true")
+  const ips = await addIngress(cluster, "one")
+  await pollUntil("waiting for connection draining", 60_000, async () => {
+    const status = await runTroupe(cluster, "status").catch(String)
+    return status.match(/ yes$/gm)?.length === cluster.layout.nodes.length
+  })
+  const listNodes = () => Promise.all(ips.map((ip) => actions.waitForHttpResponse(cluster, ip)))
+  const before = await listNodes()
+  const stopDownloads = await startDownloads(cluster, ips)
+  await rollOutIngress(cluster, "one")
+  for (const { whole, cut } of await stopDownloads()) t.true(whole >= 5 && cut === 0, `${whole} are whole, ${cut} cut`)
+  for (const node of await listNodes()) t.false(before.includes(node), "the addresses have not moved")
+})
 
 test("a drained node gets a new speaker", 3, async (t) => {
   const node = await actions.waitForArpReply(cluster, web.ipv4)
