@@ -5,7 +5,9 @@ const maxAttempts = 3
 /** Returns true if the diagnosis need not be repeated, for example because it passed, or failed twice in the same way. */
 export function isDiagnosisConclusive(attempts: readonly Diagnosis[]): boolean {
   const [last, previous] = [attempts.at(-1), attempts.at(-2)]
-  if (last?.state === "works" || last?.state === "unmanaged" || attempts.length >= maxAttempts) return true
+  if (last?.state === "unmanaged" || attempts.length >= maxAttempts) return true
+  // All connections of one attempt can miss a broken path by chance.
+  if (last?.state === "works") return !attempts.some(({ unsteady }) => unsteady)
   const formatOutcome = (attempt: Diagnosis | undefined) =>
     `${attempt?.state} ${attempt?.steps.map(({ result }) => result).join()}`
   return formatOutcome(last) === formatOutcome(previous)

@@ -64,7 +64,8 @@ export function diagnose(input: DiagnosisInput): Diagnosis {
     )
 
   const plan = planProbes(input)
-  const weighed = weighChecks(input, runChecks(input, plan))
+  const results = runChecks(input, plan)
+  const weighed = weighChecks(input, results)
   const checks = [
     ...withGaps(weighed.checks),
     ...ignored.map(({ message, fix }): StepCheck => ({ step: "address", ...buildUnknownCheck({}, message, { fix }) })),
@@ -87,6 +88,7 @@ export function diagnose(input: DiagnosisInput): Diagnosis {
       .map(toSingleLine)
       .filter((warning) => !checks.some(({ result, message }) => result !== "not-applicable" && message === warning)),
     past: summarizePast(input),
+    unsteady: results.some(({ finding }) => finding?.cause === "some-connections-fail") || undefined,
   }
   if (cause !== undefined && finding !== undefined) {
     const earlier = checks

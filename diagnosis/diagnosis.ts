@@ -31,6 +31,8 @@ export interface Diagnosis {
   readonly unreachedFrom?: string
   /** True if the state is `unknown` only because no port has answered: the Service has no TCP port, and no client has tested it. */
   readonly silent?: true
+  /** True if a node served only some of the test connections, even if the verdict is `works`. */
+  readonly unsteady?: true
   /** What the verdict `works` does not cover, as complete sentences. */
   readonly untested: readonly string[]
   readonly skippedReason?: string

@@ -1,6 +1,6 @@
 import test from "ava"
 import fc from "fast-check"
-import { combineAttempts } from "../../../diagnosis/attempts.ts"
+import { combineAttempts, isDiagnosisConclusive } from "../../../diagnosis/attempts.ts"
 import { countConnections, planWatchers } from "../../../diagnosis/connections.ts"
 import { planProbes } from "../../../diagnosis/plan.ts"
 import { buildDiagnosisIndex } from "../../../command/admin/diagnose/diagnosis-index.ts"
@@ -844,6 +844,15 @@ test("a connection is stalled only if the server is known to wait, and works onl
     const { cause, state } = diagnose(withClient(knownOf(layer2), segment(), accepted, [seen], { ending }))
     t.is(cause ?? state, verdict, `${ending} ${JSON.stringify(seen)}`)
   }
+})
+
+test("once some connections have failed, one attempt that passes does not end the test", (t) => {
+  const ingress = { ...accepted, sample: { sent: 9, failed: 2 } }
+  const judge = (network: NetworkEvidence) => diagnose(withClient(knownOf(layer2), network, accepted, [answered]))
+  const [lucky, healthy] = [judge(segment({ ingress })), judge(segment())]
+  t.is(lucky.state, "works")
+  const series = [[healthy], [lucky], [lucky, healthy], [lucky, healthy, healthy]]
+  t.deepEqual(series.map(isDiagnosisConclusive), [true, false, false, true])
 })
 
 test("a watch that has missed packets proves no stall", (t) => {
