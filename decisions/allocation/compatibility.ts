@@ -39,9 +39,7 @@ export function rankPools(service: ServiceIdentity, pools: Pools): CandidatePool
     return cause === undefined
   })
   return {
-    pinned: usable
-      .filter((pool) => isPinnedTo(pool, service))
-      .sort((a, b) => getPriorityRank(a) - getPriorityRank(b) || (a.name < b.name ? -1 : 1)),
+    pinned: usable.filter((pool) => isPinnedTo(pool, service)).sort((a, b) => getPriorityRank(a) - getPriorityRank(b)),
     open: usable.filter(({ allocation }) => allocation === undefined),
     skipped,
   }

@@ -7,6 +7,7 @@ import { findConfiguredAddresses, findServiceAddresses } from "../../../../decis
 import { AllocationTable } from "../../../../decisions/allocation/allocation-table.ts"
 import { decideAllocation } from "../../../../decisions/allocation/decide.ts"
 import { describeAllocationReason, describeRetention } from "../../../../decisions/allocation/reasons.ts"
+import { ReconcileQueue } from "../../../../decisions/allocation/reconcile-queue.ts"
 import { getSharingConstraints } from "../../../../decisions/allocation/request.ts"
 import { type AllocationHints, Reservations } from "../../../../decisions/allocation/reservations.ts"
 import { ip } from "../../../support/announcer/objects.ts"
@@ -83,10 +84,10 @@ function decide(scene: Scene) {
     gets: decision.ingress.join(" "),
     events: decision.events.map(({ reason }) => reason).join(" "),
     condition: decision.condition?.reason,
-    message: decision.condition?.message,
     why: reasons.map(describeAllocationReason).at(-1),
     notes: describeRetention(reasons),
     isWritten: decision.hasChanged,
+    annotated: Object.keys(decision.annotations),
   }
 }
 
@@ -371,6 +372,49 @@ const scenes: Readonly<Record<string, readonly [Scene, Partial<ReturnType<typeof
     { pools: two, marks: { "replaced-addresses": "10.9.0.1=10.0.0.2" }, taken: "10.0.0.2", web: holding("10.9.0.1") },
     { gets: "10.0.0.1", notes: [`${notRestored} 10.0.0.2: the address is already in use by Service x/10.0.0.2`] },
   ],
+  "a Service with an unreadable cluster IP does not lose its pool's name": [
+    { pools: one, web: { clusterIPs: ["x"], ...holding("10.0.0.1"), ...annotated({ "ip-allocated-from-pool": "p" }) } },
+    { annotated: [] },
+  ],
+  "a Service whose only cluster IP is IPv4 does not keep an IPv6 address": [
+    { pools: both, web: { ipFamilyPolicy: "PreferDualStack", ...holding("fc00::1") } },
+    { gets: "10.0.0.1" },
+  ],
+  "avoidBuggyIPs costs no IPv6 address": [
+    { pools: { p: { addresses: ["fc00::100/128"], avoidBuggyIPs: true } }, web: { clusterIPs: ["fd00::1"] } },
+    { gets: "fc00::100" },
+  ],
+  "an excluded IPv6 address takes no IPv4 address of the same number": [
+    { pools: { p: ["10.0.0.1/32", "::a00:1/128"] }, marks: { exclude: "::a00:1" } },
+    { gets: "10.0.0.1" },
+  ],
+  "a sharer takes a free address of the second range before a shared one of the third": [
+    {
+      pools: { p: ["10.0.0.1/32", "10.0.0.3/32", "10.0.0.5/32"] },
+      web: sharing(80),
+      taken: "10.0.0.1",
+      shared: "10.0.0.5",
+    },
+    { gets: "10.0.0.3" },
+  ],
+  "a Service does not get its address back from a pool that no longer selects it": [
+    {
+      pools: {
+        ...one,
+        q: { addresses: ["10.0.1.1/32"], serviceAllocation: { serviceSelectors: [{ matchLabels: { a: "b" } }] } },
+      },
+      retained: { "ns/web": "10.0.1.1" },
+    },
+    { gets: "10.0.0.1", notes: [`${notRestored}: 10.0.1.1 is in no pool that the Service can use`] },
+  ],
+  "a Service is told once why it cannot keep its host part": [
+    { ...renumbered, pools: { p: ["10.1.0.1/32"] }, web: holding("10.0.0.7") },
+    { notes: ["10.0.0.7 is renumbered to 10.1.0.1, because its host part is not available in the pool"] },
+  ],
+  "a renumbered address is not called the Service's previous one": [
+    { ...renumbered, web: { ...holding("10.0.0.7"), ...annotated({ "ip-allocated-from-pool": "p" }) } },
+    { notes: [keptHostPart] },
+  ],
   "a Service without a cluster IP is told so": [{ pools: one, web: { clusterIPs: [] } }, { condition: "NoClusterIPs" }],
   "a Service with too few cluster IPs is told so": [
     { pools: one, web: { ipFamilyPolicy: "RequireDualStack" } },
@@ -531,4 +575,35 @@ test("a shared address stays taken until its last Service is gone, and free ones
     names.map((name) => create(name)),
     names.map((name) => `10.0.0.${name}`),
   )
+})
+
+test("requests are served first, then returning Services, and a change costs nobody its place", (t) => {
+  const { retention, update } = startRetention()
+  update("ns/returns", "10.0.0.1")
+  update("ns/returns", "")
+  const queue = new ReconcileQueue(retention)
+  const requests = { loadBalancerIP: "10.0.0.2" }
+  for (const name of ["a", "b", "a", "returns"]) queue.add(service(`ns/${name}`))
+  queue.add(service("ns/restless", requests), true)
+  queue.add(service("ns/requests", requests))
+  t.deepEqual([...queue], ["ns/requests", "ns/returns", "ns/a", "ns/b", "ns/restless"])
+})
+
+test("Services with the same Pods may share, however their selectors are ordered", (t) => {
+  const getBackend = (selector: ParsedService["selector"]) =>
+    getSharingConstraints(service("ns/web", { externalTrafficPolicy: "Local", selector })).backend
+  t.is(getBackend({ a: "1", b: "2" }), getBackend({ b: "2", a: "1" }))
+})
+
+test("a node's address stays avoided when a Service stops listing it, and an address that is no longer shown is free", (t) => {
+  const [reservations, pools] = [new Reservations(0), poolsOf({ p: ["10.0.0.0/24"] })]
+  reservations.setKnownUses("configuration", findConfiguredAddresses(withNode("10.0.0.1")))
+  reservations.setKnownUses("x/y", findServiceAddresses(service("x/y", { externalIPs: ["10.0.0.1"] }), ""))
+  reservations.setKnownUses("x/y", undefined)
+  for (const shown of ["10.0.0.2", "10.0.0.3"]) reservations.hold(service("x/y"), list(shown), [], pools)
+  const changes = Array.from(reservations.takeChanges(pools).get("p") ?? [], ([address, why]) => [
+    address,
+    ...Object.keys(why),
+  ])
+  t.deepEqual(changes, [["10.0.0.1", "use"], ["10.0.0.2"], ["10.0.0.3", "holders"]])
 })
