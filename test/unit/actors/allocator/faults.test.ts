@@ -314,6 +314,56 @@ for (const moment of ["first", "later", "adopting"] as const)
     t.deepEqual([crashes <= 0, addressOf("web"), addressOf("a-waits")], [true, "10.0.0.1", ""])
   })
 
+test("a Service whose pool crashes during its request gets an address, and is not told of a failure", async (t) => {
+  const serviceAllocation = { serviceSelectors: [{ matchLabels: { team: "a" } }] }
+  const { system, create, advance, addressOf, warnings, log } = await start(t, {
+    p: { addresses: one.p, serviceAllocation },
+  })
+  let kills = 1
+  const labels = {
+    get team() {
+      if (kills-- > 0) void system.kill("/controller/allocator/pools/p", "test")
+      return "a"
+    },
+  }
+  await create("web", { labels })
+  await advance(1_000)
+  t.deepEqual([addressOf("web"), warnings()], ["10.0.0.1", []])
+  t.notRegex(JSON.stringify(log.lines), /TypeError/)
+})
+
+test("a Service that is deleted while the watches restart gives its address back", async (t) => {
+  const { api, system, create, advance, addressOf } = await start(t, one)
+  for (const name of ["gone", "waits"]) await create(name)
+  api.services.delete("ns/gone")
+  void system.kill("/controller/api", "test")
+  await advance(2_000)
+  t.is(addressOf("waits"), "10.0.0.1")
+})
+
+test("a Service never has two writes in flight, which could overtake each other", async (t) => {
+  const { api, create, advance, sleep, addressOf } = await start(t, three)
+  let started = 0
+  api.beforeWrite = () => sleep(1_000 + started++)
+  await create("web")
+  await create("web", { loadBalancerIP: "10.0.0.2" })
+  api.deleteService("ns/web")
+  await advance()
+  await create("web", { loadBalancerIP: "10.0.0.3" })
+  t.is(started, 1)
+  await advance(2_000)
+  t.is(addressOf("web"), "10.0.0.3")
+})
+
+test("a pool's status does not lag for as long as Services keep coming", async (t) => {
+  const { api, create, advance } = await start(t, { p: ["10.0.0.0/24"] })
+  for (const name of ["a", "b", "c"]) {
+    await create(name)
+    await advance(400)
+  }
+  t.true(api.poolStatuses.has("p"))
+})
+
 test("a Service that waits is not counted as a new failure whenever a pool restarts", async (t) => {
   const { system, create, advance, metrics } = await start(t, one)
   for (const name of ["first", "waits"]) await create(name)
