@@ -1,8 +1,9 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
+import { isActive } from "./address-state.ts"
 import type { FailureDetector } from "./detector.ts"
 import type { AddressOwnership } from "./ownership.ts"
-import { defendIntervalMs } from "./settings.ts"
+import { burstMs, defendIntervalMs } from "./settings.ts"
 import type { AddressClaim, SegmentContext } from "./state.ts"
 
 /** Another host has recently claimed an address of this node. */
@@ -62,8 +63,8 @@ export class ConflictHandler {
     // A reply with a speaker's MAC is no conflict: a switch, a kernel or a stand-in may have sent it.
     if (name !== undefined && !gratuitous) return this.#ownership.onReply(ip, name, mac)
     if (name !== undefined) this.#ownership.onAnnouncement(ip, name, mac)
-    if (gratuitous) this.#ownership.onSuccessor(ip, name, mac)
-    if (!this.#ownership.table.isAnnounced(ip) && this.#ownership.table.getState(ip) !== "ceased") return
+    if (gratuitous) this.#ownership.dispatch(ip, { kind: "successor", from: name, mac })
+    if (!isActive(this.#ownership.table.get(ip)) && this.#ownership.table.get(ip).kind !== "ceased") return
     const dispute = this.#disputes.get(ip) ?? createDispute()
     if (dispute.claim !== undefined) return
     dispute.claim = claim
@@ -85,7 +86,8 @@ export class ConflictHandler {
       if (nowMs >= dispute.dueMs) {
         if (dispute.claim === undefined) {
           this.#disputes.delete(ip)
-          this.#ownership.setCeased(ip, false)
+          this.#ownership.dispatch(ip, { kind: "resume" })
+          this.#ownership.evaluate(ip)
           continue
         }
         this.#resolve(dispute, dispute.claim, nowMs)
@@ -97,19 +99,19 @@ export class ConflictHandler {
   #resolve(dispute: Dispute, claim: AddressClaim, nowMs: number): void {
     const { ip, mac, gratuitous } = claim
     const name = this.findMemberName(mac)
-    if (gratuitous) this.#ownership.onSuccessor(ip, name, mac)
+    if (gratuitous) this.#ownership.dispatch(ip, { kind: "successor", from: name, mac })
     if (name === undefined && this.#lookUpMembers(nowMs)) {
       dispute.dueMs = nowMs + graceMs
       return
     }
-    if (name !== undefined && gratuitous && this.#ownership.table.isAnnounced(ip))
+    if (name !== undefined && gratuitous && isActive(this.#ownership.table.get(ip)))
       this.#ownership.onAnnouncement(ip, name, mac)
-    if (this.#ownership.table.isAnnounced(ip)) {
+    if (isActive(this.#ownership.table.get(ip))) {
       if (name === undefined) this.#onConflict(dispute, claim, nowMs)
       else if (gratuitous && this.#context.config.liveness) this.#onContest(dispute, claim, name, nowMs)
     }
     dispute.claim = undefined
-    dispute.dueMs = nowMs + (this.#ownership.table.getState(ip) === "ceased" ? ceaseMs : defendIntervalMs)
+    dispute.dueMs = nowMs + (this.#ownership.table.get(ip).kind === "ceased" ? ceaseMs : defendIntervalMs)
   }
 
   /** Defends the address against a speaker whose heartbeats do not arrive. Otherwise the acks decide, and a defense would start a fight. */
@@ -120,7 +122,8 @@ export class ConflictHandler {
     if (defended) {
       dispute.defendedMs = nowMs
       // A running burst keeps its schedule.
-      if (!this.#ownership.reannounce(ip)) host.announce(ip, "once")
+      const effects = this.#ownership.dispatch(ip, { kind: "reannounce", minAgeMs: burstMs })
+      if (effects.length === 0) host.announce(ip, "once")
     }
     if (nowMs - dispute.reportedMs < defendIntervalMs) return
     dispute.reportedMs = nowMs
@@ -140,7 +143,7 @@ export class ConflictHandler {
       host.announce(ip, "once")
       host.report({ kind: "conflict", ip, mac, answer: "defended" })
     } else if (config.conflictPolicy === "cease") {
-      this.#ownership.setCeased(ip, true)
+      this.#ownership.dispatch(ip, { kind: "cease" })
       host.report({ kind: "conflict", ip, mac, answer: "ceased" })
     }
   }

@@ -1,5 +1,6 @@
 import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
+import { mayHaveClients } from "./claims.ts"
 import type { AddressOwnership } from "./ownership.ts"
 import type { SegmentContext } from "./state.ts"
 
@@ -68,15 +69,15 @@ export class ReachabilityChecker {
   takeSample(): Ip | undefined {
     const { host } = this.#context
     if (host.nowMs() < this.#nextSampleMs) return undefined
-    const ip = this.#samples?.next().value ?? (this.#samples = this.#ownership.table.listAnnounced()).next().value
+    const ip = this.#samples?.next().value ?? (this.#samples = this.#ownership.table.listActive()).next().value
     if (ip !== undefined) this.#nextSampleMs = host.reserveCheckMs()
     return ip
   }
 
   onAck({ from, mac, sample, addresses }: Heartbeat): void {
     const { host } = this.#context
-    for (const { ip, precedence } of from === this.#subject?.name ? addresses : [])
-      if (precedence === "not-announcing") this.#unanswered.delete(ip)
+    for (const claim of from === this.#subject?.name ? addresses : [])
+      if (!mayHaveClients(claim)) this.#unanswered.delete(claim.ip)
     if (sample === undefined) return
     if (this.#subject?.name !== from) {
       this.#subject = { name: from, sampledMs: 0, requests: 0, misses: 0 }

@@ -1,5 +1,6 @@
 import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
+import { isActive } from "./address-state.ts"
 import { ConflictHandler } from "./conflicts.ts"
 import { FailureDetector, type FailureDetectorListener, type FailureDetectorOptions } from "./detector.ts"
 import { AddressOwnership } from "./ownership.ts"
@@ -92,13 +93,16 @@ export class SegmentLiveness {
     const { config: previous, members: before, host } = this.#context
     const [ownership, { peers, responsive }] = [this.#ownership, this.#detector]
     this.#context.config = config
-    if (this.#members === undefined && config.liveness && members.length > 0) ownership.beginQuiet()
+    if (this.#members === undefined && config.liveness && members.length > 0) ownership.listen()
     const removedIps =
       removed ?? new Set(ownership.table.ranks.keys()).difference(new Set(addresses.map(({ ip }) => ip)))
     for (const ip of removedIps) ownership.table.remove(ip)
     for (const watched of addresses) {
       const { ip } = watched
-      ownership.table.upsert(watched, inherited?.taken.has(ip) === true || inherited?.handingOver?.has(ip) === true)
+      const wasAnswered = inherited?.taken.has(ip) === true || inherited?.handingOver?.has(ip) === true
+      const isInherited = wasAnswered && !ownership.table.ranks.has(ip)
+      ownership.table.ranks.set(ip, watched)
+      if (isInherited) ownership.dispatch(ip, { kind: "inherit" })
     }
     if (members !== this.#members || config.liveness !== previous.liveness) {
       this.#members = members
@@ -141,10 +145,9 @@ export class SegmentLiveness {
 
   /** Ends a handover that another interface has confirmed. No announcement crosses a CNI's tunnel or bridge. */
   onHandedOver(ip: Ip): void {
-    const { table } = this.#ownership
     // On a segment of the address that has other speakers, one of them has yet to take over.
     if (this.#detector.responsive.length > 0 && this.#context.host.isOnLink(ip)) return
-    if (table.getState(ip) === "handing-over") table.set(ip, undefined)
+    this.#ownership.dispatch(ip, { kind: "handed-over" })
   }
 
   /** It is not called for a probe that times out. */
@@ -161,11 +164,10 @@ export class SegmentLiveness {
 
   /** Announces this node's own addresses again. */
   #repair(): void {
-    const { table } = this.#ownership
     this.#repairMs = Infinity
-    for (const ip of this.#detector.link.isCutOff ? [] : table.listAnnounced())
-      if (this.#context.host.isOnLink(ip) && table.getState(ip) === "own")
-        this.#ownership.reannounce(ip, minPingIntervalMs)
+    for (const [ip, state] of this.#detector.link.isCutOff ? [] : this.#ownership.table.states)
+      if (isActive(state) && state.basis === "election" && this.#context.host.isOnLink(ip))
+        this.#ownership.dispatch(ip, { kind: "reannounce", minAgeMs: minPingIntervalMs })
   }
 
   #createListener(): FailureDetectorListener {
@@ -185,7 +187,7 @@ export class SegmentLiveness {
         this.#ownership.onPeerChange(peer)
         if (peer.phase === "failed") this.#reachability.forget(peer.name)
       },
-      onReturn: () => this.#ownership.beginQuiet(),
+      onReturn: () => this.#ownership.listen(),
       onReplaced: () => this.#ownership.onReplaced(),
     }
   }

@@ -21,6 +21,8 @@ export const maxTimerLagMs = 100
 export const discoveryMs = 600
 /** The interval between the announcements of a burst, as in MetalLB. */
 export const burstIntervalMs = 1100
+/** The minimum interval between two bursts for an address. */
+export const burstMs = 3000
 /** How long a node keeps answering for an address that it has lost, if it cannot hear its successor take over. */
 export const handoverTimeoutMs = 10_000
 /** The time that gossip normally needs to reach all speakers. */

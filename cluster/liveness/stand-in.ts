@@ -1,4 +1,5 @@
 import { getIpFamily, type Ip, type IpFamily } from "../../protocols/ip.ts"
+import { isStandingIn } from "./address-state.ts"
 import type { AddressTable } from "./address-table.ts"
 import type { FailureDetector } from "./detector.ts"
 import type { Holders } from "./holders.ts"
@@ -51,8 +52,8 @@ export class StandIn {
 
   /** Handles a request of a host that is no speaker. Returns true if it is the first sign that the replies are dropped. */
   onRequest(ip: Ip, mac: string): boolean {
-    const entry = this.#ownership.table.entries.get(ip)
-    const owner = entry?.state === "standing-in" ? this.#detector.peers.get(entry.owner) : undefined
+    const state = this.#ownership.table.get(ip)
+    const owner = isStandingIn(state) ? this.#detector.peers.get(state.owner) : undefined
     const absence = owner && this.#absences.get(owner)
     const family = getIpFamily(ip)
     if (owner === undefined || absence === undefined || absence.dropped.has(family)) return false
@@ -75,8 +76,8 @@ export class StandIn {
       if (absence.isReported || !isGone) continue
       absence.isReported = true
       const { name: node, mac = "" } = owner
-      const ips = [...this.#ownership.table.entries].flatMap(([ip, entry]) =>
-        entry.state === "standing-in" && entry.owner === node ? ip : [],
+      const ips = [...this.#ownership.table.states].flatMap(([ip, state]) =>
+        isStandingIn(state) && state.owner === node ? ip : [],
       )
       if (ips.length > 0) this.#context.host.report({ kind: "standing-in", node, mac, ips })
     }
@@ -106,7 +107,7 @@ export class StandIn {
       } else if (this.#context.members.get(name)?.state === "alive" || this.#ownership.isPresent(name)) {
         if (peer?.isResponsive === true) this.#assumeAnnouncer(ip, name)
         // A speaker that has just started has never met the owner, so it cannot relieve this node.
-        return table.getState(ip) === "standing-in" ? owner : undefined
+        return isStandingIn(table.get(ip)) ? owner : undefined
       }
     }
     return owner

@@ -1,14 +1,14 @@
 import { createHmac, createSecretKey, type KeyObject, timingSafeEqual } from "node:crypto"
-import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { etherTypes, ethernetHeaderLength } from "../ethernet/frame.ts"
 import { formatMac } from "../ethernet/mac.ts"
 import { getIpFamily, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
 import {
-  type HeartbeatAddressState,
+  claimKinds,
+  claimRanks,
   type Heartbeat,
+  type HeartbeatClaim,
   heartbeatKinds,
-  claimPrecedences,
   type HeartbeatSuspect,
 } from "./message.ts"
 
@@ -32,12 +32,11 @@ const fields = {
   from: 1,
   to: 2,
   suspect: 3,
-  address: 4,
+  /** The code has the rank in its high four bits, and the kind in the low ones. The value is the time, if any, and the address. */
+  claim: 4,
   sample: 5,
   message: 6,
   machine: 7,
-  /** Belongs to the next address. */
-  claimed: 8,
 } as const
 /** Each field of a heartbeat frame starts with three bytes: its type, a type-specific code, and its value's length. */
 const fieldHeaderBytes = 3
@@ -51,11 +50,10 @@ const maxTags = 5
  * the list of suspected nodes does not fit, it is shortened.
  */
 const maxBodyBytes = 1280 - maxTags * tagBytes
-const claimedBytes = 6
+const claimTimeBytes = 6
 const scratch = Buffer.alloc(ethernetHeaderLength + maxBodyBytes + maxTags * tagBytes)
 const scratchBody = scratch.subarray(ethernetHeaderLength)
 const scratchMessage = Buffer.alloc(messageBytes)
-const scratchClaimed = Buffer.alloc(claimedBytes)
 
 /** Why a frame is not a valid heartbeat. `other-protocol` occurs because other protocols can use the same EtherType. */
 export type HeartbeatError = "other-protocol" | "malformed" | "unauthenticated"
@@ -85,8 +83,7 @@ export function countHeartbeatsPerFrame(messages: readonly Heartbeat[]): number 
   for (const [i, { to, sample, addresses, suspects }] of messages.entries()) {
     length += fieldHeaderBytes + messageBytes + countNameBytes(to)
     if (sample !== undefined) length += countAddressBytes(sample)
-    for (const { ip, claimedMs } of addresses)
-      length += countAddressBytes(ip) + (claimedMs === undefined ? 0 : fieldHeaderBytes + claimedBytes)
+    for (const claim of addresses) length += countAddressBytes(claim.ip) + ("sinceMs" in claim ? claimTimeBytes : 0)
     for (const { name } of suspects) length += countNameBytes(name)
     if (length > maxBodyBytes) return Math.max(1, i)
   }
@@ -124,11 +121,7 @@ export function encodeHeartbeats(
     add(fields.message, heartbeatKinds.indexOf(message.kind), scratchMessage)
     add(fields.to, 0, message.to)
     if (message.sample !== undefined) add(fields.sample, 0, ipToBytes(message.sample))
-    for (const { ip, precedence, claimedMs } of message.addresses) {
-      scratchClaimed.writeIntBE(claimedMs ?? 0, 0, claimedBytes)
-      if (claimedMs !== undefined) add(fields.claimed, 0, scratchClaimed)
-      add(fields.address, claimPrecedences.indexOf(precedence), ipToBytes(ip))
-    }
+    for (const claim of message.addresses) add(fields.claim, ...encodeClaim(claim))
     for (const { name, isConfirmed = false } of message.suspects) add(fields.suspect, Number(isConfirmed), name)
   }
   body.writeUInt32BE(magic, 0)
@@ -139,6 +132,14 @@ export function encodeHeartbeats(
   // Sign the frame with each HMAC key, so that a receiver needs to know only one of the keys.
   for (const [i, key] of keys.entries()) body.set(computeTag(key, body.subarray(0, length)), length + i * tagBytes)
   return Buffer.from(scratch.subarray(0, ethernetHeaderLength + length + keys.length * tagBytes))
+}
+
+function encodeClaim(claim: HeartbeatClaim): [code: number, value: Uint8Array] {
+  const code = (claim.kind === "announces" ? claimRanks.indexOf(claim.rank) << 4 : 0) | claimKinds.indexOf(claim.kind)
+  if (!("sinceMs" in claim)) return [code, ipToBytes(claim.ip)]
+  const time = Buffer.allocUnsafe(claimTimeBytes)
+  time.writeIntBE(claim.sinceMs, 0, claimTimeBytes)
+  return [code, Buffer.concat([time, ipToBytes(claim.ip)])]
 }
 
 /** Authenticates an Ethernet frame and decodes its heartbeats. They are parsed only if an HMAC tag matches. Never throws. */
@@ -165,7 +166,7 @@ export function decodeHeartbeats(frame: Uint8Array, keys: HeartbeatKeys): Result
 
 type Decoded = { -readonly [Key in keyof Heartbeat]: Heartbeat[Key] } & {
   suspects: HeartbeatSuspect[]
-  addresses: HeartbeatAddressState[]
+  addresses: HeartbeatClaim[]
 }
 
 function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> {
@@ -173,7 +174,6 @@ function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> 
   const messages: Decoded[] = []
   let from = ""
   let address: Ip | undefined
-  let claimedMs: number | undefined
   for (let at = fixedBytes; at < body.length; ) {
     const [type, code, start] = [body[at], body[at + 1] ?? 0, at + fieldHeaderBytes]
     at = start + (body[at + 2] ?? 0)
@@ -201,17 +201,25 @@ function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> 
       })
     } else if (message === undefined) continue
     else if (type === fields.to) message.to = body.toString("utf8", start, at)
-    else if (type === fields.claimed && at - start === claimedBytes) claimedMs = body.readIntBE(start, claimedBytes)
     else if (type === fields.sample) message.sample = ipFromBytes(body.subarray(start, at))
     else if (type === fields.suspect) {
       const name = body.toString("utf8", start, at)
       message.suspects.push(code === 0 ? { name } : { name, isConfirmed: true })
-    } else if (type === fields.address) {
-      const [ip, precedence] = [ipFromBytes(body.subarray(start, at)), claimPrecedences[code]]
-      if (ip === undefined || precedence === undefined) return err("malformed")
-      message.addresses.push(omitUndefined({ ip, precedence, claimedMs }))
-      claimedMs = undefined
+    } else if (type === fields.claim) {
+      const claim = decodeClaim(code, body.subarray(start, at))
+      if (claim === undefined) return err("malformed")
+      message.addresses.push(claim)
     }
   }
   return ok(messages)
+}
+
+function decodeClaim(code: number, value: Buffer): HeartbeatClaim | undefined {
+  const [rank, kind] = [claimRanks[code >> 4], claimKinds[code & 15]]
+  const hasTime = kind === "hands-over" || kind === "announces"
+  const ip = ipFromBytes(value.subarray(hasTime ? claimTimeBytes : 0))
+  if (rank === undefined || kind === undefined || ip === undefined) return undefined
+  if (!hasTime) return { ip, kind }
+  const sinceMs = value.readIntBE(0, claimTimeBytes)
+  return kind === "announces" ? { ip, kind, sinceMs, rank } : { ip, kind, sinceMs }
 }

@@ -2,22 +2,11 @@ import type { Ip } from "../ip.ts"
 
 /** The kinds of heartbeat messages. Heartbeats encode a kind by its position in this list. */
 export const heartbeatKinds = ["hello", "ping", "ack", "suspect-node-alert"] as const
-/**
- * The states that a speaker can report for a Service IP, weakest first.
- * If two speakers announce the IP, the stronger state wins. The list index is the wire code.
- */
-export const claimPrecedences = [
-  // The sender does not announce the address.
-  "not-announcing",
-  // The sender has just stopped announcing the address.
-  "stopped-announcing",
-  // The sender announces the address, but the recipient ranks higher in the election.
-  "ranks-below-peer",
-  // The sender announces the address and ranks higher in its own election, but its view may be stale.
-  "may-rank-above-peer",
-  // The sender announces the address and ranks higher in its own election.
-  "ranks-above-peer",
-] as const
+/** The kinds of `Claim`. Heartbeats encode a kind by its position in this list. */
+export const claimKinds = ["none", "stands-in", "waits", "stopped", "hands-over", "announces"] as const
+/** How the sender ranks against the recipient in its own election, weakest first. With `may-`, it has lost the API server. */
+export const claimRanks = ["ranks-below-peer", "may-rank-above-peer", "ranks-above-peer"] as const
+export type ClaimRank = (typeof claimRanks)[number]
 
 /** The maximum number of Service addresses in one heartbeat message. */
 export const maxHeartbeatAddresses = 32
@@ -43,8 +32,8 @@ export interface Heartbeat {
   readonly isReplaced: boolean
   /** The nodes that this heartbeat's sender suspects are down. An ack lists only nodes that its ping also listed. */
   readonly suspects: readonly HeartbeatSuspect[]
-  /** Service addresses, and whether the sender announces each one. A heartbeat ack lists the same addresses as its ping. */
-  readonly addresses: readonly HeartbeatAddressState[]
+  /** Service addresses, and what the sender does for each. A heartbeat ack lists the same addresses as its ping. */
+  readonly addresses: readonly HeartbeatClaim[]
   /** An address for which the sender answers. The recipient tests that with a request. */
   readonly sample: Ip | undefined
 }
@@ -56,15 +45,17 @@ export interface HeartbeatSuspect {
   readonly isConfirmed?: true
 }
 
-/** An entry in a heartbeat. It says whether the sender announces a Service IP, and how it ranks in that IP's election. */
-export interface HeartbeatAddressState {
-  readonly ip: Ip
-  /** How strong the speaker's right to the Service IP is. If two speakers announce the IP, the stronger one keeps it. */
-  readonly precedence: (typeof claimPrecedences)[number]
-  /**
-   * When the sender laid claim to the address, in whole milliseconds of its wall clock. Present while it answers for the address,
-   * and with `not-announcing` if it has yielded but is still elected. It is absent once a handover has found its successor.
-   * A stand-in whose replies arrive sends 0 to all but the owner.
-   */
-  readonly claimedMs?: number
-}
+/** What the sender does for a Service address. `sinceMs` is when it laid claim to it, in whole milliseconds of its wall clock. */
+export type Claim =
+  | { readonly kind: "none" }
+  /** It answers with the MAC of a third node. */
+  | { readonly kind: "stands-in" }
+  /** It has yielded a while ago, but is still elected. */
+  | { readonly kind: "waits" }
+  /** It has just given the address up. */
+  | { readonly kind: "stopped" }
+  /** It answers until a successor does. */
+  | { readonly kind: "hands-over"; readonly sinceMs: number }
+  | { readonly kind: "announces"; readonly sinceMs: number; readonly rank: ClaimRank }
+
+export type HeartbeatClaim = Claim & { readonly ip: Ip }

@@ -190,7 +190,7 @@ const ofSegment: Record<string, Row> = {
   "the addresses and suspects of a heartbeat": (n) => {
     const keys = deriveKeys([])
     const sender = { from: "a", mac: "02:00:00:00:00:01", address: undefined, detectionMs: 1, session: 1, sentMs: 1 }
-    const addresses = times(n / 10, (i) => ({ ip: ip(i) as Ip, precedence: "not-announcing" as const }))
+    const addresses = times(n / 10, (i) => ({ ip: ip(i) as Ip, kind: "none" as const }))
     const suspects = times(n / 10, (i) => ({ name: String.fromCharCode(i + 1) }))
     const ping = {
       ...sender,

@@ -22,8 +22,9 @@ const ack: Heartbeat = {
   detectionMs: 1500,
   suspects: [{ name: "charlie" }, { name: "delta", isConfirmed: true }],
   addresses: [
-    { ip: ip("192.0.2.1"), precedence: "ranks-above-peer", claimedMs: 1_800_000_000_123 },
-    { ip: ip("192.0.2.2"), precedence: "not-announcing" },
+    { ip: ip("192.0.2.1"), kind: "announces", rank: "ranks-above-peer", sinceMs: 1_800_000_000_123 },
+    { ip: ip("2001:db8::2"), kind: "hands-over", sinceMs: 0 },
+    { ip: ip("192.0.2.2"), kind: "none" },
   ],
   sample: ip("2001:db8::1"),
 }
@@ -55,7 +56,7 @@ test("the longest names and a full address list fit an MTU of 1,280 bytes", (t) 
   const name = "n".repeat(253)
   const addresses = Array.from({ length: maxHeartbeatAddresses }, () => ({
     ip: ip("2001:db8::1"),
-    precedence: "not-announcing" as const,
+    kind: "none" as const,
   }))
   const message = { ...ack, from: name, to: name, addresses, suspects: [{ name }] }
   const frame = encodeHeartbeats([message], undefined, keysOf("a", "b", "c", "old"))
@@ -68,7 +69,7 @@ test("messages for several recipients share a frame, as many as fit", (t) => {
   const count = countHeartbeatsPerFrame(messages)
   const roundTrip = (length: number) =>
     decodeHeartbeats(encodeHeartbeats(messages.slice(0, length), undefined, keys), keys)
-  t.true(count > 10)
+  t.true(count > 5)
   t.deepEqual(roundTrip(count), { ok: true, value: messages.slice(0, count) })
   t.notDeepEqual(roundTrip(count + 1), { ok: true, value: messages.slice(0, count + 1) })
 })

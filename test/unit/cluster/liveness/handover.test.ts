@@ -310,7 +310,7 @@ test("a node that has ceased to use an address does not answer for it after news
 
 test("replayed pings of a node that has handed over cause one burst in 3 s", (t) => {
   const scene = start()
-  const addresses = [{ ip: address, precedence: "stopped-announcing" }] as const
+  const addresses = [{ ip: address, kind: "stopped" }] as const
   const ping = { ...scene.findLast({ kind: "ping", from: 1, to: 0 }), addresses }
   for (let i = 0; i < 14; i++) scene.replay(0, ping).run(200)
   t.is(scene.list({ kind: "announcement" }, 2800).length, 6)

@@ -129,5 +129,6 @@ test("a leader that was replaced pulls no clients back while its successor needs
 test("a replayed ping does not silence a replaced leader that has had to take its address back", (t) => {
   const scene = start().suffer(4000, "gap-with-carrier", 0).run(500).begin("power-off", 1).run(4000)
   const ping = scene.findLast({ kind: "ping", from: 2, to: 0 })
-  t.deepEqual(scene.replay(0, { ...ping, addresses: [{ ip: address, precedence: "ranks-above-peer" }] }).replies, [0])
+  const addresses = [{ ip: address, kind: "announces", sinceMs: 2 ** 46, rank: "ranks-above-peer" }] as const
+  t.deepEqual(scene.replay(0, { ...ping, addresses }).replies, [0])
 })

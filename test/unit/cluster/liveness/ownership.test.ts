@@ -1,7 +1,7 @@
 // Who answers when the nodes' elections differ. In truth node 0 leads, and the others follow in order.
 import test from "ava"
-import { type Claim, isStronger } from "../../../../cluster/liveness/claims.ts"
-import { claimPrecedences } from "../../../../protocols/heartbeat/message.ts"
+import { isStronger, type NamedClaim } from "../../../../cluster/liveness/claims.ts"
+import { claimRanks } from "../../../../protocols/heartbeat/message.ts"
 import { ip } from "../../../support/announcer/objects.ts"
 import { Model, type ModelNode } from "../../../support/liveness/model.ts"
 
@@ -21,10 +21,10 @@ function start(nodes = 3) {
 }
 
 test("of any two claims, exactly one keeps the address", (t) => {
-  const list = (from: string): Claim[] =>
-    claimPrecedences.flatMap((precedence) => [
-      { from, precedence },
-      ...[1, 2].map((claimedMs) => ({ from, precedence, claimedMs })),
+  const list = (from: string) =>
+    [1, 2].flatMap((sinceMs): NamedClaim[] => [
+      { from, sinceMs, kind: "hands-over" },
+      ...claimRanks.map((rank) => ({ from, sinceMs, kind: "announces" as const, rank })),
     ])
   for (const a of list("a"))
     for (const b of list("b")) t.not(isStronger(a, b), isStronger(b, a), JSON.stringify([a, b]))

@@ -1,6 +1,6 @@
 // How two nodes that both answer for an address find that out, and what clients see until one has yielded. Node 0 leads.
 import test from "ava"
-import type { HeartbeatAddressState } from "../../../../protocols/heartbeat/message.ts"
+import type { Claim, ClaimRank } from "../../../../protocols/heartbeat/message.ts"
 import { address, between, Scene, start } from "../../../support/liveness/scene.ts"
 
 const elected = { addresses: [{ ip: address, role: "own", ahead: [] }] } as const
@@ -11,8 +11,10 @@ function dropArp(scene: Scene): Scene {
 }
 
 /** Gives node 0 a ping that says this about the address. */
-const tellLeader = (scene: Scene, from: number, precedence: HeartbeatAddressState["precedence"]): Scene =>
-  scene.replay(0, { ...scene.findLast({ kind: "ping", from, to: 0 }), addresses: [{ ip: address, precedence }] })
+function tellLeader(scene: Scene, from: number, says: "stopped" | ClaimRank): Scene {
+  const claim: Claim = says === "stopped" ? { kind: says } : { kind: "announces", sinceMs: 2 ** 46, rank: says }
+  return scene.replay(0, { ...scene.findLast({ kind: "ping", from, to: 0 }), addresses: [{ ip: address, ...claim }] })
+}
 
 const countQueries = (scene: Scene, forMs: number): number =>
   scene.list({ kind: "ping" }, forMs).filter(({ message }) => message?.addresses.length !== 0).length
@@ -49,8 +51,8 @@ test("a stray announcement of a higher rank whose acks arrive does not make the 
 test("clients return at once from a node that announced last and has stopped, and replays do not keep it announcing", (t) => {
   const scene = new Scene().run(900)
   scene.node(1).announce(address, "once")
-  t.is(tellLeader(scene.run(5), 1, "stopped-announcing").run(5).clientsOn, 0)
-  for (let i = 0; i < 10; i++) tellLeader(scene.run(200), 1, "stopped-announcing")
+  t.is(tellLeader(scene.run(5), 1, "stopped").run(5).clientsOn, 0)
+  for (let i = 0; i < 10; i++) tellLeader(scene.run(200), 1, "stopped")
   t.is(scene.list({ kind: "announcement" }, 1700).length, 2)
 })
 
