@@ -18,10 +18,11 @@ interface Regression {
   readonly hasDefaults?: true
   readonly addresses?: readonly Ip[]
   readonly policy?: Scenario["policy"]
+  readonly plainHosts?: readonly string[]
   /** Set if the network delays matter. */
   readonly seeds?: readonly number[]
   readonly faults: readonly TimedFault[]
-  /** The maximum time in milliseconds for which two nodes may answer, and for which none may. */
+  /** The maximum time in milliseconds for which two nodes may answer, and for which clients may go unserved. */
   readonly twoMs: number
   readonly unansweredMs: number
 }
@@ -50,6 +51,25 @@ const regressions: readonly Regression[] = [
     ],
     twoMs: 800,
     unansweredMs: 900,
+  },
+  {
+    about: "clients leave a machine that loses power after its speaker's Pod was deleted",
+    hasDefaults: true,
+    seeds: [1],
+    faults: [
+      { kind: "upgrade", host: "charlie", atMs: 16_000, forMs: 20_000 },
+      { kind: "power-off", host: "charlie", atMs: 24_000, forMs: 8000 },
+    ],
+    twoMs: 500,
+    unansweredMs: 2500,
+  },
+  {
+    about: "after a partition, clients return to a leader that runs MetalLB",
+    plainHosts: ["charlie"],
+    seeds: [1],
+    faults: [{ kind: "split", planes: both, groups: [["charlie"], ["alpha", "bravo"]], atMs: 16_000, forMs: 12_000 }],
+    twoMs: 1500,
+    unansweredMs: 8000,
   },
   {
     about: "the address moves when the leader's link goes down while gossip uses a separate network",
@@ -94,7 +114,8 @@ const regressions: readonly Regression[] = [
       { kind: "unavailable", host: "bravo", atMs: 20_220, forMs: 5449 },
     ],
     twoMs: 500,
-    unansweredMs: 4000,
+    // The last 2 s are those for which charlie listens, because it was replaced. Clients with a cache stay on bravo.
+    unansweredMs: 5600,
   },
   {
     about: "one node answers after a partition heals, although gossip still lists the returned leader as dead",
@@ -113,7 +134,8 @@ const regressions: readonly Regression[] = [
       },
     ],
     twoMs: 1500,
-    unansweredMs: 300,
+    // A client with a cache follows charlie only when that has listened for 0.6 s.
+    unansweredMs: 900,
   },
   {
     about: "an address is answered after a standby yields to a rejoined node that considers the silent leader alive",
@@ -264,7 +286,7 @@ const regressions: readonly Regression[] = [
       { kind: "crash", host: "alpha", atMs: 16_000, forMs: 2000 },
     ],
     twoMs: 500,
-    unansweredMs: 2500,
+    unansweredMs: 3100,
   },
   {
     about: "a leader that returns during an API server outage leads nothing until it has synced",
@@ -283,6 +305,7 @@ for (const {
   hasDefaults,
   addresses = [web],
   policy,
+  plainHosts = [],
   seeds = [1, 2, 3],
   faults,
   twoMs,
@@ -295,7 +318,7 @@ for (const {
         hosts,
         addresses,
         loss: 0,
-        plainHosts: [],
+        plainHosts,
         isQuick: hasDefaults ? undefined : (true as const),
         policy,
         faults,

@@ -245,6 +245,8 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     killActor: async (host: string, path: string) => (await systems.get(host)?.kill(path)) === true,
     api,
     hosts,
+    /** Host names by MAC. */
+    macs,
     lines,
     random: clientEnvironment.random,
     client,

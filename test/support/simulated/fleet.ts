@@ -1,13 +1,16 @@
-import type { PacketSocketApi, PacketSocketHandlers } from "../../../common/host-network.ts"
+import type { PacketSocket, PacketSocketApi, PacketSocketHandlers } from "../../../common/host-network.ts"
 import { rankCandidates } from "../../../decisions/announcement/election.ts"
 import { excludeLabel } from "../../../decisions/announcement/node-eligibility.ts"
 import { distributeAddresses } from "../../../decisions/announcement/spread.ts"
 import { isLiveMember } from "../../../actors/announcer/members.ts"
 import { portProbeTimeoutMs } from "../../../actors/layer2/liveness.ts"
+import { burstIntervalMs } from "../../../cluster/liveness/settings.ts"
 import type { ParsedNode, ServiceKey } from "../../../config/objects.ts"
 import { buildArpRequestFrame, decodeArpClaim } from "../../../protocols/arp/claim.ts"
-import { areBytesEqual } from "../../../protocols/ethernet/mac.ts"
+import { buildGratuitousArpFrames } from "../../../protocols/arp/gratuitous.ts"
+import { formatMac, parseMac } from "../../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip } from "../../../protocols/ip.ts"
+import { buildUnsolicitedFrame } from "../../../protocols/ndp/advertisement.ts"
 import { buildSolicitationFrame, decodeNdpClaim } from "../../../protocols/ndp/claim.ts"
 import type { Environment } from "../../../supervision/environment.ts"
 import { ip } from "../announcer/objects.ts"
@@ -21,6 +24,8 @@ export interface Condition {
   /** The speaker was started, and has not been killed or shut down since. */
   readonly runs: boolean
   readonly moves: boolean
+  /** The machine has power and is not suspended, so it forwards even without a speaker. */
+  readonly forwards: boolean
   readonly leaving: boolean
   readonly link: boolean
   /** False if the cable is pulled, which cuts both gossip and frames. */
@@ -32,6 +37,7 @@ export interface Condition {
 const well: Condition = {
   runs: true,
   moves: true,
+  forwards: true,
   leaving: false,
   link: true,
   cable: true,
@@ -47,7 +53,11 @@ const nodeChanges = {
   "out-of-service": tainted("node.kubernetes.io/out-of-service"),
 } as const
 
-type Reply = "none" | "own" | "stand-in"
+/** The faults that stop or pause a speaker. */
+const stops = new Set(["crash", "power-off", "hang", "suspend", "short-pause", "leave", "upgrade"])
+
+/** The MAC in a reply. Undefined if there is no reply. */
+type Reply = string | undefined
 
 /** Speakers on simulated machines. Injects faults, and reports which node answers for which address. */
 export class Fleet {
@@ -68,6 +78,12 @@ export class Fleet {
   #requests = 0
   readonly #orders = new Map<Ip, readonly string[]>()
   readonly #exits = new Map<string, Promise<void>>()
+  /** By host, the fault that stops or pauses its speaker. A power cut replaces any other. */
+  readonly #stops = new Map<string, TimedFault>()
+  /** By host and protocol, the socket for announcements. */
+  readonly #sockets = new Map<string, PacketSocket>()
+  /** By host with a speaker like MetalLB's, the times at which it announces its addresses again. */
+  readonly #repeats = new Map<string, number[]>()
   #nextChatterMs = 0
   readonly #jumps = new Map<string, number>()
   /** By host, the addresses that it answers for. The fleet asks a host again only after one of its actors has run. */
@@ -94,7 +110,7 @@ export class Fleet {
       environmentOf: (host, environment) => this.#watched(host, environment),
       speakerOf: (host) => ({ api: this.view(host).connect(this.it.api) }),
       onMembers: (host, members) =>
-        this.#members.set(host, new Set(members.filter(isLiveMember).map(({ name }) => name))),
+        this.#onMembers(host, new Set(members.filter(isLiveMember).map(({ name }) => name))),
     })
     this.#pods = new Set(pods)
     for (const address of addresses) this.#putService(address)
@@ -176,28 +192,24 @@ export class Fleet {
     return Math.max(this.#losses.get(`${a}>${b}`) ?? 0, this.#losses.get(`${b}>${a}`) ?? 0)
   }
 
-  /** Sends a request directly to the host, and returns true if an adjacent client would get a reply with the host's MAC. */
+  /** Returns true if an adjacent client would get a reply with the host's own MAC. */
   answers(host: string, address: Ip): boolean {
-    return this.#getReply(host, address) === "own"
+    return this.ask(host, address) === host
   }
 
-  /** The same for a reply with another node's MAC. */
-  standsIn(host: string, address: Ip): boolean {
-    return this.#getReply(host, address) === "stand-in"
-  }
-
-  #getReply(host: string, address: Ip): Reply {
-    if (!this.isAlive(host)) return "none"
+  /** Sends a request directly to the host. Returns the machine whose MAC is in the reply, or undefined without one. */
+  ask(host: string, address: Ip): string | undefined {
+    if (!this.isAlive(host)) return undefined
     const known = this.#known.get(host) ?? new Map<Ip, Reply>()
     this.#known.set(host, known)
-    const reply = known.get(address) ?? this.#sendRequest(host, address)
-    known.set(address, reply)
-    return reply
+    if (!known.has(address)) known.set(address, this.#sendRequest(host, address))
+    const mac = known.get(address)
+    return mac && (this.it.macs.get(mac) ?? mac)
   }
 
   #sendRequest(host: string, address: Ip): Reply {
     const request = buildRequest(address, ++this.#requests)
-    const pending: { reply: Reply } = { reply: "none" }
+    const pending: { reply: Reply } = { reply: undefined }
     this.#pendingRequest = pending
     for (const listener of this.#listeners.get(host) ?? []) listener.frame(request)
     this.#pendingRequest = undefined
@@ -207,17 +219,23 @@ export class Fleet {
   async inject(fault: TimedFault): Promise<void> {
     const { sim, api } = this.it
     this.version++
+    if ("host" in fault && stops.has(fault.kind)) {
+      if (this.#stops.get(fault.host)?.kind === "power-off") return
+      this.#stops.set(fault.host, fault)
+    }
     switch (fault.kind) {
       case "crash":
-      case "power-off":
-        if (fault.kind === "crash") sim.network.killProcess(fault.host)
-        else sim.network.kill(fault.host)
+        sim.network.killProcess(fault.host)
         return this.#set(fault.host, { runs: false })
+      case "power-off":
+        sim.network.kill(fault.host)
+        this.#exits.delete(fault.host)
+        return this.#set(fault.host, { runs: false, forwards: false, leaving: false })
       case "hang":
       case "suspend":
       case "short-pause":
         sim.network.pause(fault.host, fault.kind === "suspend" ? "machine" : "process")
-        return this.#set(fault.host, { moves: false })
+        return this.#set(fault.host, { moves: false, forwards: fault.kind !== "suspend" })
       case "leave":
       case "upgrade":
         this.#set(fault.host, { leaving: true })
@@ -262,6 +280,10 @@ export class Fleet {
   end(fault: TimedFault): void {
     const { sim, api } = this.it
     this.version++
+    if ("host" in fault && stops.has(fault.kind)) {
+      if (this.#stops.get(fault.host) !== fault) return
+      this.#stops.delete(fault.host)
+    }
     switch (fault.kind) {
       case "crash":
       case "power-off":
@@ -273,7 +295,7 @@ export class Fleet {
       case "suspend":
       case "short-pause":
         sim.network.resume(fault.host)
-        return this.#set(fault.host, { moves: true })
+        return this.#set(fault.host, { moves: true, forwards: true })
       case "link-down":
       case "cable-out":
         sim.network.setLink(fault.host, "eth0", true)
@@ -321,6 +343,27 @@ export class Fleet {
     }
     await sim.runFor(forMs)
     for (const view of this.#views.values()) view.deliver()
+    for (const [host, times] of this.#repeats) {
+      if (sim.nowMs() < (times[0] ?? Infinity)) continue
+      times.shift()
+      for (const address of this.scenario.addresses) if (this.answers(host, address)) this.#announce(host, address)
+    }
+  }
+
+  /** MetalLB starts a burst for all its addresses whenever a member joins or leaves (`SetBalancer`). A plain speaker of ours does not. */
+  #onMembers(host: string, members: ReadonlySet<string>): void {
+    const hasChanged = members.symmetricDifference(this.#members.get(host) ?? new Set()).size > 0
+    this.#members.set(host, members)
+    if (!hasChanged || !this.scenario.plainHosts.includes(host)) return
+    const times = [0, 1, 2, 3, 4].map((repeat) => this.nowMs() + 10 + repeat * burstIntervalMs)
+    this.#repeats.set(host, times)
+  }
+
+  #announce(host: string, address: Ip): void {
+    const mac = parseMac(this.it.macs.entries().find(([, name]) => name === host)?.[0] ?? "") ?? new Uint8Array(6)
+    const isArp = getIpFamily(address) === "ipv4"
+    for (const frame of isArp ? buildGratuitousArpFrames(mac, address) : [buildUnsolicitedFrame(mac, address)])
+      this.#sockets.get(`${host} ${isArp ? "arp" : "neighbor-solicitation"}`)?.send(frame)
   }
 
   #putService(address: Ip): void {
@@ -341,7 +384,8 @@ export class Fleet {
     this.version++
     this.#members.delete(host)
     this.it.start(host)
-    this.#set(host, { runs: true, startedMs: this.nowMs() })
+    if (!this.condition(host).link) this.it.sim.network.setLink(host, "eth0", false)
+    this.#set(host, { runs: true, moves: true, forwards: true, drained: false, startedMs: this.nowMs() })
   }
 
   #set(host: string, change: Partial<Condition>): void {
@@ -399,24 +443,22 @@ export class Fleet {
       if (!opened.ok || (at.frames !== "arp" && at.frames !== "neighbor-solicitation")) return opened
       listeners.add(on)
       const { value } = opened
-      return {
-        ok: true,
-        value: {
-          ...value,
-          send: (frame) => {
-            const claim = at.frames === "arp" ? decodeArpClaim(frame) : decodeNdpClaim(frame)
-            if (claim.ok && claim.value.gratuitous && this.isAlive(host)) this.onAnnouncement(host, claim.value.ip)
-            if (this.#pendingRequest === undefined) return value.send(frame)
-            const isOwn = claim.ok && areBytesEqual(claim.value.mac, frame.subarray(6, 12))
-            this.#pendingRequest.reply = isOwn ? "own" : "stand-in"
-            return { ok: true, value: undefined }
-          },
-          close: () => {
-            listeners.delete(on)
-            value.close()
-          },
+      const socket: PacketSocket = {
+        ...value,
+        send: (frame) => {
+          const claim = at.frames === "arp" ? decodeArpClaim(frame) : decodeNdpClaim(frame)
+          if (claim.ok && claim.value.gratuitous && this.isAlive(host)) this.onAnnouncement(host, claim.value.ip)
+          if (this.#pendingRequest === undefined) return value.send(frame)
+          if (claim.ok) this.#pendingRequest.reply = formatMac(claim.value.mac)
+          return { ok: true, value: undefined }
+        },
+        close: () => {
+          listeners.delete(on)
+          value.close()
         },
       }
+      this.#sockets.set(`${host} ${at.frames}`, socket)
+      return { ok: true, value: socket }
     }
     // Gossip may use a separate network, but the test of a machine uses the segment.
     const connectTcp: Environment["network"]["connectTcp"] = (to, on) => {

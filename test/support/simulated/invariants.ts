@@ -14,9 +14,9 @@ const bounds = {
   twoWithLossMs: 6000,
   /** The same if gossip alone decides. */
   twoByGossipMs: 90_000,
-  /** No node answers although MetalLB would, or after a fault of one node. */
+  /** Clients are not served although MetalLB would answer, or after a fault of one node. */
   unansweredMs: 3500,
-  /** No node answers, and neither would MetalLB, because gossip has yet to detect the faults. */
+  /** Clients are not served, and MetalLB would not answer either, because gossip has yet to detect the faults. */
   unansweredByGossipMs: 60_000,
   /** A new speaker cannot tell a speaker that hangs from a slow one, and waits for its first reply. */
   firstReplyMs: 10_000,
@@ -55,6 +55,8 @@ interface Finding {
   readonly invariant: Violation["invariant"]
   /** It also identifies the state from one sample to the next. */
   readonly text: string
+  /** What may change while the state lasts. */
+  readonly detail?: string
   readonly boundMs: number
   /** The clock starts no earlier. */
   readonly fromMs?: number
@@ -109,11 +111,15 @@ export class Invariants {
     if (nowMs < settledMs) return undefined
     this.#lasting = new Map()
     for (const address of this.#addresses)
-      for (const { invariant, text, boundMs, fromMs = 0, into } of address.sample(this.#listGroups())) {
+      for (const { invariant, text, detail, boundMs, fromMs = 0, into } of address.sample(this.#listGroups())) {
         const sinceMs = before.get(text)?.sinceMs ?? nowMs
         this.#lasting.set(text, { sinceMs, into })
         if (nowMs - Math.max(sinceMs, fromMs) > boundMs)
-          return { invariant, atMs: nowMs, text: `since ${(sinceMs / 1000).toFixed(2)} s, ${text}` }
+          return {
+            invariant,
+            atMs: nowMs,
+            text: `since ${(sinceMs / 1000).toFixed(2)} s, ${text}${detail ? `: ${detail}` : ""}`,
+          }
       }
     for (const [text, { sinceMs, into }] of before) if (!this.#lasting.has(text)) into?.push(nowMs - sinceMs)
     return this.#excessMove
@@ -127,15 +133,17 @@ export class Invariants {
     return Math.max(...ends, ...causes.map(({ untilMs, settleMs }) => untilMs + settleMs))
   }
 
-  /** Returns a violation unless only the first candidate answers for each address. */
+  /** Returns a violation unless only the first candidate answers for each address, and has all clients. */
   checkHealed(): Violation | undefined {
     const fleet = this.#fleet
     const { addresses, pods } = fleet.scenario
-    const wrong = addresses.flatMap((address) => {
+    const wrong = addresses.flatMap((address, i) => {
       const answering = fleet.hosts.filter((host) => fleet.answers(host, address))
       const leader = fleet.order(address).find((host) => pods?.includes(host) !== false)
-      if (answering.join() === leader) return []
-      return `${address} should be on ${leader}, and ${answering.join(", ") || "no node"} answers`
+      if (answering.join() !== leader)
+        return `${address} should be on ${leader}, and ${answering.join(", ") || "no node"} answers`
+      const misled = this.#addresses[i]?.listMisled(leader) ?? []
+      return misled.map((host) => `${address} is on ${leader}, but a client next to ${host} has another MAC`)
     })
     return wrong.length === 0 ? undefined : { invariant: "heals", atMs: fleet.nowMs(), text: wrong.join("; ") }
   }
@@ -196,8 +204,36 @@ class AddressCheck {
       for (const other of hosts.slice(i + 1)) yield* this.#findTwo(host, other)
       if (getStanding(fleet, host, address) !== "eligible" || !this.#mayAnswer(host)) yield* this.#findWrong(host)
     }
-    for (const group of groups)
-      if (!group.some((host) => hosts.includes(host) || fleet.standsIn(host, address))) yield* this.#findDark(group)
+    for (const group of groups) {
+      const detail = this.#explainDark(group)
+      if (detail !== undefined) for (const finding of this.#findDark(group)) yield { ...finding, detail }
+    }
+  }
+
+  /** Returns why clients of the group are not served, if so. Each reply and each cache next to it must lead to a node that takes traffic. */
+  #explainDark(group: readonly string[]): string | undefined {
+    let isAnswered = false
+    for (const host of group) {
+      const [named, cached] = [this.#fleet.ask(host, this.#address), this.#clients.get(host)?.holder]
+      if (named === undefined) continue
+      isAnswered = true
+      if (!this.#takesTraffic(named, host)) return `${host} answers with the MAC of ${named}`
+      if (!this.#takesTraffic(cached ?? named, host)) return `a client next to ${host} has the MAC of ${cached}`
+    }
+    return isAnswered ? undefined : "no node answers"
+  }
+
+  /** Returns true if `node` serves a client next to `host`. If it answers although it may not, `#findWrong` judges that. */
+  #takesTraffic(node: string, host: string): boolean {
+    const fleet = this.#fleet
+    if (!fleet.hosts.includes(node) || !fleet.condition(node).forwards) return false
+    const isWilling = this.#answering.includes(node) || getStanding(fleet, node, this.#address) !== "barred"
+    return isWilling && fleet.isWired("raw-ethernet", host, node)
+  }
+
+  /** Lists the hosts next to which a client has cached another MAC than that of `owner`. */
+  listMisled(owner: string): readonly string[] {
+    return [...this.#clients].flatMap(([host, { holder }]) => (holder === owner ? [] : host))
   }
 
   #recordMissedNews(): void {
@@ -240,7 +276,7 @@ class AddressCheck {
   *#findDark(group: readonly string[]): Generator<Finding> {
     const [fleet, address, invariant] = [this.#fleet, this.#address, "some"] as const
     const able = group.filter((host) => this.#isAble(host))
-    const dark = `no node answers for ${address}`
+    const dark = `${address} is not served`
     for (const host of group.filter((each) => this.#lastAnswering.includes(each) && !fleet.condition(each).leaving))
       if (getStanding(fleet, host, address, host) === "drained" && this.#hasSuccessor(host))
         yield { invariant, text: `${dark}, because ${host} did not wait for its successor`, boundMs: bounds.wrongMs }

@@ -52,7 +52,6 @@ type Fault =
   /** The wall clock jumps. The monotonic clock is not affected. */
   | { readonly kind: "clock-jump"; readonly host: string; readonly byMs: number }
 
-/** A host never has two of these faults at the same time. */
 type HostFault = (typeof severe)[number] | (typeof planned)[number] | "short-pause"
 
 const severe = [
@@ -80,6 +79,10 @@ const severe = [
 
 /** Ways to drain a node. MetalLB's speakers support none of them. */
 const planned = ["drain-command", "drain-taint", "out-of-service"] as const
+
+/** A machine can also fail while its speaker is away. Only that machine's silence then ends a stand-in. */
+const absences: readonly Fault["kind"][] = ["crash", "hang", "leave", "upgrade"]
+const outages = ["power-off", "link-down", "cable-out"] as const
 
 /** Shorter than any pause that may move an address. */
 const maxShortPauseMs = 300
@@ -117,8 +120,7 @@ export function generateScenario(seed: number): Scenario {
   )
   const isMild = random.chance(0.25)
   const plainHosts = random.chance(0.06) ? [random.pick(names)] : []
-  const policy =
-    plainHosts.length === 0 && random.chance(0.36) ? random.pick([undefined, "spread"] as const) : undefined
+  const policy = plainHosts.length === 0 && random.chance(0.18) ? "spread" : undefined
   const isLocal = policy !== "spread" && random.chance(0.35)
   const pods = isLocal ? [...new Set([random.pick(names), ...names.filter(() => random.chance(0.6))])] : undefined
   // Otherwise a node cannot tell by gossip that its link is down, and a lone speaker that has never met it must leave it be.
@@ -144,24 +146,33 @@ export function generateScenario(seed: number): Scenario {
   const busyUntilMs = new Map<string, number>()
   const gapMs = random.pick([3000, 9000, 30_000]) / Math.max(1, hosts / 10)
   let atMs = settledMs
+  const add = (fault: FaultWithDuration) => {
+    const subject = getSubject(fault)
+    if (subject !== undefined && (busyUntilMs.get(subject) ?? 0) > atMs) return
+    busyUntilMs.set(subject ?? "", atMs + fault.forMs + 1000)
+    faults.push({ ...fault, atMs })
+  }
   for (let left = random.between(2, hosts > 12 ? 6 : 9); left > 0; left--) {
     atMs += Math.round(random.between(0, gapMs))
     const host = random.pick(random.chance(0.5) ? involved : names)
     const fault = !isMild && random.chance(0.7) ? severeFault(random, cluster, host) : mildFault(random, host)
-    const subject = getSubject(fault)
-    if (subject !== undefined && (busyUntilMs.get(subject) ?? 0) > atMs) continue
-    busyUntilMs.set(subject ?? "", atMs + fault.forMs + 1000)
-    faults.push({ ...fault, atMs })
+    add(fault)
+    if (!absences.includes(fault.kind) || random.chance(0.5)) continue
+    atMs += random.between(0, Math.min(fault.forMs, 20_000))
+    add({ kind: random.pick(outages), host, forMs: pickDuration(random) })
   }
   return { ...cluster, faults }
 }
 
-/** Faults with the same subject never overlap. */
+/** Faults with the same subject never overlap. A host is several subjects: its speaker, power, link, Node, Pods and API connection. */
 function getSubject(fault: Fault): string | undefined {
   if (fault.kind === "kill-actor" || fault.kind === "clock-jump") return undefined
   if (fault.kind === "bad-cable") return `${fault.from} ${fault.to}`
   if (fault.kind === "api-cut" || fault.kind === "api-lag") return `api ${fault.host}`
-  if (fault.kind === "pods-gone") return `pods ${fault.host}`
+  if (fault.kind === "pods-gone" || fault.kind === "power-off") return `${fault.kind} ${fault.host}`
+  if (fault.kind === "link-down" || fault.kind === "cable-out") return `link ${fault.host}`
+  if ("host" in fault && ["unavailable", "excluded", "drain-taint", "out-of-service"].includes(fault.kind))
+    return `node ${fault.host}`
   return "host" in fault ? fault.host : "ip" in fault ? fault.ip : fault.kind
 }
 
