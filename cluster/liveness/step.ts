@@ -252,7 +252,6 @@ const yieldRules: Rules<Yield> = {
     return waitFor(state, from, view, { earlier: [state.holder, ...state.earlier.filter((name) => name !== from)] })
   },
   reply: (state, { from, mac }, view) => (from === state.holder ? settle(state, mac, view) : [state]),
-  listen: (state) => [state, { kind: "publish" }],
 }
 
 const ceasedRules: Rules<AddressState> = {
