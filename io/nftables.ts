@@ -133,9 +133,9 @@ export const lookUp = (map: string): Expressions => express("lookup", { 1: map, 
 export const updateSet = (set: string): Expressions => express("dynset", { 1: set, 3: 1, 4: 1 })
 /** Needs Linux 5.4. */
 export const deleteFromSet = (set: string): Expressions => express("dynset", { 1: set, 3: 2, 4: 1 })
-/** Ends the rule unless packets come faster than `perSecond`, after a burst of as many. */
-export const exceedsRate = (perSecond: number): Expressions =>
-  express("limit", { 1: BigInt(perSecond), 2: 1n, 3: perSecond, 4: 0, 5: 1 })
+/** Ends the rule unless the packets have overrun a token bucket. It holds one second's bytes and the burst. */
+export const exceedsRate = (bytesPerSecond: number, burstBytes: number): Expressions =>
+  express("limit", { 1: BigInt(bytesPerSecond), 2: 1n, 3: burstBytes, 4: 1, 5: 1 })
 export const count = (counter: string): Expressions => express("objref", { 1: 1, 2: counter })
 
 /** Overwrites one byte of the network header, and mends the checksum at `checksumOffset`. */

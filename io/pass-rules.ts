@@ -27,8 +27,11 @@ const loopbackIndex = 1
 const conntrackStates = { invalid: 1, established: 2, related: 4, new: 8 }
 const dnatStatus = 0x20
 const synFlag = 2
-/** More packets a second that no node takes are a flood. Late packets of closed connections stay far below it. */
-const maxStraysPerSecond = 200
+/**
+ * More packets that no node takes are a flood. Bytes count, because they fill the links. The burst has room for one small packet
+ * from each of thousands of connections, as after the death of a node.
+ */
+const maxStrays = { bytesPerSecond: 128 * 1024, burstBytes: 384 * 1024 }
 const byte = (value: number) => Uint8Array.of(value)
 
 const hasState = (...states: readonly (keyof typeof conntrackStates)[]) => [
@@ -60,7 +63,12 @@ export function buildPassRules(
   const second = nft.registerAfter(header.bytes)
   const source = nft.loadHeader("network", header.source, header.bytes)
   const destination = nft.loadHeader("network", header.destination, header.bytes)
-  const flow = [source, nft.loadHeader("transport", 0, 2, second)]
+  const flow = [
+    source,
+    nft.loadHeader("network", header.destination, header.bytes, second),
+    nft.loadHeader("transport", 0, 2, nft.registerAfter(2 * header.bytes)),
+    nft.loadHeader("transport", 2, 2, nft.registerAfter(2 * header.bytes + 4)),
+  ]
   const loadTtl = nft.loadHeader("network", header.ttl, 1)
   const ttl = (operator: Parameters<typeof nft.compare>[0], value: number) => [
     loadTtl,
@@ -118,7 +126,7 @@ export function buildPassRules(
         drop,
       ]),
       [...flow, nft.deleteFromSet("flows")],
-      [nft.exceedsRate(maxStraysPerSecond), destination, nft.updateSet("flooded")],
+      [nft.exceedsRate(maxStrays.bytesPerSecond, maxStrays.burstBytes), destination, nft.updateSet("flooded")],
     ],
     // Returns a packet that another node has passed here.
     back: [[...isVisitor, ...sourceMac, ...sendTo("peers")]],

@@ -101,12 +101,18 @@ const encode = ({ name, family }: TableId, type: number, attributes: Attributes 
 /** Deleting a missing table would fail. */
 const encodeRemoval = (id: TableId) => [encode(id, nftType.newTable, {}, addFlags), encode(id, nftType.deleteTable)]
 
+/** Returns the type and length of a key of several parts. Each part has six bits of the type, and is padded to four bytes. */
+const concatenate = (...parts: readonly { 4: number; 5: number }[]) => ({
+  4: parts.reduce((type, part) => (type << 6) | part[4], 0),
+  5: parts.reduce((length, part) => length + Math.max(4, part[5]), 0),
+})
+
 /** Replaces the table by one with the rules and empty sets. */
 function encodeTable(id: TableId, interfaceIndex: number, probePort: number): readonly Uint8Array[] {
   const add = (type: number, attributes?: Attributes) => encode(id, type, attributes, addFlags)
   const { type, bytes } = families[id.family]
   const address = { 4: type, 5: bytes }
-  const addressAnd = (second: number, secondBytes: number) => ({ 4: (type << 6) | second, 5: bytes + secondBytes })
+  const port = { 4: keyTypes.port, 5: 2 }
   const mac = { 4: keyTypes.mac, 5: 6 }
   const toAddress = { 3: setFlags.map, 6: type, 7: bytes }
   const filledByRules = (timeoutMs: number) => ({ 3: setFlags.timeout | setFlags.dynamic, 11: BigInt(timeoutMs) })
@@ -120,14 +126,14 @@ function encodeTable(id: TableId, interfaceIndex: number, probePort: number): re
     },
     serial: { 4: keyTypes.mark, 5: 4, 13: hostOrderNote },
     addresses: address,
-    ports: addressAnd(keyTypes.port, 4),
-    endpoints: addressAnd(type, bytes),
-    nodes: { 4: keyTypes.port, 5: 2, ...toAddress },
+    ports: concatenate(address, port),
+    endpoints: concatenate(address, address),
+    nodes: { ...port, ...toAddress },
     macs: mac,
     peers: { ...mac, ...toAddress },
     ...Object.fromEntries(hopMaps.map((map) => [map, { ...address, ...toAddress }])),
     answered: { ...mac, ...filledByRules(answerTimeoutMs) },
-    flows: { ...addressAnd(keyTypes.port, 4), ...filledByRules(flows.timeoutMs), 9: { 1: flows.size } },
+    flows: { ...concatenate(address, address, port, port), ...filledByRules(flows.timeoutMs), 9: { 1: flows.size } },
     flooded: { ...address, ...filledByRules(floodMs) },
   }
   const chains = Object.entries(buildPassRules(id.family, interfaceIndex, probePort))

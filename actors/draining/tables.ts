@@ -10,6 +10,7 @@ import { TableKeeper } from "./table-keeper.ts"
 
 const families = ["ipv4", "ipv6"] as const
 const maxListed = 3
+const alone = { problem: { rule: "no-peers" }, reachable: 0, silent: [], skipped: 0 } as const
 
 /** The tables of one node: one for each InternalIP, and one for each other segment that has further nodes. */
 export class Tables {
@@ -90,31 +91,14 @@ export class Tables {
     )
     return families.flatMap((family) => {
       const internal = this.#keepers[family].get(undefined)?.getStatus(bypass)
-      const others = [...this.#usage.get(family)].flatMap(([given, ips]) => {
-        const name = this.#findReceiver(given)
-        if (name === undefined || name === internal?.interface) return []
-        const alone = {
-          family,
-          interface: name,
-          problem: { rule: "no-peers" },
-          reachable: 0,
-          silent: [],
-          skipped: 0,
-        } as const
-        const status = this.#keepers[family].get(name)?.getStatus(bypass) ?? alone
+      const others = [...this.#usage.get(family)].flatMap(([name, ips]) => {
+        // No client arrives on a link that is down. Those of a port arrive on its bridge or bond.
+        const link = this.#interfaces.find((one) => one.name === name)
+        if (link?.up !== true || link.hasMaster || name === internal?.interface) return []
+        const status = this.#keepers[family].get(name)?.getStatus(bypass) ?? { ...alone, family, interface: name }
         return { ...status, addresses: { count: ips.size, first: ips.values().take(maxListed).toArray() } }
       })
-      return [
-        ...(internal === undefined ? [] : [internal]),
-        ...new Map(others.map((one) => [one.interface, one])).values(),
-      ]
+      return internal === undefined ? others : [internal, ...others]
     })
-  }
-
-  /** The packets of a port arrive on its bridge or bond. Undefined if this node has no such interface. */
-  #findReceiver(name: string): string | undefined {
-    const link = this.#interfaces.find((one) => one.name === name)
-    if (link === undefined || link.addresses.length > 0) return link?.name
-    return this.#interfaces.find(({ index }) => index === link.masterIndex)?.name ?? name
   }
 }

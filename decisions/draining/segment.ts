@@ -55,7 +55,7 @@ export function listSegments(
   const isOfFamily = (ip: Ip) => getIpFamily(ip) === family
   const internalIp = nodes.find(({ name }) => name === self)?.internalIps.find(isOfFamily)
   const links = interfaces.map((link) => ({ link, own: listLinkAddresses(link).filter(({ ip }) => isOfFamily(ip)) }))
-  const internal = links.find(({ own }) => own.some(({ ip }) => ip === internalIp))?.link
+  const internal = internalIp && interfaces.find((link) => link.addresses.some(({ address }) => address === internalIp))
   const usable = links.filter(({ link, own }) => link === internal || own.some(({ subnet }) => !isSingle(subnet)))
   const addresses = usable.flatMap(({ own }) => own.map(({ ip }) => ip))
   return usable.map(({ link, own }) => {

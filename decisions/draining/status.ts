@@ -60,7 +60,7 @@ export function describeDrainingProblem(problem: DrainingProblem): string {
     case "no-peers":
       return "this node shares no subnet with another live node on that interface"
     case "no-reply":
-      return "no node returns its probes: the others lack the table, a switch checks source addresses, or a firewall drops untracked output"
+      return "no node returns its probes: the others lack the table, a switch checks source addresses, a firewall drops untracked output, or the routes to them use another interface"
     case "no-net-admin":
       return "the speaker lacks the capability NET_ADMIN"
     case "no-kernel-support":

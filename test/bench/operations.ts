@@ -151,11 +151,9 @@ function printTable(title: string, summarize: Summary): void {
       )
     }),
   ])
-  console.log(
-    `\nBroken connections (longest wait for the reset) / failed new connections / longest gap, ${title} of all runs:`,
-  )
   const titles = (["protocol", "program"] as const).map((key) => ["", ...columns.map((column) => column[key])])
-  console.log(formatTable([...titles, ...rows]))
+  const caption = "Broken connections (longest wait for the reset) / failed new connections / longest gap"
+  if (rows.length > 0) console.log(`\n${caption}, ${title} of all runs:\n${formatTable([...titles, ...rows])}`)
   if (ingressResults.length === 0) return
   console.log(
     `\nnginx rolls out. New connections fail for / cut downloads / failed keep-alive requests, ${title} of all runs:`,

@@ -273,6 +273,8 @@ const manyLinks = [
   toLink("docker0", 4, "172.17.0.1"),
   toLink("bare", 5),
   toLink("uplink", 6, "198.51.100.1"),
+  toLink("unplugged", 7, undefined, false),
+  { ...toLink("port", 8, "fe80::1"), hasMaster: true },
 ]
 
 function startWithLinks(...approaches: readonly Approach[]) {
@@ -297,7 +299,7 @@ test("packets are passed on the interface on which they arrive, and its table go
 
 test("status names an address whose clients arrive where nothing can be passed, by layer 2 or from a router", (t) => {
   const reason = "is inactive because this node shares no subnet with another live node on that interface"
-  const named = startWithLinks({ interface: "bare" }, { interface: "missing" })
+  const named = startWithLinks(...["bare", "missing", "unplugged", "port"].map((name) => ({ interface: name })))
   t.deepEqual(named.listWarnings(), [`n1: connection draining for ${vlan} on bare ${reason}`])
   t.is(named.summarize(), "partly")
   t.deepEqual(startWithLinks({ neighbor: ip("198.51.100.254") }).listWarnings(), [
@@ -314,4 +316,10 @@ test("a second network that drops probes is a warning only while an address is a
   ])
   site.setAnnouncers(vlan, layer2("n2", "n1"))
   t.deepEqual(site.listWarnings(), [])
+})
+
+test("a node whose InternalIP is on a tunnel is told that nothing is passed", (t) => {
+  const site = createSite(3)
+  site.setNodes({}, [{ ...toLink("wg0", 2, "192.0.2.1"), noArp: true }])
+  t.like(site.tables.listStatuses(true), [{ interface: "wg0", problem: { rule: "no-peers" } }])
 })
