@@ -10,6 +10,7 @@ export interface IngressResult {
   readonly program: string
   readonly shape: Shape
   readonly index: number
+  readonly ip: string
   readonly report: TrafficReport
   readonly cut: number
 }
@@ -36,6 +37,9 @@ export async function measureIngress(cluster: DevCluster, program: string, runs:
       (report, i) => ({ ...targets[i], program, report, cut: downloads[i]?.cut }) as IngressResult,
     )
     console.log(`${program}, ingress-roll-out: ${some.map((one) => formatCell([one], Number)).join("; ")}`)
+    for (const { shape, ip, report } of some)
+      for (const { atMs, error } of report.failures.filter(({ isOpen }) => isOpen))
+        console.log(`  a keep-alive request to ${ip} (${shape}) failed at ${new Date(atMs).toISOString()}: ${error}`)
     results.push(...some)
   }
   return results
