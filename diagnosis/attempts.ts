@@ -19,7 +19,8 @@ export function isDiagnosisConclusive(attempts: readonly Diagnosis[]): boolean {
  */
 export function combineAttempts(earlier: Diagnosis, later: Diagnosis): Diagnosis {
   const failure = earlier.checks.find(({ result }) => result === "failed")
-  if (failure === undefined) return later
+  // A pass is only repeated after a failure, and it carries the warning about that.
+  if (failure === undefined) return earlier.state === "works" && later.state === "works" ? earlier : later
   const repeated = later.checks.filter((check) =>
     (["step", "address", "protocol", "port", "node"] as const).every((field) => check[field] === failure[field]),
   )

@@ -31,7 +31,7 @@ import { checkTroupe } from "./steps/troupe.ts"
 import { summarizeChecks } from "./summary.ts"
 import { collectWarnings } from "./warnings.ts"
 import { listServiceAddresses, deduplicate } from "./text.ts"
-import { describeEffect, formatOutcomeLine, formatUnreachedLine, isAnswer } from "./verdict-line.ts"
+import { describeEffect, formatOutcomeLine, formatSilentLine, formatUnreachedLine, isAnswer } from "./verdict-line.ts"
 
 const emptyFields = {
   steps: [],
@@ -98,6 +98,7 @@ export function diagnose(input: DiagnosisInput): Diagnosis {
     const effect = describeEffect(input, plan, checks, cause) ?? finding.effect
     return omitUndefined({ ...common, ...toCauseFields({ ...finding, effect }, isComplete) })
   }
+  const isSilent = summary.unknown.join() === noAnswer
   const unreached = checks.filter(({ isUnreached }) => isUnreached)
   // What the nodes have found stands above guesses about the client's network.
   const report = unreached[0] && findServiceReport(input, plan.announcers)
@@ -119,9 +120,11 @@ export function diagnose(input: DiagnosisInput): Diagnosis {
     line:
       unreached.length > 0
         ? formatUnreachedLine(input, checks, unreached, known)
-        : formatOutcomeLine(input, checks, summary, common.warnings.length),
+        : isSilent
+          ? formatSilentLine(input, checks)
+          : formatOutcomeLine(input, checks, summary, common.warnings.length),
     unreachedFrom: unreached.length > 0 ? describeMachine(input) : undefined,
-    silent: summary.unknown.join() === noAnswer ? true : undefined,
+    silent: isSilent || undefined,
     untested: summary.state === "works" ? summary.untestable : [],
     skippedReason: network.kind === "skipped" ? network.reason : undefined,
   })
@@ -169,7 +172,7 @@ function withGaps(checks: readonly StepCheck[]): readonly StepCheck[] {
     ...checks,
     ...empty.map((step) => ({ step, ...buildUnknownCheck({}, `the step "${step}" found nothing to test`) })),
   ]
-  if (summarizeChecks(all).state !== "works" || all.some((check) => isAnswer(check) || check.isOneWay)) return all
+  if (summarizeChecks(all).state !== "works" || all.some(isAnswer)) return all
   const fix = [{ text: "Send a request with the application's own client" }]
   return [...all, { step: "client", ...buildUnknownCheck({}, noAnswer, { fix }) }]
 }

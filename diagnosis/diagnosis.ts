@@ -29,7 +29,7 @@ export interface Diagnosis {
   readonly past?: string
   /** Names the command's machine if it gets no answer, although no fault of the Service was found. */
   readonly unreachedFrom?: string
-  /** True if the state is `unknown` only because no port has answered: the Service has no TCP port, and no client has tested it. */
+  /** True if the state is `unknown` only because no port has answered: no test of its ports expects an answer. */
   readonly silent?: true
   /** True if a node served only some of the test connections, even if the verdict is `works`. */
   readonly unsteady?: true

@@ -345,8 +345,8 @@ export interface ObservedBgpSession {
   readonly lostMs?: number
   /** When the session's password last changed, in Unix milliseconds. */
   readonly passwordChangedMs?: number
-  /** TCP MD5 (RFC 2385) or TCP-AO (RFC 5925). */
-  readonly authentication: "none" | "md5" | "ao"
+  /** The authentication of TCP segments: none, or TCP MD5 (RFC 2385). */
+  readonly authentication: "none" | "md5"
   readonly vrf?: string
   readonly lastError?: string
   readonly failure?: SessionFailure
@@ -355,11 +355,11 @@ export interface ObservedBgpSession {
 }
 
 /**
- * The results of half-open TCP test connections to a BGP peer, without TCP MD5 or TCP-AO. The peer's BGP process does not see
+ * The results of half-open TCP test connections to a BGP peer, without TCP MD5. The peer's BGP process does not see
  * these connections.
  */
 export interface BgpPortProbeResults {
-  /** The result of connecting from the node's address to the peer's BGP port, without TCP MD5 or TCP-AO. */
+  /** The result of connecting from the node's address to the peer's BGP port, without TCP MD5. */
   readonly unsigned: ProbeResult<ConnectionAttempt>
   /**
    * The result of connecting to the peer's BGP port from another address of this node.

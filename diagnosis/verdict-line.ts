@@ -95,14 +95,19 @@ export function formatOutcomeLine(
   const suffix = warnings === 0 ? "" : `, with ${pluralize(warnings, "warning")}`
   const answers = checks.filter(isAnswer)
   const own = answers.filter(({ step }) => step === "client")
-  const arrivals = checks.filter(({ isOneWay }) => isOneWay)
-  const proofs = [own, answers, arrivals].find((list) => list.length > 0) ?? []
+  const proofs = own.length > 0 ? own : answers
   const addresses = formatList(deduplicate(proofs.flatMap(({ address }) => address ?? [])))
   const place = `at ${addresses} from ${proofs === answers ? "the nodes" : describeMachine(input)}${suffix}`
-  if (proofs === arrivals) return `${key} receives datagrams ${place}; no answer was expected`
   const unrouted = checks.find(({ isUnrouted }) => isUnrouted)?.address
   if (proofs !== own || unrouted === undefined) return `${key} works ${place}`
   return `${key} works over ${getFamilyName(addresses)} ${place}; ${getFamilyName(unrouted)} was not tested`
+}
+
+/** A datagram that reaches a node may still be dropped there, or on its way to the Pod. */
+export function formatSilentLine(input: DiagnosisInput, checks: readonly StepCheck[]): string {
+  const nodes = deduplicate(checks.flatMap(({ isOneWay, node }) => (isOneWay && node) || []))
+  const arrival = nodes.length === 0 ? "" : `; datagrams from ${describeMachine(input)} reach ${formatList(nodes)}`
+  return `${input.service.key} was not fully tested because no answer was expected${arrival}`
 }
 
 /** Names addresses and ports only if others do answer. */

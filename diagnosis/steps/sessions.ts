@@ -186,7 +186,7 @@ function listCandidates(cause: DiagnosisCause, run: string): readonly Advice[] {
   return byCause[cause] ?? []
 }
 
-/** Uses the results of test connections to explain why a BGP session is down. The tests use neither TCP MD5 nor TCP-AO. */
+/** Uses the results of test connections to explain why a BGP session is down. The tests do not use TCP MD5. */
 function explainAttempts(session: NodeSession, edit: string): SessionFinding | undefined {
   const { node, attempts, port = 179, address, vrf, authentication = "none" } = session
   if (attempts === undefined) return undefined
@@ -207,7 +207,7 @@ function explainAttempts(session: NodeSession, edit: string): SessionFinding | u
   }
   const password = {
     text: "The BGP passwords differ, perhaps by a trailing line break, or only one side has a password. On a Linux router, check for rejected TCP segments",
-    run: "nstat -az | grep -E 'MD5|TCPAO'",
+    run: "nstat -az | grep MD5",
   }
   const wrongAddress = { text: "peerAddress is wrong", run: edit }
   if (plain === "no-route")
@@ -237,7 +237,7 @@ function explainAttempts(session: NodeSession, edit: string): SessionFinding | u
     return buildProbableFinding(
       "bgp-password-unexpected",
       "the router is not configured to use a password",
-      `The BGPPeer has a password, but ${address} accepts connections from ${node} without TCP MD5 or TCP-AO.`,
+      `The BGPPeer has a password, but ${address} accepts connections from ${node} without TCP MD5.`,
       password,
     )
   if (plain !== "silent" && plain !== "no-neighbor") return undefined

@@ -122,7 +122,7 @@ export function describeDiagnoses(
         ),
         ...formatByReason(
           unknown.filter(({ unreachedFrom }) => unreachedFrom === undefined),
-          ({ checks }) => summarizeChecks(checks).unknown[0],
+          ({ checks, silent }) => (silent ? "no answer was expected" : summarizeChecks(checks).unknown[0]),
           (count, reason) => `${count} Services were not fully tested because ${reason}`,
         ),
         ...formatWarnings(diagnoses, shown),
@@ -144,7 +144,7 @@ export function describeDiagnoses(
   ]
   const hint = isVerbose
     ? []
-    : [...broken, ...unknown.filter(({ skippedReason }) => skippedReason === undefined)]
+    : [...broken, ...unknown.filter(({ skippedReason, silent }) => skippedReason === undefined && !silent)]
         .slice(0, 1)
         .map(({ service }) => shell`For details, run: troupe diagnose service ${service}`)
   const wayOut = unreached.slice(0, 1).map(({ unreachedFrom = "" }) => suggestSkipping(unreachedFrom))

@@ -31,8 +31,8 @@ It also opens several connections to each TCP port while the nodes watch. UDP po
 Permissions: list services, endpointslices, nodes, namespaces, pods and the resources of metallb.io; create
 pods/portforward and serviceaccounts/token. The output names missing permissions.
 
-Exit code: 0 all checks passed; 2 a check failed; 1 a check could not be completed, or this machine does not
-reach the Service.`)
+Exit code: 0 all checks passed; 2 a check failed; 1 a check could not be completed, this machine does not reach
+the Service, or no port of a named Service has answered.`)
     .action(async (words: string[], options) => {
       const { name, ...selection } = await (await import("./diagnose-target.ts")).resolveDiagnoseTarget(words, options)
       const verbose = options.verbose === true || options.output === "wide"

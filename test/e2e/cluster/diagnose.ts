@@ -75,7 +75,7 @@ export async function diagnoseHealthyServices(t: ExecutionContext, cluster: DevC
   await assertExitCode(t, cluster, 0, "status", "--wait", "--timeout=30s")
   t.regex(
     await assertExitCode(t, cluster, 2, "diagnose"),
-    /^default\/closed .*UDP port 54 is closed\n[^]*\d+ work, 1 broken\./,
+    /^default\/closed [^]*UDP\sport\s54\sis\sclosed\n[^]*\d+ work, 1 broken\./,
   )
   await cluster.kubectl(["delete", "service", "closed"])
   const denied = await listDenied(cluster.layout)
@@ -108,7 +108,10 @@ export async function checkForwardingOff(t: ExecutionContext, cluster: DevCluste
     ),
   ])
   t.regex(status, finding)
-  t.regex(diagnosis, new RegExp(`^default/web works over IPv6, but not over IPv4 .* off on ${leader}\\n\\nFix:`))
+  t.regex(
+    diagnosis,
+    new RegExp(`^default/web works over IPv6, but not over IPv4 [^]*\\soff\\son\\s${leader}\\n\\nFix:`),
+  )
   t.deepEqual(screens.model().services.find(({ key }) => key === "default/web")?.layer2, [leader], "no address moves")
 
   await cluster.inNode(leader, "sh", ["-ec", /sysctl -w .*/.exec(diagnosis)?.[0] ?? "false"])

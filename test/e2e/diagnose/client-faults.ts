@@ -113,7 +113,7 @@ ip route add ${subnets.wan.cidr} dev vpn${id} table ${id}; ip rule add from ${ad
       build: udp(53, true, ["--local-service"]),
     },
     "dns-hangs": { verdict: "probable dns-unanswered", build: udp(53, false) },
-    "silent-udp": { verdict: "unknown", from: "nodes", line: /no port has answered$/, build: udp(5_000, true) },
+    "silent-udp": { verdict: "unknown", from: "nodes", line: /no answer was expected$/, build: udp(5_000, true) },
     "application-only-on-ipv4": {
       verdict: "certain endpoints-refuse",
       line: /works over IPv4, but not over IPv6/,

@@ -101,7 +101,7 @@ export function connectionFaults({
   const tcp = (port: number) => ({ name: `tcp-${port}`, protocol: "TCP", port })
   const udp = (port: number) => ({ name: `udp-${port}`, protocol: "UDP", port })
   const healthy = { verdict: "works", line: /works at \S+ from the lab's client$/ } as const
-  const oneWay = { verdict: "works", line: /receives datagrams .* client; no answer was expected$/ } as const
+  const oneWay = { verdict: "unknown", line: /no answer was expected; datagrams .* client reach node-\d$/ } as const
   /** The router itself is another client, with an address of its own. */
   async function otherClient(s: Fixture) {
     const own = `10.${s.id}.0.1`
@@ -176,6 +176,10 @@ export function connectionFaults({
 
     "healthy-vpn": { ...oneWay, build: serve("layer2", [udp(7_005)], [nat]) },
     "healthy-bgp-vpn": { ...oneWay, build: serve("bgp", [udp(7_006)], []) },
+    "node-drops-vpn": {
+      ...oneWay,
+      build: serve("layer2", [udp(7_008)], [(s) => s.filter(s.leader, `${toAddress(s)} drop`)]),
+    },
     "vpn-is-blocked": {
       verdict: "unknown",
       line: /receives nothing from the lab's client/,

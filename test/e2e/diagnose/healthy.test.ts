@@ -62,8 +62,9 @@ test("diagnose raises no alarm for varied Services on three nodes, before and af
     await throughTheApi(t, lab)
     await checkRuns(t, lab, [
       [["diagnose", "--from", "nodes"], 0, /5 work, 2 not fully tested/],
-      [["diagnose", "vpn", "--from", "nodes"], 1, /no port has answered/],
-      [["diagnose", "vpn"], 0, /no answer was\sexpected[^]*\nNo answer to ping is normal/],
+      [["diagnose"], 0, /^default\/vpn .* no answer was expected; datagrams/],
+      [["diagnose", "vpn"], 1, /no answer was expected[^]*the application's own client/],
+      [["diagnose", "web"], 0, /\nNo answer to ping is normal/],
     ])
 
     // Fail over by killing the announcing speaker.
@@ -125,7 +126,7 @@ async function isQuiet(
   warnings: readonly string[] = [],
 ): Promise<void> {
   let found: readonly Diagnosis[] = []
-  const alarms = () => found.flatMap(({ state, line }) => (state === "works" ? [] : line))
+  const alarms = () => found.flatMap(({ state, silent, line }) => (state === "works" || silent ? [] : line))
   await pollUntil("waiting for no alarm", 20_000, async () => {
     found = await diagnoseLab(lab)
     const isWarned = warnings.every((text) => found.some((one) => one.warnings.includes(text)))
@@ -176,7 +177,7 @@ async function lastIsDead(t: ExecutionContext, lab: TestLab): Promise<void> {
       0,
       /^No problems found in 43 Services, 3 speakers, the controller and the configuration\.\nBased on .* Traffic was not tested/,
     ],
-    [["diagnose"], 2, /^default\/zulu does not answer[^]*\n43 Services: 42 work, 1 broken\./],
+    [["diagnose"], 2, /^default\/zulu does not answer[^]*\n43 Services: 41 work, 1 broken, 1 not fully tested\./],
   ])
   await lab.kube.apply(buildService("pending", "missing"))
   const status = await runTroupe(lab, "status")

@@ -652,7 +652,7 @@ test("a failure is cleared by a probe that passes, and not by silence", (t) => {
     }),
   )
   const quiet = verdictOf(udp, segment({ ingress: { ...silent, protocol: "UDP" } }))
-  t.is(quiet.line, "default/web was not fully tested because no port has answered")
+  t.is(quiet.line, "default/web was not fully tested because no answer was expected")
   t.is(combineAttempts(closed, quiet).cause, "udp-port-closed")
 })
 
@@ -853,6 +853,8 @@ test("once some connections have failed, one attempt that passes does not end th
   t.is(lucky.state, "works")
   const series = [[healthy], [lucky], [lucky, healthy], [lucky, healthy, healthy]]
   t.deepEqual(series.map(isDiagnosisConclusive), [true, false, false, true])
+  const failed = verdictOf(layer2, segment({ ingress }))
+  t.regex([failed, healthy, healthy].reduce(combineAttempts).warnings.join(), /an earlier attempt did/)
 })
 
 test("a watch that has missed packets proves no stall", (t) => {
