@@ -1,6 +1,6 @@
 import http from "node:http"
 import { finished } from "node:stream/promises"
-import { setTimeout } from "node:timers/promises"
+import { setImmediate, setTimeout } from "node:timers/promises"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { UserError } from "../../../common/user-error.ts"
 
@@ -126,8 +126,18 @@ async function measure(
   return omitUndefined({ ...target, ...counts, broken, slowestResetMs, failures })
 }
 
-const sendRequest: Sender = ({ ip, port }, timeoutMs, agent) =>
-  new Promise((resolve) => {
+/**
+ * Drops an idle connection that the server has closed, as a browser does before it sends. Node runs timers before it reads
+ * sockets, and its agent keeps such a socket until both sides are closed.
+ */
+async function dropClosed(agent: http.Agent): Promise<void> {
+  await setImmediate()
+  for (const socket of Object.values(agent.freeSockets).flat()) if (socket?.readableEnded) socket.destroy()
+}
+
+const sendRequest: Sender = async ({ ip, port }, timeoutMs, agent) => {
+  if (agent !== undefined) await dropClosed(agent)
+  return new Promise((resolve) => {
     const signal = AbortSignal.timeout(timeoutMs)
     const fail = (error: NodeJS.ErrnoException) =>
       resolve({
@@ -139,3 +149,4 @@ const sendRequest: Sender = ({ ip, port }, timeoutMs, agent) =>
     })
     sent.on("error", fail)
   })
+}

@@ -1,6 +1,6 @@
 import { once } from "node:events"
 import http from "node:http"
-import type { AddressInfo } from "node:net"
+import type { AddressInfo, Socket } from "node:net"
 import test, { type ExecutionContext } from "ava"
 import { listTargets } from "../../../../command/admin/chaos/run.ts"
 import { scheduleKills } from "../../../../command/admin/chaos/schedule.ts"
@@ -137,4 +137,25 @@ test("a server that closes each connection has no figure for broken connections"
 test("the client does not start if a target does not speak HTTP", async (t) => {
   const target = await serve(t, ({ socket }) => socket.end("SSH-2.0\r\n"))
   await t.throwsAsync(startTraffic([target]), { message: /^127\.0\.0\.1:\d+ does not answer HTTP requests/ })
+})
+
+// It stops the event loop, so it runs alone.
+test.serial("a busy client sends nothing on a connection that the server has closed while it was idle", async (t) => {
+  const sockets = new Set<Socket>()
+  let [hasClosed, requests] = [false, 0]
+  const target = await serve(t, ({ socket, headers }, response) => {
+    if (headers.connection !== "close") sockets.add(socket)
+    if (hasClosed) requests++
+    response.end()
+  })
+  const traffic = await startTraffic([target])
+  // No request is under way yet. The timers for the first ones are due when the loop goes on.
+  for (const socket of sockets) socket.destroy()
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 600)
+  hasClosed = true
+  await until(() => requests > 40)
+  t.deepEqual(
+    (await traffic.stop())[0]?.failures.filter(({ isOpen }) => isOpen),
+    [],
+  )
 })
