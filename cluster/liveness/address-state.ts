@@ -135,7 +135,7 @@ export interface AddressView extends Required<RankedAddress>, Pick<SegmentContex
   /** This node asks the others before it announces anything. */
   readonly isListening: boolean
   /** It was replaced, and leaves addresses where they are until gossip has spread its hold-down. */
-  readonly isHeld: boolean
+  readonly isHeldDown: boolean
   /** See `FailureDetector.isDeaf`. */
   readonly isDeaf: () => boolean
   /** Returns true if the speaker's heartbeats have arrived, and it has not failed since. */

@@ -24,7 +24,7 @@ export class AddressOwnership {
   /** The nodes whose failure or recovery could move an address to or from this node. */
   #dependencies = new Set<string>()
   #previousDependencies = new Set<string>()
-  /** The ends of `AddressView.isListening` and `AddressView.isHeld`. Infinity while they are false. */
+  /** The ends of `AddressView.isListening` and `AddressView.isHeldDown`. Infinity while they are false. */
   #listenEndMs = Infinity
   #holdEndMs = Infinity
   /** No handover ends earlier. */
@@ -74,7 +74,7 @@ export class AddressOwnership {
       wallMs: Math.round(host.wallMs()),
       announcer: this.table.announcers.get(ip)?.name,
       isListening: this.#listenEndMs < Infinity,
-      isHeld: this.#holdEndMs < Infinity,
+      isHeldDown: this.#holdEndMs < Infinity,
       isDeaf: () => this.#detector.isDeaf,
       isReachable: (name) => this.#isReachable(name),
       isPresent: (name) => this.isPresent(name),

@@ -70,7 +70,7 @@ import type { LivenessEvent } from "./state.ts"
 /** The next state, followed by the effects. */
 type Step = readonly [AddressState, ...AddressEffect[]]
 
-/** What the states of one box do on each event. An event without a rule changes nothing. */
+/** What the states of one box do on each event. An event without a rule changes nothing. An ack ends its query, unless the rule returns `askAgain`. */
 type Rules<State> = {
   readonly [Kind in AddressEvent["kind"]]?: (
     state: State,
@@ -147,7 +147,7 @@ const activeRules: Rules<Active> = {
     if (claim.kind === "waits") return reportStale(state, from, view)
     if (!mayHaveClients(claim)) return [state]
     // The sender has replaced this node, and keeps the clients. Further pings may name more such addresses.
-    if (view.isHeld && state.kind === "listening")
+    if (view.isHeldDown && state.kind === "listening")
       return [...giveWay(state, "lending", ping, view), { kind: "keep-listening" }]
     // The sender stops, and clients may still use its MAC. They do if it has announced last.
     if (claim.kind !== "announces")
@@ -217,7 +217,7 @@ const yieldRules: Rules<Yield> = {
   lead(state, _, view) {
     const { kind, holder } = state
     // Only a loan ends like this. A holder that has won a comparison would win it again, and the clients would move twice.
-    const isLoanOver = (kind === "lending" || kind === "lent") && !view.isHeld && !view.ahead.includes(holder)
+    const isLoanOver = (kind === "lending" || kind === "lent") && !view.isHeldDown && !view.ahead.includes(holder)
     if (isLoanOver || !view.isPresent(holder)) return takeOver(state, holder, view)
     // Its heartbeats may have returned only now. The query also makes its failure matter to this node.
     return [state, query(holder), { kind: "publish" }]
@@ -228,7 +228,7 @@ const yieldRules: Rules<Yield> = {
     // An earlier holder's "no" would pull the clients away from the present one.
     if (from !== state.holder) return [state]
     // The holder has not yet heard of this node's hold-down.
-    if (view.isHeld && mayHaveClients(claim)) return [state, askAgain]
+    if (view.isHeldDown && mayHaveClients(claim)) return [state, askAgain]
     // The holder stands in, so the clients can stay with the owner.
     if (claim.kind === "stands-in") return [state, askAgain]
     if (claim.kind === "announces") {
@@ -236,7 +236,8 @@ const yieldRules: Rules<Yield> = {
       const isOutdated = claim.rank === "may-rank-above-peer" && getRank(from, view) === "ranks-above-peer"
       if (!isOutdated) return [...settle(state, mac, view), askAgain]
     }
-    // Both nodes find the leader dead at the same moment, so the holder's first "no" may cross its own takeover.
+    // From here on, the ack is a "no". Both nodes find the leader dead at the same moment, so the holder's first one may
+    // cross its own takeover.
     if (view.nowMs - state.sinceMs < minAckTimeoutMs) return [state, askAgain]
     // The holder may have lost to the one before it. Two nodes would otherwise challenge that one in turn, for ever.
     const [next, ...earlier] = state.earlier.filter(view.isPresent)
@@ -343,8 +344,8 @@ function loseTie(state: Active, winner: Sender, view: AddressView): Step {
 const isSettled = ({ kind }: Yield): boolean => kind === "yielded" || kind === "lent"
 
 /** Handles a sign that the holder answers. If that outlasts gossip's news, an elected node has found a split brain. */
-function settle(state: Yield, mac: string, { ip, role, members, isHeld, nowMs }: AddressView): Step {
-  if (isSettled(state) || isHeld || nowMs - state.sinceMs < 1.5 * gossipConvergenceMs) return [state]
+function settle(state: Yield, mac: string, { ip, role, members, isHeldDown, nowMs }: AddressView): Step {
+  if (isSettled(state) || isHeldDown || nowMs - state.sinceMs < 1.5 * gossipConvergenceMs) return [state]
   const next: Yield = { ...state, kind: state.kind === "lending" ? "lent" : "yielded", earlier: [] }
   const isSplit = role === "own" && members.get(state.holder)?.state !== "alive"
   return isSplit ? [next, report({ kind: "split-brain", ip, node: state.holder, mac })] : [next]

@@ -70,7 +70,7 @@ function pickView(nowMs: number): AddressView {
     wallMs: nowMs,
     announcer: pickPeer(),
     isListening: pickFlag(),
-    isHeld: pickFlag(),
+    isHeldDown: pickFlag(),
     isDeaf: pickFlag,
     isReachable: pickFlag,
     isPresent: pickFlag,
