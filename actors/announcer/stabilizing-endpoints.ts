@@ -1,11 +1,22 @@
-import type { ServiceEndpoints } from "../../config/objects.ts"
-import { isEndpointReady, listEndpointNodes, listServingEndpoints } from "../../decisions/announcement/endpoints.ts"
+import type { EndpointSliceEntry, ServiceEndpoints } from "../../config/objects.ts"
+import {
+  canServe,
+  isEndpointReady,
+  listEndpointNodes,
+  listServingEndpoints,
+} from "../../decisions/announcement/endpoints.ts"
 
 /**
  * How long a node that gains its first endpoint waits before it may take over the Service's address, if other nodes can
  * serve the Service. kube-proxy can need a second or more to sync.
  */
 const delayMs = 3_000
+/**
+ * The same wait if an older endpoint is terminating. A server that serves on closes its keep-alive connections in that second,
+ * and the move would break them. But nginx closes its port at once, and refuses new connections meanwhile. Connection draining
+ * keeps the old connections, so nothing waits with it: a late kube-proxy only drops a SYN, which the client repeats.
+ */
+const shortDelayMs = 1_000
 
 export interface StabilizingEndpoints {
   readonly all: ServiceEndpoints
@@ -26,6 +37,7 @@ export function selectStableEndpoints(
     readonly stabilizing: StabilizingEndpoints | undefined
   },
   nowMs: number,
+  hasDraining: boolean,
 ): {
   /** The Service's endpoints, except those on nodes that still wait for kube-proxy to sync. */
   readonly counted: ServiceEndpoints
@@ -33,22 +45,26 @@ export function selectStableEndpoints(
 } {
   const known = listEndpointNodes(listServingEndpoints(previousResult.counted))
   const established = listServingEndpoints(allEndpoints).filter(({ nodeName = "" }) => known.has(nodeName))
-  // A terminating Pod may have closed its port already, as nginx does. Waiting would refuse connections, whereas a late
-  // kube-proxy only drops a SYN, which the client repeats.
-  if (established.length === 0 || !established.every(isEndpointReady)) return { counted: allEndpoints }
-  // The delay is the same on every speaker, so all still elect the same node.
+  if (established.length === 0) return { counted: allEndpoints }
+  // With `externalTrafficPolicy: Local`, a node drops requests until kube-proxy has synced its new endpoint.
+  const waitMs = established.every(isEndpointReady) ? delayMs : hasDraining ? 0 : shortDelayMs
+  // Speakers with the same flags have the same delay, so all still elect the same node.
   const sinceMs = new Map(
     [...listEndpointNodes(listServingEndpoints(allEndpoints)).difference(known)]
       .map((node) => [node, previousResult.stabilizing?.sinceMs.get(node) ?? nowMs] as const)
-      .filter(([, atMs]) => nowMs < atMs + delayMs),
+      .filter(([, atMs]) => nowMs < atMs + waitMs),
   )
   if (sinceMs.size === 0) return { counted: allEndpoints }
+  // A node whose Pod starts to terminate keeps its rank until the wait ends, so that the address moves only once.
+  const wasReady = listEndpointNodes(listServingEndpoints(previousResult.counted).filter(isEndpointReady))
+  const keepRank = (endpoint: EndpointSliceEntry): EndpointSliceEntry =>
+    canServe(endpoint) && wasReady.has(endpoint.nodeName ?? "") ? { ...endpoint, ready: true } : endpoint
   return {
     counted: {
       ...allEndpoints,
-      endpoints: allEndpoints.endpoints.filter(({ nodeName = "" }) => !sinceMs.has(nodeName)),
+      endpoints: allEndpoints.endpoints.filter(({ nodeName = "" }) => !sinceMs.has(nodeName)).map(keepRank),
       waitingNodes: [...sinceMs.keys()],
     },
-    stabilizing: { all: allEndpoints, sinceMs, dueMs: Math.min(...sinceMs.values()) + delayMs },
+    stabilizing: { all: allEndpoints, sinceMs, dueMs: Math.min(...sinceMs.values()) + waitMs },
   }
 }

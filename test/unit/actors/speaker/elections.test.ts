@@ -19,16 +19,18 @@ const names = nodeNames(3)
 const local = { externalTrafficPolicy: "Local", annotations: { "metallb.io/allow-shared-ip": "key" } }
 const hashOrder = (address: string) => rankCandidates(names, ip(address), () => 0).map((ranked) => ranked.node)
 
-async function ring(kind: "troupe" | "mixed", before: (cluster: MemoryClusterApi) => void) {
+async function ring(kind: "troupe" | "mixed", before: (cluster: MemoryClusterApi) => void, hasDraining = false) {
   const speakers = new Map<string, Speaker>()
   for (const nodeName of names) {
     const harness = await speaker({
       nodeName,
       livenessConfig: fastFailover,
+      hasDraining,
       before: (cluster) => cluster.configure(dualStack),
     })
     await harness.change(before)
     await harness.members(...names.map((name) => troupeMember(name)), ...(kind === "mixed" ? [member("metallb")] : []))
+    if (hasDraining) await harness.drainingSettled()
     speakers.set(nodeName, harness)
   }
   const where = (holds: (speaker: Speaker) => boolean | undefined) =>
@@ -96,11 +98,23 @@ for (const [family, addressOf] of Object.entries(families)) {
     t.deepEqual(speaker.advertising(), [first])
   })
 
-  test(`${family}: in a rolling update, the address leaves a terminating Pod at once, because its port may be closed`, async (t) => {
+  test(`${family}: in a rolling update, the address moves once kube-proxy has had a second for the new Pod`, async (t) => {
     const speaker = await ring("troupe", (cluster) => {
       cluster.putEndpoints(endpointsOn("a", [first]))
       put(cluster, "a", address, local)
     })
+    await speaker.change(terminating, 900)
+    t.deepEqual([speaker.answering(address), speaker.advertising()], [[first], [first]])
+    await speaker.change(() => undefined, 100)
+    t.deepEqual([speaker.answering(address), speaker.advertising()], [[second], [second]])
+  })
+
+  test(`${family}: with connection draining, the address leaves a terminating Pod at once, whose port may be closed`, async (t) => {
+    const before = (cluster: MemoryClusterApi) => {
+      cluster.putEndpoints(endpointsOn("a", [first]))
+      put(cluster, "a", address, local)
+    }
+    const speaker = await ring("troupe", before, true)
     await speaker.change((cluster) => cluster.putEndpoints(endpointsOn("a", [first, second])), 100)
     t.deepEqual([speaker.answering(address), speaker.advertising()], [[first], [first]])
     await speaker.change(terminating)
@@ -116,9 +130,10 @@ for (const [family, addressOf] of Object.entries(families)) {
       await speaker.change((cluster) => cluster.putEndpoints(endpointsOn("a", ready, ending)), thenMs)
       return speaker.answering(address)
     }
+    t.deepEqual(await roll([first, third], [second], 900), [second])
     t.deepEqual(await roll([first, third], [second], 100), [first])
     t.deepEqual(await roll([third], [first], 100), [third])
-    t.deepEqual(await roll([second, third], [first], 100), [second])
+    t.deepEqual(await roll([second, third], [first], 100), [third])
   })
 
   test(`${family}: MetalLB's rules stay in force in a mixed ring`, async (t) => {
