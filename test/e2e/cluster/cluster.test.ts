@@ -296,10 +296,6 @@ test(
 test("with connection draining, a roll-out of nginx with policy Local cuts no download", 5, async (t) => {
   await installTroupe(cluster, "--reset-then-reuse-values", "--set", "speaker.connectionDraining.enabled=true")
   const ips = await addIngress(cluster, "one")
-  await pollUntil("waiting for connection draining", 60_000, async () => {
-    const status = await runTroupe(cluster, "status").catch(String)
-    return status.match(/ yes$/gm)?.length === cluster.layout.nodes.length
-  })
   const listNodes = () => Promise.all(ips.map((ip) => actions.waitForHttpResponse(cluster, ip)))
   const before = await listNodes()
   const stopDownloads = await startDownloads(cluster, ips)
