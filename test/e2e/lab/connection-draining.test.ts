@@ -429,6 +429,8 @@ test("a terminating Pod keeps the connections that have moved, and they are rese
   const service = buildService("video", undefined, true)
   const spec = { ...(service["spec"] as object), selector: undefined, externalTrafficPolicy: "Local" }
   await lab.kube.apply({ ...service, spec: { ...spec, ports: [{ port: echoPort }] } })
+  // Only one node can announce it, so it would refuse a later drain of that node.
+  t.teardown(() => lab.kube.remove(service))
   const video = await pollUntil("waiting for the addresses", 30_000, async () => {
     const [ipv4, ipv6] = await actions.readServiceAddresses(lab, "video")
     return ipv4 !== undefined && ipv6 !== undefined && { ipv4, ipv6 }
