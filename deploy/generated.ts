@@ -13,7 +13,7 @@ import {
 import pkg from "../package.json" with { type: "json" }
 import { placeholderRepository } from "./image/repository.ts"
 import { renderValuesPage } from "./values-page.ts"
-import { buildValueKeyTree, buildValuesSchema } from "./values-schema.ts"
+import { buildValueKeyTree, buildValuesSchema, omitPatterns, selectPatterns } from "./values-schema.ts"
 import { renderMetricsPage } from "./metrics-page.ts"
 
 /** Returns the text of every generated file, by its path relative to `deploy/`. */
@@ -30,7 +30,8 @@ export function generateFiles(): ReadonlyMap<string, string> {
   files.set("chart/files/frr-reloader.sh", readSource("../daemon/frr/frr-reloader.sh"))
   files.set("chart/Chart.yaml", renderChartYaml())
   const schema = buildValuesSchema(readSource("chart/values.yaml"))
-  files.set("chart/values.schema.json", `${JSON.stringify(schema, null, 2)}\n`)
+  files.set("chart/values.schema.json", `${JSON.stringify(omitPatterns(schema), null, 2)}\n`)
+  files.set("chart/files/patterns.json", `${JSON.stringify(selectPatterns(schema), null, 2)}\n`)
   files.set("chart/files/known-keys.json", `${JSON.stringify(buildValueKeyTree(schema), null, 2)}\n`)
   files.set("../docs/reference/metrics.md", renderMetricsPage())
   files.set("../docs/reference/values.md", renderValuesPage(readSource("chart/values.yaml")))

@@ -7,6 +7,7 @@ type Schema = Readonly<Record<string, unknown>>
 
 /**
  * Builds the JSON schema of the Helm chart's values from the keys, types and comments in `values.yaml`.
+ * Each `pattern` has an `expected`, which completes the sentence "It must be …".
  * @throws {Error} if the file is not a YAML map, or a key has no value.
  */
 export function buildValuesSchema(valuesYaml: string): Schema {
@@ -28,10 +29,38 @@ export function buildValuesSchema(valuesYaml: string): Schema {
  */
 export function buildValueKeyTree({ properties }: Schema): unknown {
   if (properties === undefined) return true
-  return Object.fromEntries(
-    Object.entries(properties as Record<string, Schema>).map(([key, inner]) => [key, buildValueKeyTree(inner)]),
-  )
+  return Object.fromEntries(mapProperties(properties, buildValueKeyTree))
 }
+
+/** Returns the schema that Helm gets. Helm would print a pattern as its error message, so the templates check those. */
+export function omitPatterns({ items, properties, ...rest }: Schema): Schema {
+  return omitUndefined({
+    ...rest,
+    pattern: undefined,
+    expected: undefined,
+    items: items && omitPatterns(items as Schema),
+    properties: properties && Object.fromEntries(mapProperties(properties, omitPatterns)),
+  })
+}
+
+/**
+ * Returns a schema that has only the patterns, or undefined if there are none.
+ * @throws {Error} if a pattern has no `expected`.
+ */
+export function selectPatterns({ pattern, expected, items, properties = {} }: Schema): Schema | undefined {
+  if (pattern && !expected) throw new Error(`the pattern ${JSON.stringify(pattern)} has no "expected"`)
+  const inner = mapProperties(properties, selectPatterns).filter(([, schema]) => schema !== undefined)
+  const selected = omitUndefined<Schema>({
+    pattern,
+    expected,
+    items: items && selectPatterns(items as Schema),
+    properties: inner.length > 0 ? Object.fromEntries(inner) : undefined,
+  })
+  return Object.keys(selected).length > 0 ? selected : undefined
+}
+
+const mapProperties = <T>(properties: unknown, map: (schema: Schema) => T) =>
+  Object.entries(properties as Record<string, Schema>).map(([key, inner]) => [key, map(inner)] as const)
 
 /** Returns a schema that also allows null, which is how YAML reads an empty value such as `tag:`. */
 const nullable = (type: string): Schema => ({ type: [type, "null"] })
@@ -79,13 +108,19 @@ const ipv6 = "([0-9a-fA-F]{0,4}:){2,8}([0-9a-fA-F]{0,4}|([0-9]{1,3}[.]){3}[0-9]{
 const addressRange: Schema = {
   type: "string",
   pattern: `^(${ipv4}/0*(3[0-2]|[12]?[0-9])| *${ipv4} *- *${ipv4} *|${ipv6}/0*(12[0-8]|1[01][0-9]|[1-9]?[0-9])| *${ipv6} *- *${ipv6} *)$`,
+  expected: "a range such as 192.0.2.240-192.0.2.250, or a CIDR such as 192.0.2.240/32 for one address",
 }
 
 /** `fields` replaces the schemas of some fields of the spec. */
 function buildResourceListSchema(spec: CrdSchema, fields: Readonly<Record<string, Schema>> = {}): Schema {
   const strict = toStrictSchema(spec)
   const textMap = { type: "object", additionalProperties: { type: "string" } }
-  const name = { type: "string", maxLength: 253, pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$" }
+  const name = {
+    type: "string",
+    maxLength: 253,
+    pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$",
+    expected: "a name such as rack-1: lowercase letters and digits, with dashes or dots between them",
+  }
   return {
     ...nullable("array"),
     items: {
@@ -113,21 +148,21 @@ const subjects: Schema = {
 
 /** Extra JSON Schema constraints for chart values, keyed by the last one or two segments of the value's path. */
 const constraints: Readonly<Record<string, Schema>> = {
-  addresses: { type: ["array", "string", "null"], items: addressRange, pattern: "^dhcp$" },
+  addresses: { type: ["array", "string", "null"], items: addressRange, pattern: "^dhcp$", expected: "dhcp or a list, as in --set 'addresses={192.0.2.240-192.0.2.250}'" },
   ipAddressPools: buildResourceListSchema(specSchemas.IPAddressPool, {
     addresses: { type: "array", minItems: 1, items: addressRange },
   }),
   l2Advertisements: buildResourceListSchema(specSchemas.L2Advertisement),
   bgpAdvertisements: buildResourceListSchema(specSchemas.BGPAdvertisement),
   bgpPeers: buildResourceListSchema(specSchemas.BGPPeer, {
-    peerAddress: { type: "string", pattern: `^(${ipv4}|${ipv6}(%.+)?)?$` },
+    peerAddress: { type: "string", pattern: `^(${ipv4}|${ipv6}(%.+)?)?$`, expected: "an IP address such as 192.0.2.1" },
   }),
   bfdProfiles: buildResourceListSchema(specSchemas.BFDProfile),
   communities: buildResourceListSchema(specSchemas.Community),
   "rbac.viewers": subjects,
   "rbac.debuggers": subjects,
-  "image.digest": { ...text, pattern: "^(sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})?$" },
-  gratuitousARPInterval: { type: ["integer", "string", "null"], minimum: 0, pattern: "^[0-9]*$" },
+  "image.digest": { ...text, pattern: "^(sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})?$", expected: "sha256: and 64 hexadecimal digits, or sha512: and 128" },
+  gratuitousARPInterval: { type: ["integer", "string", "null"], minimum: 0, pattern: "^[0-9]*$", expected: "a number of seconds such as 30" },
   logLevel: oneOf("all", "debug", "info", "warn", "error", "none", ""),
   pullPolicy: oneOf("Always", "IfNotPresent", "Never", ""),
   "tls.minVersion": oneOf("VersionTLS10", "VersionTLS11", "VersionTLS12", "VersionTLS13", ""),
@@ -137,15 +172,16 @@ const constraints: Readonly<Record<string, Schema>> = {
   "controller.addressRetention": {
     type: ["string", "integer", "null"],
     pattern: "^0$|^([0-9]+d)?([0-9]+[hms])*$",
+    expected: "a duration such as 7d or 1h30m, or 0",
     minimum: 0,
     maximum: 0,
   },
   "layer2.conflicts": oneOf("defend", "cease"),
-  interval: { type: ["string", "integer", "null"], pattern: "^$|^([0-9]+(ms|[smhdwy]))+$|^[0-9]+$" },
+  interval: { type: ["string", "integer", "null"], pattern: "^$|^([0-9]+(ms|[smhdwy]))+$|^[0-9]+$", expected: "a duration such as 30s or 1m30s" },
   port,
   metricsPort: port,
   "frr.metricsPort": { ...port, minimum: 0 },
-  bgpDebounceTimeout: { type: ["integer", "string", "null"], pattern: "^[0-9]*$" },
+  bgpDebounceTimeout: { type: ["integer", "string", "null"], pattern: "^[0-9]*$", expected: "a number of milliseconds such as 100" },
   mlBindPort: port,
   "networkpolicies.apiPort": port,
   "addressPoolUsage.thresholds": {

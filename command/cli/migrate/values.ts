@@ -1,5 +1,6 @@
 import { describeViolation } from "../../../config/resources/check.ts"
 import { findViolations } from "../../../config/resources/violations.ts"
+import patterns from "../../../deploy/chart/files/patterns.json" with { type: "json" }
 import schema from "../../../deploy/chart/values.schema.json" with { type: "json" }
 import { isObject, type JsonObject, getObjectAt, asString } from "../../../common/json.ts"
 import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
@@ -52,6 +53,8 @@ export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFindin
     yield reportIgnored(key, "This Helm value has no effect, because Troupe's chart does not define it.")
   for (const violation of findViolations(schema, values, ""))
     yield createMigrationFinding("first", `value ${violation.path}`, `This Helm value ${describeViolation(violation)}.`)
+  for (const { path, schema: rule } of findViolations(patterns, values, ""))
+    yield createMigrationFinding("first", `value ${path}`, `This Helm value must be ${asString(getObjectAt(rule)["expected"])}.`)
 }
 
 /** Returns true if a Helm value is present and is not an empty string, list or map. */

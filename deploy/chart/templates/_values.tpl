@@ -48,3 +48,20 @@
 {{- end -}}
 {{- end -}}
 {{- end }}
+
+{{/* Fails for a text in `value` that does not match its pattern in `schema`. `path` is the path so far. */}}
+{{- define "troupe.checkPatterns" -}}
+{{- if kindIs "string" .value -}}
+{{- if and .schema.pattern (not (regexMatch .schema.pattern .value)) -}}
+{{- fail (printf "%s: %q must be %s." (trimPrefix "." .path) .value .schema.expected) -}}
+{{- end -}}
+{{- else if and (kindIs "slice" .value) .schema.items -}}
+{{- range $at, $item := .value -}}
+{{- include "troupe.checkPatterns" (dict "value" $item "schema" $.schema.items "path" (printf "%s[%d]" $.path $at)) -}}
+{{- end -}}
+{{- else if kindIs "map" .value -}}
+{{- range $key, $schema := .schema.properties -}}
+{{- include "troupe.checkPatterns" (dict "value" (index $.value $key) "schema" $schema "path" (printf "%s.%s" $.path $key)) -}}
+{{- end -}}
+{{- end -}}
+{{- end }}

@@ -6,7 +6,7 @@ import { parse } from "yaml"
 import { metallbComponents, findDaemonContainer } from "../../../command/cli/migrate/installed.ts"
 import { getEffectiveValue, predictSettings, readSettings } from "../../../command/cli/migrate/settings.ts"
 import { parseAddressRange } from "../../../config/pools.ts"
-import schema from "../../../deploy/chart/values.schema.json" with { type: "json" }
+import patterns from "../../../deploy/chart/files/patterns.json" with { type: "json" }
 import { speakerFlags, controllerFlags } from "../../../daemon/flags/daemon.ts"
 import { type Flag, parseFlags } from "../../../daemon/flags/parse.ts"
 import { asArray, getObjectAt, asString, asStringArray } from "../../../common/json.ts"
@@ -121,8 +121,8 @@ test("a default request never exceeds a limit, and never replaces a request", as
   )
 })
 
-test("the schema accepts every address range that the controller accepts, and rejects common typos", (t) => {
-  const pattern = new RegExp(schema.properties.addresses.items.pattern)
+test("the chart accepts every address range that the controller accepts, and rejects common typos", (t) => {
+  const pattern = new RegExp(patterns.properties.addresses.items.pattern)
   const ip = fc.oneof(
     fc.ipV4(),
     fc.ipV6(),
@@ -186,15 +186,23 @@ const readDefinitions = () =>
   )
 
 const refused: readonly (readonly [object, string])[] = [
-  [{ addresses: ["192.0.2.1"] }, "addresses.0: Does not match pattern"],
   [
-    { ipAddressPools: [{ name: "a", spec: { addresses: ["192.0.2.0/33"] } }] },
-    "spec.addresses.0: Does not match pattern",
+    { addresses: ["192.0.2.0/28", "192.168.1.240-250"] },
+    'addresses[1]: "192.168.1.240-250" must be a range such as 192.0.2.240-192.0.2.250, or a CIDR such as 192.0.2.240/32 for one address.',
   ],
-  [{ bgpPeers: [{ name: "a", spec: { myASN: 1, peerAdress: "" } }] }, "Additional property peerAdress is not allowed"],
+  [{ addresses: "192.0.2.0/28" }, 'addresses: "192.0.2.0/28" must be dhcp or a list, as in --set'],
+  [
+    { ipAddressPools: [{ name: "a", spec: { addresses: ["192.0.2.1"] } }] },
+    'ipAddressPools[0].spec.addresses[0]: "192.0.2.1" must be a range',
+  ],
+  [{ communities: [{ name: "Rack 1" }] }, 'communities[0].name: "Rack 1" must be a name such as rack-1'],
+  [{ bgpPeers: [{ name: "a", spec: { myASN: 1, peerAddress: "router" } }] }, '"router" must be an IP address'],
+  [{ speaker: { frr: { image: { digest: "abc" } } } }, 'speaker.frr.image.digest: "abc" must be sha256:'],
+  // Each version of Helm has its own words for what the schema rejects. Only the key is ours.
+  [{ bgpPeers: [{ name: "a", spec: { myASN: 1, peerAdress: "" } }] }, "peerAdress"],
+  [{ speaker: { logLevel: "verbose" } }, "logLevel"],
   [{ l2Advertisements: [{ name: "a" }, { name: "a" }] }, "l2Advertisements: the name a is used twice."],
   [{ addresses: ["192.0.2.0/24"], controller: { enabled: false } }, "Add --set controller.enabled=true"],
-  [{ speaker: { logLevel: "verbose" } }, "speaker.logLevel: speaker.logLevel must be one of the following"],
   [{ configInline: { "address-pools": [] } }, "MetalLB's tool configmaptocrs writes them from your old configuration."],
   [
     { controller: { image: { repository: "registry.example/metallb/controller" } } },
@@ -233,6 +241,10 @@ for (const [values, message] of refused) {
     t.true(text.includes(message), text)
   })
 }
+
+test("the schema has no pattern, which Helm would print as its error message", (t) => {
+  t.notRegex(read("../../../deploy/chart/values.schema.json"), /"pattern":/)
+})
 
 test("with another chart's defaults from --reuse-values, the first error names the alternative", async (t) => {
   const directory = chartWith({ "values.yaml": "controller: {image: {tag: }}\nspeaker: {image: {tag: }}\n" })

@@ -7,6 +7,8 @@ deeper folders first, and of those the last by name. So these sentences come bef
 {{- fail "the defaults of this chart are missing, because --reuse-values takes those of the chart that was installed before. Use --reset-then-reuse-values: it keeps the values that you set." }}
 {{- end }}
 
+{{- include "troupe.checkPatterns" (dict "value" .Values "schema" (.Files.Get "files/patterns.json" | fromJson) "path" "") }}
+
 {{- if .Values.configInline }}
 {{- fail "configInline: the configuration is read from custom resources. MetalLB's tool configmaptocrs writes them from your old configuration. Then add --set configInline=false." }}
 {{- end }}

@@ -97,7 +97,7 @@ test("Helm values that Troupe's chart ignores, rejects or does not know are repo
 test("a Helm value that the chart's schema rejects is reported with its rule", (t) => {
   const values = {
     speaker: { enabled: "yes", logLevel: null, tolerations: {} },
-    controller: { image: { pullPolicy: "Often" } },
+    controller: { image: { pullPolicy: "Often" }, addressRetention: "a week" },
     ipAddressPools: [{ name: "a", address: [] }],
   }
   const blockers = check(...installedMetalLB({ values })).findings.filter(({ impact }) => impact === "first")
@@ -108,6 +108,7 @@ test("a Helm value that the chart's schema rejects is reported with its rule", (
       'value controller.image.pullPolicy: This Helm value must be Always or IfNotPresent or Never or "" or null.',
       "value ipAddressPools[0].spec: This Helm value is required.",
       "value ipAddressPools[0].address: This Helm value is unknown.",
+      "value controller.addressRetention: This Helm value must be a duration such as 7d or 1h30m, or 0.",
     ],
   )
 })
