@@ -10,9 +10,26 @@ permissions:
   contents: read
 
 jobs:
-  gate:
+  node:
+    name: ${{ matrix.step }}
+    strategy:
+      fail-fast: false
+      matrix:
+        step: [quick, long]
     runs-on: ubuntu-24.04
-    timeout-minutes: 75
+    timeout-minutes: 30
+    container:
+      image: node:24-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
+        with:
+          persist-credentials: false
+      - run: .ci/run ${{ matrix.step }}
+
+  real:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
     container:
       image: node:24-bookworm
       # The tests create network namespaces and run containers. Their nodes need cgroups below the host's root cgroup.
@@ -29,7 +46,18 @@ jobs:
         with:
           path: ~/.cache/troupe
           key: programs-${{ hashFiles('test/dev-cluster/programs/**', 'test/support/frr/frr-k8s/**') }}
-      - run: .ci/run
+      - run: .ci/run real
+
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
+        with:
+          persist-credentials: false
+      - run: brew install node@24 && echo "$(brew --prefix node@24)/bin" >>"$GITHUB_PATH"
+      - run: npm ci
+      - run: npm test
 
   dockerfile:
     runs-on: ubuntu-24.04

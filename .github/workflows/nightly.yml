@@ -1,0 +1,58 @@
+name: Nightly
+run-name: Nightly, seed ${{ inputs.seed || github.run_number }}
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+    inputs:
+      seed:
+        description: The seed of an earlier run, to repeat it
+        type: number
+
+permissions:
+  contents: read
+
+jobs:
+  nightly:
+    name: ${{ matrix.stages }}
+    strategy:
+      fail-fast: false
+      matrix:
+        # The stages of bin/test.mjs, except real-metallb, which needs MetalLB's sources. `programs` builds Kubernetes.
+        stages:
+          - properties
+          - liveness dead-nodes allocator
+          - fleet
+          - bad-input
+          - dhcp-servers dhcp-home
+          - aging diagnose chaos
+          - kernel
+          - programs address-faults dhcp-cluster
+          - programs install flood draining late-events nftables-reject
+          - programs labs
+          - programs clusters
+    runs-on: ubuntu-24.04
+    # GitHub ends a job after 360 minutes.
+    timeout-minutes: 300
+    env:
+      TROUPE_TEST_SEED: ${{ inputs.seed || github.run_number }}
+    container:
+      image: node:24-bookworm
+      # The tests create network namespaces and run containers. Their nodes need cgroups below the host's root cgroup.
+      options: --privileged --init --cgroupns=host
+    steps:
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
+        with:
+          go-version: "1.25"
+          cache: false
+      - uses: actions/cache/restore@0057852bfaa89a56745cba8c7296529d2fc39830 # v4.3.0
+        with:
+          path: ~/.cache/troupe
+          key: programs-${{ hashFiles('test/dev-cluster/programs/**', 'test/support/frr/frr-k8s/**') }}
+      - run: .ci/run nightly ${{ matrix.stages }}
+      - if: failure()
+        run: echo "::error::To repeat it, run TROUPE_TEST_SEED=$TROUPE_TEST_SEED .ci/run nightly ${{ matrix.stages }}. A stage with its own seeds has printed the one that failed."
