@@ -12,3 +12,9 @@ export type LogSeverity = Exclude<keyof Log, "isDebugEnabled">
 
 /** Discards all messages. */
 export const noLog: Log = { debug() {}, info() {}, warn() {}, error() {} }
+
+/**
+ * How long after its start a daemon waits for others without a warning. The API server, the controller, its webhook and the other
+ * speakers may all be starting too.
+ */
+export const quietStartMs = 30_000

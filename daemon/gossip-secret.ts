@@ -4,7 +4,8 @@ import type { Keyring } from "../cluster/messages.ts"
 import type { ApiClient } from "../kubernetes/client/connection/api-client.ts"
 import { secretCollection, selectByName } from "../kubernetes/client/connection/collections.ts"
 import { startInformer } from "../kubernetes/client/watch/informer.ts"
-import { systemTime as time } from "../kubernetes/client/connection/time.ts"
+import { systemTime, type Time } from "../kubernetes/client/connection/time.ts"
+import { quietStartMs } from "../common/log.ts"
 import { err, ok, type Result } from "../common/result.ts"
 import type { DaemonContext } from "./context.ts"
 import { KeyRotation } from "./keyring.ts"
@@ -36,6 +37,7 @@ export interface GossipSecret {
 export function loadGossipSecret(
   cluster: ApiClient,
   { flags, namespace, log }: Pick<DaemonContext<SpeakerFlags>, "flags" | "namespace" | "log">,
+  time: Time = systemTime,
 ): GossipSecret | undefined {
   const directory = flags.text("ml-secret-key-path")
   if (directory === "") return undefined
@@ -43,8 +45,9 @@ export function loadGossipSecret(
   const name = flags.text("ml-secret-name")
   const secrets = secretCollection(namespace)
   const stopped = new AbortController()
-  let lastLoggedError: string | undefined
-  let retry: NodeJS.Timeout | undefined
+  const quietUntilMs = time.monotonicMs() + quietStartMs
+  let lastLogged: { readonly level: "info" | "warn"; readonly reason: string } | undefined
+  let cancelRetry: (() => void) | undefined
   let isSameSecret = false
 
   async function load(onLoaded: (key: Uint8Array) => void): Promise<void> {
@@ -52,20 +55,22 @@ export function loadGossipSecret(
     const key = mounted.ok ? mounted : await readSecret()
     if (stopped.signal.aborted) return
     if (key.ok) {
-      if (lastLoggedError !== undefined) log.info("loaded the gossip key", { op: "gossipKey" })
-      lastLoggedError = undefined
+      if (lastLogged !== undefined) log.info("loaded the gossip key", { op: "gossipKey" })
+      lastLogged = undefined
       // A key from the Secret itself may have changed before the watch shows it.
       isSameSecret = !mounted.ok
       return onLoaded(key.value)
     }
     const reason = [mounted, key].flatMap((attempt) => (attempt.ok ? [] : [attempt.error])).join("; ")
-    if (reason !== lastLoggedError)
-      log.warn("this node makes no layer 2 announcements until the gossip key is available", {
+    // In a new installation, the controller creates the Secret.
+    const level = time.monotonicMs() < quietUntilMs ? "info" : "warn"
+    if (reason !== lastLogged?.reason || level !== lastLogged.level)
+      log[level]("this node makes no layer 2 announcements until the gossip key is available", {
         op: "gossipKey",
         reason,
       })
-    lastLoggedError = reason
-    retry = setTimeout(() => void load(onLoaded), retryMs)
+    lastLogged = { level, reason }
+    cancelRetry = time.after(retryMs, () => void load(onLoaded))
   }
 
   async function readSecret(): Promise<Result<Uint8Array, string>> {
@@ -106,10 +111,10 @@ export function loadGossipSecret(
   return {
     key,
     follow: (onChange) => void key.then((initial) => follow(initial, onChange)),
-    getWaitReason: () => (lastLoggedError === undefined ? undefined : `no gossip key: ${lastLoggedError}`),
+    getWaitReason: () => lastLogged && `no gossip key: ${lastLogged.reason}`,
     stop() {
       stopped.abort()
-      clearTimeout(retry)
+      cancelRetry?.()
     },
   }
 }

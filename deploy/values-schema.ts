@@ -148,7 +148,12 @@ const subjects: Schema = {
 
 /** Extra JSON Schema constraints for chart values, keyed by the last one or two segments of the value's path. */
 const constraints: Readonly<Record<string, Schema>> = {
-  addresses: { type: ["array", "string", "null"], items: addressRange, pattern: "^dhcp$", expected: "dhcp or a list, as in --set 'addresses={192.0.2.240-192.0.2.250}'" },
+  addresses: {
+    type: ["array", "string", "null"],
+    items: addressRange,
+    pattern: "^dhcp$",
+    expected: "dhcp or a list, as in --set 'addresses={192.0.2.240-192.0.2.250}'",
+  },
   ipAddressPools: buildResourceListSchema(specSchemas.IPAddressPool, {
     addresses: { type: "array", minItems: 1, items: addressRange },
   }),
@@ -161,8 +166,17 @@ const constraints: Readonly<Record<string, Schema>> = {
   communities: buildResourceListSchema(specSchemas.Community),
   "rbac.viewers": subjects,
   "rbac.debuggers": subjects,
-  "image.digest": { ...text, pattern: "^(sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})?$", expected: "sha256: and 64 hexadecimal digits, or sha512: and 128" },
-  gratuitousARPInterval: { type: ["integer", "string", "null"], minimum: 0, pattern: "^[0-9]*$", expected: "a number of seconds such as 30" },
+  "image.digest": {
+    ...text,
+    pattern: "^(sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})?$",
+    expected: "sha256: and 64 hexadecimal digits, or sha512: and 128",
+  },
+  gratuitousARPInterval: {
+    type: ["integer", "string", "null"],
+    minimum: 0,
+    pattern: "^[0-9]*$",
+    expected: "a number of seconds such as 30",
+  },
   logLevel: oneOf("all", "debug", "info", "warn", "error", "none", ""),
   pullPolicy: oneOf("Always", "IfNotPresent", "Never", ""),
   "tls.minVersion": oneOf("VersionTLS10", "VersionTLS11", "VersionTLS12", "VersionTLS13", ""),
@@ -177,11 +191,19 @@ const constraints: Readonly<Record<string, Schema>> = {
     maximum: 0,
   },
   "layer2.conflicts": oneOf("defend", "cease"),
-  interval: { type: ["string", "integer", "null"], pattern: "^$|^([0-9]+(ms|[smhdwy]))+$|^[0-9]+$", expected: "a duration such as 30s or 1m30s" },
+  interval: {
+    type: ["string", "integer", "null"],
+    pattern: "^$|^([0-9]+(ms|[smhdwy]))+$|^[0-9]+$",
+    expected: "a duration such as 30s or 1m30s",
+  },
   port,
   metricsPort: port,
   "frr.metricsPort": { ...port, minimum: 0 },
-  bgpDebounceTimeout: { type: ["integer", "string", "null"], pattern: "^[0-9]*$", expected: "a number of milliseconds such as 100" },
+  bgpDebounceTimeout: {
+    type: ["integer", "string", "null"],
+    pattern: "^[0-9]*$",
+    expected: "a number of milliseconds such as 100",
+  },
   mlBindPort: port,
   "networkpolicies.apiPort": port,
   "addressPoolUsage.thresholds": {

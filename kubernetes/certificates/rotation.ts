@@ -1,4 +1,4 @@
-import type { Log } from "../../common/log.ts"
+import { type Log, quietStartMs } from "../../common/log.ts"
 import type { ApiClient } from "../client/connection/api-client.ts"
 import { secretCollection, selectByName } from "../client/connection/collections.ts"
 import { startInformer } from "../client/watch/informer.ts"
@@ -44,6 +44,7 @@ export function rotateCertificates(options: RotationOptions): CertificateRotator
   const secret = { cluster, namespace, name: secretName, dnsName, log }
   let served: KeyPair | undefined
   const lastOutcomes = new Map<CaBundleTarget, string>()
+  const quietUntilMs = time.monotonicMs() + quietStartMs
 
   const reconciler = startReconciler({ description: "webhook certificates", workers: 1, reconcile, log, time })
   const watched = [{ collection: secretCollection(namespace), name: secretName }, ...caBundleTargets]
@@ -62,9 +63,12 @@ export function rotateCertificates(options: RotationOptions): CertificateRotator
     const { certificates } = kept.value
     let hasWritten = kept.value.hasWritten
     let failed: ReconcileResult | undefined
+    let requeueAfterMs = checkEveryMs
     for (const target of caBundleTargets) {
       const injected = await injectCaBundle(cluster, target, certificates.ca.cert, signal)
       if (!injected.ok) failed = toReconcileResult(injected.error)
+      // Helm and kubectl create the webhook configuration after the controller's Deployment.
+      else if (injected.value === "missing" && time.monotonicMs() < quietUntilMs) requeueAfterMs = quietStartMs
       else {
         hasWritten ||= injected.value === "written"
         logOutcome(target, injected.value)
@@ -77,7 +81,7 @@ export function rotateCertificates(options: RotationOptions): CertificateRotator
       served = server
       serve(server)
     }
-    return failed ?? { kind: "done", hasWritten, requeueAfterMs: checkEveryMs }
+    return failed ?? { kind: "done", hasWritten, requeueAfterMs }
   }
 
   function logOutcome(target: CaBundleTarget, outcome: string): void {

@@ -54,7 +54,11 @@ export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFindin
   for (const violation of findViolations(schema, values, ""))
     yield createMigrationFinding("first", `value ${violation.path}`, `This Helm value ${describeViolation(violation)}.`)
   for (const { path, schema: rule } of findViolations(patterns, values, ""))
-    yield createMigrationFinding("first", `value ${path}`, `This Helm value must be ${asString(getObjectAt(rule)["expected"])}.`)
+    yield createMigrationFinding(
+      "first",
+      `value ${path}`,
+      `This Helm value must be ${asString(getObjectAt(rule)["expected"])}.`,
+    )
 }
 
 /** Returns true if a Helm value is present and is not an empty string, list or map. */

@@ -45,6 +45,3 @@ export const apiBackoff: Backoff = { minMs: 250, maxMs: 30_000, jitter: 0.2 }
 
 /** Formats Unix milliseconds as `metav1.MicroTime`. */
 export const formatMicroTimestamp = (wallMs: number): string => new Date(wallMs).toISOString().replace("Z", "000Z")
-
-/** How long after its own start a daemon waits for the API server without a warning. After a reboot, that often starts later. */
-export const apiStartMs = 30_000

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from "node:util"
-import type { Log } from "../../../common/log.ts"
+import { type Log, quietStartMs } from "../../../common/log.ts"
 import { err, ok, type Result } from "../../../common/result.ts"
 import type { ApiClient } from "../connection/api-client.ts"
 import { type ApiFailure, isNotFound } from "../connection/failure.ts"
 import { buildClaimedLeaseSpec, type LeaseRecord, parseLeaseRecord, buildReleasedLeaseSpec } from "./record.ts"
-import { apiStartMs, formatMicroTimestamp, sleep, systemTime, type Time } from "../connection/time.ts"
+import { formatMicroTimestamp, sleep, systemTime, type Time } from "../connection/time.ts"
 import type { Lease } from "../../objects.ts"
 import { leaseCollection } from "../connection/collections.ts"
 import { requestObject } from "../connection/requests.ts"
@@ -105,7 +105,7 @@ export class Election {
     this.#on = on
     this.#log = log
     this.#time = time
-    this.#quietUntilMs = time.monotonicMs() + apiStartMs
+    this.#quietUntilMs = time.monotonicMs() + quietStartMs
     this.#key = `${options.namespace}/${options.name}`
     this.#finished = this.#run()
   }

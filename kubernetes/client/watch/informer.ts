@@ -1,7 +1,6 @@
-import type { Log } from "../../../common/log.ts"
+import { type Log, quietStartMs } from "../../../common/log.ts"
 import type { Collection } from "../connection/collections.ts"
 import { Reflector, type ReflectorOptions } from "./reflector.ts"
-import { apiStartMs } from "../connection/time.ts"
 import type { ObjectOf } from "../../objects.ts"
 
 /** A cached collection with one watch and many listeners, like client-go's shared informer. */
@@ -42,7 +41,7 @@ export function startInformer<T, Kind extends string>({ log, ...options }: Infor
   let isCrdMissing = false
   let hasWarnedOfCrd = false
   let hasWarnedOfWatch = false
-  const quietUntilMs = time.monotonicMs() + apiStartMs
+  const quietUntilMs = time.monotonicMs() + quietStartMs
   let wasStarting = false
   let connection: InformerConnection = { kind: "connecting" }
   const { resource, kind, apiVersion, installedBy } = collection

@@ -1,5 +1,5 @@
 import { computeBackoffMs } from "../../../common/backoff.ts"
-import type { Log } from "../../../common/log.ts"
+import { type Log, quietStartMs } from "../../../common/log.ts"
 import { setLruEntry } from "../../../common/collections.ts"
 import { type WorkQueueCounts, createWorkQueueMeter, type WorkResult } from "../../../common/work-meter.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
@@ -88,9 +88,10 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
   const backOffs = new Map<string, BackOffState>()
   const running = new Set<Promise<void>>()
   const failing = new Set<string>()
-  const reasons = new Set<string>()
+  const reasons = { info: new Set<string>(), warn: new Set<string>() }
   const counts = { rounds: 0, writes: 0, retries: 0 }
   const meter = createWorkQueueMeter(() => time.monotonicMs())
+  const quietUntilMs = time.monotonicMs() + quietStartMs
   let isStopped = false
   let current = new AbortController()
 
@@ -190,23 +191,25 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
       const waitMs = computeBackoffMs({ ...apiBackoff, maxMs }, backOff.failures++, time.random())
       const minDelayMs = result.kind === "failed" ? (result.retryAfterMs ?? 0) : 0
       backOff.failedUntilMs = nowMs + Math.max(waitMs, minDelayMs)
-      if (result.kind === "failed") logFailure(key, result.reason)
+      if (result.kind === "failed")
+        logFailure(key, result.reason, nowMs < quietUntilMs && !result.isPermanent ? "info" : "warn")
       requeueAfter(key, backOff.failedUntilMs - nowMs)
     }
     if (backOff.failures > 0 || backOff.restored > 0) setLruEntry(backOffs, key, backOff, maxBackOffKeys)
     else backOffs.delete(key)
   }
 
-  function logFailure(key: string, reason: string): void {
+  function logFailure(key: string, reason: string, level: "info" | "warn"): void {
     failing.add(key)
-    if (reasons.has(reason) || reasons.size >= loggedReasons) return
-    reasons.add(reason)
-    log.warn(`failed to write the ${description}, will retry`, { key, reason })
+    const logged = reasons[level]
+    if (logged.has(reason) || logged.size >= loggedReasons) return
+    logged.add(reason)
+    log[level](`failed to write the ${description}, will retry`, { key, reason })
   }
 
   function logRecovery(key: string): void {
     if (!failing.delete(key) || failing.size > 0) return
-    reasons.clear()
+    for (const logged of Object.values(reasons)) logged.clear()
     log.info(`recovered from the failure to write the ${description}`)
   }
 
@@ -214,7 +217,7 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
     current.abort()
     current = new AbortController()
     for (const { cancel } of delayed.values()) cancel()
-    for (const set of [ready, delayed, dirty, changedKeys, backOffs, failing, reasons]) set.clear()
+    for (const set of [ready, delayed, dirty, changedKeys, backOffs, failing, ...Object.values(reasons)]) set.clear()
     meter.drop()
   }
 

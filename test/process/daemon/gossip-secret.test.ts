@@ -6,7 +6,7 @@ import test from "ava"
 import { loadGossipSecret } from "../../../daemon/gossip-secret.ts"
 import { startDaemon } from "../../support/controller/daemon.ts"
 import { namespace, type ControllerFixture, stage } from "../../support/controller/processes.ts"
-import { connectTo, memoryLog } from "../../support/kubernetes/client/fake-api.ts"
+import { accelerated, connectTo, memoryLog } from "../../support/kubernetes/client/fake-api.ts"
 import { until } from "../../support/until.ts"
 
 let at: ControllerFixture
@@ -30,6 +30,21 @@ test("a mounted key is read from its file byte for byte", async (t) => {
   t.is(secret?.getWaitReason(), undefined)
   t.deepEqual(cluster.counters(), [])
   t.is(loadGossipSecret(cluster, { flags: flagsOf(""), namespace, log: memoryLog() }), undefined)
+})
+
+test("a missing key is a warning only when it has been missing for 30 s", async (t) => {
+  let nowMs = 0
+  const log = memoryLog()
+  const context = { flags: flagsOf("/nowhere", "missing"), namespace, log }
+  const secret = loadGossipSecret(await connectTo(at.api), context, { ...accelerated(100), monotonicMs: () => nowMs })
+  t.teardown(() => secret?.stop())
+  await until(() => log.lines.length > 0, "a line")
+  nowMs = 30_000
+  await until(() => log.lines.length > 1, "another line")
+  t.deepEqual(
+    log.lines.map((line) => line.slice(0, line.indexOf(" until"))),
+    ["info this node makes no layer 2 announcements", "warn this node makes no layer 2 announcements"],
+  )
 })
 
 test("a key that changes between its first reading and the watch is followed", async (t) => {

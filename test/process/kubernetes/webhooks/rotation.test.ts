@@ -166,12 +166,16 @@ test("two controllers at once agree on one CA", async (t) => {
   t.pass()
 })
 
-test("a missing webhook configuration is logged once, and gets the CA when it appears", async (t) => {
+test("a webhook configuration that stays missing is logged once, and gets the CA when it appears", async (t) => {
   const { server, log, rotate, data, bundles } = await start(t, { configured: false })
-  const { served } = await rotate()
+  let nowMs = 0
+  const { served } = await rotate({ ...accelerated(100), monotonicMs: () => nowMs })
   await until(() => served.length > 0, "served")
-  const logged = log.lines.filter((line) => line.includes("metallb-webhook-configuration does not exist"))
-  t.is(logged.length, 1)
+  const logged = () => log.lines.filter((line) => line.includes("metallb-webhook-configuration does not exist"))
+  t.deepEqual(logged(), [])
+  nowMs = 30_000
+  await until(() => logged().length > 0, "a warning")
+  t.is(logged().length, 1)
   server.objects.create(configuration)
   await until(() => bundles().length === 3 && bundles().every((bundle) => bundle === data("ca.crt")), "injected")
 })

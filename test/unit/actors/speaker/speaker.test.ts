@@ -529,7 +529,7 @@ test("a speaker joins the ring only when it is ready to announce", async (t) => 
     },
   })
   const joined = () => harness.gossip.at(-1)?.some(({ kind }) => kind === "peers")
-  await harness.pass(10_000)
+  await harness.pass(30_000)
   t.false(joined(), "MetalLB's speakers would leave their addresses to this one, which announces nothing")
   const reason = "this speaker has not fully joined the gossip cluster because"
   t.is(harness.logged(`${reason} no valid configuration has been loaded`).length, 1)
