@@ -529,9 +529,11 @@ test("a speaker joins the ring only when it is ready to announce", async (t) => 
     },
   })
   const joined = () => harness.gossip.at(-1)?.some(({ kind }) => kind === "peers")
-  await harness.pass(30_000)
-  t.false(joined(), "MetalLB's speakers would leave their addresses to this one, which announces nothing")
   const reason = "this speaker has not fully joined the gossip cluster because"
+  await harness.pass(20_000)
+  t.is(harness.logged(`${reason} no valid configuration has been loaded`).length, 0)
+  await harness.pass(10_000)
+  t.false(joined(), "MetalLB's speakers would leave their addresses to this one, which announces nothing")
   t.is(harness.logged(`${reason} no valid configuration has been loaded`).length, 1)
   t.regex(
     checkStatuses([await harness.status()])
