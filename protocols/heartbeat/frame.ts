@@ -52,8 +52,12 @@ const maxTags = 5
 const maxBodyBytes = 1280 - maxTags * tagBytes
 const claimTimeBytes = 6
 const scratch = Buffer.alloc(ethernetHeaderLength + maxBodyBytes + maxTags * tagBytes)
+scratch.writeUInt16BE(etherTypes.heartbeat, 12)
 const scratchBody = scratch.subarray(ethernetHeaderLength)
-const scratchMessage = Buffer.alloc(messageBytes)
+const scratchMessage = new Uint8Array(messageBytes)
+// At rest, this code is interpreted, and a Buffer's method then costs several times a DataView's.
+const bodyView = new DataView(scratch.buffer, ethernetHeaderLength)
+const messageView = new DataView(scratchMessage.buffer)
 
 /** Why a frame is not a valid heartbeat. `other-protocol` occurs because other protocols can use the same EtherType. */
 export type HeartbeatError = "other-protocol" | "malformed" | "unauthenticated"
@@ -99,13 +103,14 @@ export function encodeHeartbeats(
 ): Uint8Array {
   const { from = "", mac = "", address, detectionMs = 0 } = messages[0] ?? {}
   scratch.write(`${destinationMac ?? "ff:ff:ff:ff:ff:ff"}${mac}`.replaceAll(":", ""), "hex")
-  scratch.writeUInt16BE(etherTypes.heartbeat, 12)
   const body = scratchBody
   let length = fixedBytes
   const add = (type: number, code: number, value: Uint8Array | string) => {
     const size = typeof value === "string" ? Buffer.byteLength(value) : value.length
     if (size > 255 || length + fieldHeaderBytes + size > maxBodyBytes) return
-    body.writeUIntBE((type << 16) | (code << 8) | size, length, fieldHeaderBytes)
+    body[length] = type
+    body[length + 1] = code
+    body[length + 2] = size
     if (typeof value === "string") body.write(value, length + fieldHeaderBytes)
     else body.set(value, length + fieldHeaderBytes)
     length += fieldHeaderBytes + size
@@ -114,9 +119,9 @@ export function encodeHeartbeats(
   add(fields.from, 0, from)
   if (address !== undefined) add(fields.machine, 0, ipToBytes(address))
   for (const message of messages) {
-    scratchMessage.writeUInt8(Number(message.isReplaced), 0)
-    scratchMessage.writeUInt32BE(message.session, 1)
-    scratchMessage.writeDoubleBE(message.sentMs, 5)
+    messageView.setUint8(0, Number(message.isReplaced))
+    messageView.setUint32(1, message.session)
+    messageView.setFloat64(5, message.sentMs)
     // This field marks the start of a heartbeat, because one Ethernet frame can carry several heartbeats.
     add(fields.message, heartbeatKinds.indexOf(message.kind), scratchMessage)
     add(fields.to, 0, message.to)
@@ -124,14 +129,14 @@ export function encodeHeartbeats(
     for (const claim of message.addresses) add(fields.claim, ...encodeClaim(claim))
     for (const { name, isConfirmed = false } of message.suspects) add(fields.suspect, Number(isConfirmed), name)
   }
-  body.writeUInt32BE(magic, 0)
-  body.writeUInt16BE(length, 4)
-  body.writeUInt8(keys.length, 6)
-  scratch.copy(body, 7, 6, 12)
-  body.writeUInt16BE(detectionMs, 13)
+  bodyView.setUint32(0, magic)
+  bodyView.setUint16(4, length)
+  bodyView.setUint8(6, keys.length)
+  scratch.copyWithin(ethernetHeaderLength + 7, 6, 12)
+  bodyView.setUint16(13, detectionMs)
   // Sign the frame with each HMAC key, so that a receiver needs to know only one of the keys.
   for (const [i, key] of keys.entries()) body.set(computeTag(key, body.subarray(0, length)), length + i * tagBytes)
-  return Buffer.from(scratch.subarray(0, ethernetHeaderLength + length + keys.length * tagBytes))
+  return Buffer.from(scratch.buffer.slice(0, ethernetHeaderLength + length + keys.length * tagBytes))
 }
 
 function encodeClaim(claim: HeartbeatClaim): [code: number, value: Uint8Array] {
