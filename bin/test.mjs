@@ -65,6 +65,7 @@ const nightlyStages = {
   ...(process.env.TROUPE_TEST_METALLB_SOURCE && {
     "real-metallb": () => runScript("test/e2e/cluster/real-metallb.ts"),
   }),
+  ...(process.env.TROUPE_TEST_KUBERNETES && { versions: () => runScript("test/e2e/cluster/versions-nightly.ts") }),
   "nftables-reject": () =>
     runScript(
       "test/dev-cluster/command.ts",

@@ -1,4 +1,3 @@
-import path from "node:path"
 import { lockLab, unlockLab } from "../../command/lab/lock.ts"
 import { getKubeconfigPath } from "../../command/lab/layout.ts"
 import { readNodeMacs } from "../../command/lab/network.ts"
@@ -56,8 +55,9 @@ export interface DevClusterOptions extends Partial<NodeSettings>, ImageOptions {
 export async function startCluster(options: DevClusterOptions = {}): Promise<DevCluster> {
   const { name = "cluster", nodes = 3, stacked = false, onProgress = () => undefined } = options
   const awaitUnlessStopped = <T>(work: Promise<T>): Promise<T> => abortable(options.stopped, work)
-  if (!areProgramsBuilt()) onProgress("building Kubernetes (first run only, about ten minutes) …")
-  const programs = path.dirname(await awaitUnlessStopped(getProgramPath("kubelet")))
+  if (!areProgramsBuilt()) onProgress("building Go programs (first run only, up to ten minutes) …")
+  const pause = await awaitUnlessStopped(getProgramPath("pause"))
+  const programs = { pause, kubelet: await getProgramPath("kubelet") }
   const layout = createClusterLayout(name, nodes, options)
   await lockLab(layout)
   const undo: (() => Promise<void> | void)[] = [

@@ -1,7 +1,7 @@
 import fs from "node:fs"
 import { buildImage, platforms } from "../../deploy/image/image.ts"
 import { buildLayerTar } from "../../deploy/image/layer.ts"
-import { writeArchive } from "../../deploy/image/oci.ts"
+import { type Platform, writeArchive } from "../../deploy/image/oci.ts"
 import { getProgramPath } from "./programs/build.ts"
 import { writeFrrImage } from "./frr-image.ts"
 
@@ -12,15 +12,18 @@ export interface ImageOptions {
   readonly image?: string
 }
 
-/**
- * Writes the image archives that nodes import, because there is no registry.
- * @throws {Error} if this machine's architecture is not supported.
- */
-export async function writeImages(directory: string, { frr, image }: ImageOptions): Promise<void> {
-  fs.mkdirSync(directory, { recursive: true })
+/** @throws {Error} if Troupe has no image for this machine's architecture. */
+export function getHostPlatform(): Platform {
   const architecture = process.arch === "arm64" ? "arm64" : "amd64"
   const platform = platforms.find((known) => known.architecture === architecture)
   if (platform === undefined) throw new Error(`Troupe's image cannot be built for ${architecture}`)
+  return platform
+}
+
+/** Writes the image archives that nodes import, because there is no registry. */
+export async function writeImages(directory: string, { frr, image }: ImageOptions): Promise<void> {
+  fs.mkdirSync(directory, { recursive: true })
+  const platform = getHostPlatform()
   if (image === undefined) await buildImage(`${directory}/troupe.tar`, [platform])
   else fs.copyFileSync(image, `${directory}/troupe.tar`)
   if (frr) await writeFrrImage(`${directory}/frr.tar`, platform)

@@ -29,7 +29,7 @@ export function freezeNode(cluster: ClusterLayout, node: string, durationMs: num
 export function defineNodeProgram(
   cluster: ClusterLayout,
   host: NodeHost,
-  binariesDirectory: string,
+  programs: { readonly kubelet: string; readonly pause: string },
   imageDirectory: string,
 ): Program {
   const directory = `${cluster.directory}/${host.name}`
@@ -41,7 +41,8 @@ export function defineNodeProgram(
     NAMESPACE: host.namespace,
     CGROUP: getCgroupPath(cluster, host.name),
     DIRECTORY: cluster.directory,
-    PROGRAMS: binariesDirectory,
+    PROGRAMS: path.dirname(programs.kubelet),
+    PAUSE: programs.pause,
     IMAGES: imageDirectory,
     PROXY_MODE: cluster.proxyMode,
   }

@@ -7,7 +7,8 @@
 #   NAMESPACE   of the node's network; `ip netns` knows it
 #   CGROUP      name for the node's cgroups
 #   DIRECTORY   of the cluster: kubeconfigs and logs
-#   PROGRAMS    directory of kubelet, kube-proxy and pause
+#   PROGRAMS    directory of kubelet and kube-proxy
+#   PAUSE       path of the program pause
 #   IMAGES      directory of image archives: there is no registry
 #   PROXY_MODE  of kube-proxy: iptables or nftables
 set -eu
@@ -69,7 +70,7 @@ inside() {
   # The node writes only to tmpfs, which is freed when it ends. The machine's own files are read-only.
   here=$(dirname "$0")
   mount -t tmpfs -o mode=755 node /mnt
-  for kept in "$DIRECTORY" "$PROGRAMS" "$IMAGES" "$here"; do
+  for kept in "$DIRECTORY" "$PROGRAMS" "$(dirname "$PAUSE")" "$IMAGES" "$here"; do
     mkdir -p "/mnt$kept"
     mount --bind "$kept" "/mnt$kept"
   done
@@ -110,12 +111,14 @@ inside() {
 
   # The cluster writes this file when its API server is ready.
   until [ -e /run/node/kubeconfig ]; do sleep 0.1; done
+  # Before 1.27, kubelet takes the runtime's endpoint only as a flag.
   "$PROGRAMS/kubelet" --config="$here/kubelet.yaml" --kubeconfig=/run/node/kubeconfig \
+    --container-runtime-endpoint=unix:///run/containerd/containerd.sock \
     --hostname-override="$NAME" --node-ip="$ADDRESSES" >>"$log-kubelet.log" 2>&1 &
   { cat "$here/kube-proxy.yaml" && echo "mode: $PROXY_MODE"; } >/run/kube-proxy.yaml
   "$PROGRAMS/kube-proxy" --config=/run/kube-proxy.yaml --hostname-override="$NAME" >>"$log-kube-proxy.log" 2>&1 &
   # As PID 1, pause reaps orphaned processes, such as containerd's shims.
-  exec "$PROGRAMS/pause"
+  exec "$PAUSE"
 }
 
 "${1:-join_cgroups}"

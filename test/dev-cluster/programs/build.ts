@@ -1,6 +1,7 @@
-import { readFileSync, symlinkSync } from "node:fs"
+import { existsSync, readFileSync, symlinkSync } from "node:fs"
 import path from "node:path"
-import { buildIfMain, getFastBuildFlags, defineGoPrograms } from "./go-build.ts"
+import { UserError } from "../../../common/user-error.ts"
+import { buildIfMain, getFastBuildFlags, defineGoPrograms, type GoModule } from "./go-build.ts"
 
 /** The Kubernetes binaries to build from source. To build ahead of time, run this file with `node bin/with-node.mjs`. */
 
@@ -26,7 +27,17 @@ const stamped = {
   "helm.sh/helm/v3/pkg/lint/rules.k8sVersionMinor": minor,
 }
 
-export const kubernetesPrograms = defineGoPrograms({
+/** A folder with the programs of Kubernetes and Helm. Only `pause` is built then. */
+const givenDirectory = process.env["TROUPE_TEST_KUBERNETES"]
+
+const pause = {
+  directory: import.meta.dirname,
+  name: "pause",
+  sources: ["go.mod", "go.sum", "pause/main.go"],
+  flags: getFastBuildFlags(),
+  packages: ["./pause"],
+}
+const all: GoModule = {
   directory: import.meta.dirname,
   name: `kubernetes-${kubernetesVersion}`,
   sources: ["go.mod", "go.sum", "main.go", "pause/main.go"],
@@ -36,14 +47,19 @@ export const kubernetesPrograms = defineGoPrograms({
   finish(directory) {
     for (const name of kubernetes) symlinkSync("cluster", path.join(directory, name))
   },
-})
+}
+export const kubernetesPrograms = defineGoPrograms(givenDirectory ? pause : all)
 
 /** Returns what this machine lacks to build the binaries, or undefined if they are cached or can be built. */
 export const findMissingPrerequisite = kubernetesPrograms.findMissingPrerequisite
 /** Returns true if the Kubernetes binaries are in the build cache. */
 export const areProgramsBuilt = kubernetesPrograms.isBuilt
 /** Returns the path of a binary, and builds all binaries first if they are not cached. */
-export const getProgramPath = async (name: ProgramName): Promise<string> =>
-  path.join(await kubernetesPrograms.directory(), name)
+export async function getProgramPath(name: ProgramName): Promise<string> {
+  if (!givenDirectory || name === "pause") return path.join(await kubernetesPrograms.directory(), name)
+  const file = path.resolve(givenDirectory, name)
+  if (!existsSync(file)) throw new UserError(`TROUPE_TEST_KUBERNETES names a folder without ${name}: ${givenDirectory}`)
+  return file
+}
 
 await buildIfMain(import.meta.url, "Kubernetes", kubernetesPrograms)

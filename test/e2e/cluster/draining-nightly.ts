@@ -1,9 +1,7 @@
 // Takes connection draining through its life on a real cluster, with kube-proxy's nftables mode, while a client holds
 // connections open: on, a drain, an upgrade, chaos, off, and the uninstall.
 import assert from "node:assert/strict"
-import fs from "node:fs"
 import { setTimeout } from "node:timers/promises"
-import type { TrafficReport } from "../../../command/admin/chaos/traffic.ts"
 import { startCluster } from "../../dev-cluster/cluster.ts"
 import { listDenied } from "../../dev-cluster/firewall.ts"
 import { runShellOnHost } from "../../dev-cluster/stacked.ts"
@@ -17,30 +15,16 @@ import {
 import { waitForArpReply, waitForEcmpRoute, waitForHttpResponse } from "../../../command/lab/actions.ts"
 import { setNeighborTimers } from "../../../command/lab/network.ts"
 import { systemNamespace } from "../../../command/lab/objects.ts"
-import { buildTroupeCommand } from "../../../command/lab/processes.ts"
-import { runProgram } from "../../../command/lab/run.ts"
-import { trafficInNamespace } from "../../../command/lab/traffic.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
+import { createTroupeRunner, holdConnections } from "./client.ts"
 
 const stopped = new AbortController()
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => stopped.abort())
 const name = `draining${process.pid}`
 const cluster = await startCluster({ name, proxyMode: "nftables", onProgress: console.log, stopped: stopped.signal })
-const { client, nodes, directory } = cluster.layout
+const { client, nodes } = cluster.layout
 
-// The command runs on the client, which reaches the API server as the nodes do.
-const kubeconfig = `${directory}/client.kubeconfig`
-const readJson = (file: string) => JSON.parse(fs.readFileSync(file, "utf8")) as { clusters: unknown }
-const { clusters } = readJson(`${directory}/node-1/kubeconfig`)
-fs.writeFileSync(kubeconfig, JSON.stringify({ ...readJson(cluster.kubeconfig), clusters }))
-
-async function run(...args: readonly string[]) {
-  const troupe = buildTroupeCommand(...args, `--kubeconfig=${kubeconfig}`)
-  const words = ["netns", "exec", client.namespace, troupe.command, ...troupe.args]
-  const ended = await runProgram("ip", words, { timeoutMs: 120_000 })
-  console.log(`$ troupe ${args.join(" ")}\n${ended.out}${ended.error}`)
-  return ended
-}
+const run = createTroupeRunner(cluster)
 
 const turn = (isOn: boolean) =>
   installTroupe(cluster, `--set=chaos.enabled=true,speaker.connectionDraining.enabled=${isOn}`)
@@ -56,11 +40,7 @@ async function countTables(): Promise<number> {
 }
 
 async function holding(title: string, ips: readonly string[], work: () => Promise<unknown>): Promise<void> {
-  const traffic = await trafficInNamespace(client.namespace)(ips.map((ip) => ({ ip, port: 80 })))
-  await work()
-  await setTimeout(2_000)
-  const reports: readonly TrafficReport[] = await traffic.stop()
-  console.log(`${title}: ${reports.map(({ broken }) => broken).join(" / ")} broken`)
+  const reports = await holdConnections(cluster, title, ips, work)
   assert.deepEqual(
     reports.flatMap(({ failures }) => failures),
     [],

@@ -1,0 +1,40 @@
+// What the nightly scripts do on a real cluster's client.
+import fs from "node:fs"
+import { setTimeout } from "node:timers/promises"
+import type { TrafficReport } from "../../../command/admin/chaos/traffic.ts"
+import { buildTroupeCommand } from "../../../command/lab/processes.ts"
+import { type RunResult, runProgram } from "../../../command/lab/run.ts"
+import { trafficInNamespace } from "../../../command/lab/traffic.ts"
+import type { DevCluster } from "../../dev-cluster/cluster.ts"
+
+/** Returns a function that runs `troupe` on the client, and prints its output. */
+export function createTroupeRunner(cluster: DevCluster): (...args: readonly string[]) => Promise<RunResult> {
+  const { client, directory } = cluster.layout
+  // The client reaches the API server as the nodes do.
+  const kubeconfig = `${directory}/client.kubeconfig`
+  const readJson = (file: string) => JSON.parse(fs.readFileSync(file, "utf8")) as { clusters: unknown }
+  const { clusters } = readJson(`${directory}/node-1/kubeconfig`)
+  fs.writeFileSync(kubeconfig, JSON.stringify({ ...readJson(cluster.kubeconfig), clusters }))
+  return async (...args) => {
+    const troupe = buildTroupeCommand(...args, `--kubeconfig=${kubeconfig}`)
+    const words = ["netns", "exec", client.namespace, troupe.command, ...troupe.args]
+    const ended = await runProgram("ip", words, { timeoutMs: 120_000 })
+    console.log(`$ troupe ${args.join(" ")}\n${ended.out}${ended.error}`)
+    return ended
+  }
+}
+
+/** Holds connections to port 80 of each address during `work`, and for two more seconds. Prints how many broke. */
+export async function holdConnections(
+  { layout }: DevCluster,
+  title: string,
+  ips: readonly string[],
+  work: () => Promise<unknown>,
+): Promise<readonly TrafficReport[]> {
+  const traffic = await trafficInNamespace(layout.client.namespace)(ips.map((ip) => ({ ip, port: 80 })))
+  await work()
+  await setTimeout(2_000)
+  const reports = await traffic.stop()
+  console.log(`${title}: ${reports.map(({ broken }) => broken).join(" / ")} broken`)
+  return reports
+}

@@ -1,0 +1,93 @@
+// An install, an upgrade and a failover with the Kubernetes and the Helm 4 of TROUPE_TEST_KUBERNETES (CONTRIBUTING.md).
+// Helm applies on the server, as in Flux. To upgrade from an earlier build, pass the archive of its image.
+import assert from "node:assert/strict"
+import { buildImage } from "../../../deploy/image/image.ts"
+import {
+  waitForArpReply,
+  waitForEcmpRoute,
+  waitForHttpResponse,
+  waitForNodeReply,
+} from "../../../command/lab/actions.ts"
+import { setNeighborTimers } from "../../../command/lab/network.ts"
+import { systemNamespace } from "../../../command/lab/objects.ts"
+import { runProgram } from "../../../command/lab/run.ts"
+import { startCluster } from "../../dev-cluster/cluster.ts"
+import { getHostPlatform } from "../../dev-cluster/images.ts"
+import { addClusterService, buildDemoDeployment, configureCluster, installTroupe } from "../../dev-cluster/troupe.ts"
+import { createTroupeRunner, holdConnections } from "./client.ts"
+
+const [earlierImage] = process.argv.slice(2)
+const cluster = await startCluster({
+  name: `versions${process.pid}`,
+  onProgress: console.log,
+  ...(earlierImage !== undefined && { image: earlierImage }),
+})
+process.once("SIGINT", () => void cluster.stop().then(() => process.exit(1)))
+const { client, directory } = cluster.layout
+const names = cluster.layout.nodes.map(({ name }) => name)
+const inSystem = `--namespace=${systemNamespace}`
+const run = createTroupeRunner(cluster)
+
+/** Without `--force-conflicts`, it fails if the controller has changed a field of the chart. */
+const apply = (...options: readonly string[]) => installTroupe(cluster, "--server-side=true", ...options)
+
+/** Compares the release with the cluster, as Flux's drift detection does. */
+async function checkNoDrift(): Promise<void> {
+  const input = await cluster.helm(["get", "manifest", "metallb", inSystem])
+  const args = [`--kubeconfig=${cluster.kubeconfig}`, "diff", "--server-side", "--force-conflicts", "--filename=-"]
+  const { code, out, error } = await runProgram("kubectl", args, { input, timeoutMs: 60_000 })
+  assert.equal(code, 0, out + error)
+}
+
+async function importCurrentImage(): Promise<void> {
+  const file = `${directory}/current.tar`
+  await buildImage(file, [getHostPlatform()])
+  for (const name of names) {
+    const { code, error } = await cluster.inNode(name, "ctr", ["--namespace", "k8s.io", "images", "import", file])
+    assert.equal(code, 0, error)
+  }
+}
+
+const listSpeakerImages = () =>
+  cluster.kubectl([
+    inSystem,
+    "get",
+    "pods",
+    "--selector=app.kubernetes.io/component=speaker",
+    "--output=jsonpath={..imageID}",
+  ])
+
+try {
+  console.log(await cluster.kubectl(["get", "nodes"]), await cluster.helm(["version", "--short"]))
+  await setNeighborTimers(client, "linux")
+  await Promise.all([apply(), cluster.apply([buildDemoDeployment(names.length, { movesPods: true })])])
+  await configureCluster(cluster)
+  const web = await addClusterService(cluster, "web")
+  const shop = await addClusterService(cluster, "shop", "routed")
+  const ips = [web.ipv4, web.ipv6, shop.ipv4]
+  await waitForEcmpRoute(cluster, `${shop.ipv4}/32`, names)
+  await cluster.kubectl(["rollout", "status", "deployment/hello"])
+  for (const ip of ips) await waitForHttpResponse(cluster, ip, 60_000)
+  assert.equal((await run("status", "--wait")).code, 0)
+  assert.equal((await run("diagnose", "web")).code, 0)
+  await checkNoDrift()
+
+  const leader = await waitForArpReply(cluster, web.ipv4)
+  const imagesBefore = await listSpeakerImages()
+  if (earlierImage !== undefined) await importCurrentImage()
+  // The new log level replaces each Pod.
+  const upgrade = () => apply("--set=speaker.logLevel=debug,controller.logLevel=debug")
+  for (const { broken } of await holdConnections(cluster, "an upgrade", ips, upgrade)) assert.equal(broken, 0)
+  if (earlierImage !== undefined) assert.notEqual(await listSpeakerImages(), imagesBefore)
+  await waitForNodeReply(cluster, web.ipv4, leader)
+  await checkNoDrift()
+
+  await cluster.powerOff(leader)
+  for (const ip of [web.ipv4, web.ipv6]) {
+    console.log(`${ip} has moved from ${leader} to ${await waitForArpReply(cluster, ip, { not: leader })}`)
+    await waitForHttpResponse(cluster, ip, 60_000)
+  }
+  console.log("passed")
+} finally {
+  await cluster.stop()
+}
