@@ -228,6 +228,7 @@ interface NodeMetaSubnet {
 /**
  * The version of the rules on which speakers must agree. While versions differ, all follow MetalLB's rules
  * (`decisions/announcement/ring-rules.ts`). A new section needs no new version, because unknown ones are skipped.
+ * Heartbeats stay on, so that an upgrade moves nothing. A version that changes them must set `isLivenessOff` meanwhile.
  */
 export const nodeMetaVersion = 1
 const prefix = [0x54, 0x72] as const

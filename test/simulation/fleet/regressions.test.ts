@@ -286,6 +286,7 @@ const regressions: readonly Regression[] = [
       { kind: "crash", host: "alpha", atMs: 16_000, forMs: 2000 },
     ],
     twoMs: 500,
+    // It answers after 2.5 s, and announces to the clients with a cache when it has listened for 0.6 s.
     unansweredMs: 3100,
   },
   {
