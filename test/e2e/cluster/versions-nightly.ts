@@ -31,12 +31,13 @@ const run = createTroupeRunner(cluster)
 /** Without `--force-conflicts`, it fails if the controller has changed a field of the chart. */
 const apply = (...options: readonly string[]) => installTroupe(cluster, "--server-side=true", ...options)
 
-/** Compares the release with the cluster, as Flux's drift detection does. */
-async function checkNoDrift(): Promise<void> {
-  const input = await cluster.helm(["get", "manifest", "metallb", inSystem])
+/** Compares a revision of the release with the cluster, as Flux's drift detection does. Returns the differences. */
+async function diff(revision: number): Promise<string> {
+  const input = await cluster.helm(["get", "manifest", "metallb", inSystem, `--revision=${revision}`])
   const args = [`--kubeconfig=${cluster.kubeconfig}`, "diff", "--server-side", "--force-conflicts", "--filename=-"]
   const { code, out, error } = await runProgram("kubectl", args, { input, timeoutMs: 60_000 })
-  assert.equal(code, 0, out + error)
+  assert.equal(code, out === "" ? 0 : 1, error)
+  return out
 }
 
 async function importCurrentImage(): Promise<void> {
@@ -70,7 +71,7 @@ try {
   for (const ip of ips) await waitForHttpResponse(cluster, ip, 60_000)
   assert.equal((await run("status", "--wait")).code, 0)
   assert.equal((await run("diagnose", "web")).code, 0)
-  await checkNoDrift()
+  assert.equal(await diff(1), "")
 
   const leader = await waitForArpReply(cluster, web.ipv4)
   const imagesBefore = await listSpeakerImages()
@@ -80,7 +81,8 @@ try {
   for (const { broken } of await holdConnections(cluster, "an upgrade", ips, upgrade)) assert.equal(broken, 0)
   if (earlierImage !== undefined) assert.notEqual(await listSpeakerImages(), imagesBefore)
   await waitForNodeReply(cluster, web.ipv4, leader)
-  await checkNoDrift()
+  assert.equal(await diff(2), "")
+  assert.match(await diff(1), /--log-level/)
 
   await cluster.powerOff(leader)
   for (const ip of [web.ipv4, web.ipv6]) {
