@@ -32,6 +32,7 @@ jobs:
           - programs install flood draining late-events nftables-reject
           - programs labs
           - programs clusters
+          - versions
     runs-on: ubuntu-24.04
     # GitHub ends a job after 360 minutes.
     timeout-minutes: 300
@@ -53,6 +54,15 @@ jobs:
         with:
           path: ~/.cache/troupe
           key: programs-${{ hashFiles('test/dev-cluster/programs/**', 'test/support/frr/frr-k8s/**') }}
+      - if: matrix.stages == 'versions'
+        uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+        with:
+          micromamba-root-path: /opt/micromamba
+          environment-name: oldest
+          create-args: --channel conda-forge kubernetes-server=1.25 kubernetes-helm=4
+          init-shell: none
+      - if: matrix.stages == 'versions'
+        run: echo TROUPE_TEST_KUBERNETES=/opt/micromamba/envs/oldest/bin >>"$GITHUB_ENV"
       - run: .ci/run nightly ${{ matrix.stages }}
       - if: failure()
         run: echo "::error::To repeat it, run TROUPE_TEST_SEED=$TROUPE_TEST_SEED .ci/run nightly ${{ matrix.stages }}. A stage with its own seeds has printed the one that failed."
