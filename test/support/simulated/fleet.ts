@@ -70,6 +70,8 @@ export class Fleet {
   readonly #views = new Map<string, ApiView>()
   /** By host, the members that its gossip lists as alive or suspect. */
   readonly #members = new Map<string, ReadonlySet<string>>()
+  /** When a member last joined or left in each host's gossip. */
+  readonly membersChangedMs = new Map<string, number>()
   readonly #pods: Set<string>
   readonly #conditions = new Map<string, Condition>()
   readonly #listeners = new Map<string, Set<PacketSocketHandlers>>()
@@ -354,6 +356,7 @@ export class Fleet {
   #onMembers(host: string, members: ReadonlySet<string>): void {
     const hasChanged = members.symmetricDifference(this.#members.get(host) ?? new Set()).size > 0
     this.#members.set(host, members)
+    if (hasChanged) this.membersChangedMs.set(host, this.nowMs())
     if (!hasChanged || !this.scenario.plainHosts.includes(host)) return
     const times = [0, 1, 2, 3, 4].map((repeat) => this.nowMs() + 10 + repeat * burstIntervalMs)
     this.#repeats.set(host, times)

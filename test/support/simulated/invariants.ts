@@ -67,6 +67,7 @@ interface Finding {
 /** The neighbor cache of a client next to one host. */
 interface Client {
   holder?: string
+  movedMs: number
   moves: number
   /** The moves that each cause explains. */
   readonly explained: Map<Cause, Move[]>
@@ -186,7 +187,7 @@ class AddressCheck {
     this.#address = address
     this.#observed = observed
     this.#causes = listCauses(fleet.scenario, address)
-    this.#clients = new Map(fleet.hosts.map((host) => [host, { moves: 0, explained: new Map() }]))
+    this.#clients = new Map(fleet.hosts.map((host) => [host, { movedMs: 0, moves: 0, explained: new Map() }]))
   }
 
   get #hasMetallb(): boolean {
@@ -233,7 +234,11 @@ class AddressCheck {
 
   /** Lists the hosts next to which a client has cached another MAC than that of `owner`. */
   listMisled(owner: string): readonly string[] {
-    return [...this.#clients].flatMap(([host, { holder }]) => (holder === owner ? [] : host))
+    // By MetalLB's rules, an owner announces again only when its own gossip changes.
+    const knownMs = this.#hasMetallb ? (this.#fleet.membersChangedMs.get(owner) ?? 0) : Infinity
+    return [...this.#clients].flatMap(([host, { holder, movedMs }]) =>
+      holder === owner || movedMs > knownMs ? [] : host,
+    )
   }
 
   #recordMissedNews(): void {
@@ -351,7 +356,7 @@ class AddressCheck {
     for (const [host, client] of this.#clients) {
       const from = client.holder
       if (from === to || !fleet.isOnSameSide("raw-ethernet", host, to)) continue
-      client.holder = to
+      Object.assign(client, { holder: to, movedMs: nowMs })
       if (from === undefined || nowMs < settledMs) continue
       if (++client.moves > this.#moves) [this.#moves, this.#observed.moves] = [client.moves, this.#observed.moves + 1]
       const causes = this.#listCauses(from, to)
