@@ -1,13 +1,16 @@
 import { memoize } from "../../common/collections.ts"
-import { omitUndefined } from "../../common/omit-undefined.ts"
 import { compileConfiguration } from "../../config/compile.ts"
-import type { ConfigResources } from "../../config/objects.ts"
+import type { ConfigResources, ServiceKey } from "../../config/objects.ts"
 import { selectorsAllow } from "../../config/selector.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { listServingEndpoints } from "../../decisions/announcement/endpoints.ts"
 import { findServicePool } from "../../decisions/announcement/service-pool.ts"
-import { type Announcement, listAnnouncedAddresses } from "../../decisions/announcement/transition.ts"
-import { getIpFamily } from "../../protocols/ip.ts"
+import {
+  type Announcement,
+  type AnnouncementProtocol,
+  listAnnouncedAddresses,
+} from "../../decisions/announcement/transition.ts"
+import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import type { PeersStatus } from "../peers/messages.ts"
 import { createBgpNodeCounter } from "./bgp-nodes.ts"
 import { type AnnouncerCache, collectAnnouncements } from "./cache.ts"
@@ -34,15 +37,16 @@ export function listAnnounced(state: OutageInput, { sessions }: PeersStatus): Sp
       ({ prefix, peers }) =>
         prefix.includes(":") === ip.includes(":") && usable.some((name) => peers.length === 0 || peers.includes(name)),
     )
-  return [...collectAnnouncements(state.cache.records)].flatMap(([service, announcement]) =>
-    (["bgp", "layer2"] as const).flatMap((protocol) =>
-      (listAnnouncedAddresses(announcement, protocol) ?? []).map((ip) => {
-        const noPeer = protocol === "bgp" && !hasPeer(announcement, ip) ? "no-peer" : undefined
-        const blocker = protocol === "bgp" ? noPeer : findLayer2Blocker(state, announcement)
-        return omitUndefined<SpeakerMetrics["announced"][number]>({ service, protocol, ip, blocker })
-      }),
-    ),
-  )
+  const announced: SpeakerMetrics["announced"][number][] = []
+  const add = (service: ServiceKey, protocol: AnnouncementProtocol, ip: Ip, blocker: Blocker | undefined) =>
+    announced.push(blocker === undefined ? { service, protocol, ip } : { service, protocol, ip, blocker })
+  for (const [service, announcement] of collectAnnouncements(state.cache.records)) {
+    for (const ip of listAnnouncedAddresses(announcement, "bgp") ?? [])
+      add(service, "bgp", ip, hasPeer(announcement, ip) ? undefined : "no-peer")
+    for (const ip of listAnnouncedAddresses(announcement, "layer2") ?? [])
+      add(service, "layer2", ip, findLayer2Blocker(state, announcement))
+  }
+  return announced
 }
 
 function findLayer2Blocker({ layer2: { report } }: OutageInput, announcement?: Announcement): Blocker | undefined {

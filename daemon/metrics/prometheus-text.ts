@@ -11,6 +11,7 @@ type Labels = Readonly<Record<string, string>>
 interface Series {
   readonly metricName?: string
   readonly labels: Labels
+  readonly sharedLabels?: Labels
   readonly value: number
 }
 
@@ -26,6 +27,10 @@ type Stepper = (series: number) => Promise<void> | undefined
 
 /** About 5 ms of work. The election and BGP's reaction to BFD wait for this thread. */
 const sliceSeries = 1_000
+/** So few series are rendered at once that their garbage dies young, which saves full collections. */
+const batchSeries = 50
+/** For each series without this field, the registry adds an entry to a WeakMap. */
+const sharedLabels: Labels = {}
 
 /** Returns the metrics from `collect` and those of the process, in Prometheus' text format. */
 export async function scrape(collect: (exporter: MetricsExporter) => Promise<void> | void): Promise<string> {
@@ -37,7 +42,7 @@ export async function scrape(collect: (exporter: MetricsExporter) => Promise<voi
   const addSamples =
     (type: "gauge" | "counter"): MetricsExporter["gauge"] =>
     (name, help, labels, samples) =>
-      add({ type, name, help, read: (step) => toSeries(labels, samples, type === "counter", step) })
+      add({ type, name, help, read: async (step) => toSeries(labels, await merge(samples, type === "counter", step)) })
   const exporter: MetricsExporter = {
     gauge: addSamples("gauge"),
     counter: addSamples("counter"),
@@ -56,13 +61,14 @@ export async function scrape(collect: (exporter: MetricsExporter) => Promise<voi
     done = 0
     return setImmediate()
   }
-  const texts: string[] = []
-  for (const family of families.values()) texts.push(await render(family, step))
-  return `${texts.join("\n\n")}\n`
+  const parts: string[] = []
+  for (const family of families.values()) parts.push(...(await render(family, step)), "\n\n")
+  // No empty line follows the last family.
+  return parts.join("").slice(0, -1)
 }
 
-async function render({ read, ...header }: Family, step: Stepper): Promise<string> {
-  const all = [...(await read(step))]
+async function render({ read, ...header }: Family, step: Stepper): Promise<readonly string[]> {
+  const series = await read(step)
   // The values are known already. prom-client's Gauge and Counter would validate and hash each one again, which costs time and
   // memory (docs/dependencies.md). Its Histogram accepts only single observations.
   const registry = new Registry()
@@ -70,33 +76,45 @@ async function render({ read, ...header }: Family, step: Stepper): Promise<strin
   registry.registerMetric({ name: header.name, get: () => metric } as unknown as Metric)
   const comments = await registry.getSingleMetricAsString(header.name)
   const parts = [comments]
-  for (let at = 0; at < all.length; at += sliceSeries) {
-    metric.values = all.slice(at, at + sliceSeries)
+  for (const batch of toBatches(series)) {
+    metric.values = batch
     parts.push((await registry.getSingleMetricAsString(header.name)).slice(comments.length))
-    await step(metric.values.length)
+    await step(batch.length)
   }
-  return parts.join("")
+  return parts
 }
 
-const toLabels = (names: readonly string[], values: readonly string[]): Labels =>
-  Object.fromEntries(names.map((name, i) => [name, values[i] ?? ""]))
+function* toBatches(all: Iterable<Series>): Iterable<readonly Series[]> {
+  let batch: Series[] = []
+  for (const series of all) {
+    if (batch.push(series) < batchSeries) continue
+    yield batch
+    batch = []
+  }
+  yield batch
+}
+
+function toLabels(names: readonly string[], values: readonly string[]): Labels {
+  const labels: Record<string, string> = {}
+  for (const [i, name] of names.entries()) labels[name] = values[i] ?? ""
+  return labels
+}
 
 /** Prometheus refuses a series that appears twice. So samples with equal labels are summed, or else the last one counts. */
-async function toSeries(
-  names: readonly string[],
-  samples: MetricSamples,
-  isSum: boolean,
-  step: Stepper,
-): Promise<Iterable<Series>> {
-  const byLabels = new Map<string, Series>()
+async function merge(samples: MetricSamples, isSum: boolean, step: Stepper): Promise<MetricSamples> {
+  const byLabels = new Map<string, readonly [readonly string[], number]>()
   for (const [values, value] of samples) {
     const key = values.join("\0")
-    const earlier = isSum ? (byLabels.get(key)?.value ?? 0) : 0
-    byLabels.set(key, { labels: toLabels(names, values), value: earlier + value })
+    const earlier = isSum ? (byLabels.get(key)?.[1] ?? 0) : 0
+    byLabels.set(key, [values, earlier + value])
     const pause = step(1)
     if (pause !== undefined) await pause
   }
   return byLabels.values()
+}
+
+function* toSeries(names: readonly string[], samples: MetricSamples): Iterable<Series> {
+  for (const [values, value] of samples) yield { labels: toLabels(names, values), sharedLabels, value }
 }
 
 /** Prometheus' buckets are cumulative. */

@@ -59,9 +59,8 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
     ["service", "protocol", "node", "ip", "reason"],
     announced
       .values()
-      .flatMap(({ service, protocol, ip, blocker }) =>
-        blocker === undefined ? [] : [[[service, protocol, node, ip, blocker], 1] as const],
-      ),
+      .filter(({ blocker }) => blocker !== undefined)
+      .map(({ service, protocol, ip, blocker = "" }) => [[service, protocol, node, ip, blocker], 1]),
   )
   exporter.gauge(
     "metallb_speaker_announced",
