@@ -1,4 +1,5 @@
-import { createCipheriv, createDecipheriv, createHash } from "node:crypto"
+import { createCipheriv, createDecipheriv, createHash, createSecretKey } from "node:crypto"
+import { memoize } from "../../common/collections.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 
 /** The length of the nonce. Messages are encrypted with AES-GCM and a key of 16, 24 or 32 bytes. */
@@ -37,7 +38,7 @@ export function encrypt(
   authenticatedData: Uint8Array,
 ): Uint8Array {
   const { key, nonce, version = 1 } = encryption
-  const cipher = createCipheriv(getAlgorithm(key), key, nonce)
+  const cipher = createCipheriv(getAlgorithm(key), toKeyObject(key), nonce)
   cipher.setAAD(authenticatedData)
   const sealed = cipher.update(version === 0 ? pad(plain) : plain)
   cipher.final()
@@ -64,7 +65,7 @@ export function decrypt(
   const sealed = payload.subarray(1 + NONCE_BYTES, payload.length - TAG_BYTES)
   const tag = payload.subarray(payload.length - TAG_BYTES)
   for (const key of keys) {
-    const decipher = createDecipheriv(getAlgorithm(key), key, nonce)
+    const decipher = createDecipheriv(getAlgorithm(key), toKeyObject(key), nonce)
     decipher.setAAD(authenticatedData)
     decipher.setAuthTag(tag)
     const plain = decipher.update(sealed)
@@ -78,6 +79,9 @@ export function decrypt(
   }
   return err({ kind: "no-key-fits" })
 }
+
+/** Given raw bytes, Node.js throws and catches two errors for each message to find out that they are no key object. */
+const toKeyObject = memoize((key: Uint8Array) => createSecretKey(key))
 
 type Algorithm = "aes-128-gcm" | "aes-192-gcm" | "aes-256-gcm"
 const getAlgorithm = (key: Uint8Array): Algorithm => `aes-${key.length * 8}-gcm` as Algorithm
