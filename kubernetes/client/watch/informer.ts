@@ -76,11 +76,12 @@ export function startInformer<T, Kind extends string>({ log, ...options }: Infor
         notifyAll((listener) => listener.connection?.())
       },
       disconnected(reason) {
-        const isStarting = !isListed && time.monotonicMs() < quietUntilMs
+        // The API server can list a new CRD's objects before it can watch them.
+        const isStarting = time.monotonicMs() < quietUntilMs
         if (connection.kind === "lost" && connection.reason === reason && isStarting === wasStarting) return
         connection = { kind: "lost", reason }
         wasStarting = isStarting
-        if (isStarting) log.info(`waiting for the API server to list ${resource}`, { reason })
+        if (isStarting) log.info(`waiting for the API server to serve ${resource}`, { reason })
         else log.warn(`cannot watch ${resource}, so the cached objects may be out of date`, { reason })
         notifyAll((listener) => listener.connection?.())
       },

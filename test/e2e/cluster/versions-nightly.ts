@@ -1,4 +1,4 @@
-// An install, an upgrade and a failover with the Kubernetes and the Helm 4 of TROUPE_TEST_KUBERNETES (CONTRIBUTING.md).
+// An install that logs no warning, an upgrade and a failover with the Kubernetes and the Helm 4 of TROUPE_TEST_KUBERNETES (CONTRIBUTING.md).
 // Helm applies on the server, as in Flux. To upgrade from an earlier build, pass the archive of its image.
 import assert from "node:assert/strict"
 import { buildImage } from "../../../deploy/image/image.ts"
@@ -11,6 +11,8 @@ import {
 import { setNeighborTimers } from "../../../command/lab/network.ts"
 import { systemNamespace } from "../../../command/lab/objects.ts"
 import { runProgram } from "../../../command/lab/run.ts"
+import { pollUntil } from "../../../command/lab/wait.ts"
+import { succeeds } from "../../dev-cluster/administrator.ts"
 import { startCluster } from "../../dev-cluster/cluster.ts"
 import { getHostPlatform } from "../../dev-cluster/images.ts"
 import { addClusterService, buildDemoDeployment, configureCluster, installTroupe } from "../../dev-cluster/troupe.ts"
@@ -28,8 +30,11 @@ const names = cluster.layout.nodes.map(({ name }) => name)
 const inSystem = `--namespace=${systemNamespace}`
 const run = createTroupeRunner(cluster)
 
+/** The controller writes this resource while its own webhook is still starting. */
+const community = '--set-json=communities=[{"name": "first", "spec": {"communities": []}}]'
+
 /** Without `--force-conflicts`, it fails if the controller has changed a field of the chart. */
-const apply = (...options: readonly string[]) => installTroupe(cluster, "--server-side=true", ...options)
+const apply = (...options: readonly string[]) => installTroupe(cluster, "--server-side=true", community, ...options)
 
 /** Compares a revision of the release with the cluster, as Flux's drift detection does. Returns the differences. */
 async function diff(revision: number): Promise<string> {
@@ -38,6 +43,17 @@ async function diff(revision: number): Promise<string> {
   const { code, out, error } = await runProgram("kubectl", args, { input, timeoutMs: 60_000 })
   assert.equal(code, out === "" ? 0 : 1, error)
   return out
+}
+
+async function checkQuietStart(): Promise<void> {
+  await pollUntil("waiting for the values' Community", 60_000, () =>
+    succeeds(cluster.kubectl([inSystem, "get", "communities", "first"])),
+  )
+  for (const component of ["controller", "speaker"]) {
+    const logs = await cluster.kubectl([inSystem, "logs", `--selector=component=${component}`, "--tail=-1"])
+    assert.match(logs, new RegExp(`Troupe ${component} starting`))
+    assert.equal(logs.match(/^.*"level":"(warn|error)".*$/gm), null)
+  }
 }
 
 async function importCurrentImage(): Promise<void> {
@@ -62,6 +78,7 @@ try {
   console.log(await cluster.kubectl(["get", "nodes"]), await cluster.helm(["version", "--short"]))
   await setNeighborTimers(client, "linux")
   await Promise.all([apply(), cluster.apply([buildDemoDeployment(names.length, { movesPods: true })])])
+  await checkQuietStart()
   await configureCluster(cluster)
   const web = await addClusterService(cluster, "web")
   const shop = await addClusterService(cluster, "shop", "routed")

@@ -3,7 +3,7 @@ import test, { type ExecutionContext } from "ava"
 import { serviceCollection } from "../../../../kubernetes/client/connection/collections.ts"
 import { getObjectAt, asString } from "../../../../common/json.ts"
 import { Reflector } from "../../../../kubernetes/client/watch/reflector.ts"
-import { err } from "../../../../common/result.ts"
+import { err, ok } from "../../../../common/result.ts"
 import type { ApiClient } from "../../../../kubernetes/client/connection/api-client.ts"
 import { toResponseFailure, toUnreachableFailure } from "../../../../kubernetes/client/connection/failure.ts"
 import type { Time } from "../../../../kubernetes/client/connection/time.ts"
@@ -392,5 +392,20 @@ test("a server that is down is tried every few seconds, and one that is overload
   t.true((await countLists(5_000)) >= 2, "the first refusal of a server that starts is retried at once")
   await pass(60_000)
   t.true((await countLists(60_000)) <= 2)
+  await informer.stop()
+})
+
+test("a watch that is refused after the first list is a warning only if that outlasts the start", async (t) => {
+  const [{ time, pass }, log] = [clock(), memoryLog()]
+  const cluster = {
+    request: async () => ok({ metadata: { resourceVersion: "1" }, items: [] }),
+    open: async () => err(toResponseFailure(429, "storage is (re)initializing", undefined)),
+  } as unknown as ApiClient
+  const informer = startInformer({ cluster, collection: serviceCollection, keep: () => true, log, time })
+  const listLevels = () => log.lines.map((line) => line.split(" ")[0])
+  await pass(29_000)
+  t.deepEqual([informer.isListed, listLevels()], [true, ["info"]])
+  await pass(40_000)
+  t.deepEqual(listLevels(), ["info", "warn"])
   await informer.stop()
 })
