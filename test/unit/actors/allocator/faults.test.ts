@@ -19,6 +19,8 @@ import { startSimulatedController as start } from "../../../support/allocator/si
 import { ip } from "../../../support/announcer/objects.ts"
 import { l2Named, node } from "../../../support/configuration.ts"
 import { dualStack, holding, service } from "../../../support/service.ts"
+import { ProbeScheduler } from "../../../../actors/allocator/probe-coordinator.ts"
+import { MemoryConfigMap } from "../../../support/memory-config-map.ts"
 
 const test = ava.serial
 type Facts = Partial<ParsedService>
@@ -532,4 +534,77 @@ test("a controller that may not ask for probes says so, and still assigns", asyn
   await advance(2_500)
   t.is(addressOf("web"), "10.0.0.0")
   t.regex(JSON.stringify(log.lines), /cannot write the ConfigMap/)
+})
+
+const conflict = { kind: "conflict", mac: "02:00:00:00:00:01" } as const
+
+/** Makes each request for a probe take `delayMs`. Returns the most requests that were in flight at once. */
+function slowDown({ probeStore, sleep }: Awaited<ReturnType<typeof startProbing>>, delayMs: number): () => number {
+  const apply = probeStore.apply.bind(probeStore)
+  let [inFlight, most] = [0, 0]
+  probeStore.apply = async (data) => {
+    most = Math.max(most, ++inFlight)
+    await sleep(delayMs)
+    inFlight--
+    return apply(data)
+  }
+  return () => most
+}
+
+test("a search that outlasts its first results ends, and probes no address twice", async (t) => {
+  const controller = await startProbing(t, (_, address) => (address === "10.0.0.31" ? { kind: "free" } : conflict))
+  slowDown(controller, 1_500)
+  await controller.create("web", { annotations: { "metallb.io/address-pool": "a" } })
+  await controller.advance(110_000)
+  t.deepEqual([controller.addressOf("web"), controller.listAsked().length], ["10.0.0.31", 32])
+})
+
+test("a request for a probe is not overtaken by an older write", async (t) => {
+  const controller = await startProbing(t, (_, address) => (address === "10.0.0.0" ? conflict : { kind: "free" }))
+  const countMostInFlight = slowDown(controller, 1_000)
+  await controller.create("a", { loadBalancerIP: "10.0.0.0" })
+  await controller.advance(1_200)
+  // The write that reports the conflict is in flight.
+  await controller.create("b", { loadBalancerIP: "10.0.0.1" })
+  await controller.advance(3_000)
+  t.deepEqual([controller.addressOf("b"), countMostInFlight()], ["10.0.0.1", 1])
+})
+
+test("one very slow write adds at most 30 s to the wait for speakers that do not answer", async (t) => {
+  const controller = await startProbing(t, () => undefined)
+  slowDown(controller, 50_000)
+  await controller.create("web")
+  await controller.advance(50_000 + 33_000)
+  t.is(controller.addressOf("web"), "10.0.0.0")
+})
+
+/** A scheduler without an allocator. `known` has the addresses for which it keeps a result. */
+function createScheduler() {
+  const known = new Set<string>()
+  const clock = { nowMs: 0, monotonicMs: () => clock.nowMs }
+  const setProbeStatus = (address: string, status: unknown) => (status ? known.add(address) : known.delete(address))
+  const probes = new ProbeScheduler(
+    new MemoryConfigMap(),
+    { setProbeStatus } as never,
+    { environment: { clock } } as never,
+  )
+  return { probes, known, clock }
+}
+
+test("a tenant that keeps a search going cannot keep an old result in force", (t) => {
+  const { probes, known, clock } = createScheduler()
+  probes.exempt(ip("10.0.0.1"))
+  probes.setWaiting("tenant/web", ip("10.0.0.2"))
+  const countAt = (nowMs: number) => {
+    clock.nowMs = nowMs
+    probes.expire()
+    return known.size
+  }
+  t.deepEqual([countAt(100_000), countAt(110_000)], [1, 0])
+})
+
+test("the results of probes in a huge pool do not fill the memory", (t) => {
+  const { probes, known } = createScheduler()
+  for (let i = 0; i < 5_000; i++) probes.exempt(ip(`10.0.${i >> 8}.${i & 255}`))
+  t.deepEqual([known.size, known.has("10.0.0.0")], [4_096, false])
 })
