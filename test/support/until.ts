@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises"
+import type { ExecutionContext } from "ava"
 
 /**
  * Polls until `check` returns neither undefined nor false, and returns that value.
@@ -20,5 +21,32 @@ export async function until<T>(
       throw new Error(`timed out after ${limitMs} ms: ${typeof details === "string" ? details : details()}`)
     // A slow check, such as one that starts a process, must leave the CPU to the code under test.
     await sleep(performance.now() - startMs > 1 ? 20 : 5)
+  }
+}
+
+/**
+ * Repeats `assertions` until all pass, and returns their result. They must use the `t` that they are given, and change nothing.
+ * An exception counts as a failed assertion. After `limitMs`, the test ends with the last failure.
+ */
+export async function eventually<T>(
+  t: ExecutionContext,
+  assertions: (t: ExecutionContext) => T | Promise<T>,
+  limitMs = 60_000,
+): Promise<T> {
+  const endMs = performance.now() + limitMs
+  for (;;) {
+    const isLast = performance.now() > endMs
+    let result: T | undefined
+    const attempt = await t.try(async (t) => {
+      result = await assertions(t)
+    })
+    if (attempt.passed || isLast) {
+      attempt.commit()
+      // Unlike an assertion, `commit` lets a failed test go on.
+      t.true(attempt.passed)
+      return result as T
+    }
+    attempt.discard()
+    await sleep(50)
   }
 }

@@ -21,7 +21,7 @@ import { kubeconfig } from "../../../support/kubernetes/client/fake-api.ts"
 import { linux } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { type FakePeer, startFakePeer } from "../../../support/session/fake-peer.ts"
-import { until } from "../../../support/until.ts"
+import { eventually, until } from "../../../support/until.ts"
 import { listDamaged, serve } from "../../../support/cli/false-daemon.ts"
 import { get } from "../../../support/cli/get.ts"
 
@@ -168,9 +168,9 @@ requires(linux)(
       )
     }
     await until(() => isSettled(1), "the route at the peer", boundMs)
-    const awaitsPeer = async () =>
-      /^not ready: waiting .* routes: refusing\n$/.test((await get({ socketPath: socket }, "/readyz")).body)
-    await until(awaitsPeer, "the speaker waits for the other peer")
+    await eventually(t, async (t) =>
+      t.regex((await get({ socketPath: socket }, "/readyz")).body, /^not ready: waiting .* routes: refusing\n$/),
+    )
     // Take the session down once with a Shutdown Communication, and let it recover.
     fake.connections[0]?.send(createCease(ceaseSubcode.administrativeShutdown, "back in a minute"))
     fake.connections[0]?.socket.end()
@@ -231,26 +231,19 @@ requires(linux)(
     t.is(status.code, 2)
     await troupeUntil(/\ndefault\/web +192\.0\.2\.10 +alpha +all +-\n/, "status", "layer2")
 
-    let ofCluster = ""
     const args = ["status", "bgp", "--objects", "--kubeconfig", path.join(directory, "kubeconfig")]
-    await until(
-      async () => {
-        ofCluster = (await troupe(...args)).out.replaceAll(/ +/g, " ")
-        return (
-          ofCluster.includes(`alpha router ${address} Established`) &&
-          ofCluster.trim().endsWith(`(resolved): ${down}`) &&
-          ofCluster.includes("refusing on alpha: failed")
-        )
-      },
-      "the speaker has written how its sessions stand",
-      boundMs,
-    )
-    t.regex(
-      ofCluster,
-      new RegExp(
-        `^NODE PEER ADDRESS STATE SINCE BFD\nalpha refusing ${quoted} (Active|Idle|Connect) - N/A\n[^]*\nrefusing on alpha: failed`,
-      ),
-    )
+    const checkObjects = async (t: ExecutionContext) => {
+      const out = (await troupe(...args)).out.replaceAll(/ +/g, " ")
+      t.true(out.includes(`alpha router ${address} Established`), out)
+      t.true(out.trim().endsWith(`(resolved): ${down}`), out)
+      t.regex(
+        out,
+        new RegExp(
+          `^NODE PEER ADDRESS STATE SINCE BFD\nalpha refusing ${quoted} (Active|Idle|Connect) - N/A\n[^]*\nrefusing on alpha: failed`,
+        ),
+      )
+    }
+    await eventually(t, checkObjects, boundMs)
     t.regex(
       (await troupe(...args, "router")).out,
       /^NODE[^\n]*\nalpha +router [^\n]*\n\nrouter on alpha \(resolved\): [^\n]*\n$/,
@@ -281,17 +274,12 @@ requires(linux)(
       troupe_bgp_notifications_received_total: () => 1,
       troupe_bgp_route_refresh_received_total: () => 0,
     }
-    let series: ReadonlyMap<string, number> = new Map()
-    const same = async () => {
-      series = await scraped()
-      return Object.entries(expected).filter(([name, value]) => series.get(`${name}${labels}`) !== value())
+    const checkSeries = async (t: ExecutionContext) => {
+      const all = await scraped()
+      for (const [name, value] of Object.entries(expected)) t.is(all.get(`${name}${labels}`), value(), name)
+      return all
     }
-    let wrong = await same()
-    await until(
-      async () => (wrong = await same()).length === 0,
-      () => `all series as the peer has seen it: ${wrong.map(([name]) => name).join()}`,
-      boundMs,
-    )
+    let series = await eventually(t, checkSeries, boundMs)
     t.is(series.get(`metallb_bgp_session_up{peer="${address}:9",vrf="default"}`), 0)
     t.is(series.get(`metallb_bgp_pending_prefixes_total{peer="${address}:9",vrf="default"}`), 1)
     const named = [...series.keys()].filter((one) => one.includes(labels)).map((one) => one.replace(labels, ""))

@@ -1,5 +1,5 @@
 import test from "ava"
-import { until } from "../../../support/until.ts"
+import { eventually, until } from "../../../support/until.ts"
 import type { Daemon } from "../../../support/controller/daemon.ts"
 import { addresses, duplicates, namespace, pool, service, stage } from "../../../support/controller/processes.ts"
 
@@ -48,10 +48,11 @@ serial("a leader that resumes after a freeze stops writing and becomes a standby
   api.objects.put(service("late"))
   await ready(a, "standby")
   await until(() => addresses(api).get("late") !== "")
-  await until(async () => (await leads(a)) === "0" && (await leads(b)) === "1")
-  t.true(a.lines().some(({ msg }) => msg === "leadership lost"))
-  // The role changes before the actors have stopped.
-  await until(async () => (await a.debugGet("/debug/actors"))?.includes("/controller/allocator") === false)
+  await eventually(t, async (t) => {
+    t.deepEqual([await leads(a), await leads(b)], ["0", "1"])
+    t.true(a.lines().some(({ msg }) => msg === "leadership lost"))
+    t.false((await a.debugGet("/debug/actors"))?.includes("/controller/allocator"))
+  })
   t.is(addresses(api).get("heir"), freed)
   t.true(kept(rest))
   t.deepEqual(duplicates(api), [])
