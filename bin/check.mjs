@@ -6,8 +6,12 @@ import { availableParallelism } from "node:os"
 // Unchanged files are not checked again.
 const typesCache = ["--incremental", "--tsBuildInfoFile", "node_modules/.cache/types.tsbuildinfo"]
 
+// tsc and the linter are Go programs that run side by side. Each of their threads works out the same types again.
+const threads = String(Math.ceil(availableParallelism() / 2))
+const goEnvironment = { GOMAXPROCS: threads, GOGC: "400" }
+
 const checks = {
-  types: ["node_modules/typescript/bin/tsc", "--noEmit", ...typesCache],
+  types: ["node_modules/typescript/bin/tsc", "--noEmit", "--checkers", threads, ...typesCache],
   // Only browser code may use the DOM types.
   "types-in-browser": ["node_modules/typescript/bin/tsc", "--noEmit", "--project", "command/ui/web/page"],
   lint: ["node_modules/oxlint/bin/oxlint", "--type-aware", "--deny-warnings"],
@@ -42,7 +46,7 @@ async function runQueued() {
 }
 
 function run(command) {
-  const options = { env: { ...process.env, NO_COLOR: "1" }, maxBuffer: Infinity }
+  const options = { env: { ...goEnvironment, ...process.env, NO_COLOR: "1" }, maxBuffer: Infinity }
   return new Promise((resolve) => {
     execFile(process.execPath, command, options, (error, stdout, stderr) =>
       resolve({ ok: !error, output: stdout + stderr }),
