@@ -131,6 +131,7 @@ module.exports = {
     exclude: { path: "^(docs|dist|coverage)/" },
     tsPreCompilationDeps: true,
     parser: "swc",
+    skipAnalysisNotInRules: true,
     enhancedResolveOptions: {
       extensions: [".ts", ".mjs", ".js"],
       exportsFields: ["exports"],

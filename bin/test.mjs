@@ -1,6 +1,7 @@
 // Runs tests in stages and ends with one line: "N passed, N failed, N skipped". A failure does not stop later stages.
 //
 //   npm test                    static checks and unit tests
+//   npm test -- --changed       the type check, and the unit tests that import what differs from main
 //   npm test -- --long          simulations and tests that start processes; they need only Node, too
 //   npm test -- --real          integration and end-to-end tests
 //   npm run test:all            all three
@@ -33,6 +34,10 @@ const labTests = readdirSync("test/e2e").flatMap((name) => (name === "cluster" ?
 const quickStages = {
   "Static checks": () => runNode(["bin/check.mjs"]),
   "Unit tests": () => runAva(["test/unit", allCores]),
+}
+const changedStages = {
+  Types: () => runNode(["bin/check.mjs", "types", "types-in-browser"]),
+  "Unit tests of the change": runChanged,
 }
 const longStages = {
   "Simulations and processes": () => runAva(["test/simulation", "test/process", allCores]),
@@ -98,6 +103,7 @@ process.exitCode = counts.failed === 0 ? 0 : 1
 function selectStages() {
   if (args.length === 0) return quickStages
   if (args.join() === "--all") return { ...quickStages, ...longStages, ...realStages }
+  if (args.join() === "--changed") return changedStages
   if (args.join() === "--long") return longStages
   if (args.join() === "--real") return realStages
   if (args[0] === "--nightly") return selectNightly(args.slice(1))
@@ -117,15 +123,22 @@ function selectNightly(names) {
   return names.length === 0 ? nightlyStages : Object.fromEntries(names.map((name) => [name, nightlyStages[name]]))
 }
 
-/** Runs the property tests that need only Node with new seeds. */
+async function runChanged() {
+  const files = []
+  const onLine = (line) => (/^test\/unit\/\S+$/.test(line) ? files.push(line) : console.log(line))
+  if (!(await runNode(["test/support/changed.ts"], onLine))) return false
+  return files.length === 0 || runAva([...files, allCores])
+}
+
+/** Runs the tests that need only Node at their nightly size, and then their properties with four more seeds. */
 async function runProperties() {
-  const files = ["test/unit", "test/simulation"]
-    .flatMap(listTestFiles)
-    .filter((file) => readFileSync(file, "utf8").includes('from "fast-check"'))
+  const all = ["test/unit", "test/simulation"].flatMap(listTestFiles)
+  const properties = all.filter((file) => readFileSync(file, "utf8").includes('from "fast-check"'))
   for (let round = 0; round < 5; round++) {
+    const files = round === 0 ? all : properties
     const seed = String(randomInt(2 ** 31))
     if (await runAva([...files, allCores], { TROUPE_TEST_SEED: seed })) continue
-    failures.push(`To repeat it: TROUPE_TEST_SEED=${seed} npm test -- FILE`)
+    failures.push(`To repeat it: TROUPE_TEST_NIGHTLY=1 TROUPE_TEST_SEED=${seed} npm test -- FILE`)
     return false
   }
   return true
@@ -154,7 +167,9 @@ async function runNode(nodeArgs, onLine = printAndCount, moreEnv = {}) {
 }
 
 async function runAva(avaArgs, moreEnv) {
-  const total = avaArgs.flatMap(listTestFiles).length
+  const files = avaArgs.flatMap(listTestFiles)
+  const total = files.length
+  if (env.NODE_COMPILE_CACHE && total > 20) await runNode(["bin/fill-cache.mjs", ...files])
   let finished = 0
   let report
   const onLine = (line) => {

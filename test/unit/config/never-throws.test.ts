@@ -5,6 +5,7 @@ import type { ConfigResources } from "../../../config/objects.ts"
 import { bgpModes } from "../../../config/modes.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { node, nothing } from "../../support/configuration.ts"
+import { isNightly } from "../../support/requires.ts"
 
 /** A JSON tree that keeps the names of real fields and gets their types wrong now and then. */
 const text = fc.oneof(
@@ -117,7 +118,7 @@ test("compile never throws, and every error names an object", (t) => {
       return result.ok || result.error.every(({ object, text }) => object.kind.length * text.length > 0)
     },
   )
-  t.notThrows(() => fc.assert(property, { numRuns: 2_000 }))
+  t.notThrows(() => fc.assert(property, { numRuns: isNightly ? 2_000 : 150 }))
 })
 
 test("a wrong type is an error with its path, and null means absent", (t) => {

@@ -4,6 +4,7 @@ import { parseAddressRange, parsePools } from "../../../config/pools.ts"
 import type { ValidationError } from "../../../config/validation-error.ts"
 import { type Prefix, prefixContains } from "../../../protocols/prefix.ts"
 import { poolNamed } from "../../support/configuration.ts"
+import { isNightly } from "../../support/requires.ts"
 
 const range = fc
   .tuple(fc.constantFrom("0.0.0.", "::"), fc.nat(60), fc.nat(12))
@@ -37,6 +38,6 @@ test("sorting finds the same overlaps as comparing all CIDRs", (t) => {
         [...compareAll(texts)],
       )
     }),
-    { numRuns: 500 },
+    { numRuns: isNightly ? 500 : 100 },
   )
 })

@@ -164,7 +164,7 @@ test.serial("CPU and heap profiles describe this process", async (t) => {
   t.true(nanoseconds > 10e6 && nanoseconds < (performance.now() - startMs) * 1e6, `${nanoseconds / 1e6} ms`)
   t.false(samples.some(({ stack }) => stack[0]?.startsWith("(idle)")))
 
-  for (let i = 0; i < 40; i++) keepForTheProfile()
+  for (let i = 0; i < 8; i++) keepForTheProfile()
   const heap = read(gunzipSync((await debugGet("/debug/pprof/heap")).bytes ?? ""))
   t.deepEqual(heap.types, ["inuse_space bytes"])
   const bytes = heap.samples

@@ -36,6 +36,7 @@ import {
   set,
   speaker,
 } from "../../support/cli/small-cluster.ts"
+import { isNightly } from "../../support/requires.ts"
 
 const nowMs = Date.parse("2026-01-01T12:00:00Z")
 const ago = (seconds: number) => new Date(nowMs - 1000 * seconds).toISOString()
@@ -131,7 +132,7 @@ test("every finding on a Service's path is in its diagnosis, and the page lists 
       findings.map(({ message }) => message.toLowerCase()),
     )
   })
-  fc.assert(property, { numRuns: 60 })
+  fc.assert(property, { numRuns: isNightly ? 60 : 8 })
 })
 
 test("a fault of another node or peer is no warning, and a fault of the announcing node is more than one", (t) => {

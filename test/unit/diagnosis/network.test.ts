@@ -32,6 +32,7 @@ import {
   set,
 } from "../../support/cli/small-cluster.ts"
 import { countRows } from "../../support/cli/rows.ts"
+import { isNightly } from "../../support/requires.ts"
 
 /** Diagnoses the speakers' observations, one fault at a time. For layer 2, n2 leads 192.0.2.200. */
 
@@ -724,7 +725,7 @@ for (const [name, objects, anyNetwork] of [
         return true
       },
     )
-    fc.assert(property, { numRuns: 400 })
+    fc.assert(property, { numRuns: isNightly ? 400 : 50 })
     t.true(["works", "certain", "probable"].every((state) => states.has(state)))
   })
 
@@ -780,7 +781,7 @@ for (const [name, objects, anyNetwork] of [
       if (tests.every(({ result }) => result === "passed") && state !== "works") return false
       return diagnose(withClient(input, network, silent, seen)).state === "broken"
     })
-    t.notThrows(() => fc.assert(property, { numRuns: 200 }))
+    t.notThrows(() => fc.assert(property, { numRuns: isNightly ? 200 : 30 }))
   })
 
 test("a client's connection leaves another next hop or endpoint that fails as a partial fault", (t) => {

@@ -7,6 +7,7 @@ import { type Simulator, simulate } from "../../../supervision/simulator/environ
 import { createActorRef, startActorSystem, type ActorSystem } from "../../../supervision/system.ts"
 import type { TcpConnection, BoundUdpSocket, Environment } from "../../../supervision/environment.ts"
 import { recordingLog } from "../../support/supervision/harness.ts"
+import { isNightly } from "../../support/requires.ts"
 
 const withinMs = 600_000
 
@@ -353,6 +354,6 @@ test("after any crashes, each child runs exactly once, and stop leaves no actor"
         t.is(sim.trace.length, steps)
       },
     ),
-    { numRuns: 150 },
+    { numRuns: isNightly ? 150 : 25 },
   )
 })

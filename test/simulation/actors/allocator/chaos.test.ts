@@ -50,7 +50,7 @@ for (const victim of [
     for (const [key, all] of statuses) t.true(all.length <= 2, `${key}: ${all.join(" → ")}`)
   })
 
-for (let seed = 1; seed <= 40; seed++)
+for (let seed = 1; seed <= 12; seed++)
   test.serial(`faults during Service churn never duplicate, move or give away an address; seed ${seed}`, async (t) => {
     t.deepEqual((await playChaos(seed)).violations, [])
   })

@@ -4,6 +4,7 @@ import type { MemoryClusterApi } from "../../../support/memory-cluster-api.ts"
 import { dualStack, service } from "../../../support/service.ts"
 import { until } from "../../../support/until.ts"
 import { startController, type RunningController, injectWriteFailures } from "../../../support/allocator/running.ts"
+import { isNightly } from "../../../support/requires.ts"
 
 /*
  * Each decision causes one Event. A reconcile must see a decision that is queued behind a write in flight, or it would
@@ -69,7 +70,7 @@ const layouts = [
   { a: ["10.0.0.0/27"], b: ["10.0.1.0/27", "fc00::/123"], c: ["10.0.2.0/32"] },
 ]
 
-for (let seed = 1; seed <= 100; seed++)
+for (let seed = 1; seed <= (isNightly ? 100 : 20); seed++)
   test.serial(`delayed and failed writes never duplicate an Event; seed ${seed}`, async (t) => {
     const simulator = simulate(seed)
     const environment = simulator.environment("controller")

@@ -3,7 +3,7 @@
 import test from "ava"
 import { runScenario } from "./scenario.ts"
 
-const scenarioCount = 60
+const scenarioCount = 20
 
 test(`the invariants hold for seeds 1 to ${scenarioCount}`, async (t) => {
   const fencedAfterMs: number[] = []

@@ -2,8 +2,9 @@ import test from "ava"
 import { suspicionRange } from "../../../../cluster/swim/formulas.ts"
 import { swimProfiles } from "../../../../cluster/swim/settings.ts"
 import { Ring } from "./ring.ts"
+import { isNightly } from "../../../support/requires.ts"
 
-const seeds = Array.from({ length: 12 }, (_, i) => i + 1)
+const seeds = Array.from({ length: isNightly ? 12 : 3 }, (_, i) => i + 1)
 const nameOf = (i: number) => `node-${String(i).padStart(3, "0")}`
 
 /** All nodes know the first one's address, as speakers know the addresses of their Pods. */
@@ -19,8 +20,9 @@ const errors = (ring: Ring) =>
   )
 
 for (const size of [2, 3, 5, 10, 40]) {
+  const seedsOfSize = size > 20 ? seeds.slice(0, isNightly ? 3 : 1) : seeds
   test(`${size} nodes converge within 2 s, and none is declared dead`, (t) => {
-    for (const seed of seeds.slice(0, size > 20 ? 3 : seeds.length)) {
+    for (const seed of seedsOfSize) {
       const ring = formed(seed, size)
       t.true(
         ring.run(2000, () => ring.agreed()),
@@ -34,7 +36,7 @@ for (const size of [2, 3, 5, 10, 40]) {
 
   test(`${size} nodes: all detect a failure within memberlist's bounds, and none earlier`, (t) => {
     const { minMs } = suspicionRange(swimProfiles.lan, size)
-    for (const seed of seeds.slice(0, size > 20 ? 3 : seeds.length)) {
+    for (const seed of seedsOfSize) {
       const ring = formed(seed, size)
       ring.run(10_000 + seed * 137)
       const victim = nameOf(seed % size)
@@ -53,7 +55,7 @@ for (const size of [2, 3, 5, 10, 40]) {
   })
 
   test(`${size} nodes: a leave spreads within a second, without suspicion`, (t) => {
-    for (const seed of seeds.slice(0, size > 20 ? 3 : seeds.length)) {
+    for (const seed of seedsOfSize) {
       const ring = formed(seed, size)
       ring.run(5000)
       const leaver = nameOf(seed % size)

@@ -20,6 +20,7 @@ import { dualStack, service } from "../../../support/service.ts"
 import { settled } from "../../../support/supervision/harness.ts"
 import { until } from "../../../support/until.ts"
 import { startController, type RunningController } from "../../../support/allocator/running.ts"
+import { isNightly } from "../../../support/requires.ts"
 
 const terms = (key: string, sharing = ""): SharingConstraints => ({
   key,
@@ -170,5 +171,5 @@ test("the cache of exhausted pools does not change any assignment", async (t) =>
     await system.stop()
     t.deepEqual(running.duplicates, [])
   })
-  await fc.assert(property, { numRuns: 15, endOnFailure: true })
+  await fc.assert(property, { numRuns: isNightly ? 15 : 2, endOnFailure: true })
 })

@@ -1,42 +1,15 @@
 import test from "ava"
-import type {
-  BgpCommand,
-  DesiredBgpPeer,
-  RouteGroup,
-  RoutesReport,
-  BgpPeerSettings,
-} from "../../../../actors/session/messages.ts"
+import type { BgpCommand, RoutesReport } from "../../../../actors/session/messages.ts"
 import { describeNotification } from "../../../../protocols/bgp/notification.ts"
 import type { ReceivedBgpMessage } from "../../../../protocols/bgp/packet.ts"
 import { connectTcp } from "../../../../supervision/real-tcp.ts"
 import { createActorRef } from "../../../../supervision/system.ts"
 import { linux } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
-import { type FakePeer, startFakePeer } from "../../../support/session/fake-peer.ts"
+import { startFakePeer } from "../../../support/session/fake-peer.ts"
 import { startSpeaker } from "../../../support/session/system.ts"
 import { until } from "../../../support/until.ts"
-
-const route = (prefix: string, localPref = 0): RouteGroup => ({
-  localPref,
-  communities: [],
-  prefixes: [prefix],
-})
-const hosts = (count: number): RouteGroup[] =>
-  Array.from({ length: count }, (_, i) => route(`10.${i >> 16}.${(i >> 8) & 255}.${i & 255}/32`))
-
-function peer(
-  name: string,
-  fake: FakePeer,
-  routes: RouteGroup[],
-  settings: Partial<BgpPeerSettings> = {},
-): DesiredBgpPeer {
-  const { port } = fake
-  return {
-    name,
-    session: { myASN: 64512, peerASN: 64513, address: "127.0.0.1", port, holdSeconds: 90, ...settings },
-    routes,
-  }
-}
+import { hosts, peer, route } from "../../../support/session/desired.ts"
 
 const notifications = (messages: readonly ReceivedBgpMessage[]): string[] =>
   messages.flatMap((message) => (message.kind === "notification" ? [describeNotification(message)] : []))
@@ -417,44 +390,6 @@ test.serial("routes that cannot be advertised are logged once, and the others ar
   })
   await until(() => speaker.session("a")?.prefixesSent === 2, "report")
   t.is(speaker.session("a")?.prefixesDesired, 3)
-  await speaker.system.stop()
-  fake.close()
-})
-
-test.serial("writing pauses while a peer does not read, and then only the latest routes are sent", async (t) => {
-  t.timeout(600_000)
-  const fake = await startFakePeer({ holdSeconds: 0 })
-  const speaker = startSpeaker()
-  speaker.want(peer("a", fake, [route("10.255.0.1/32")]))
-  await speaker.reached("a", "established")
-  await until(() => fake.routes().length === 1, "first route")
-  const connection = fake.connections[0]
-  connection?.socket.pause()
-  // Each set has new attributes and is sent in full, which overflows any socket buffer.
-  const many = hosts(100_000)
-  for (let localPref = 1; localPref <= 12; localPref++) {
-    // A different preference has no effect on an external peer, but still counts as a changed route.
-    speaker.want(
-      peer(
-        "a",
-        fake,
-        many.map((one) => ({ ...one, localPref })),
-      ),
-    )
-    await new Promise((resolve) => setTimeout(resolve, 5))
-  }
-  await until(() => {
-    const sent = speaker.session("a")?.updatesSent ?? 0
-    return sent > 10
-  }, "blocked")
-  speaker.want(peer("a", fake, [route("10.255.0.2/32")]))
-  const before = speaker.session("a")?.updatesSent ?? 0
-  connection?.socket.resume()
-  await until(() => connection?.routes.size === 1 && fake.routes()[0] === "10.255.0.2/32", "the last set")
-  t.true(before < (12 * 100_000) / 807, `not everything was written into memory: ${before} UPDATEs`)
-  t.true((connection?.bytes ?? 0) < 12 * 100_000 * 5, "what was overtaken was never sent")
-  t.is(fake.connections.length, 1)
-  t.is(speaker.session("a")?.state, "established")
   await speaker.system.stop()
   fake.close()
 })

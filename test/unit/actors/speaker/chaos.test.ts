@@ -8,6 +8,7 @@ import { endpoints, ip, node, service } from "../../../support/announcer/objects
 import { nothing } from "../../../support/configuration.ts"
 import { plain, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
 import { peersAfter, tablesAfter } from "../../../support/speaker/tables.ts"
+import { isNightly } from "../../../support/requires.ts"
 
 /**
  * Services and members change at random, and actors crash at any moment. The first Service never changes and this node always
@@ -141,6 +142,7 @@ async function perform(speaker: Speaker, model: Model, action: Action): Promise<
 }
 
 test("the threads converge after any crashes, and an unchanged Service never flaps", async (t) => {
+  const numRuns = isNightly ? 200 : 40
   let updates = 0
   await fc.assert(
     fc.asyncProperty(
@@ -182,8 +184,8 @@ test("the threads converge after any crashes, and an unchanged Service never fla
         await harness.system.stop()
       },
     ),
-    { numRuns: 200 },
+    { numRuns },
   )
   t.log(`${updates} tables`)
-  t.true(updates > 500, "the property saw tables")
+  t.true(updates > 2.5 * numRuns, "the property saw tables")
 })

@@ -9,6 +9,7 @@ import { arbitraryPools, arbitraryService, serviceKeys } from "../../../support/
 import { nothing } from "../../../support/configuration.ts"
 import { type PoolSpecs, poolResourcesOf } from "../../../support/pools.ts"
 import { manifest, options, pool, service, set } from "../../../support/cli/small-cluster.ts"
+import { isNightly } from "../../../support/requires.ts"
 
 const textOf = (addresses: ParsedService["ingress"]) => addresses.map(({ ip }) => ip).join(" ")
 
@@ -67,7 +68,7 @@ test("a planned state is stable under further reconciles and a controller restar
   }
   const shuffled = fc.shuffledSubarray(serviceKeys, { minLength: serviceKeys.length })
   fc.assert(fc.property(arbitraryPools, fc.array(step, { minLength: 3, maxLength: 10 }), shuffled, run), {
-    numRuns: 500,
+    numRuns: isNightly ? 500 : 100,
   })
 })
 

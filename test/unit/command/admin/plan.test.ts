@@ -4,6 +4,7 @@ import { planChanges } from "../../../../command/admin/planning/plan.ts"
 import type { Manifest } from "../../../../command/admin/manifests/parse.ts"
 import type { JsonObject } from "../../../../common/json.ts"
 import { installNamespace, plannedCluster } from "../../../support/cli/planned-cluster.ts"
+import { isNightly } from "../../../support/requires.ts"
 
 const manifest = (object: JsonObject): Manifest => ({ file: "test", object, findLine: () => 1 })
 const options = { installNamespace, loadBalancerClass: "" }
@@ -214,7 +215,7 @@ test("a plan predicts exactly the changes of a real controller", async (t) => {
         await cluster.close()
       }
     }),
-    { numRuns: 30, examples: [[requestsOwnAddress], [losesLabel]] },
+    { numRuns: isNightly ? 30 : 5, examples: [[requestsOwnAddress], [losesLabel]] },
   )
   t.log(`${compared} changes, ${moved} Services moved, ${invalid} times pools clashed`)
   t.true(compared > 0 && moved > 0)

@@ -14,6 +14,7 @@ import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedd
 import { memoryLog } from "../../../support/kubernetes/client/fake-api.ts"
 import { until } from "../../../support/until.ts"
 import { LeaseSimulation, type Machine } from "./lease-simulation.ts"
+import { isNightly } from "../../../support/requires.ts"
 
 const lease = { namespace: ours, name: "troupe-controller" }
 
@@ -69,6 +70,7 @@ const working = (all: readonly Candidate[]) =>
   all.filter(({ machine, atWork, crashed }) => !crashed && !machine.paused && atWork)
 
 test("despite failures, no write is allowed that was decided after a takeover, and one leader remains", async (t) => {
+  const numRuns = isNightly ? 300 : 60
   let starts = 0
   let losses = 0
   await fc.assert(
@@ -112,11 +114,11 @@ test("despite failures, no write is allowed that was decided after a takeover, a
       t.deepEqual(usurpers, [], `seed ${seed}`)
       t.is(working(all).length, 1, `no leader at the end, seed ${seed}`)
     }),
-    { numRuns: 300 },
+    { numRuns },
   )
   // Otherwise the test would have exercised nothing.
-  t.true(starts > 500, `${starts} starts`)
-  t.true(losses > 200, `${losses} losses`)
+  t.true(starts > (5 / 3) * numRuns, `${starts} starts`)
+  t.true(losses > (2 / 3) * numRuns, `${losses} losses`)
 })
 
 test("a crashed leader is replaced after the lease expires, and one that stops gracefully at once", async (t) => {

@@ -17,6 +17,7 @@ import type { Ip } from "../../../../protocols/ip.ts"
 import { seed } from "../../../support/seed.ts"
 import { captured, hex, metallb, recorded, toHex } from "./goldens.ts"
 import { Mutations } from "./mutations.ts"
+import { isNightly } from "../../../support/requires.ts"
 
 /** Any input must decode to a usable value, or to a described NOTIFICATION that can itself be encoded. */
 function survives(bytes: Uint8Array, fourOctet: boolean): boolean {
@@ -72,7 +73,7 @@ test("decoding an arbitrary body after a valid header never throws", (t) => {
       fc.boolean(),
       (type, body, fourOctet) => survives(framed(type, body), fourOctet),
     ),
-    { numRuns: 1000 },
+    { numRuns: isNightly ? 1_000 : 100 },
   )
   t.pass()
 })
@@ -86,7 +87,7 @@ const opens = goldens.filter((message) => message[18] === 1)
 const keepalives = [framed(4, new Uint8Array(0))]
 
 /** For a long run: `TROUPE_FUZZ_RUNS=5000000 npm test -- test/unit/protocols/bgp/fuzz.test.ts`. */
-const runs = Number(process.env["TROUPE_FUZZ_RUNS"] ?? 200_000)
+const runs = Number(process.env["TROUPE_FUZZ_RUNS"] ?? (isNightly ? 200_000 : 20_000))
 
 test(`${runs} mutated messages each decode or give a NOTIFICATION, and none throws`, (t) => {
   t.timeout(3_600_000)

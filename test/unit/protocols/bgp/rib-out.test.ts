@@ -11,6 +11,7 @@ import {
   type AdjRibOutSnapshot,
 } from "../../../../protocols/bgp/rib-out.ts"
 import { ip, toHex } from "./goldens.ts"
+import { isNightly } from "../../../support/requires.ts"
 
 const ebgp: RibOutContext = {
   myASN: 64512,
@@ -138,6 +139,7 @@ test("an invalid route is rejected with a reason and withdrawn, and other routes
 })
 
 test("comparing whole groups gives the same result as comparing each prefix", (t) => {
+  const numRuns = isNightly ? 2_000 : 400
   // The hosts are many, because groups that share a prefix are never compared as a whole.
   const someGroup = (communities: readonly string[]) =>
     fc.uniqueArray(fc.integer({ min: 1, max: 90 }), { maxLength: 12 }).map((hosts): RibOutGroup => {
@@ -173,9 +175,9 @@ test("comparing whole groups gives the same result as comparing each prefix", (t
         return true
       },
     ),
-    { numRuns: 2000 },
+    { numRuns },
   )
-  t.true(quick > 500, `${quick} times`)
+  t.true(quick > numRuns / 4, `${quick} times`)
 })
 
 test("the single-group fast path matches the table for unsorted, duplicate and empty prefixes", (t) => {
@@ -200,7 +202,7 @@ test("the single-group fast path matches the table for unsorted, duplicate and e
       t.deepEqual(plain(quick), plain(table))
       t.is(quick.baseline === undefined, table.baseline === undefined)
     }),
-    { numRuns: 500 },
+    { numRuns: isNightly ? 500 : 100 },
   )
 })
 

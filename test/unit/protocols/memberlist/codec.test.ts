@@ -23,6 +23,7 @@ import {
   readLabelHeaderLength,
 } from "../../../../protocols/memberlist/wrapping.ts"
 import { body, bytes, hex, message, vectors } from "../../../support/memberlist/vectors.ts"
+import { isNightly } from "../../../support/requires.ts"
 
 const { golden } = vectors
 const plainSecurity = { label: new Uint8Array(), keys: [] }
@@ -149,7 +150,7 @@ test("lzw: arbitrary bytes round-trip", (t) => {
       const back = lzwDecompress(lzwCompress(narrow), narrow.length)
       return back.ok && Buffer.compare(back.value, narrow) === 0
     }),
-    { numRuns: 200 },
+    { numRuns: isNightly ? 200 : 30 },
   )
   t.pass()
 })
@@ -275,7 +276,7 @@ test("arbitrary bytes give a packet or an error", (t) => {
       decodeGossipTcpMessage(wire)
       return true
     }),
-    { numRuns: 3000 },
+    { numRuns: isNightly ? 3_000 : 300 },
   )
   t.pass()
 })

@@ -1,6 +1,7 @@
 import test from "ava"
 import fc from "fast-check"
 import { configMap, configMaps, type Line, server, type WatchStream } from "./client.ts"
+import { isNightly } from "../../../../support/requires.ts"
 
 // Makes random writes while several watchers run, some with selectors and some reconnecting. Each watcher's state must equal a
 // list with the same selector.
@@ -91,6 +92,6 @@ test("every watcher converges to the listed state", async (t) => {
         await http.delete(`${configMaps}/${name}`)
       }
     }),
-    { numRuns: 40 },
+    { numRuns: isNightly ? 40 : 5 },
   )
 })

@@ -2,6 +2,7 @@ import { connect } from "node:net"
 import test from "ava"
 import fc from "fast-check"
 import { configMap, configMaps, definition, server, service, services } from "./client.ts"
+import { isNightly } from "../../../../support/requires.ts"
 
 // Any malformed request gets a response that names the problem, and never a 500 or a crash.
 
@@ -286,7 +287,7 @@ test("any JSON for any write gets a client error or works", async (t) => {
       const { status, body: answer } = await http.send(method, path, JSON.stringify(body), { "content-type": type })
       t.true(status < 500, `${method} ${path} ${JSON.stringify(body)}: ${JSON.stringify(answer)}`)
     }),
-    { numRuns: 1500 },
+    { numRuns: isNightly ? 1_500 : 150 },
   )
   t.is(api.counts().internalErrors, 0)
 })

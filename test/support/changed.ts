@@ -1,0 +1,45 @@
+// A step of `npm test -- --changed`: prints the unit test files that import what differs from `main`.
+import { execFileSync } from "node:child_process"
+import { cruise } from "dependency-cruiser"
+
+/**
+ * Returns the test files in `folder` that are among `changed` or import one of them, directly or not, and the changed files
+ * that none imports. Imports of types do not count. All paths are relative to `baseDir`.
+ */
+export async function findAffected(changed: readonly string[], folder: string, baseDir = process.cwd()) {
+  const { output } = await cruise([folder], {
+    baseDir,
+    parser: "swc",
+    tsPreCompilationDeps: true,
+    exclude: "node_modules",
+    skipAnalysisNotInRules: true,
+  })
+  if (typeof output === "string") throw new Error(output)
+  const imports = output.modules.flatMap(({ source, dependencies }) =>
+    dependencies.flatMap(({ resolved, dependencyTypes }) =>
+      dependencyTypes.includes("type-only") ? [] : { source, resolved },
+    ),
+  )
+  const importers = Map.groupBy(imports, ({ resolved }) => resolved)
+  const isTest = (file: string) => file.startsWith(`${folder}/`) && file.endsWith(".test.ts")
+  const listTests = (file: string) => {
+    const reached = new Set([file])
+    for (const one of reached) for (const { source } of importers.get(one) ?? []) reached.add(source)
+    return [...reached].filter(isTest)
+  }
+  return {
+    tests: [...new Set(changed.flatMap(listTests))].sort(),
+    untested: changed.filter((file) => listTests(file).length === 0),
+  }
+}
+
+if (import.meta.main) {
+  const git = (...args: readonly string[]) => execFileSync("git", args, { encoding: "utf8" }).split("\n").slice(0, -1)
+  const changed = [
+    ...git("diff", "--name-only", "--diff-filter=d", "--merge-base", "main"),
+    ...git("ls-files", "--others", "--exclude-standard"),
+  ]
+  const { tests, untested } = await findAffected(changed, "test/unit")
+  for (const file of untested) console.log(`No unit test imports ${file}`)
+  for (const file of tests) console.log(file)
+}
