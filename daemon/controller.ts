@@ -22,10 +22,10 @@ import { retentionConfigMap } from "../config/address-records.ts"
 import { openConfigMapStore } from "../kubernetes/client/writers/config-map-store.ts"
 
 /**
- * How often the controller checks its API server connection. The leader must notice a broken one before the speakers report a dead
- * node, which takes them the detection time. A standby only has to notice it before the Lease expires.
+ * How often the controller checks its API server connection. For the leader, a broken connection hides node failures. A standby
+ * only has to notice it before the Lease expires.
  */
-const apiHealthCheckMs = { leader: 1_000, standby: 2_000 }
+const apiHealthCheckMs = { leader: 500, standby: 2_000 }
 /** How long the controller waits for its actors to stop after it loses leadership. This is enough for pending API writes. */
 const standByWithinMs = 20_000
 

@@ -22,8 +22,8 @@ const requestTimeoutMs = 10_000
  * close first. Otherwise the connection could close just as a webhook call arrives, and such calls are not retried.
  */
 const keepAliveTimeoutMs = 100_000
-/** How often each server wakes the process to close timed-out connections. Until then, `ConnectionLimiter` bounds them. */
-const checkEveryMs = 10_000
+/** How often the Node.js HTTP server checks for timed-out connections. */
+const checkEveryMs = 1_000
 
 type AnyServer = http.Server | HttpsServer | Http2SecureServer
 

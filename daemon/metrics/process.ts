@@ -40,8 +40,8 @@ export function exportProcessMetrics(exporter: MetricsExporter): void {
     )
 }
 
-/** Each sample wakes the process. */
-const lagSampleMs = 2_000
+/** Each sample wakes the process, which is most of what an idle daemon costs. */
+const lagSampleMs = 500
 let lag: ReturnType<typeof monitorEventLoopDelay> | undefined
 
 /** Returns the event loop's lag since the last call. The first call starts the measurement. */

@@ -1,6 +1,6 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http"
-import { createSecureServer, type Http2Session } from "node:http2"
+import { createSecureServer } from "node:http2"
 import type { AddressInfo, Socket } from "node:net"
 import { tmpdir } from "node:os"
 import path from "node:path"
@@ -16,8 +16,6 @@ export interface FakeApi {
   readonly requests: readonly Request[]
   /** Connections accepted so far. */
   readonly connections: number
-  /** HTTP/2 PINGs received so far. */
-  readonly pings: number
   /** Returns the number of open watches, optionally for one collection. */
   watches(collection?: string): number
   put(collection: string, object: FakeObject): void
@@ -87,7 +85,6 @@ export async function fakeApi(tls?: Certificate & { readonly ALPNProtocols?: str
   const sockets = new Set<Socket>()
   const history: { collection: string; version: number; text: string }[] = []
   let connections = 0
-  let pings = 0
   let version = 100
   let compacted = 0
 
@@ -144,7 +141,6 @@ export async function fakeApi(tls?: Certificate & { readonly ALPNProtocols?: str
     socket.on("error", () => {})
     socket.on("close", () => sockets.delete(socket))
   })
-  server.on("session", (session: Http2Session) => session.on("ping", () => pings++))
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve))
   const { port } = server.address() as AddressInfo
 
@@ -170,9 +166,6 @@ export async function fakeApi(tls?: Certificate & { readonly ALPNProtocols?: str
     requests,
     get connections() {
       return connections
-    },
-    get pings() {
-      return pings
     },
     watches: (collection) =>
       [...watches].filter((watch) => collection === undefined || watch.collection === collection).length,
