@@ -206,24 +206,12 @@ export class FailureDetector {
   #pingRound(nowMs: number): void {
     const intervalMs = this.#intervalMs
     this.#nextRoundMs = nowMs + intervalMs - ((nowMs + this.#options.clockOffsetMs) % intervalMs)
-    for (const peer of this.#listDue(nowMs, intervalMs)) this.#ping(peer)
+    for (const peer of this.#ring.subjects) this.#ping(peer)
     // A monitor that sends hellos may not have discovered this node yet.
-    for (const peer of this.#ring.monitors)
-      if (peer.helloMs > peer.pingedMs && !this.#ring.isSubject(peer)) this.#defer(peer)
+    for (const peer of this.#ring.monitors) if (peer.helloMs > peer.pingedMs) this.#defer(peer)
     const queried = [...this.#listener.listQueriedPeers()].flatMap((name) => this.peers.get(name) ?? [])
     for (const peer of queried.sort((a, b) => a.pingedMs - b.pingedMs).slice(0, monitorsPerNode))
       if (peer.isIdle) this.#defer(peer)
-  }
-
-  /**
-   * At rest, a round pings one subject. All nodes take the same turn, so each is still pinged in each round, and the
-   * monitor that misses an ack alerts the others. A short detection time leaves no room for that step.
-   */
-  #listDue(nowMs: number, intervalMs: number): readonly MonitoredPeer[] {
-    const { subjects } = this.#ring
-    const isAtRest = intervalMs > minPingIntervalMs && subjects.every(({ phase }) => phase === "responsive")
-    const turn = Math.floor((nowMs + this.#options.clockOffsetMs) / intervalMs) % subjects.length
-    return isAtRest ? subjects.slice(turn, turn + 1) : subjects
   }
 
   /** Pings a silent peer as soon as the pause allows. After one lost ack, two nodes would otherwise answer until its next hello. */

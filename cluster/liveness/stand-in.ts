@@ -40,7 +40,7 @@ export class StandIn {
     this.#ownership = ownership
   }
 
-  /** Returns the owner for which this node stands in, if any. Adds the nodes that decide it to `dependencies`. */
+  /** Returns the owner for which this node stands in, if any. Adds the silent nodes ahead to `dependencies`. */
   findOwner(watched: RankedAddress, dependencies: Set<string>): MonitoredPeer | undefined {
     const owner = this.#findSilentOwner(watched, dependencies)
     if (owner === undefined || !this.#detector.machines.mayRestart(owner)) return undefined
@@ -106,8 +106,6 @@ export class StandIn {
         if (this.#hasClients(peer, ip)) owner = peer
       } else if (this.#context.members.get(name)?.state === "alive" || this.#ownership.isPresent(name)) {
         if (peer?.isResponsive === true) this.#assumeAnnouncer(ip, name)
-        // If it goes silent too, this node has to stand in.
-        if (owner !== undefined) dependencies.add(name)
         // A speaker that has just started has never met the owner, so it cannot relieve this node.
         return isStandingIn(table.get(ip)) ? owner : undefined
       }

@@ -10,37 +10,6 @@ for (const nodes of [2, 3])
       between(t, scene.timeMove(), detectionMs, detectionMs + 70)
     })
 
-for (const nodes of [2, 3, 8])
-  test(`${nodes} nodes: clients wait no longer if it is another monitor's turn when the leader dies`, (t) => {
-    for (let atMs = 0; atMs < 450; atMs += 25)
-      between(
-        t,
-        start({ nodes, ranking: [1, 0] })
-          .run(atMs)
-          .begin("power-off", 1)
-          .timeMove(),
-        1500,
-        1700,
-      )
-  })
-
-test("if the nodes' clocks disagree, clients wait at most two more rounds", (t) => {
-  for (let atMs = 0; atMs < 450; atMs += 50) {
-    const scene = new Scene({ nodes: 4 })
-    // All three monitors of node 0 then have their turn in the same round.
-    for (const node of scene.nodes) Object.assign(node, { skewMs: 150 * (3 - node.index) }).start()
-    between(
-      t,
-      scene
-        .run(6000 + atMs)
-        .begin("power-off", 0)
-        .timeMove(),
-      1500,
-      2000,
-    )
-  }
-})
-
 for (const [detectionMs, maxMs] of [
   [100, 390],
   [1500, 1620],
@@ -503,9 +472,9 @@ test("the repeats of an announcement do not pull clients from a leader that is b
 })
 
 test("the controller learns which nodes answer, and their longest detection time", (t) => {
-  const scene = start().set(2, { detectionMs: 4000 }).run(350)
+  const scene = start().set(2, { detectionMs: 4000 }).run(200)
   t.deepEqual(scene.node(1).monitored, { responsive: ["node-0002", "node-0000"], silent: [], detectionMs: 4000 })
-  scene.begin("power-off", 0).run(350)
+  scene.begin("power-off", 0).run(300)
   t.like(scene.node(1).monitored, { responsive: ["node-0002"], silent: ["node-0000"] })
   t.like(scene.run(2000).node(1).monitored, { responsive: ["node-0002"], silent: [] })
 })

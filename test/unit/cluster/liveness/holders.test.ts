@@ -94,8 +94,7 @@ test("clients leave a holder as soon as gossip says that it has left, although n
 })
 
 test("clients move at once if a holder whose heartbeats have returned stops answering", (t) => {
-  // With a working link, the holder does not take its silence for an absence.
-  const scene = startUnheard("dead").setGateway(0, true).run(1000).end("heartbeats-blocked", 0).run(3000)
+  const scene = startUnheard("dead").run(1000).end("heartbeats-blocked", 0).run(3000)
   between(t, scene.set(0, { addresses: [] }).timeMove(), 0, 200)
 })
 

@@ -20,11 +20,11 @@ function countWakeUps(scene: Scene, index: number, forMs: number): number {
   return count
 }
 
-/** Returns the nodes that a node has pinged regularly in the last two seconds. */
+/** Returns the nodes that a node has pinged regularly in the last second. */
 const listPinged = (scene: Scene, from: number) =>
-  scene.nodes.map(({ index }) => index).filter((to) => scene.list({ kind: "ping", from, to }, 2000).length > 3)
+  scene.nodes.map(({ index }) => index).filter((to) => scene.list({ kind: "ping", from, to }, 1000).length > 5)
 
-test("at rest, a node pings the next three by name in turn, broadcasts only hellos, and opens no connection", (t) => {
+test("at rest, a node pings the next three by name, broadcasts only hellos, and opens no connection", (t) => {
   const scene = start(farStandby).run(3000)
   t.deepEqual(
     [listPinged(scene, 2), listPinged(scene, 6)],
@@ -33,16 +33,10 @@ test("at rest, a node pings the next three by name in turn, broadcasts only hell
       [0, 1, 7],
     ],
   )
-  between(t, scene.list({ kind: "ping", from: 6 }, 3000).length, 20, 26)
+  between(t, scene.list({ kind: "ping", from: 6 }, 3000).length, 60, 66)
   between(t, scene.list({ from: 6, isBroadcast: true }, 3000).length, 1, 2)
   t.deepEqual([scene.list({ kind: "tcp" }), scene.list({ kind: "link-test" })], [[], []])
   between(t, countWakeUps(scene, 6, 3000), 20, 46)
-})
-
-test("at rest, each of three nodes sends one ping a round, and gets one", (t) => {
-  const scene = start().run(3000)
-  for (const node of [0, 1, 2])
-    for (const end of [{ from: node }, { to: node }]) t.is(scene.list({ kind: "ping", ...end }, 3000).length, 20)
 })
 
 test("the ring closes around a dead node, which is soon left alone, and opens for it again", (t) => {
@@ -63,7 +57,7 @@ test("beside MetalLB, nothing is sent and no timer runs, and heartbeats resume a
   scene.run(3000)
   t.deepEqual([countWakeUps(scene, 1, 5000), scene.list({}, 7900)], [0, []])
   for (const index of [0, 1, 2]) scene.set(index, { liveness: true })
-  t.deepEqual(listPinged(scene.run(2000), 1), [0, 2])
+  t.deepEqual(listPinged(scene.run(1000), 1), [0, 2])
 })
 
 test("a hung speaker's listen queue gets few connections: none after the restart time, and one from a bystander", (t) => {
@@ -139,7 +133,7 @@ test("a slow network with jitter causes no alerts, no connections and few extra 
   const scene = start({ ...farStandby, delayMs: [100, 200] }).run(10_000)
   t.deepEqual([scene.list({ kind: "suspect-node-alert" }), scene.list({ kind: "tcp" })], [[], []])
   const pings = scene.list({ kind: "ping" }, 9000)
-  between(t, pings.length, 480, 1560)
+  between(t, pings.length, 1440, 1560)
   between(t, pings.filter(({ message }) => message?.suspects.length !== 0).length, 0, 100)
 })
 
@@ -148,7 +142,7 @@ test("a few lost pings are counted, and cause no alert and no connection", (t) =
   scene.node(1).segment?.takeCounts()
   scene.lose({ from: 0, to: 1 }).run(50).lose().run(50)
   t.like(scene.node(1).segment?.takeCounts(), { probesSent: 4, probesMissed: 4 })
-  t.like(scene.run(1500).node(1).segment?.takeCounts(), { probesSent: 10, probesMissed: 0 })
+  t.like(scene.run(1500).node(1).segment?.takeCounts(), { probesSent: 20, probesMissed: 0 })
   t.deepEqual([scene.list({ kind: "suspect-node-alert" }), scene.list({ kind: "tcp" })], [[], []])
 })
 
@@ -156,7 +150,7 @@ test("a failure takes few pings, and two alerts from each monitor", (t) => {
   const scene = start(farStandby).run(100).begin("power-off", 3).run(1900)
   const count = (pattern: Parameters<Scene["list"]>[0]) =>
     scene.nodes.map(({ index }) => scene.list({ ...pattern, from: index }, 1900).length)
-  between(t, Math.max(...count({ kind: "ping", to: 3 })), 15, 19)
+  between(t, Math.max(...count({ kind: "ping", to: 3 })), 15, 18)
   t.deepEqual(count({ kind: "suspect-node-alert" }), [2, 2, 2, 0, 0, 0, 0, 0])
   t.deepEqual(scene.reported("paused"), [])
   t.false(scene.list({ kind: "ping", to: 3 }).some(({ message }) => message?.suspects.length !== 0))
@@ -222,7 +216,7 @@ test("a node pings a suspect for another only if asked twice, and if it does not
     for (let i = 0; i < questions; i++) scene.run(75).replay(6, { ...ping, suspects })
     return scene.run(1500 - 75 * questions).list({ kind: "ping", from: 6, to }, 1500).length
   }
-  t.deepEqual([countPings(2, 1), countPings(2, 2), countPings(7, 10)], [0, 1, 3])
+  t.deepEqual([countPings(2, 1), countPings(2, 2), countPings(7, 10)], [0, 1, 10])
 })
 
 test("a node pings neither itself nor a stranger whose hello it receives", (t) => {
@@ -270,7 +264,7 @@ test("a standby for a hundred absent leaders pings them with spare frames only, 
   const addresses = names.map((name, i) => ({ ip: ip(`10.1.0.${i}`), role: "standby", ahead: [name] }) as const)
   scene.set(1, { members: [...scene.members, ...absent], addresses }).run(3000)
   const pings = scene.list({ kind: "ping", from: 1 }, 3000).filter(({ to = 0 }) => to >= 1000)
-  between(t, pings.length, 100, 140)
+  between(t, pings.length, 50, 100)
 })
 
 test("neither rest nor a stand-in makes a node look at its addresses again and again", (t) => {
@@ -305,12 +299,11 @@ test("a far node gets no more pings once it has taken over", (t) => {
 })
 
 test("a far standby that misses the monitors' verdict asks them, but not before the detection time is over", (t) => {
-  const scene = start({ nodes: 12, ranking: [3, 7] })
+  const scene = start({ nodes: 10, ranking: [3, 7] })
     .begin("power-off", 3)
-    .runUntil({ kind: "suspect-node-alert" })
-    .run(1310)
+    .run(1400)
   const countPings = (forMs: number) =>
-    scene.list({ kind: "ping", from: 7 }, forMs).filter(({ to = 0 }) => to < 3).length
+    scene.list({ kind: "ping", from: 7 }, forMs).filter(({ to }) => to === 1 || to === 2).length
   t.is(countPings(1400), 0)
   scene.lose({ kind: "suspect-node-alert" }).run(600)
   between(t, countPings(600), 1, 10)

@@ -42,7 +42,7 @@ test("one dark address among many is reported, and only that one", (t) => {
 test("if all of a node's addresses are dark, all are reported, and one reply clears them", (t) => {
   const ips = listAddresses(30)
   const scene = dropReplies(startWith(ips), ips)
-  t.is(listLost(scene.run(90_000)).length, 30)
+  t.is(listLost(scene.run(70_000)).length, 30)
   t.deepEqual(listLost(dropReplies(scene, []).run(3000)), [])
 })
 
@@ -79,7 +79,7 @@ test("at most 1024 dark addresses are remembered", (t) => {
 test("neither another node's announcements nor its failure clear the report", (t) => {
   const ips = listAddresses(30)
   const rankings = new Map<Ip, readonly number[]>([...ips.map((ip) => [ip, [0]] as const), [address, [1]] as const])
-  const scene = dropReplies(start({ detectionMs: 10_000, rankings }), ips).run(80_000)
+  const scene = dropReplies(start({ detectionMs: 10_000, rankings }), ips).run(60_000)
   scene.node(2).run((segment) => segment.onClaim({ ip: address, mac: scene.node(1).mac, gratuitous: true }))
   t.is(listLost(scene.begin("power-off", 1).run(12_000)).length, 30)
 })

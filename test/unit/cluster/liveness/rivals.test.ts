@@ -135,7 +135,7 @@ test("a lost ack does not keep a standby answering beside the leader that is bac
 })
 
 test("two nodes that have both lost to a third do not challenge it in turn", (t) => {
-  const scene = new Scene().run(700)
+  const scene = new Scene().run(800)
   for (const [index, view] of [
     [1, [2, 0, 1]],
     [0, [0]],

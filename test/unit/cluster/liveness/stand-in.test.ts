@@ -220,10 +220,3 @@ test("an upgrade moves nothing although the standby, when it started, had electe
   scene.run(100).gossip("alive", 0, 1).run(3000)
   t.like(scene.begin("upgrade", 0).run(3000), { replies: [0], moveCount: 0 })
 })
-
-test("new clients get an answer if the stand-in's speaker crashes just after the leader's", (t) => {
-  for (const afterMs of [0, 150, 300, 450]) {
-    const scene = start().begin("crash", 0).run(afterMs).begin("crash", 1)
-    t.deepEqual(scene.run(500).replies, [0], `${afterMs} ms`)
-  }
-})
