@@ -43,6 +43,7 @@ export class ApiView {
   /** Returns the client for a new speaker process. */
   connect(server: MemoryClusterApi): ClusterApi {
     this.#forget()
+    for (const objects of [this.services, this.endpoints, this.nodes]) objects.clear()
     const own: Partial<ClusterApi> = {
       watch: (wanted, handlers) => this.#watch(server, wanted, handlers),
       recordEvent: (event) => void (this.#lagMs === Infinity || server.recordEvent(event)),
