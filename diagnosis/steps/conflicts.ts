@@ -8,16 +8,25 @@ import { listNodeInterfaces } from "../subnets.ts"
 import { formatList, formatSysctlName, deduplicate } from "../text.ts"
 import type { ResolutionAttempt } from "./unanswered.ts"
 
+const findSender = (input: DiagnosisInput, leader: string, { mac, node }: ObservedReply) =>
+  [leader, ...input.speakers].find((name) => listNodeInterfaces(input, name).some((link) => link.mac === mac)) ?? node
+
+/** Lists the MACs of the other hosts that answered `from`. Without the leader's interfaces, no MAC is known to be another's. */
+export function listRivalMacs(input: DiagnosisInput, leader: string, from: string): readonly string[] {
+  if (listNodeInterfaces(input, leader).length === 0) return []
+  return (getObservation(input, from, "answerers") ?? [])
+    .flatMap(({ byBroadcast }) => byBroadcast.replies)
+    .flatMap((reply) => (findSender(input, leader, reply) === leader ? [] : reply.mac))
+}
+
 /** Finds a host other than the announcing node that answers ARP or NDP for the address. */
 export function findAddressConflict(
   input: DiagnosisInput,
   leader: string,
   resolutions: readonly ResolutionAttempt[],
 ): DiagnosisFinding | undefined {
-  const findNode = ({ mac, node }: ObservedReply) =>
-    [leader, ...input.speakers].find((name) => listNodeInterfaces(input, name).some((link) => link.mac === mac)) ?? node
   const replies = resolutions.flatMap(({ address, byBroadcast }) =>
-    byBroadcast.replies.map((reply) => ({ address, mac: reply.mac, node: findNode(reply) })),
+    byBroadcast.replies.map((reply) => ({ address, mac: reply.mac, node: findSender(input, leader, reply) })),
   )
   const other = replies.find(({ node }) => node !== leader)
   if (other === undefined) return undefined

@@ -28,6 +28,7 @@ import {
   usesProtocol,
 } from "../text.ts"
 import { explainSomeFailures } from "./client-causes.ts"
+import { listRivalMacs } from "./conflicts.ts"
 import { isDroppedByRpFilter } from "./return-path.ts"
 import { collectRouterProbes } from "./routes.ts"
 
@@ -86,7 +87,11 @@ export function checkIngress(input: DiagnosisInput, plan: ProbePlan): readonly S
         ),
       ]
     return probers.flatMap((from) => {
-      const probes = getObservation(input, from, probeName)?.filter((probe) => probe.address === address)
+      // Each MAC that answers is probed, and what another host does says nothing about this node.
+      const rivals = kind === "layer2" && !isStoodIn ? listRivalMacs(input, node, from) : []
+      const probes = getObservation(input, from, probeName)?.filter(
+        (probe) => probe.address === address && !rivals.includes(probe.mac),
+      )
       if (probes === undefined) return buildUnprobedCheck(input, from, probeName, subject)
       return checkPath({ kind, subject, name, probes: probes.map((probe) => ({ ...probe, from })) })
     })

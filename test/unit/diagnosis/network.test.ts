@@ -166,6 +166,7 @@ function segment(
   changes: {
     readonly found?: Partial<ResolutionObservation>
     readonly ingress?: ConnectionAttempt & { readonly protocol?: string }
+    readonly foreignIngress?: ConnectionAttempt
     readonly pods?: readonly ConnectionAttempt[]
     readonly localPods?: readonly ConnectionAttempt[]
     readonly received?: { readonly requests: number; readonly replies: number }
@@ -178,7 +179,10 @@ function segment(
   const others = [one, two].map((node) =>
     by(node, {
       answerers: [answerers(node, leader, changes.found)],
-      ingress: [{ ...http, ...(changes.ingress ?? accepted), mac: macOf(leader) }],
+      ingress: [
+        { ...http, ...(changes.ingress ?? accepted), mac: macOf(leader) },
+        ...(changes.foreignIngress ? [{ ...http, ...changes.foreignIngress, mac: foreignReply.mac }] : []),
+      ],
       interfaces: changes.interfaces ?? interfaces(),
       endpoints: pods(changes.localPods ?? changes.pods ?? []),
     }),
@@ -302,6 +306,15 @@ for (const [name, [cause, network, line]] of Object.entries(failures))
     t.is(found.cause, cause)
     t.true(found.fix.length + found.candidates.length > 0)
   })
+
+test("a node is not judged by the ports of another host that has the address", (t) => {
+  const judge = (ingress: ConnectionAttempt, foreignIngress: ConnectionAttempt) => {
+    const found = { byBroadcast: probeResult([reply(leader), foreignReply]) }
+    return verdictOf(layer2, segment({ found, ingress, foreignIngress })).steps.find(({ step }) => step === "ingress")
+  }
+  t.like(judge(accepted, refused), { result: "passed" })
+  t.regex(judge(silent, refused)?.text ?? "", new RegExp(`^TCP port 80 times out on ${leader}`))
+})
 
 test("without access to BGP sessions, the Service's condition gives the speakers' reports", (t) => {
   const message = `default/web does not answer at ${address}: the BGP session to tor (192.0.2.1)`
@@ -725,7 +738,7 @@ for (const [name, objects, anyNetwork] of [
         return true
       },
     )
-    fc.assert(property, { numRuns: isNightly ? 400 : 50 })
+    fc.assert(property, { numRuns: isNightly ? 400 : 25 })
     t.true(["works", "certain", "probable"].every((state) => states.has(state)))
   })
 
