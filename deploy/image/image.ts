@@ -30,18 +30,23 @@ export function getImageName(repository = placeholderRepository): string {
   return `${repository}:${version}`
 }
 
+interface ImageOptions {
+  readonly name?: string
+  /** The result of `bundleProgram`, if the caller has it already. */
+  readonly bundle?: readonly LayerFile[]
+  readonly onStep?: (step: string) => void
+}
+
 /** Builds the image and writes it to `file` as an OCI archive. The build is reproducible. */
 export async function buildImage(
   file: string,
   targetPlatforms: readonly Platform[] = platforms,
-  name = getImageName(),
-  onStep: (step: string) => void = () => undefined,
+  { name = getImageName(), bundle, onStep }: ImageOptions = {},
 ): Promise<BuiltImage> {
-  onStep("Bundling the program")
-  const program = [...(await bundleProgram(project)), ...buildLauncherFiles()]
+  const program = [...(bundle ?? (await bundleProgram(project))), ...buildLauncherFiles()]
   const images: PlatformImage[] = []
   for (const platform of targetPlatforms) {
-    onStep(`Fetching Node.js and Debian's libraries for ${platform.architecture}`)
+    onStep?.(`Fetching Node.js and Debian's libraries for ${platform.architecture}`)
     images.push({
       platform,
       layers: [
@@ -55,7 +60,7 @@ export async function buildImage(
       environment: ["PATH=/bin:/", "NODE_ENV=production"],
     })
   }
-  onStep("Compressing the image")
+  onStep?.("Compressing the image")
   return { file, name, digest: await writeArchive(file, name, images) }
 }
 

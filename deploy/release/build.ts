@@ -9,6 +9,7 @@ import { buildImage, getImageName } from "../image/image.ts"
 import type { LayerFile } from "../image/layer.ts"
 import type { Platform } from "../image/oci.ts"
 import { formatDockerHint, platformOption } from "../image/options.ts"
+import { bundleProgram } from "../image/program.ts"
 import { isQualifiedRepository, placeholderRepository } from "../image/repository.ts"
 import { buildChartArchive, buildCommandArchive, renderManifests, readPackageJson } from "./files.ts"
 import { buildSbom } from "./sbom.ts"
@@ -51,19 +52,21 @@ function write(name: string, content: string | Buffer): void {
 }
 
 // These files come first, because they need no download.
-showStep("Packing the chart, the manifests and the command")
+showStep("Packing the chart and the manifests")
 write(`troupe-${version}.tgz`, await buildChartArchive(project, repository))
 write(`troupe-${version}.yaml`, renderManifests(project, repository))
 for (const name of ["address-sources.yaml", "connection-draining.yaml", "fence-dead-nodes.yaml"]) {
   write(`troupe-${version}-${name}`, fs.readFileSync(path.join(project, "deploy", name)))
 }
-write(`troupe-command-${version}.tgz`, await buildCommandArchive(project))
+showStep("Bundling the program")
+const bundle = await bundleProgram(project)
+write(`troupe-command-${version}.tgz`, await buildCommandArchive(project, bundle))
 
 const image = `troupe-${version}-image.tar`
 const hasImage = hasDebianApt()
 const debianFiles: LayerFile[] = []
 if (hasImage) {
-  await buildImage(path.join(output, image), platforms, getImageName(repository), showStep)
+  await buildImage(path.join(output, image), platforms, { name: getImageName(repository), bundle, onStep: showStep })
   written.push(image)
   for (const { architecture } of platforms) debianFiles.push(...(await fetchDebianFiles(architecture)))
 }

@@ -4,7 +4,7 @@ import { promisify } from "node:util"
 import { gzip } from "node:zlib"
 import { parse } from "yaml"
 import { type LayerFile, buildLayerTar } from "../image/layer.ts"
-import { bundleProgram, licensesFile } from "../image/program.ts"
+import { licensesFile } from "../image/program.ts"
 import { placeholderRepository } from "../image/repository.ts"
 
 interface Package {
@@ -64,7 +64,7 @@ export function renderManifests(project: string, repository = placeholderReposit
  * Builds the CLI package for `npm install --global FILE`. The code is bundled, because Node does not run TypeScript under
  * node_modules. Node and the FFI library koffi are platform-specific, so npm installs them as dependencies.
  */
-export async function buildCommandArchive(project: string): Promise<Buffer> {
+export async function buildCommandArchive(project: string, bundle: readonly LayerFile[]): Promise<Buffer> {
   const { name, version, description, license, engines, bin, dependencies, optionalDependencies } =
     readPackageJson(project)
   const programs = [...new Set(Object.values(bin)), "bin/with-node.mjs"]
@@ -94,7 +94,7 @@ export async function buildCommandArchive(project: string): Promise<Buffer> {
       content: Buffer.from(content),
       isExecutable: programs.includes(file),
     })),
-    ...(await bundleProgram(project)).map((file) => ({
+    ...bundle.map((file) => ({
       ...file,
       path: `package/${file.path === licensesFile ? "THIRD-PARTY-LICENSES.txt" : file.path}`,
     })),
