@@ -63,6 +63,8 @@ jobs:
           init-shell: none
       - if: matrix.stages == 'versions'
         run: echo TROUPE_TEST_KUBERNETES=/opt/micromamba/envs/oldest/bin >>"$GITHUB_ENV"
+      # Git and Go run as root, in a checkout that belongs to the runner's user.
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run nightly ${{ matrix.stages }}
       - if: failure()
-        run: echo "::error::To repeat it, run TROUPE_TEST_SEED=$TROUPE_TEST_SEED .ci/run nightly ${{ matrix.stages }}. A stage with its own seeds has printed the one that failed."
+        run: echo "::error::To repeat it, run TROUPE_TEST_SEED=$TROUPE_TEST_SEED .ci/run nightly ${{ matrix.stages }}."

@@ -46,6 +46,8 @@ jobs:
         with:
           path: ~/.cache/troupe
           key: programs-${{ hashFiles('test/dev-cluster/programs/**', 'test/support/frr/frr-k8s/**') }}
+      # Git and Go run as root, in a checkout that belongs to the runner's user.
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run real
 
   macos:
@@ -68,6 +70,7 @@ jobs:
           persist-credentials: false
       - run: docker build --tag troupe.invalid/troupe .
       - run: docker run --rm --cap-drop ALL troupe.invalid/troupe version --client
+      - run: docker run --rm --entrypoint /sbin/getcap troupe.invalid/troupe /usr/local/bin/node | grep cap_net_raw
 
   workflows:
     runs-on: ubuntu-24.04
