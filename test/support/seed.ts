@@ -3,3 +3,10 @@
  * `npm run nightly` tries other seeds.
  */
 export const seed = Number(process.env["TROUPE_TEST_SEED"] ?? 1)
+
+/** Returns the range of `count` seeds that belongs to `seed`, such as "1-1000" for 1. Consecutive seeds share none. */
+export function getSeedRange(count: number): string {
+  // The generators take 32 bits.
+  const first = ((seed - 1) * count) % 2 ** 31
+  return `${first + 1}-${first + count}`
+}

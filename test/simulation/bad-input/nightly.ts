@@ -1,13 +1,14 @@
 // Fuzzes each decoder with millions of inputs: `node bin/with-node.mjs test/simulation/bad-input/nightly.ts [--inputs 5000000]
 // [--seed N]`. At the first failure it prints the input and exits with 1.
 import { parseArgs } from "node:util"
+import { seed } from "../../support/seed.ts"
 import { fuzz, targets } from "./decoders.ts"
 import { Mutator } from "./mutator.ts"
 
 const { values } = parseArgs({
   options: {
     inputs: { type: "string", default: "5000000" },
-    seed: { type: "string", default: `${Date.now() % 2 ** 31}` },
+    seed: { type: "string", default: `${seed}` },
   },
 })
 console.log(`seed ${values.seed}`)

@@ -1,5 +1,5 @@
 // Runs many seeded cluster simulations: `node bin/with-node.mjs test/simulation/fleet/nightly.ts`
-//   --seeds 1-1000    the range of seeds
+//   --seeds 1-1000    the range of seeds. The default is fixed, because some others meet the exceptions of cluster/liveness/README.md
 //   --jobs N          the number of processes, by default one per processor
 //   --seed 4711       runs one seed and prints its faults
 //   --scenario JSON   runs a scenario that a failure printed

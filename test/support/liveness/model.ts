@@ -206,6 +206,8 @@ export class ModelNode implements SegmentEnvironment {
   isForwarding = true
   canSend = true
   canReceive = true
+  /** How often its carrier has gone or come back. */
+  linkChanges = 0
   /** The traffic from and to other speakers that a filter drops. */
   readonly drops = { in: new Set<Traffic>(), out: new Set<Traffic>() }
   /** The part of a partitioned segment. The clients are on side 0. */

@@ -43,7 +43,9 @@ export const faults = {
   "link-down"(node, isOn, model) {
     const { liveness, detectionMs = defaultDetectionMs } = model.options
     node.canSend = node.canReceive = !isOn
-    if (isOn) model.after(liveness === true ? detectionMs : 0, () => node.canSend || node.stop())
+    // A later fault of this node must not count as the same outage.
+    const change = ++node.linkChanges
+    if (isOn) model.after(liveness === true ? detectionMs : 0, () => node.linkChanges !== change || node.stop())
     else if (node.segment === undefined) node.start()
   },
   "cannot-send": (node, isOn) => void (node.canSend = !isOn),

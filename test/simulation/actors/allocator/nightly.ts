@@ -1,9 +1,10 @@
 // Plays the allocator's chaos for many seeds: `node bin/with-node.mjs test/simulation/actors/allocator/nightly.ts [--seeds 1-1000]`.
 // It prints each broken promise, and then exits with 1.
 import { parseArgs } from "node:util"
+import { getSeedRange } from "../../../support/seed.ts"
 import { playChaos } from "./chaos.ts"
 
-const { values } = parseArgs({ options: { seeds: { type: "string", default: "1-1000" } } })
+const { values } = parseArgs({ options: { seeds: { type: "string", default: getSeedRange(1000) } } })
 const [first = 1, last = first] = values.seeds.split("-").map(Number)
 const totals = { revisions: 0, assigned: 0, lost: 0, retained: 0 }
 let failed = 0

@@ -5,10 +5,11 @@ import { once } from "node:events"
 import { availableParallelism } from "node:os"
 import { fileURLToPath } from "node:url"
 import { parseArgs } from "node:util"
+import { getSeedRange } from "../../../support/seed.ts"
 import { runScenario } from "./scenario.ts"
 
 const { values } = parseArgs({
-  options: { seeds: { type: "string", default: "1-10000" }, worker: { type: "boolean", default: false } },
+  options: { seeds: { type: "string", default: getSeedRange(10_000) }, worker: { type: "boolean", default: false } },
 })
 const [first = 1, last = first] = values.seeds.split("-").map(Number)
 

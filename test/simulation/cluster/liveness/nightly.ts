@@ -1,7 +1,11 @@
-// Compares heartbeats with gossip alone: `node bin/with-node.mjs test/simulation/cluster/liveness/nightly.ts [COUNT [FIRST]]`.
+// Compares heartbeats with gossip alone: `node bin/with-node.mjs test/simulation/cluster/liveness/nightly.ts [--seeds 1-2000]`.
+import { parseArgs } from "node:util"
 import { comparePair, describeScenario, scenarioOf } from "../../../support/liveness/pairs.ts"
 
-const [count = 2000, first = 1] = process.argv.slice(2).map(Number)
+// These seeds are fixed, because some others are known to fail: see test/bench/README.md.
+const { values } = parseArgs({ options: { seeds: { type: "string", default: "1-2000" } } })
+const [first = 1, last = first] = values.seeds.split("-").map(Number)
+const count = last - first + 1
 const total = {
   failed: 0,
   secondFailures: 0,
@@ -13,7 +17,7 @@ const total = {
   baselineMoves: 0,
   moved: 0,
 }
-for (let seed = first; seed < first + count; seed++) {
+for (let seed = first; seed <= last; seed++) {
   const scenario = scenarioOf(seed)
   const { violations, secondFailures, outageMs, baselineMs, moves, baselineMoves } = comparePair(scenario)
   total.moves += moves
