@@ -1,8 +1,8 @@
 // Runs tests in stages and ends with one line: "N passed, N failed, N skipped". A failure does not stop later stages.
 //
 //   npm test                    static checks and unit tests
-//   npm test -- --changed       the type check, and the unit tests that import what differs from main
-//   npm test -- --long          simulations and tests that start processes; they need only Node, too
+//   npm test -- --changed       the type check, and the tests of what differs from main
+//   npm test -- --long          simulations, and tests with processes, real sockets or timers; they need only Node, too
 //   npm test -- --real          integration and end-to-end tests
 //   npm run test:all            all three
 //   npm run nightly [-- STAGE…] long runs; all stages, or those named
@@ -27,8 +27,10 @@ const failures = []
 
 // One more file than cores, because some tests wait for timers.
 const allCores = `--concurrency=${availableParallelism() + 1}`
-// Real programs have real timeouts, and each lab keeps about one core busy.
-const twoFiles = "--concurrency=2"
+// Real programs have real timeouts. Three labs keep two cores busy, and so do two clusters.
+const [threeFiles, twoFiles] = ["--concurrency=3", "--concurrency=2"]
+// Kubernetes, Helm and the bundler are Go programs. With fewer collections, the bundler needs a third less CPU time.
+const lazyGo = { GOGC: "400" }
 
 const labTests = readdirSync("test/e2e").flatMap((name) => (name === "cluster" ? [] : [`test/e2e/${name}`]))
 const quickStages = {
@@ -37,16 +39,16 @@ const quickStages = {
 }
 const changedStages = {
   Types: () => runNode(["bin/check.mjs", "types", "types-in-browser"]),
-  "Unit tests of the change": runChanged,
+  "Tests of the change": runChanged,
 }
 const longStages = {
   "Simulations and processes": () => runAva(["test/simulation", "test/process", allCores]),
 }
 const realStages = {
   "Programs built with Go": () => runNode(["test/support/build-programs.ts"]),
-  "Integration and lab tests": () => runAva(["test/integration", ...labTests, twoFiles]),
+  "Integration and lab tests": () => runAva(["test/integration", ...labTests, threeFiles], lazyGo),
   // A Kubernetes cluster would slow down all other tests, so these run last.
-  "Cluster tests": () => runAva(["test/e2e/cluster", twoFiles]),
+  "Cluster tests": () => runAva(["test/e2e/cluster", twoFiles], lazyGo),
 }
 const nightlyStages = {
   properties: runProperties,
@@ -125,18 +127,18 @@ function selectNightly(names) {
 
 async function runChanged() {
   const files = []
-  const onLine = (line) => (/^test\/unit\/\S+$/.test(line) ? files.push(line) : console.log(line))
+  const onLine = (line) => (/^test\/\S+$/.test(line) ? files.push(line) : console.log(line))
   if (!(await runNode(["test/support/changed.ts"], onLine))) return false
   return files.length === 0 || runAva([...files, allCores])
 }
 
 /** Runs the tests that need only Node at their nightly size, and then their properties with four more seeds. */
 async function runProperties() {
-  const all = ["test/unit", "test/simulation"].flatMap(listTestFiles)
+  const all = ["test/unit", "test/simulation", "test/process"].flatMap(listTestFiles)
   const properties = all.filter((file) => readFileSync(file, "utf8").includes('from "fast-check"'))
   for (let round = 0; round < 5; round++) {
     const files = round === 0 ? all : properties
-    const seed = String(randomInt(2 ** 31))
+    const seed = String((Number(env.TROUPE_TEST_SEED) * 5 + round) % 2 ** 31)
     if (await runAva([...files, allCores], { TROUPE_TEST_SEED: seed })) continue
     failures.push(`To repeat it: TROUPE_TEST_NIGHTLY=1 TROUPE_TEST_SEED=${seed} npm test -- FILE`)
     return false
@@ -220,7 +222,7 @@ function printSummary() {
   for (const line of failures) console.log(line)
   if (args.length === 0) {
     console.log(`More tests (see test/README.md):
-  npm test -- --long    simulations, and tests that start processes
+  npm test -- --long    simulations, and tests with processes or sockets
   npm run test:all      also real routers, labs and Kubernetes; needs root
   npm run test:kernel   VLAN, VRF and other features, in a virtual machine
   npm run coverage      the tests that need only Node, with a coverage report`)

@@ -1,13 +1,14 @@
-// A step of `npm test -- --changed`: prints the unit test files that import what differs from `main`.
+// A step of `npm test -- --changed`: prints the test files that import what differs from `main`.
 import { execFileSync } from "node:child_process"
 import { cruise } from "dependency-cruiser"
 
 /**
- * Returns the test files in `folder` that are among `changed` or import one of them, directly or not, and the changed files
- * that none imports. Imports of types do not count. All paths are relative to `baseDir`.
+ * Returns the test files that are among `changed` or import one of them, directly or not, and the changed files that none
+ * imports. Imports of types do not count. The tests of `test/process` are slow, so they count only for their own module.
+ * All paths are relative to `baseDir`.
  */
-export async function findAffected(changed: readonly string[], folder: string, baseDir = process.cwd()) {
-  const { output } = await cruise([folder], {
+export async function findAffected(changed: readonly string[], baseDir = process.cwd()) {
+  const { output } = await cruise(["test/unit", "test/process"], {
     baseDir,
     parser: "swc",
     tsPreCompilationDeps: true,
@@ -21,11 +22,15 @@ export async function findAffected(changed: readonly string[], folder: string, b
     ),
   )
   const importers = Map.groupBy(imports, ({ resolved }) => resolved)
-  const isTest = (file: string) => file.startsWith(`${folder}/`) && file.endsWith(".test.ts")
+  const isCruised = (file: string) => output.modules.some(({ source }) => source === file)
   const listTests = (file: string) => {
     const reached = new Set([file])
     for (const one of reached) for (const { source } of importers.get(one) ?? []) reached.add(source)
-    return [...reached].filter(isTest)
+    const folders = ["test/unit/", `test/process/${file.split("/")[0]}/`]
+    return [...reached].filter(
+      (one) =>
+        one.endsWith(".test.ts") && (one === file ? isCruised(one) : folders.some((folder) => one.startsWith(folder))),
+    )
   }
   return {
     tests: [...new Set(changed.flatMap(listTests))].sort(),
@@ -39,7 +44,7 @@ if (import.meta.main) {
     ...git("diff", "--name-only", "--diff-filter=d", "--merge-base", "main"),
     ...git("ls-files", "--others", "--exclude-standard"),
   ]
-  const { tests, untested } = await findAffected(changed, "test/unit")
-  for (const file of untested) console.log(`No unit test imports ${file}`)
+  const { tests, untested } = await findAffected(changed)
+  for (const file of untested) console.log(`No selected test imports ${file}`)
   for (const file of tests) console.log(file)
 }

@@ -5,7 +5,7 @@ import { createActorRef } from "../../../supervision/system.ts"
 import { namespaces } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { start } from "../../support/supervision/harness.ts"
-import type { WorkerMessage } from "../../unit/supervision/threads/worker.ts"
+import type { WorkerMessage } from "../../support/supervision/threads/worker.ts"
 
 const test = requires(namespaces)
 
@@ -33,7 +33,7 @@ test("a thread that is silent only for lack of CPU is not restarted", async (t) 
   const parent: Actor<undefined, undefined, "started"> = {
     kind: "parent",
     start(_, context) {
-      const url = new URL("../../unit/supervision/threads/worker.ts", import.meta.url).href
+      const url = new URL("../../support/supervision/threads/worker.ts", import.meta.url).href
       const liveness = { everyMs: 500, silentMs: 2_500 }
       context.spawnThread({
         id: "worker",

@@ -132,7 +132,7 @@ test("every finding on a Service's path is in its diagnosis, and the page lists 
       findings.map(({ message }) => message.toLowerCase()),
     )
   })
-  fc.assert(property, { numRuns: isNightly ? 60 : 8 })
+  fc.assert(property, { numRuns: isNightly ? 60 : 3 })
 })
 
 test("a fault of another node or peer is no warning, and a fault of the announcing node is more than one", (t) => {

@@ -7,20 +7,30 @@ import { findAffected } from "../../support/changed.ts"
 test("a change selects the tests that load it, and what no test loads is named", async (t) => {
   const root = fs.realpathSync(fs.mkdtempSync(path.join(tmpdir(), "troupe-changed-")))
   t.teardown(() => fs.rmSync(root, { recursive: true }))
-  fs.mkdirSync(path.join(root, "unit"))
   for (const [file, text] of Object.entries({
-    "changed.ts": "export const a = 1",
-    "between.ts": 'export { a } from "./changed.ts"',
-    "unused.ts": "",
-    "unit/direct.test.ts": 'import type { A } from "../changed.ts"\nimport { a } from "../changed.ts"',
-    "unit/dynamic.test.ts": 'await import("../between.ts")',
-    "unit/edited.test.ts": "",
-    "unit/other.test.ts": "",
-    "unit/types.test.ts": 'import type { A } from "../changed.ts"',
-  }))
+    "io/changed.ts": "export const a = 1",
+    "io/between.ts": 'export { a } from "./changed.ts"',
+    "io/unused.ts": "",
+    "test/unit/direct.test.ts": 'import type { A } from "../../io/changed.ts"\nimport { a } from "../../io/changed.ts"',
+    "test/unit/dynamic.test.ts": 'await import("../../io/between.ts")',
+    "test/unit/other.test.ts": "",
+    "test/unit/types.test.ts": 'import type { A } from "../../io/changed.ts"',
+    "test/process/edited.test.ts": "",
+    "test/process/io/own.test.ts": 'import "../../../io/between.ts"',
+    "test/process/daemon/foreign.test.ts": 'import "../../../io/between.ts"',
+    "test/e2e/edited.test.ts": "",
+  })) {
+    fs.mkdirSync(path.dirname(path.join(root, file)), { recursive: true })
     fs.writeFileSync(path.join(root, file), text)
-  t.deepEqual(await findAffected(["changed.ts", "unused.ts", "unit/edited.test.ts"], "unit", root), {
-    tests: ["unit/direct.test.ts", "unit/dynamic.test.ts", "unit/edited.test.ts"],
-    untested: ["unused.ts"],
+  }
+  const changed = ["io/changed.ts", "io/unused.ts", "test/process/edited.test.ts", "test/e2e/edited.test.ts"]
+  t.deepEqual(await findAffected(changed, root), {
+    tests: [
+      "test/process/edited.test.ts",
+      "test/process/io/own.test.ts",
+      "test/unit/direct.test.ts",
+      "test/unit/dynamic.test.ts",
+    ],
+    untested: ["io/unused.ts", "test/e2e/edited.test.ts"],
   })
 })

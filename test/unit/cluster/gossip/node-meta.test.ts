@@ -3,6 +3,7 @@ import test from "ava"
 import fc from "fast-check"
 import { decodeNodeMeta, encodeNodeMeta, hashInterfaceName, type NodeMeta } from "../../../../cluster/node-meta.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
+import { isNightly } from "../../../support/requires.ts"
 
 const mac = "02:00:00:00:00:0a"
 const eth0 = hashInterfaceName("eth0")
@@ -75,7 +76,7 @@ test("decoding arbitrary bytes never throws", (t) => {
   t.notThrows(() =>
     fc.assert(
       fc.property(bytes, (meta) => void decodeNodeMeta(meta)),
-      { numRuns: 5000 },
+      { numRuns: isNightly ? 5000 : 500 },
     ),
   )
 })

@@ -68,7 +68,7 @@ test("a planned state is stable under further reconciles and a controller restar
   }
   const shuffled = fc.shuffledSubarray(serviceKeys, { minLength: serviceKeys.length })
   fc.assert(fc.property(arbitraryPools, fc.array(step, { minLength: 3, maxLength: 10 }), shuffled, run), {
-    numRuns: isNightly ? 500 : 100,
+    numRuns: isNightly ? 500 : 30,
   })
 })
 

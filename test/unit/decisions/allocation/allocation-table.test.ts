@@ -84,7 +84,7 @@ test("for any changes, the table matches the reference, valid addresses are kept
         t.false(a.terms.ports.some((port) => b.terms.ports.includes(port)))
       }
   }
-  fc.assert(fc.property(arbitraryPools, steps, run), { numRuns: isNightly ? 400 : 100 })
+  fc.assert(fc.property(arbitraryPools, steps, run), { numRuns: isNightly ? 400 : 40 })
 })
 
 const statuses = ["", "10.0.0.1", "10.0.0.3", "fc00::1", "fc00::3", "10.0.0.1 fc00::1", "fc00::1 10.0.0.3", "bad"]
@@ -115,7 +115,7 @@ test("for any status, one reconcile converges and a restart changes nothing", (t
   }
   const one = fc.tuple(arbitraryService, arbitraryStatus).map(([facts, status]) => ({ ...facts, ...status }))
   fc.assert(fc.property(arbitraryPools, fc.array(arbitraryService, { maxLength: 2 }), one, run), {
-    numRuns: isNightly ? 5_000 : 500,
+    numRuns: isNightly ? 5_000 : 200,
   })
 })
 

@@ -5,6 +5,7 @@ import { parseEndpointSlice } from "../../../../kubernetes/client/watch/parse/en
 import { parseResource } from "../../../../kubernetes/client/watch/parse/resource.ts"
 import { parseService } from "../../../../kubernetes/client/watch/parse/service.ts"
 import { isObject } from "../../../../common/json.ts"
+import { isNightly } from "../../../support/requires.ts"
 
 test("a Service is converted to facts", (t) => {
   const facts = parseService({
@@ -142,7 +143,7 @@ test("malformed objects never throw", (t) => {
         translate(value)
       parseResource(value, "IPAddressPool")
     }),
-    { numRuns: 2000 },
+    { numRuns: isNightly ? 2000 : 300 },
   )
   t.pass()
 })

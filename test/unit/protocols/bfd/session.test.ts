@@ -10,6 +10,7 @@ import {
 } from "../../../../protocols/bfd/session.ts"
 import type { BfdSession, BfdSettings } from "../../../../protocols/bfd/state.ts"
 import { computeDetectionTimeUs } from "../../../../protocols/bfd/timing.ts"
+import { isNightly } from "../../../support/requires.ts"
 
 const settings: BfdSettings = { desiredMinTxUs: 50_000, requiredMinRxUs: 60_000, detectMultiplier: 3, passive: false }
 /** With this random value, the jitter is zero except for rounding. */
@@ -373,7 +374,7 @@ test("for any events, one transmit timer runs unless the RFC forbids packets, an
         if (running.has("echo") !== session.echo.isActive) t.fail("echo timer")
       }
     }),
-    { numRuns: 3000 },
+    { numRuns: isNightly ? 3000 : 500 },
   )
   t.pass()
 })

@@ -73,7 +73,7 @@ test("decoding an arbitrary body after a valid header never throws", (t) => {
       fc.boolean(),
       (type, body, fourOctet) => survives(framed(type, body), fourOctet),
     ),
-    { numRuns: isNightly ? 1_000 : 100 },
+    { numRuns: isNightly ? 1_000 : 50 },
   )
   t.pass()
 })

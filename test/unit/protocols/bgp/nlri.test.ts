@@ -10,6 +10,7 @@ import {
 import { ipFromNumber } from "../../../../protocols/ip.ts"
 import { parsePrefix, toEnclosingPrefix } from "../../../../protocols/prefix.ts"
 import { hex, toHex } from "./goldens.ts"
+import { isNightly } from "../../../support/requires.ts"
 
 const someNumber = fc.nat({ max: 0xffff_ffff })
 const someLength = fc.integer({ min: 0, max: 32 })
@@ -31,7 +32,7 @@ test("the fast parser agrees with the strict one on canonical text and on near m
       const want = strict !== undefined && strict.text === one && strict.family === "ipv4" ? strict : undefined
       t.deepEqual(parseCanonicalIpv4Prefix(one), want, one)
     }),
-    { numRuns: 3000 },
+    { numRuns: isNightly ? 3000 : 500 },
   )
 })
 

@@ -11,6 +11,7 @@ import { extractRoutes } from "../../../../protocols/bgp/update.ts"
 import { ipFromNumber } from "../../../../protocols/ip.ts"
 import { type Prefix, toEnclosingPrefix } from "../../../../protocols/prefix.ts"
 import { hex, ip, prefix, toHex } from "./goldens.ts"
+import { isNightly } from "../../../support/requires.ts"
 
 const attributes = { origin: "igp", asPath: [{ type: "sequence", asns: [64512] }], nextHop: ip("192.0.2.1") } as const
 const context = { fourOctet: true }
@@ -65,7 +66,7 @@ test("every prefix is advertised once, in valid messages of at most 4096 octets"
         return advertised.join() === want && withdrawn.join() === want
       },
     ),
-    { numRuns: 50 },
+    { numRuns: isNightly ? 50 : 15 },
   )
   t.pass()
 })
@@ -149,7 +150,7 @@ test("every IPv6 prefix is advertised and withdrawn once, in valid messages with
         return announced.join() === want && withdrawn.join() === want
       },
     ),
-    { numRuns: 50 },
+    { numRuns: isNightly ? 50 : 15 },
   )
   t.pass()
 })

@@ -202,7 +202,7 @@ test("the single-group fast path matches the table for unsorted, duplicate and e
       t.deepEqual(plain(quick), plain(table))
       t.is(quick.baseline === undefined, table.baseline === undefined)
     }),
-    { numRuns: isNightly ? 500 : 100 },
+    { numRuns: isNightly ? 500 : 40 },
   )
 })
 

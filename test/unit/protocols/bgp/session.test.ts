@@ -15,6 +15,7 @@ import {
 } from "../../../../protocols/bgp/session.ts"
 import { describeDownReason } from "../../../../protocols/bgp/down-reason.ts"
 import { hex, ip } from "./goldens.ts"
+import { isNightly } from "../../../support/requires.ts"
 
 const config: SessionConfig = {
   myASN: 64512,
@@ -545,7 +546,7 @@ test("for any events, there is at most one connection, none leaks, and the sessi
         return true
       },
     ),
-    { numRuns: 2000 },
+    { numRuns: isNightly ? 2000 : 300 },
   )
   t.pass()
 })

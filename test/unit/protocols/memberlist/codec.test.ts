@@ -150,7 +150,7 @@ test("lzw: arbitrary bytes round-trip", (t) => {
       const back = lzwDecompress(lzwCompress(narrow), narrow.length)
       return back.ok && Buffer.compare(back.value, narrow) === 0
     }),
-    { numRuns: isNightly ? 200 : 30 },
+    { numRuns: isNightly ? 200 : 10 },
   )
   t.pass()
 })
@@ -276,7 +276,7 @@ test("arbitrary bytes give a packet or an error", (t) => {
       decodeGossipTcpMessage(wire)
       return true
     }),
-    { numRuns: isNightly ? 3_000 : 300 },
+    { numRuns: isNightly ? 3_000 : 100 },
   )
   t.pass()
 })
@@ -347,6 +347,6 @@ test("every message round-trips with arbitrary field values", (t) => {
         t.deepEqual(back, { ok: true, value: { messages, errors: [] } })
       },
     ),
-    { numRuns: 300 },
+    { numRuns: isNightly ? 300 : 50 },
   )
 })

@@ -3,7 +3,7 @@ import { formatHumanDuration } from "../../../../../command/lab/api-server/durat
 import { evaluateJsonPath } from "../../../../../command/lab/api-server/jsonpath.ts"
 import { decodeProtobuf } from "../../../../../command/lab/api-server/protobuf.ts"
 import { ApiError } from "../../../../../command/lab/api-server/status.ts"
-import { configMap, configMaps, server } from "./client.ts"
+import { configMap, configMaps, server } from "../../../../support/api-server/client.ts"
 
 const second = 1000
 const minute = 60 * second

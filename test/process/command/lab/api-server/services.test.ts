@@ -1,5 +1,5 @@
 import test from "ava"
-import { server, service, services } from "./client.ts"
+import { server, service, services } from "../../../../support/api-server/client.ts"
 
 const created: readonly (readonly [name: string, spec: Record<string, unknown>, expected: Record<string, unknown>])[] =
   [

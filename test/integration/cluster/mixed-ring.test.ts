@@ -1,10 +1,10 @@
 import test, { type ExecutionContext } from "ava"
 import { createSocket } from "node:dgram"
 import { setTimeout as sleep } from "node:timers/promises"
-import { nodeMetaVersion } from "../../../../cluster/node-meta.ts"
-import { deriveMetallbKey, deriveMetallbKeys } from "../../../../protocols/memberlist/encryption.ts"
-import { encodeMessage } from "../../../../protocols/memberlist/message.ts"
-import { hex } from "../../../support/memberlist/vectors.ts"
+import { nodeMetaVersion } from "../../../cluster/node-meta.ts"
+import { deriveMetallbKey, deriveMetallbKeys } from "../../../protocols/memberlist/encryption.ts"
+import { encodeMessage } from "../../../protocols/memberlist/message.ts"
+import { hex } from "../../support/memberlist/vectors.ts"
 import {
   buildMemberlist,
   endAll,
@@ -12,10 +12,10 @@ import {
   type Peer,
   startTroupe,
   startMemberlist,
-} from "../../../support/gossip/processes.ts"
-import { until } from "../../../support/until.ts"
-import { goProgram, ipv6Loopback, linux } from "../../../support/prerequisites.ts"
-import { requires } from "../../../support/requires.ts"
+} from "../../support/gossip/processes.ts"
+import { until } from "../../support/until.ts"
+import { goProgram, ipv6Loopback, linux } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
 
 /** Tests mixed rings of Troupe and real memberlist nodes on loopback. Needs Go to build the memberlist program. */
 const live = requires(linux, goProgram).serial

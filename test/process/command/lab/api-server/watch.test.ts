@@ -1,6 +1,6 @@
 import { connect } from "node:net"
 import test from "ava"
-import { configMap, configMaps, server, service, services } from "./client.ts"
+import { configMap, configMaps, server, service, services } from "../../../../support/api-server/client.ts"
 
 test("a watch without a version sends the existing objects, then every change", async (t) => {
   const { http } = await server(t)

@@ -3,7 +3,7 @@ import {
   type EmbeddedApiOptions,
   type Crd,
   startEmbeddedApi,
-} from "../../../../../command/lab/api-server/index.ts"
+} from "../../../command/lab/api-server/index.ts"
 
 export type Json = Record<string, unknown>
 

@@ -3,7 +3,7 @@ import { request } from "node:http"
 import { tmpdir } from "node:os"
 import path from "node:path"
 import test from "ava"
-import { configMap, configMaps, definition, server } from "./client.ts"
+import { configMap, configMaps, definition, server } from "../../../../support/api-server/client.ts"
 
 async function directory(t: { teardown(end: () => Promise<void>): void }): Promise<string> {
   const created = await mkdtemp(path.join(tmpdir(), "troupe-embedded-"))

@@ -1,6 +1,6 @@
 import test from "ava"
 import type { KubeObject, Crd } from "../../../../../command/lab/api-server/index.ts"
-import { definition, type Json, server } from "./client.ts"
+import { definition, type Json, server } from "../../../../support/api-server/client.ts"
 
 const things = "/apis/example.org/v1/namespaces/default/things"
 const thing = (name: string, spec: Json): Json => ({

@@ -1,5 +1,5 @@
 import test from "ava"
-import { type Body, configMap, configMaps, server, service, services } from "./client.ts"
+import { type Body, configMap, configMaps, server, service, services } from "../../../../support/api-server/client.ts"
 
 const names = (body: Body) => body.items.map((item) => item.metadata.name)
 

@@ -1,6 +1,6 @@
 import test from "ava"
 import fc from "fast-check"
-import { configMap, configMaps, type Line, server, type WatchStream } from "./client.ts"
+import { configMap, configMaps, type Line, server, type WatchStream } from "../../../../support/api-server/client.ts"
 import { isNightly } from "../../../../support/requires.ts"
 
 // Makes random writes while several watchers run, some with selectors and some reconnecting. Each watcher's state must equal a

@@ -1,7 +1,7 @@
 import { connect } from "node:net"
 import test from "ava"
 import fc from "fast-check"
-import { configMap, configMaps, definition, server, service, services } from "./client.ts"
+import { configMap, configMaps, definition, server, service, services } from "../../../../support/api-server/client.ts"
 import { isNightly } from "../../../../support/requires.ts"
 
 // Any malformed request gets a response that names the problem, and never a 500 or a crash.

@@ -1,5 +1,5 @@
 import test from "ava"
-import { definition, type Json, server, services } from "./client.ts"
+import { definition, type Json, server, services } from "../../../../support/api-server/client.ts"
 
 const applied = (spec: Json, metadata: Json = {}): Json => ({
   apiVersion: "v1",

@@ -23,7 +23,7 @@ test("workers that hang while loading do not pile up, and the thread restarts wh
       backoff: { minMs: 1, maxMs: 1, jitter: 0 },
     },
     start(_, context) {
-      const url = new URL("./threads/hung-load.ts", import.meta.url).href
+      const url = new URL("../../support/supervision/threads/hung-load.ts", import.meta.url).href
       context.spawnThread({ id: "worker", entry: { kind: "module", url, config } })
     },
     receive: (state) => state,
@@ -45,7 +45,7 @@ test.serial("a worker that gets ready and exits while its parent is busy is rest
   const parent: Actor<undefined, undefined, never> = {
     kind: "parent",
     start(_, context) {
-      const url = new URL("./threads/short-lived.ts", import.meta.url).href
+      const url = new URL("../../support/supervision/threads/short-lived.ts", import.meta.url).href
       context.spawnThread({ id: "worker", entry: { kind: "module", url, config } })
     },
     receive: (state) => state,

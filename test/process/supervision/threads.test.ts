@@ -6,10 +6,10 @@ import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { nodeAt, type Running, start } from "../../support/supervision/harness.ts"
 import { until } from "../../support/until.ts"
-import type { SleeperMessage } from "./threads/sleeper.ts"
-import type { WorkerConfig, WorkerMessage } from "./threads/worker.ts"
+import type { SleeperMessage } from "../../support/supervision/threads/sleeper.ts"
+import type { WorkerConfig, WorkerMessage } from "../../support/supervision/threads/worker.ts"
 
-const url = new URL("./threads/worker.ts", import.meta.url).href
+const url = new URL("../../support/supervision/threads/worker.ts", import.meta.url).href
 
 interface Seen {
   readonly started: ActorRef<WorkerMessage>[]
@@ -305,7 +305,7 @@ test.serial("a missing module crashes the actor and not the process", async (t) 
   const parent: Actor<undefined, undefined, never> = {
     kind: "parent",
     start(_config, context) {
-      const missing = new URL("./threads/missing.ts", import.meta.url).href
+      const missing = new URL("../../support/supervision/threads/missing.ts", import.meta.url).href
       context.spawnThread({ id: "worker", entry: { kind: "module", url: missing, config: {} } })
       return undefined
     },
@@ -324,7 +324,11 @@ requires(linux).serial("a thread that blocks in a system call still replies, res
   const parent: Actor<undefined, undefined, "started"> = {
     kind: "parent",
     start(_config, context) {
-      const entry = { kind: "module", url: new URL("./threads/sleeper.ts", import.meta.url).href, config: {} } as const
+      const entry = {
+        kind: "module",
+        url: new URL("../../support/supervision/threads/sleeper.ts", import.meta.url).href,
+        config: {},
+      } as const
       const liveness = { everyMs: 50, silentMs: 2_000 }
       context.spawnThread<SleeperMessage>({ id: "sleeper", entry, liveness, started: () => "started" as const })
       return undefined

@@ -1,5 +1,5 @@
 import test from "ava"
-import { configMap, configMaps, server } from "./client.ts"
+import { configMap, configMaps, server } from "../../../../support/api-server/client.ts"
 
 const namespace = (name: string) => ({ apiVersion: "v1", kind: "Namespace", metadata: { name } })
 
