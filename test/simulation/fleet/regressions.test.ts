@@ -6,6 +6,7 @@ import { ip } from "../../support/announcer/objects.ts"
 import { runScenario } from "../../support/simulated/run.ts"
 import type { Scenario, TimedFault } from "../../support/simulated/scenario.ts"
 import { formatFailure } from "./report.ts"
+import { isNightly } from "../../support/requires.ts"
 
 const both = ["tcp-udp", "raw-ethernet"] as const
 /** Led by charlie, then bravo, then alpha. */
@@ -252,7 +253,7 @@ const regressions: readonly Regression[] = [
     about: "50 nodes notice soon that a partition of the segment has healed, although gossip never saw it",
     hosts: 50,
     hasDefaults: true,
-    seeds: [1, 2],
+    seeds: isNightly ? [1, 2] : [1],
     addresses: [ip("192.0.2.88")],
     faults: [
       {
@@ -307,7 +308,7 @@ for (const {
   addresses = [web],
   policy,
   plainHosts = [],
-  seeds = [1, 2, 3],
+  seeds = isNightly ? [1, 2, 3] : [1],
   faults,
   twoMs,
   unansweredMs,

@@ -2,6 +2,7 @@
 // answer only until the conflict is resolved.
 import test from "ava"
 import { type Cluster, quickCluster as cluster, web } from "../../../support/liveness/cluster.ts"
+import { isNightly } from "../../../support/requires.ts"
 
 type Fault = (it: Cluster, host: string) => Promise<void>
 const withDuration = (inject: (it: Cluster, host: string) => void, ms: number, end: Fault): Fault =>
@@ -64,7 +65,7 @@ async function watched(it: Cluster, ms: number): Promise<void> {
   }
 }
 
-for (let seed = 1; seed <= 12; seed++) {
+for (let seed = 1; seed <= (isNightly ? 12 : 6); seed++) {
   test(`seed ${seed}: the invariants hold under random faults`, async (t) => {
     const it = cluster(seed, { hosts: seed % 2 === 0 ? 3 : 5, loss: seed % 3 === 0 ? 0.02 : 0 })
     await it.settled()

@@ -12,6 +12,7 @@ import {
   scenarioOf,
 } from "../../../support/liveness/pairs.ts"
 import { measureRates, modelWithAddresses } from "../../../support/liveness/rates.ts"
+import { isNightly } from "../../../support/requires.ts"
 
 const address = ip("192.0.2.1")
 const quick = { detectionMs: 100, restartMs: 0 }
@@ -26,9 +27,9 @@ function powerOff(model: Model, ...indexes: readonly number[]): void {
   }
 }
 
-test("clients are served at least as well as with gossip alone, and move less often, 300 seeds", (t) => {
+test("clients are served at least as well as with gossip alone, and move less often", (t) => {
   const total = { moves: 0, baselineMoves: 0 }
-  for (let seed = 1; seed <= 300; seed++) {
+  for (let seed = 1; seed <= (isNightly ? 300 : 100); seed++) {
     const { violations, secondFailures, moves, baselineMoves } = comparePair(scenarioOf(seed))
     t.deepEqual([...violations, ...secondFailures], [], describeScenario(scenarioOf(seed)))
     total.moves += moves
@@ -45,8 +46,8 @@ test("clients leave a node that has handed an address over, although its success
   t.deepEqual(comparePair(scenarioOf(315)).violations, [], describeScenario(scenarioOf(315)))
 })
 
-test("the events of an ordinary week move nothing, in any order, 150 seeds", (t) => {
-  for (let seed = 1; seed <= 150; seed++)
+test("the events of an ordinary week move nothing, in any order", (t) => {
+  for (let seed = 1; seed <= (isNightly ? 150 : 50); seed++)
     t.is(runScenario(ordinaryWeekOf(seed), true).model.moves.size, 0, describeScenario(ordinaryWeekOf(seed)))
 })
 
