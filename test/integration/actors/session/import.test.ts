@@ -448,10 +448,12 @@ test("a route with an unreachable next hop is reported, and installed once the n
 })
 
 test("a forwarding node imports IPv6 and IPv4 routes via the link-local address of an unnumbered peer (RFC 8950)", async (t) => {
+  // BIRD accepts only these two addresses. The speaker could otherwise discover the one that the router's kernel has generated.
+  ip("-n", node, "address", "flush", "dev", "up1", "scope", "link")
+  ip("-n", one, "address", "flush", "dev", "to-node", "scope", "link")
+  ip("-n", node, "-6", "neighbor", "flush", "dev", "up1")
   address(node, "up1", "fe80::1/64")
   address(one, "to-node", "fe80::2/64")
-  // Keep a single link-local address, which is the one that BIRD expects.
-  ip("-n", node, "addr", "flush", "dev", "up1", "scope", "link", "-permanent")
   const bird = new Bird(
     { ...links[0], ours6: "fe80::1", theirs6: "fe80::2" },
     {
