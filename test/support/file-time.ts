@@ -3,9 +3,6 @@ import path from "node:path"
 import { fileURLToPath } from "node:url"
 import ava from "ava"
 
-// ava turns source maps on, which slows each import. Stripped types leave all positions as they are.
-process.setSourceMapsEnabled(false)
-
 const file = path.relative(process.cwd(), fileURLToPath(ava.meta.file))
 process.once("exit", () => console.log(`finished ${file} in ${process.uptime().toFixed(1)} s`))
 
