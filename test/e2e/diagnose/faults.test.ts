@@ -142,6 +142,8 @@ async function oneByOne(
     await pollUntil(`waiting for ${fault}`, 15_000, isNamed).catch(() =>
       wrong.push(`${fault}: ${found?.cause}, ${found?.line}`),
     )
+    // The other host resets the probes that it gets, and the node is not to blame for that.
+    if (cause === "address-used-by-another-host") t.notRegex(JSON.stringify(found), /is rejected on/)
     // The diagnosis may have resolved the address before the fault took effect.
     await lab.network.client.forgetMac(web)
     wrong.push(...(await findContradiction(lab, found)))
