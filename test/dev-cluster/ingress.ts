@@ -73,10 +73,10 @@ const waitForPods = (cluster: DevCluster, shape: Shape) =>
 /** Starts nginx behind two Services with policy Local. Returns its addresses for layer 2, layer 2 with IPv6, and BGP. */
 export async function addIngress(cluster: DevCluster, shape: Shape): Promise<readonly string[]> {
   await cluster.apply([buildIngress(shape)])
-  const web = await addClusterService(cluster, `${shape}-web`)
-  const shop = await addClusterService(cluster, `${shape}-shop`, "routed")
-  const patch = JSON.stringify({ spec: { selector: { app: `ingress-${shape}` }, externalTrafficPolicy: "Local" } })
-  await cluster.kubectl(["patch", "service", `${shape}-web`, `${shape}-shop`, "--patch", patch])
+  // If the Services were patched later, the demo's Pods would answer until each kube-proxy has caught up.
+  const spec = { selector: { app: `ingress-${shape}` }, externalTrafficPolicy: "Local" } as const
+  const web = await addClusterService(cluster, `${shape}-web`, undefined, spec)
+  const shop = await addClusterService(cluster, `${shape}-shop`, "routed", spec)
   await waitForPods(cluster, shape)
   const ips = [web.ipv4, web.ipv6, shop.ipv4]
   for (const ip of ips) await waitForHttpResponse(cluster, ip, 60_000)

@@ -103,8 +103,14 @@ export function buildDemoDeployment(
 }
 
 /** Creates a dual-stack LoadBalancer Service for the demo web servers, and waits until it has both addresses. */
-export async function addClusterService(cluster: DevCluster, name: string, pool?: string): Promise<DualStackAddresses> {
-  await cluster.apply([buildService(name, pool, true)])
+export async function addClusterService(
+  cluster: DevCluster,
+  name: string,
+  pool?: string,
+  spec?: Service["spec"],
+): Promise<DualStackAddresses> {
+  const service = buildService(name, pool, true)
+  await cluster.apply([{ ...service, spec: { ...(service as Service).spec, ...spec } }])
   return pollUntil(`waiting for an IPv4 and an IPv6 address for Service ${name}`, 30_000, async () => {
     const found = JSON.parse(await cluster.kubectl(["get", "service", name, "--output=json"])) as Service
     const [ipv4, ipv6] = getServiceIps(found)
