@@ -9,8 +9,8 @@
 //   npm test -- PATH… [FLAG…]   only these files or directories; flags go to ava
 import { spawn } from "node:child_process"
 import { randomInt } from "node:crypto"
-import { readdirSync, readFileSync } from "node:fs"
-import { availableParallelism } from "node:os"
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
+import { availableParallelism, tmpdir } from "node:os"
 import path from "node:path"
 import { createInterface } from "node:readline"
 import { nodeProgram } from "./with-node.mjs"
@@ -46,6 +46,7 @@ const longStages = {
 }
 const realStages = {
   "Programs built with Go": () => runNode(["test/support/build-programs.ts"]),
+  Bundle: useBundle,
   "Integration and lab tests": () => runAva(["test/integration", ...labTests, threeFiles], lazyGo),
   // A Kubernetes cluster would slow down all other tests, so these run last.
   "Cluster tests": () => runAva(["test/e2e/cluster", twoFiles], lazyGo),
@@ -123,6 +124,16 @@ function selectNightly(names) {
     process.exit(2)
   }
   return names.length === 0 ? nightlyStages : Object.fromEntries(names.map((name) => [name, nightlyStages[name]]))
+}
+
+/** Makes later stages run the daemons and commands as the image has them. A lab then needs a quarter less CPU time. */
+async function useBundle() {
+  const directory = mkdtempSync(path.join(tmpdir(), "troupe-bundle-"))
+  process.once("exit", () => rmSync(directory, { recursive: true }))
+  const bundle = path.join(directory, "bundle")
+  const isOk = await runNode(["test/support/bundled/write.ts", bundle], console.log, lazyGo)
+  if (isOk) env.TROUPE_BUNDLE = bundle
+  return isOk
 }
 
 async function runChanged() {

@@ -7,7 +7,9 @@ import type { Termination } from "./objects.ts"
 /** The exit code that a kubelet reports after SIGKILL. */
 const killedExitCode = 137
 
-const main = fileURLToPath(new URL("../cli/main.ts", import.meta.url))
+const bundle = process.env["TROUPE_BUNDLE"]
+/** The entry point of `troupe`: that of the bundle in the directory `TROUPE_BUNDLE`, or else that of the sources. */
+export const troupeMain = bundle ? `${bundle}/app/main.mjs` : fileURLToPath(new URL("../cli/main.ts", import.meta.url))
 
 /** A command that the lab supervises. */
 export interface Program {
@@ -36,7 +38,7 @@ export interface ChildProcessHandle {
 /** Returns the command that runs `troupe` with the Node.js binary of this process. */
 export const buildTroupeCommand = (...args: readonly string[]): Pick<Program, "command" | "args"> => ({
   command: process.execPath,
-  args: [main, ...args],
+  args: [troupeMain, ...args],
 })
 
 /** Starts, restarts and stops the lab's programs, which it identifies by name. */

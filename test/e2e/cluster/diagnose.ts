@@ -1,4 +1,3 @@
-import { fileURLToPath } from "node:url"
 import type { ExecutionContext } from "ava"
 import { selectCluster } from "../../../command/admin/connect/cluster.ts"
 import { getImageName } from "../../../deploy/image/image.ts"
@@ -10,11 +9,10 @@ import { loadApiClient } from "../../../kubernetes/client/connection/load.ts"
 import { systemNamespace } from "../../../command/lab/objects.ts"
 import { watchCluster } from "../../../command/ui/model/cluster.ts"
 import * as actions from "../../../command/lab/actions.ts"
+import { troupeMain } from "../../../command/lab/processes.ts"
 import { runProgram } from "../../../command/lab/run.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { service } from "../diagnose/broken-services.ts"
-
-const command = fileURLToPath(new URL("../../../command/cli/main.ts", import.meta.url))
 
 /** Runs a `troupe` command once, as an administrator, and asserts its exit code. Returns its output. */
 export async function assertExitCode(
@@ -25,7 +23,7 @@ export async function assertExitCode(
 ): Promise<string> {
   const { code, out, error } = await runProgram(
     process.execPath,
-    [command, ...args, "--kubeconfig", cluster.kubeconfig],
+    [troupeMain, ...args, "--kubeconfig", cluster.kubeconfig],
     {
       timeoutMs: 120_000,
     },

@@ -1,16 +1,15 @@
 // Faults whose fix is a complete command. The test runs the command as `troupe diagnose` prints it.
-import { fileURLToPath } from "node:url"
 import type { ExecutionContext } from "ava"
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
 import { waitForHttpResponse } from "../../../command/lab/actions.ts"
 import type { TestLab } from "../../../command/lab/lab.ts"
+import { troupeMain } from "../../../command/lab/processes.ts"
 import { runProgram } from "../../../command/lab/run.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { layer2, pool, service, slice } from "./broken-services.ts"
 import { diagnoseLab } from "./diagnose-lab.ts"
 import { sh } from "./injected-faults.ts"
 
-const main = fileURLToPath(new URL("../../../command/cli/main.ts", import.meta.url))
 const address = "192.0.2.200"
 
 /** Breaks one Service again and again. `lab` has three nodes and no configuration. */
@@ -19,7 +18,7 @@ export async function checkFixes(t: ExecutionContext, lab: TestLab): Promise<voi
   const [leader, other] = nodes
   if (leader === undefined || other === undefined) throw new Error("the lab needs three nodes")
   async function run(command: string): Promise<void> {
-    const prelude = `export KUBECONFIG=${directory}/kubeconfig; troupe() { '${process.execPath}' '${main}' "$@" --lab ${name}; }`
+    const prelude = `export KUBECONFIG=${directory}/kubeconfig; troupe() { '${process.execPath}' '${troupeMain}' "$@" --lab ${name}; }`
     const { code, error } = await runProgram("sh", ["-c", `${prelude}; ${command}`], { timeoutMs: 60_000 })
     t.is(code, 0, `${command}: ${error}`)
   }

@@ -9,6 +9,7 @@ import { type TestLab, startTestLab } from "../../../command/lab/lab.ts"
 import { getDebugSocketPath, getLabNamespace } from "../../../command/admin/connect/local-labs.ts"
 import { createLabLayout } from "../../../command/lab/layout.ts"
 import { buildLayer2Pool, buildService, systemNamespace } from "../../../command/lab/objects.ts"
+import { troupeMain } from "../../../command/lab/processes.ts"
 import { runIpBatch, runProgram } from "../../../command/lab/run.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { podGateway } from "../../support/cli/pod-gateway.ts"
@@ -17,7 +18,6 @@ import { labTest, withoutStandIn } from "../../support/lab/support.ts"
 import { rule } from "./injected-faults.ts"
 import { diagnoseLab } from "./diagnose-lab.ts"
 import { listen, startDnsmasq } from "./fixture.ts"
-import { fileURLToPath } from "node:url"
 
 const test = labTest("bird", "birdc", "dnsmasq")
 
@@ -141,10 +141,8 @@ async function isQuiet(
   t.deepEqual([...new Set(others)], warnings)
 }
 
-const command = fileURLToPath(new URL("../../../command/cli/main.ts", import.meta.url))
-
 const runTroupe = (lab: TestLab, ...args: readonly string[]) =>
-  runProgram(process.execPath, [command, ...args, "--lab", lab.layout.name], { timeoutMs: 90_000 })
+  runProgram(process.execPath, [troupeMain, ...args, "--lab", lab.layout.name], { timeoutMs: 90_000 })
 
 async function checkRuns(
   t: ExecutionContext,

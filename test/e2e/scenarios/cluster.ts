@@ -6,6 +6,7 @@ import { fileURLToPath } from "node:url"
 import type { ApiRequest, ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
 import { type JsonObject, asArray, getObjectAt, asString } from "../../../common/json.ts"
 import { loadApiClient } from "../../../kubernetes/client/connection/load.ts"
+import { troupeMain } from "../../../command/lab/processes.ts"
 import { type RunResult, runProgram } from "../../../command/lab/run.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
@@ -16,7 +17,6 @@ import { type ServiceView, viewOf } from "./service-view.ts"
 import type { Server } from "./servers.ts"
 
 const deploy = (file: string) => fileURLToPath(new URL(`../../../deploy/${file}`, import.meta.url))
-const main = fileURLToPath(new URL("../../../command/cli/main.ts", import.meta.url))
 
 /** A cluster with Troupe's CRDs and roles, kubectl, and a running controller. */
 export class ScenarioCluster {
@@ -195,7 +195,7 @@ export class ScenarioCluster {
   /** Runs the `troupe` command. */
   readonly troupe = (...args: readonly string[]): Promise<RunResult> =>
     new Promise((resolve) => {
-      const line = [main, ...args, "--kubeconfig", this.server.kubeconfig]
+      const line = [troupeMain, ...args, "--kubeconfig", this.server.kubeconfig]
       execFile(process.execPath, line, { timeout: timeoutMs }, (error, out, output) =>
         resolve({ code: error ? (typeof error.code === "number" ? error.code : 127) : 0, out, error: output }),
       )

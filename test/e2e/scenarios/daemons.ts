@@ -15,7 +15,7 @@ export class Daemons {
   readonly #running = new Set<Daemon>()
   #controller: Daemon | undefined
   #started = 0
-  /** The build that later daemons run. Defaults to the sources. */
+  /** The build that later daemons run. Defaults to `troupeMain`. */
   build: Program | undefined
 
   /** `kubeconfigOf` returns the path of a kubeconfig for a service account. */

@@ -147,7 +147,7 @@ export const webhookScenarios: readonly Scenario[] = [
       daemons.build = await bundledTroupe(
         "troupe",
         path.resolve(import.meta.dirname, "../../.."),
-        `${directory}/bundle`,
+        process.env["TROUPE_BUNDLE"] ?? `${directory}/bundle`,
       )
       const { daemon, port, end } = await startWebhooks(cluster).finally(() => (daemons.build = undefined))
       const attack = new AbortController()

@@ -4,13 +4,13 @@ import { createServer } from "node:net"
 import os from "node:os"
 import path from "node:path"
 import { setTimeout } from "node:timers/promises"
-import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import ava from "ava"
 import { getObjectAt, asString } from "../../../common/json.ts"
 import { startEmbeddedApi } from "../../../command/lab/api-server/index.ts"
 import { crds } from "../../../kubernetes/resources/definitions.ts"
 import { webhookRules } from "../../../kubernetes/webhooks/rules.ts"
+import { troupeMain } from "../../../command/lab/processes.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { peer } from "../../support/cli/small-cluster.ts"
 import { kubeconfig } from "../../support/kubernetes/client/fake-api.ts"
@@ -19,7 +19,6 @@ import { requires } from "../../support/requires.ts"
 const test = requires("curl", "openssl")
 
 const run = promisify(execFile)
-const main = fileURLToPath(new URL("../../../command/cli/main.ts", import.meta.url))
 const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-webhooks-"))
 const children = new Set<ChildProcess>()
 ava.after.always(() => {
@@ -37,7 +36,7 @@ function controller(server: string, ...args: readonly string[]) {
   const config = path.join(directory, "kubeconfig")
   fs.writeFileSync(config, kubeconfig(server))
   const common = [`--kubeconfig=${config}`, `--namespace=${namespace}`, "--health-probe-port=0"]
-  const child = spawn(process.execPath, [main, "controller", ...common, ...args], {
+  const child = spawn(process.execPath, [troupeMain, "controller", ...common, ...args], {
     stdio: ["ignore", "pipe", "inherit"],
     env: { ...process.env, METALLB_BGP_TYPE: "frr", KUBERNETES_SERVICE_HOST: "127.0.0.1" },
   })

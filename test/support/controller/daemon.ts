@@ -1,10 +1,8 @@
 import { type ChildProcess, spawn } from "node:child_process"
 import path from "node:path"
-import { fileURLToPath } from "node:url"
+import { troupeMain } from "../../../command/lab/processes.ts"
 import { childEnvironment } from "../child-environment.ts"
 import { get } from "../cli/get.ts"
-
-const main = fileURLToPath(new URL("../../../command/cli/main.ts", import.meta.url))
 
 export interface Daemon {
   readonly child: ChildProcess
@@ -22,7 +20,7 @@ export interface DaemonOptions {
   /** The network namespace to run in. Defaults to the current one. */
   readonly networkNamespace?: string
   readonly args: readonly string[]
-  /** The executable and its first arguments. Defaults to the sources. */
+  /** The executable and its first arguments. Defaults to `troupeMain`. */
   readonly launcher?: readonly string[] | undefined
 }
 
@@ -30,7 +28,7 @@ export interface DaemonOptions {
 export function startDaemon({ directory, name, program, networkNamespace, args, launcher }: DaemonOptions): Daemon {
   const socketPath = path.join(directory, `${name}.sock`)
   const own = ["--port=0", "--health-probe-port=0", `--debug-socket=${socketPath}`]
-  const line = [...(launcher ?? [process.execPath, main, program]), ...own, ...args]
+  const line = [...(launcher ?? [process.execPath, troupeMain, program]), ...own, ...args]
   const inside = networkNamespace === undefined ? [] : ["ip", "netns", "exec", networkNamespace]
   const [command = "", ...rest] = [...inside, ...line]
   const child = spawn(command, rest, { stdio: ["ignore", "pipe", "pipe"], env: childEnvironment })
