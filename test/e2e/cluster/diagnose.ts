@@ -71,6 +71,8 @@ export async function diagnoseHealthyServices(t: ExecutionContext, cluster: DevC
   ])
   await cluster.kubectl(["wait", "pod/dns", "--for=condition=Ready", "--timeout=60s"], { timeoutMs: 70_000 })
   await assertExitCode(t, cluster, 0, "status", "--wait", "--timeout=30s")
+  // `status` does not wait until kube-proxy knows the new Pod.
+  await assertExitCode(t, cluster, 0, "diagnose", "dns-tcp", "--wait", "--timeout=60s")
   t.regex(
     await assertExitCode(t, cluster, 2, "diagnose"),
     /^default\/closed [^]*UDP\sport\s54\sis\sclosed\n[^]*\d+ work, 1 broken\./,
