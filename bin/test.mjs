@@ -126,10 +126,12 @@ function selectNightly(names) {
   return names.length === 0 ? nightlyStages : Object.fromEntries(names.map((name) => [name, nightlyStages[name]]))
 }
 
-/** Makes later stages run the daemons and commands as the image has them. A lab then needs a quarter less CPU time. */
+/** Makes later stages start their daemons from the bundle. A lab then needs a quarter less CPU time. */
 async function useBundle() {
   const directory = mkdtempSync(path.join(tmpdir(), "troupe-bundle-"))
   process.once("exit", () => rmSync(directory, { recursive: true }))
+  // A process that a signal ends has no "exit" event.
+  process.once("SIGINT", () => process.exit(130))
   const bundle = path.join(directory, "bundle")
   const isOk = await runNode(["test/support/bundled/write.ts", bundle], console.log, lazyGo)
   if (isOk) env.TROUPE_BUNDLE = bundle

@@ -5,7 +5,9 @@ const test = labTest("bird", "birdc")
 
 test("npm start -- --script demo passes every step and leaves nothing behind", async (t) => {
   t.timeout(240_000)
-  const { code, out } = await troupe(["lab", "--script", "demo", "--name", name]).ended
+  // A user's lab runs the sources.
+  const under = ["env", "--unset=TROUPE_BUNDLE"]
+  const { code, out } = await troupe(["lab", "--script", "demo", "--name", name], { under }).ended
   t.log(out)
   t.is(code, 0)
   t.regex(out, /ok {2}curl 192\.0\.2\.200 from the client: node-\d answers at 192\.0\.2\.200/)
