@@ -26,7 +26,8 @@ const reconnectBackoff = { minMs: 200, maxMs: 10_000 }
  * While the client is disconnected, requests fail at once instead of being queued, because the caller retries.
  */
 export async function openRedisStore({ displayUrl, prefix, ...connection }: WitnessAddress): Promise<WitnessStore> {
-  const { Redis } = await import("ioredis")
+  // In the bundle, a CommonJS package that is loaded on demand has only a default export.
+  const { Redis } = (await import("ioredis")).default
   const options = {
     ...connection,
     lazyConnect: true,
