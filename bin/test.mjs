@@ -197,7 +197,7 @@ async function runAva(avaArgs, moreEnv) {
     fileTimes.push({ file, seconds: Number(seconds) })
     console.log(`[${++finished}/${Math.max(total, finished)}] ${line}`)
   }
-  const isOk = await runNode(["node_modules/ava/entrypoints/cli.js", "--no-color", ...avaArgs], onLine, moreEnv)
+  const isOk = await runNode(["bin/ava.mjs", "--no-color", ...avaArgs], onLine, moreEnv)
   // In a long run, the reasons are far above the summary, and a CI system may keep only the end of a log.
   if (!isOk && total > 1) failures.push(...(report ?? []).slice(0, 25).map((line) => line.slice(0, 160)))
   return isOk
