@@ -1,8 +1,8 @@
 import { type ChildProcess, spawn } from "node:child_process"
-import { once } from "node:events"
 import type { TestLab } from "../../../command/lab/lab.ts"
 import type { LabObject } from "../../../command/lab/kube.ts"
 import type { Host } from "../../../command/lab/layout.ts"
+import { nextOutput } from "../../support/next-output.ts"
 import { bgp, layer2, pool, service, slice } from "./broken-services.ts"
 import { rule, sh } from "./injected-faults.ts"
 
@@ -16,7 +16,7 @@ export async function listen(host: Host, port: number, bind = "::", onConnect = 
   const child = spawn("ip", ["netns", "exec", host.namespace, process.execPath, "-e", script], {
     stdio: ["ignore", "pipe", "inherit"],
   })
-  await once(child.stdout, "data")
+  await nextOutput(child.stdout, `the server for port ${port} on ${host.name}`)
   return child
 }
 
@@ -25,7 +25,7 @@ export async function startDnsmasq(host: Host, ...flags: readonly string[]): Pro
   const command = ["dnsmasq", "--no-daemon", "--conf-file=/dev/null", "--no-resolv", ...flags]
   const child = spawn("ip", ["netns", "exec", host.namespace, ...command])
   // It logs only after it has bound its sockets.
-  await once(child.stderr, "data")
+  await nextOutput(child.stderr, `dnsmasq on ${host.name}`)
   return child
 }
 

@@ -51,10 +51,11 @@ test("diagnose raises no alarm for varied Services on three nodes, before and af
     await actions.waitForArpReply(lab, web)
     const nodes = lab.layout.nodes.map(({ name }) => name)
     await actions.waitForRoute(lab, `${shop}/32`, nodes)
-    for (const server of await Promise.all(
-      lab.layout.nodes.flatMap((node) => [startDnsmasq(node), listen(node, vpnPort)]),
-    ))
-      t.teardown(() => void server.kill())
+    for (const node of lab.layout.nodes)
+      for (const start of [() => startDnsmasq(node), () => listen(node, vpnPort)]) {
+        const server = await start()
+        t.teardown(() => void server.kill())
+      }
     const shapes = otherShapes()
     for (const object of shapes) await lab.kube.apply(object)
     const all = 3 + shapes.length
@@ -192,7 +193,8 @@ async function lastIsDead(t: ExecutionContext, lab: TestLab): Promise<void> {
   }
 }
 
-const vpnPort = 51_820
+/** OpenVPN's port. An outgoing connection may hold any port from 32768, such as WireGuard's. */
+const vpnPort = 1_194
 
 /** Returns two Services that share an address, one with the traffic policy Local, and one with a silent UDP port. */
 function otherShapes(): readonly LabObject[] {

@@ -1,6 +1,5 @@
 // The tests share one lab and run in order. A lab node ends connections itself, and resets those that it does not know.
 import { spawn } from "node:child_process"
-import { once } from "node:events"
 import fs from "node:fs"
 import { setTimeout } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
@@ -21,6 +20,7 @@ import { trafficInNamespace } from "../../../command/lab/traffic.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { getProbePort, probeAddresses } from "../../../common/pass-table.ts"
 import { labTest, troupe } from "../../support/lab/support.ts"
+import { nextOutput } from "../../support/next-output.ts"
 
 const layout = createLabLayout(`draining${process.pid}`, 3)
 const names = layout.nodes.map(({ name }) => name)
@@ -347,7 +347,7 @@ socket.on("data", () => socket.bytesRead % 20_000 === 0 && socket.setTimeout(0) 
 async function startNode(t: ExecutionContext, { namespace }: Pick<Host, "namespace">, ...args: readonly string[]) {
   const child = spawn("ip", ["netns", "exec", namespace, process.execPath, "-e", ...args])
   t.teardown(() => child.kill())
-  await once(child.stdout, "data")
+  await nextOutput(child.stdout, `the program in ${namespace}`)
   return child
 }
 
@@ -358,7 +358,7 @@ async function openEchoes(t: ExecutionContext, ips: readonly string[]): Promise<
     Promise.all(
       clients.map(async ({ stdin, stdout }) => {
         stdin.write("\n")
-        return String(await once(stdout, "data")).trim()
+        return (await nextOutput(stdout, "the echo client")).trim()
       }),
     )
 }

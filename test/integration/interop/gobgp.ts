@@ -11,7 +11,7 @@ export function gobgpRouter(site: Site): Router {
   let child: ChildProcess | undefined
   let isWanted = false
   // The fixed port cannot collide, because the namespace has its own loopback.
-  const query = (...command: string[]): string => inside(site, "gobgp", "-p", "50051", ...command)
+  const query = (...command: string[]): string => inside(site, "gobgp", "-p", "5051", ...command)
   const rib = (...more: string[]): Rib => {
     try {
       return JSON.parse(query("global", "rib", ...more, "-j")) as Rib
@@ -22,7 +22,7 @@ export function gobgpRouter(site: Site): Router {
 
   /** GoBGP sometimes exits soon after its start. Restart it, as systemd would. */
   function run(): void {
-    child = start(site, "gobgpd", ["-f", file, "--api-hosts", "127.0.0.1:50051", "--pprof-disable"])
+    child = start(site, "gobgpd", ["-f", file, "--api-hosts", "127.0.0.1:5051", "--pprof-disable"])
     child.once("exit", () => {
       if (isWanted) run()
     })

@@ -3,6 +3,7 @@ import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { createInterface } from "node:readline"
 import { fileURLToPath } from "node:url"
+import { nextOutput } from "../../support/next-output.ts"
 
 const program = fileURLToPath(new URL("./programs/log-burst.ts", import.meta.url))
 
@@ -11,7 +12,7 @@ for (const thread of ["main", "worker"])
     const total = 5_000
     const child = spawn(process.execPath, [program, thread, String(total)])
     t.teardown(() => void child.kill())
-    const dropped = Number(String(await once(child.stderr, "data")))
+    const dropped = Number(await nextOutput(child.stderr, program))
     t.true(dropped > 0 && dropped < total - 500, `${dropped} lines were dropped`)
     const numbers: number[] = []
     for await (const line of createInterface(child.stdout))

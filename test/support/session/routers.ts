@@ -300,7 +300,7 @@ ${families.join("")}`,
       "-f",
       this.#configuration,
       "--api-hosts",
-      "127.0.0.1:50051",
+      "127.0.0.1:5051",
       "--pprof-disable",
     ])
     await until(() => this.query("global").includes("AS:"), "GoBGP answers")
@@ -316,9 +316,9 @@ ${families.join("")}`,
     this.#child?.kill(signal)
   }
 
-  /** The fixed port cannot collide, because the namespace has its own loopback. */
+  /** The port is free: the namespace has its own loopback, and outgoing connections use higher ports. */
   query(...command: string[]): string {
-    return spawnSync("ip", ["netns", "exec", this.link.namespace, "gobgp", "-p", "50051", ...command], {
+    return spawnSync("ip", ["netns", "exec", this.link.namespace, "gobgp", "-p", "5051", ...command], {
       encoding: "utf8",
     }).stdout
   }
