@@ -38,7 +38,7 @@ export function addSite(): Site {
   const base = `100.${64 + ((pid >> 8) & 63)}.${pid & 255}`
   const v4 = (host: number): string => `${base}.${index * 64 + host}`
   const v6 = (link: "both" | "ipv6", host: number): string =>
-    `fd65:${pid.toString(16)}:${index * 2 + (link === "both" ? 1 : 2)}::${host.toString(16)}`
+    `fd65:${(pid & 0xffff).toString(16)}:${index * 2 + (link === "both" ? 1 : 2)}::${host.toString(16)}`
   const router = 62
   const devices = Object.fromEntries(
     linkNames.map((name, i) => [name, { ours: `ti${pid}x${index * 4 + i}`, theirs: `up${i}` }]),

@@ -33,8 +33,8 @@ export function addLink({ ipv4 = true }: { readonly ipv4?: boolean } = {}): Link
     namespace: `troupe-test-${pid}-${index}`,
     ours: `${base}.${index * 4 + 1}`,
     theirs: `${base}.${index * 4 + 2}`,
-    ours6: `fd64:${pid.toString(16)}:${index + 1}::1`,
-    theirs6: `fd64:${pid.toString(16)}:${index + 1}::2`,
+    ours6: `fd64:${(pid & 0xffff).toString(16)}:${index + 1}::1`,
+    theirs6: `fd64:${(pid & 0xffff).toString(16)}:${index + 1}::2`,
   }
   const device = `tb${pid}x${index}`
   run("ip", "netns", "add", link.namespace)
