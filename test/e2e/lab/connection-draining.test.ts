@@ -551,10 +551,9 @@ test("a pause that moves the addresses breaks no connection", async (t) => {
     // The set's timeout ends the silence on time, however busy this machine is.
     const ports = `set ports { type ifname; flags timeout; elements = { "${leader}" timeout 3s }; }`
     const chain = "chain c { type filter hook forward priority 0; iifname @ports drop; oifname @ports drop; }"
-    await runShellOnHost(layout.switch, `nft 'table bridge pause { ${ports}; ${chain}; }'`)
-    process.kill(pid, "SIGSTOP")
-    await setTimeout(3_000)
-    process.kill(pid, "SIGCONT")
+    // After about 5 s, gossip would declare the node dead, so the shell must not wait for a CPU.
+    const pause = `kill -STOP ${pid}; sleep 3; kill -CONT ${pid}`
+    await runShellOnHost(layout.switch, `renice -n -20 $$; nft 'table bridge pause { ${ports}; ${chain}; }'; ${pause}`)
     for (const ip of [web.ipv4, web.ipv6]) await actions.waitForArpReply(lab, ip, { not: leader })
   })
   t.deepEqual(countBroken(reports), [0, 0])

@@ -27,8 +27,8 @@ test("no new request is lost under load when the leader is replaced, is drained,
   )
   try {
     await applyConfiguration(lab)
-    const [ip, routed] = [await addService(lab, "web"), `${await addService(lab, "routed", "routed")}/32`]
     await waitForConvergence(lab)
+    const [ip, routed] = [await addService(lab, "web"), `${await addService(lab, "routed", "routed")}/32`]
     const leader = await waitForArpReply(lab, ip)
     const others = lab.layout.nodes.map(({ name }) => name).filter((name) => name !== leader)
     if (lab.hasRouter) await waitForRoute(lab, routed, [leader, ...others])

@@ -103,15 +103,11 @@ live("no IPv4 or IPv6 connection breaks in a pause, a flap, a filter, a blip, a 
   const near = `{ "client", "${leader}" }`
   const disturbances: Readonly<Record<string, () => Promise<unknown>>> = {
     "the node pauses": () => dropping(`iifname "${leader}" drop; oifname "${leader}" drop`, 600, stopSpeaker),
-    "its link flaps": () =>
-      runProgram("ip", [
-        "netns",
-        "exec",
-        lab.layout.switch.namespace,
-        "sh",
-        "-c",
-        `ip link set ${leader} down; sleep 0.6; ip link set ${leader} up`,
-      ]),
+    "its link flaps"() {
+      const flap = `ip link set ${leader} down; sleep 0.6; ip link set ${leader} up`
+      // The link must be back within the detection time, so the shell must not wait for a CPU.
+      return runProgram("nice", ["-n", "-20", "ip", "netns", "exec", lab.layout.switch.namespace, "sh", "-c", flap])
+    },
     "heartbeats to it are filtered": () => dropping(`oifname "${leader}" ether type 0x88b5 drop`, 2500),
     "a trunk blips": () => dropping(`iifname ${far} oifname ${near} drop; iifname ${near} oifname ${far} drop`, 600),
     "its speaker hangs": () => stopSpeaker(2500),

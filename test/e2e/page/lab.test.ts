@@ -59,17 +59,20 @@ test("the page shows an address move with its history, explains a Service, and f
     // A busy machine may be late once, but not three times.
     const late: number[] = []
     const beforeMs = Date.now()
-    for (let from = leader; late.length < 3; ) {
-      await page.locator(`[data-node=${from}]`).getByRole("button", { name: "Kill speaker" }).click()
-      const to = await actions.waitForArpReply(lab, ipv4, { not: from })
+    for (;;) {
+      await page.locator(`[data-node=${leader}]`).getByRole("button", { name: "Kill speaker" }).click()
+      const to = await actions.waitForArpReply(lab, ipv4, { not: leader })
       const movedMs = performance.now()
       await at(to).waitFor()
       late.push(performance.now() - movedMs)
       await page.getByText("2 of 3 BGP sessions up").waitFor()
-      if ((late.at(-1) ?? 0) < 1_000) break
-      lab.startSpeaker(from)
+      if ((late.at(-1) ?? 0) < 1_000 || late.length === 3) break
+      lab.startSpeaker(leader)
       await actions.waitForConvergence(lab)
-      from = await actions.waitForArpReply(lab, ipv4)
+      // Both nodes answer until the hand-over has ended.
+      await at(leader).waitFor()
+      await at(to).waitFor({ state: "detached" })
+      await page.getByText("3 of 3 BGP sessions up").waitFor()
     }
     t.log(`the map shows a move after ${late.map((ms) => ms.toFixed(0)).join(", ")} ms`)
     t.true(Math.min(...late) < 1_000, `the map shows the move after ${late.join(", ")} ms`)
