@@ -23,9 +23,9 @@ const directories: string[] = []
 
 /**
  * Creates a link with a /30 from 100.64.0.0/10 and a /64 from fd00::/8. With `ipv4: false`, the local end has no IPv4
- * address.
+ * address. `device` is the local end's name.
  */
-export function addLink({ ipv4 = true }: { readonly ipv4?: boolean } = {}): Link {
+export function addLink({ ipv4 = true }: { readonly ipv4?: boolean } = {}): Link & { readonly device: string } {
   const index = links.length
   const { pid } = process
   const base = `100.${64 + ((pid >> 8) & 63)}.${pid & 255}`
@@ -47,7 +47,7 @@ export function addLink({ ipv4 = true }: { readonly ipv4?: boolean } = {}): Link
   run("ip", "-n", link.namespace, "addr", "add", `${link.theirs6}/64`, "dev", "up0", "nodad")
   run("ip", "-n", link.namespace, "link", "set", "up0", "up")
   run("ip", "-n", link.namespace, "link", "set", "lo", "up")
-  return link
+  return { ...link, device }
 }
 
 /** Removes all processes, namespaces and files that this module created. */

@@ -154,7 +154,7 @@ live("an interface that goes down and comes up answers and announces again", asy
   await wire.onHost("ip", "link", "set", "eth0", "up")
   await responders(speaker)
   t.true(await answered())
-  t.is(await ndisc6(vip6), Wire.hostMac)
+  t.is(await until(() => ndisc6(vip6)), Wire.hostMac)
   t.deepEqual((await reported(speaker, () => true)).interfaces, ["eth0"])
 })
 
@@ -168,7 +168,7 @@ live("a recreated interface answers again", async (t) => {
   wire.addressClient()
   await responders(speaker)
   t.true(await answered())
-  t.is(await ndisc6(vip6), Wire.hostMac)
+  t.is(await until(() => ndisc6(vip6)), Wire.hostMac)
 })
 
 live("added and removed interfaces are detected, and excluded ones are ignored", async (t) => {
@@ -187,7 +187,7 @@ live("added and removed interfaces are detected, and excluded ones are ignored",
 
 live("ndisc6 finds exactly one MAC, and none where nothing is announced", async (t) => {
   const speaker = await start()
-  t.is(await ndisc6(vip6), Wire.hostMac)
+  t.is(await until(() => ndisc6(vip6)), Wire.hostMac)
   t.is(await ndisc6("2001:db8::101"), undefined)
   table(speaker, everywhere(vip, "2001:db8::101"))
   t.is(await until(() => ndisc6("2001:db8::101")), Wire.hostMac)

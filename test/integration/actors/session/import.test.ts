@@ -435,8 +435,8 @@ test("a route with an unreachable next hop is reported, and installed once the n
   // The kernel silently removes the routes of an interface that goes down.
   ip("-n", node, "link", "set", "up2", "down")
   ip("-n", node, "link", "set", "up2", "up")
-  ip("-n", node, "route", "replace", "10.77.0.0/16", "via", "100.64.2.2")
   t.is(table(), "")
+  ip("-n", node, "route", "replace", "10.77.0.0/16", "via", "100.64.2.2")
   await until(
     () => /^10\.1\.0\.0\/16 via 100\.64\.2\.2 dev up2/m.test(table()),
     () => `put right: ${seen()}`,

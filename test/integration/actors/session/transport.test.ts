@@ -1,6 +1,5 @@
 import anyTest from "ava"
 import { execFileSync } from "node:child_process"
-import { networkInterfaces } from "node:os"
 import type { DesiredBgpPeer, BgpPeerSettings } from "../../../../actors/session/messages.ts"
 import type { SocketApi } from "../../../../supervision/environment.ts"
 import { birdRouter, vrfDevices } from "../../../support/prerequisites.ts"
@@ -15,9 +14,7 @@ anyTest.after.always(cleanUp)
 
 const test = requires(birdRouter).serial
 
-const ip = (...args: string[]): void => void execFileSync("ip", args, { stdio: ["ignore", "ignore", "pipe"] })
-const deviceOf = (address: string): string =>
-  Object.entries(networkInterfaces()).find(([, all]) => all?.some((one) => one.address === address))?.[0] ?? ""
+const ip = (...args: string[]): string => execFileSync("ip", args, { encoding: "utf8", stdio: "pipe" })
 
 const routes = [{ localPref: 250, communities: [], prefixes: ["198.51.100.7/32"] }]
 const peer = (title: string, address: string, settings: Partial<BgpPeerSettings> = {}): DesiredBgpPeer => ({
@@ -149,7 +146,7 @@ test("password and TTL security work in a worker thread, as in the daemon", asyn
 test("the configured source address is used for the connection and as the next hop", async (t) => {
   const link = addLink()
   const source = `100.127.${process.pid & 255}.1`
-  ip("addr", "add", `${source}/32`, "dev", deviceOf(link.ours))
+  ip("addr", "add", `${source}/32`, "dev", link.device)
   ip("-n", link.namespace, "route", "add", `${source}/32`, "dev", "up0")
   const bird = new Bird({ ...link, ours: source }, { ...external, extra: "multihop 2;" })
   await bird.start()
@@ -168,7 +165,7 @@ test("a session bound to an interface works only on the right one, and a missing
   const bird = new Bird(link, external)
   await bird.start()
   const speaker = start()
-  speaker.want(peer("router", link.theirs, { interface: deviceOf(link.ours) }))
+  speaker.want(peer("router", link.theirs, { interface: link.device }))
   await speaker.reached("router", "established")
   speaker.want(peer("router", link.theirs, { interface: "nosuch0" }))
   await until(() => lastError(speaker).includes(`network device "nosuch0" doesn't exist on this host`), "reason")
@@ -237,11 +234,14 @@ test("a configured connect time gives a constant retry interval without backoff"
 
 test("an unnumbered router is discovered by its Router Advertisement and receives IPv4 and IPv6 routes", async (t) => {
   const link = addLink()
-  const device = deviceOf(link.ours)
+  const { device } = link
+  // BIRD accepts only the two addresses below, so remove those that the kernel generates once the link is up.
+  for (const [name = "", ...where] of [[device], ["up0", "-n", link.namespace]]) {
+    await until(() => ip(...where, "addr", "show", "dev", name).includes("fe80:"))
+    ip(...where, "addr", "flush", "dev", name, "scope", "link")
+  }
   ip("addr", "add", "fe80::1/64", "dev", device, "nodad")
   ip("-n", link.namespace, "addr", "add", "fe80::2/64", "dev", "up0", "nodad")
-  // Keep a single link-local address, which is the one that BIRD expects.
-  execFileSync("ip", ["addr", "flush", "dev", device, "scope", "link", "-permanent"], { stdio: "ignore" })
   const speaker = start()
   const unnumbered = peer("router", device, { interface: device, families: ["ipv4", "ipv6"], routerId: "10.9.8.7" })
   speaker.want({
@@ -281,7 +281,7 @@ withVrf("a peer in a VRF is reachable only through that VRF", async (t) => {
   ip("link", "add", vrf, "type", "vrf", "table", "1234")
   try {
     ip("link", "set", vrf, "up")
-    ip("link", "set", deviceOf(link.ours), "master", vrf)
+    ip("link", "set", link.device, "master", vrf)
     const bird = new Bird(link, { ...external, extra: `password "${password}";` })
     await bird.start()
     const speaker = start()

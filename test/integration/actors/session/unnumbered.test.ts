@@ -16,8 +16,7 @@ const prefixes = ["198.51.100.7/32", "2001:db8:7::1/128"]
 
 live("an unnumbered FRR discovers the speaker by Router Advertisements, and accepts its routes", async (t) => {
   const link = addLink({ ipv4: false })
-  const [device = ""] =
-    Object.entries(networkInterfaces()).find(([, all]) => all?.some(({ address }) => address === link.ours6)) ?? []
+  const { device } = link
   const linkLocal = (): string =>
     networkInterfaces()[device]?.find(({ address }) => address.startsWith("fe80:"))?.address ?? "none"
   // With an IPv4 address in a /30, FRR would derive its neighbor's address and ignore Router Advertisements.
