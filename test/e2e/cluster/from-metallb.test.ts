@@ -21,6 +21,7 @@ import {
 } from "../../dev-cluster/troupe.ts"
 import { kubernetesBuild, namespaces } from "../../support/prerequisites.ts"
 import { isNightly, requires } from "../../support/requires.ts"
+import { eventually } from "../../support/until.ts"
 import { kubernetesVersion } from "../../dev-cluster/programs/build.ts"
 import { pool } from "../../support/cli/small-cluster.ts"
 import { troupe } from "../../support/lab/support.ts"
@@ -237,7 +238,9 @@ test("helm upgrade puts Troupe in its place: no request and no object is lost", 
     await waitForSpeakers(cluster)
   })
   t.is(await identifyFrrK8s(), frrK8s, "frr-k8s keeps running")
-  t.is(await inSystem("get", "frrconfigurations", "--output=jsonpath={..metadata.name}"), "own")
+  await eventually(t, async (t) =>
+    t.is(await inSystem("get", "frrconfigurations", "--output=jsonpath={..metadata.name}"), "own"),
+  )
   const scalings = await inSystem("get", "events", "--field-selector=reason=ScalingReplicaSet")
   t.notRegex(scalings, / to 2/, "MetalLB's controller has no leader election")
   const output = "--output=jsonpath={..metadata.labels.helm\\.sh/chart}"
