@@ -3,6 +3,7 @@ import type { TestLab } from "../../../command/lab/lab.ts"
 import type { LabObject } from "../../../command/lab/kube.ts"
 import type { Host } from "../../../command/lab/layout.ts"
 import { nextOutput } from "../../support/next-output.ts"
+import { until } from "../../support/until.ts"
 import { bgp, layer2, pool, service, slice } from "./broken-services.ts"
 import { rule, sh } from "./injected-faults.ts"
 
@@ -24,8 +25,11 @@ export async function listen(host: Host, port: number, bind = "::", onConnect = 
 export async function startDnsmasq(host: Host, ...flags: readonly string[]): Promise<ChildProcess> {
   const command = ["dnsmasq", "--no-daemon", "--conf-file=/dev/null", "--no-resolv", ...flags]
   const child = spawn("ip", ["netns", "exec", host.namespace, ...command])
-  // It logs only after it has bound its sockets.
-  await nextOutput(child.stderr, `dnsmasq on ${host.name}`)
+  let log = ""
+  child.stderr.on("data", (data: Buffer) => void (log += data))
+  // It logs this only after it has bound its sockets.
+  await until(() => log.includes("started") || child.stderr.closed, `dnsmasq on ${host.name}`)
+  if (!log.includes("started")) throw new Error(`dnsmasq did not start on ${host.name}: ${log.trim()}`)
   return child
 }
 

@@ -553,7 +553,8 @@ test("a pause that moves the addresses breaks no connection", async (t) => {
     const chain = "chain c { type filter hook forward priority 0; iifname @ports drop; oifname @ports drop; }"
     // After about 5 s, gossip would declare the node dead, so the shell must not wait for a CPU.
     const pause = `kill -STOP ${pid}; sleep 3; kill -CONT ${pid}`
-    await runShellOnHost(layout.switch, `renice -n -20 $$; nft 'table bridge pause { ${ports}; ${chain}; }'; ${pause}`)
+    const silence = `nft 'table bridge pause { ${ports}; ${chain}; }'`
+    await runShellOnHost(layout.switch, `renice -n -20 $$; set -e; ${silence}; ${pause}`)
     for (const ip of [web.ipv4, web.ipv6]) await actions.waitForArpReply(lab, ip, { not: leader })
   })
   t.deepEqual(countBroken(reports), [0, 0])

@@ -1,19 +1,18 @@
 import { spawnSync } from "node:child_process"
 import fs from "node:fs"
-import { tmpdir } from "node:os"
 import path from "node:path"
 import test, { type ExecutionContext } from "ava"
 import { killProcess } from "../../../command/lab/run.ts"
 import { childEnvironment } from "../../support/child-environment.ts"
+import { temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { eventually } from "../../support/until.ts"
 
 /** Runs one test, which first starts `program` with the test's own output. Returns the result, and the program's log. */
 function runWithProgram(t: ExecutionContext, program: string, body: string) {
-  const cwd = fs.mkdtempSync(path.join(tmpdir(), "troupe-ava-"))
+  const cwd = temporaryDirectory()
   const readLog = () => fs.readFileSync(`${cwd}/log`, "utf8")
   t.teardown(() => {
     if (!readLog().endsWith("ended")) killProcess(Number(readLog()))
-    fs.rmSync(cwd, { recursive: true })
   })
   const ava = { require: [path.resolve("test/support/file-time.ts")], workerThreads: false }
   fs.writeFileSync(`${cwd}/package.json`, JSON.stringify({ type: "module", ava }))
