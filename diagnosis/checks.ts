@@ -64,6 +64,9 @@ const limits = {
   outside: () => "Other clients' paths, and the application's replies, cannot be tested.",
   client: () => "No client has connected. Run this command on one, without --from.",
   family: (name: string) => `No client has connected over ${name}: this machine has no route for it.`,
+  greeting: (port: string) => `${port} speaks first, and may ban idle clients. So few of its paths were tried.`,
+  limit: (port: string) =>
+    `${port} stopped accepting connections, as a rate limit does. So few of its paths were tried.`,
   udp: (port: string) => `${port} may be open or filtered.`,
   sctp: (port: string) => `${port} cannot be tested.`,
   /** `checkIngress` allows this one only if the port accepts connections on another path. */

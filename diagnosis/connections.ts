@@ -79,6 +79,26 @@ export function countConnections(input: DiagnosisInput, { announcers }: ProbePla
   )
 }
 
+/** A broken path is mistaken for a limit at most this often. */
+const maxChance = 0.001
+
+/**
+ * Drops the connections of one port that ran into a limit on new connections, such as `ufw limit`. A limit lets the first ones
+ * pass, while a broken path fails them in any order.
+ */
+export function dropLimited(series: readonly ClientConnection[]): readonly ClientConnection[] {
+  const isAccepted = ({ outcome }: ClientConnection) => outcome === "accepted"
+  const accepted = series.filter(isAccepted).length
+  if (accepted === series.length) return series
+  const leading = series.slice(
+    0,
+    series.findIndex((made) => !isAccepted(made)),
+  )
+  // The chance that a random order begins with as many accepted connections.
+  const chance = leading.reduce((product, _, i) => (product * (accepted - i)) / (series.length - i), 1)
+  return chance > maxChance ? series : leading.map((made) => ({ ...made, stoppedBy: "limit" }))
+}
+
 /**
  * Lists the nodes that watch the connections. Those that do not announce watch only after a client's test has not passed, and
  * former announcers come first.

@@ -94,6 +94,8 @@ export interface ClientTarget extends ServicePort {
 export interface ClientConnection extends ClientTarget, Pick<ConnectionAttempt, "outcome"> {
   /** What followed the client's FIN on a TCP connection: the server's data or FIN, a RST, or nothing. */
   readonly ending?: "answered" | "reset" | "silent"
+  /** Why the port got fewer connections than planned: the server speaks first, or the later ones ran into a limit. */
+  readonly stoppedBy?: "greeting" | "limit"
   /** The system's error code, such as `EHOSTUNREACH`. */
   readonly error?: string
   /** Absent if the machine could not send, for example without a route. */

@@ -8,6 +8,7 @@ import {
   getObservation,
 } from "../checks.ts"
 import {
+  countConnections,
   describeMachine,
   expectsAnswer,
   explainNoConnection,
@@ -66,8 +67,18 @@ export function checkConnections(input: DiagnosisInput, plan: ProbePlan): readon
       const message = `${describeMachine(input)} has no route to ${address}`
       return { ...buildUntestableCheck({ address }, ["family", getFamilyName(address)], message), isUnrouted: true }
     }
-    return ports.flatMap(({ protocol, port }) => checkPort(input, plan, { address, protocol, port }))
+    const targets = ports.map(({ protocol, port }) => ({ address, protocol, port }))
+    return targets.flatMap((target) => [...checkPort(input, plan, target), ...checkCoverage(input, plan, target)])
   })
+}
+
+/** Names the gap of a port that got fewer connections than its paths need. */
+function checkCoverage(input: DiagnosisInput, plan: ProbePlan, target: ClientTarget): readonly ServiceCheck[] {
+  const series = listConnections(input).filter((made) => isSameTarget(made, target))
+  const reason = series.find(({ stoppedBy }) => stoppedBy)?.stoppedBy
+  if (reason === undefined || series.length >= countConnections(input, plan, target)) return []
+  const port = formatPorts([target])
+  return [buildUntestableCheck(target, [reason, port], `the test of ${port} ended early`)]
 }
 
 const noRouteErrors = ["ENETUNREACH", "EHOSTUNREACH", "EADDRNOTAVAIL", "EAFNOSUPPORT"]

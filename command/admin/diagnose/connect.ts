@@ -5,7 +5,7 @@ import net from "node:net"
 import os from "node:os"
 import { setTimeout as sleep } from "node:timers/promises"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import { isDnsPort } from "../../../diagnosis/connections.ts"
+import { dropLimited, isDnsPort } from "../../../diagnosis/connections.ts"
 import type { ClientConnection, ClientTarget } from "../../../diagnosis/input.ts"
 
 /** Long enough for a second SYN, which follows after one second. */
@@ -14,29 +14,51 @@ const timeoutMs = 1_800
 const endingTimeoutMs = 1_150
 /** A connection starts when the one before has ended, or after this time. A burst could overflow a server's backlog. */
 const maxGapMs = 10
+/** The first connections wait longer for each other, so that a distant server can greet before many are on their way. */
+const slowStart = { connections: 3, maxGapMs: 200 }
+/** A server that speaks first, as those of SSH and MySQL do, counts the clients that leave without a word, and bans their address. */
+const maxGreeted = 2
 
 /** Lists this machine's addresses with their prefix lengths. */
 export const listOwnAddresses = (): readonly string[] =>
   Object.values(os.networkInterfaces()).flatMap((all = []) => all.flatMap(({ cidr }) => cidr ?? []))
 
-type Attempt = Pick<ClientConnection, "outcome" | "error" | "source" | "ending">
+type Attempt = Pick<ClientConnection, "outcome" | "error" | "source" | "ending" | "stoppedBy">
 
-/** Opens `count` TCP connections and closes them without sending data, or sends datagrams from as many ports. Never rejects. */
+/**
+ * Opens up to `count` TCP connections and closes them without sending data, or sends datagrams from as many ports. Leaves out
+ * those that ran into a limit. Never rejects.
+ */
 export async function connectSeries(target: ClientTarget, count: number): Promise<readonly ClientConnection[]> {
   const wasCached = Boolean(readArpEntry(target.address))
   const running: Promise<Attempt>[] = []
+  /** The first connection that opened. It shows whether the server greets. */
+  let first: Promise<Attempt> | undefined
+  let opened = 0
   while (running.length < count) {
-    running.push((target.protocol === "TCP" ? connectTcp : sendDatagram)(target))
-    await Promise.race([running.at(-1), sleep(maxGapMs)])
+    const isGreeter = (await first)?.stoppedBy === "greeting"
+    if (isGreeter && opened >= maxGreeted) break
+    const onOpen = () => {
+      opened++
+      first ??= attempt
+    }
+    const attempt = target.protocol === "TCP" ? connectTcp(target, onOpen) : sendDatagram(target)
+    const isSlow = running.push(attempt) <= slowStart.connections && first === undefined
+    await Promise.race([attempt, sleep(isSlow ? slowStart.maxGapMs : maxGapMs, undefined, { ref: false })])
+    if (isGreeter) break
   }
   const attempts = await Promise.all(running)
   const mac = readArpEntry(target.address)
-  return attempts.map((attempt) => omitUndefined({ ...target, ...attempt, wasCached, mac }))
+  return dropLimited(attempts.map((attempt) => omitUndefined({ ...target, ...attempt, wasCached, mac })))
 }
+
+/** Some servers answer an empty connection with an HTTP error or a TLS alert. They did not speak first. */
+const isGreeting = (data: Buffer): boolean => data[0] !== tlsAlert && data.toString("latin1", 0, 5) !== "HTTP/"
+const tlsAlert = 21
 
 const classifyError = (code: string | undefined) => (code === "ECONNREFUSED" ? "refused" : "unreachable")
 
-function connectTcp({ address, port }: ClientTarget): Promise<Attempt> {
+function connectTcp({ address, port }: ClientTarget, onOpen: () => void): Promise<Attempt> {
   return new Promise((resolve) => {
     const socket = net.connect({ host: address, port })
     let source: Attempt["source"]
@@ -57,11 +79,14 @@ function connectTcp({ address, port }: ClientTarget): Promise<Attempt> {
     let timer = setTimeout(giveUp, timeoutMs)
     socket.on("connect", () => {
       isOpen = true
+      onOpen()
       clearTimeout(timer)
       timer = setTimeout(giveUp, endingTimeoutMs)
       socket.end()
     })
-    for (const event of ["data", "end"]) socket.on(event, () => end({ outcome: "accepted", ending: "answered" }))
+    const answered = { outcome: "accepted", ending: "answered" } as const
+    socket.on("data", (data: Buffer) => end(isGreeting(data) ? { ...answered, stoppedBy: "greeting" } : answered))
+    socket.on("end", () => end(answered))
     socket.on("error", ({ code }: NodeJS.ErrnoException) => {
       // Only an established connection can be reset.
       if (isOpen || code === "ECONNRESET" || code === "EPIPE") end({ outcome: "accepted", ending: "reset" })

@@ -3,13 +3,14 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { UserError } from "../../../common/user-error.ts"
 import type { ServiceKey } from "../../../config/objects.ts"
 import { combineAttempts, isDiagnosisConclusive } from "../../../diagnosis/attempts.ts"
-import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
+import type { Advice, Diagnosis } from "../../../diagnosis/diagnosis.ts"
 import { diagnose } from "../../../diagnosis/diagnose.ts"
 import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
 import type { DiagnosisInput } from "../../../diagnosis/input.ts"
 import { planProbes } from "../../../diagnosis/plan.ts"
 import { parseIp } from "../../../protocols/ip.ts"
 import { type ClusterOptions, selectCluster, withCluster } from "../connect/cluster.ts"
+import { scopeAdvice, scopeFindings } from "../connect/scope.ts"
 import { parseServiceName } from "../connect/service-name.ts"
 import { checkWebhook } from "../health/read.ts"
 import { findServiceFaults, groupServiceFaults } from "../health/services.ts"
@@ -17,6 +18,7 @@ import { openTestClient } from "./client.ts"
 import { gatherClusterState } from "./gather.ts"
 import { buildDiagnosisIndex } from "./diagnosis-index.ts"
 import { SpeakerProber } from "./prober.ts"
+import { SparedPorts } from "./spared-ports.ts"
 
 /** Selects the cluster and the Services to diagnose, and controls the probes. */
 export interface DiagnoseRequest extends ClusterOptions {
@@ -32,6 +34,8 @@ export interface DiagnoseRequest extends ClusterOptions {
   readonly probe?: boolean
   /** Cancels the network probes. Services that have not been probed yet get the state `unknown`. */
   readonly signal?: AbortSignal
+  /** A caller that repeats the diagnosis passes the same object each time. */
+  readonly spared?: SparedPorts
   readonly onProgress?: (done: number, total: number) => void
 }
 
@@ -47,7 +51,7 @@ export interface DiagnoseResult {
  */
 export async function diagnoseServices(name: string | undefined, request: DiagnoseRequest): Promise<DiagnoseResult> {
   const { namespace, only, from = "here", lbClass, signal = new AbortController().signal } = request
-  const installNamespace = request.troupeNamespace
+  const { troupeNamespace: installNamespace, spared = new SparedPorts() } = request
   const parsedName = name === undefined ? undefined : parseServiceName(name, namespace)
   const client = parseIp(from)
   const isFromNodes = from === "nodes"
@@ -81,7 +85,7 @@ export async function diagnoseServices(name: string | undefined, request: Diagno
       const skipped = request.probe === false ? "--no-probe" : gathered.unreachable
       const testClient = await opening
       const origin = omitUndefined({ isFromNodes, machine: testClient?.machine })
-      const prober = new SpeakerProber(gathered.speakers, testClient, signal)
+      const prober = new SpeakerProber(gathered.speakers, testClient, spared, signal)
       for (const key of keys) attempts.set(key, attempts.get(key) ?? [])
       const tests = [...keys].map(async (key) => {
         const input = index.getInput(key)
@@ -102,7 +106,12 @@ export async function diagnoseServices(name: string | undefined, request: Diagno
       const unmanaged = [...attempts].flatMap(([key, [first]]) => (first?.state === "unmanaged" ? key : []))
       findings = [...index.findings, ...groupServiceFaults(findServiceFaults(index, unmanaged))]
     } while (pending.size > 0 && !signal.aborted)
-    return { diagnoses: [...attempts.values()].map((all) => all.reduce(combineAttempts)), findings }
+    const diagnoses = [...attempts.values()].map((all) => {
+      const found = all.reduce(combineAttempts)
+      const scope = (advice: readonly Advice[]) => scopeAdvice(advice, request)
+      return { ...found, candidates: scope(found.candidates), fix: scope(found.fix), commands: scope(found.commands) }
+    })
+    return { diagnoses, findings: scopeFindings(findings, request) }
   }).finally(() => void opening?.then((opened) => opened?.close()))
 }
 

@@ -10,6 +10,7 @@ import { deduplicate, listServiceAddresses } from "../../../diagnosis/text.ts"
 import type { Daemon } from "../connect/daemons.ts"
 import { RateLimitError, requestProbe } from "../connect/debug-client.ts"
 import type { TestClient } from "./client.ts"
+import type { ClientTest, SparedPorts } from "./spared-ports.ts"
 
 /** The pause per ARP or NDP probe that keeps `troupe diagnose` below a speaker's limit of 10 requests per second. */
 const packetIntervalMs = 150
@@ -25,13 +26,15 @@ const timedOut = "--timeout was reached"
 export class SpeakerProber {
   readonly #speakers: readonly Daemon[]
   readonly #client: TestClient | undefined
+  readonly #spared: SparedPorts
   readonly #signal: AbortSignal
   readonly #freeAtMs = new Map<string, number>()
   readonly #running = new Map<Promise<unknown>, readonly string[]>()
   #queue: Promise<unknown> = Promise.resolve()
 
-  constructor(speakers: readonly Daemon[], client: TestClient | undefined, signal: AbortSignal) {
+  constructor(speakers: readonly Daemon[], client: TestClient | undefined, spared: SparedPorts, signal: AbortSignal) {
     this.#client = client
+    this.#spared = spared
     this.#speakers = speakers
     this.#signal = signal
   }
@@ -79,18 +82,20 @@ export class SpeakerProber {
   }
 
   /** Connects to the Service as a client, while the `watchers` watch. */
-  async #connect(input: DiagnosisInput, watchers: readonly string[]) {
+  async #connect(input: DiagnosisInput, watchers: readonly string[]): Promise<ClientTest> {
     const [client, plan, targets] = [this.#client, planProbes(input), planConnections(input)]
     if (client === undefined || targets.length === 0 || !isAnnounced(plan)) return { watched: [], connections: [] }
-    const started = await Promise.all(watchers.map((node) => this.#request(input, node, ["watch"], {})))
-    const connect = (target: ClientTarget) => client.connect(target, countConnections(input, plan, target))
-    const series = this.#signal.aborted ? [] : await Promise.all(targets.map(connect))
-    const ended = started.flatMap(({ node, answers: { watch } }) => {
-      if (watch === undefined || !("observation" in watch)) return []
-      const more = plan.probeNames.get(node)?.includes("interfaces") ? [] : (["interfaces"] as const)
-      return this.#request(input, node, ["handshakes", ...more], { watch: watch.observation })
+    return this.#spared.test(targets, async (fresh) => {
+      const started = await Promise.all(watchers.map((node) => this.#request(input, node, ["watch"], {})))
+      const connect = (target: ClientTarget) => client.connect(target, countConnections(input, plan, target))
+      const series = this.#signal.aborted ? [] : await Promise.all(fresh.map(connect))
+      const ended = started.flatMap(({ node, answers: { watch } }) => {
+        if (watch === undefined || !("observation" in watch)) return []
+        const more = plan.probeNames.get(node)?.includes("interfaces") ? [] : (["interfaces"] as const)
+        return this.#request(input, node, ["handshakes", ...more], { watch: watch.observation })
+      })
+      return { watched: await Promise.all(ended), connections: series.flatMap((made) => made ?? []) }
     })
-    return { watched: await Promise.all(ended), connections: series.flatMap((made) => made ?? []) }
   }
 
   /** @param shouldCountRequests If true, also asks the announcing node how many ARP and NDP requests it received. */

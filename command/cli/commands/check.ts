@@ -14,7 +14,7 @@ import { checkBeforeInstall } from "../check/before-install.ts"
 import { UserError } from "../../../common/user-error.ts"
 import { exitCode } from "../../../common/exit-code.ts"
 import { listCollection } from "../../admin/manifests/cluster.ts"
-import { type MigrationFinding, formatFindingSection } from "../migrate/finding.ts"
+import { type MigrationFinding, formatFindingSection, scopeMigrationFindings } from "../migrate/finding.ts"
 import { print } from "../../../common/output.ts"
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
 import type { OutputFormat } from "../connect-options.ts"
@@ -56,18 +56,19 @@ export function runCheckCommand(options: CheckOptions): Promise<number> {
       Promise.all(created.map(([group, resource]) => isDenied(cluster, group, resource))),
     ])
     if (!version.ok) throw new UserError(version.error.message)
-    const objects = lists.flatMap((found) => {
-      if ("failure" in found) throw new UserError(`cannot list ${found.resource}: ${found.failure}`)
-      return found.objects
+    const objects = lists.flatMap((list) => {
+      if ("failure" in list) throw new UserError(`cannot list ${list.resource}: ${list.failure}`)
+      return list.objects
     })
     const { major, minor } = getObjectAt(version.value)
-    const findings = [
+    const found = [
       ...checkBeforeInstall({
         objects,
         version: { major: Number.parseInt(asString(major), 10), minor: Number.parseInt(asString(minor), 10) },
         forbidden: created.flatMap(([, resource], i) => (denied[i] === true ? [`create ${resource}`] : [])),
       }),
     ]
+    const findings = scopeMigrationFindings(found, options)
     const isReady = findings.every(({ impact }) => impact !== "first")
     if (isStructuredOutput(options.output)) printStructured(options.output, { ready: isReady, findings })
     else print(describeFindings(findings))

@@ -20,6 +20,7 @@ import { listRefusedServices } from "../migrate/refused-services.ts"
 import { detectInstallation } from "../migrate/installed.ts"
 import { printError, print } from "../../../common/output.ts"
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
+import { scopeCommand } from "../../admin/connect/scope.ts"
 import { controllerConfigMaps } from "../../../kubernetes/client/writers/config-map-store.ts"
 import { variesByNode } from "../../admin/manifests/resolved-peers.ts"
 import { getName } from "../../../kubernetes/client/connection/metadata.ts"
@@ -49,8 +50,8 @@ const leaseName = "troupe-controller"
  */
 export function runCleanupCommand({ yes = false, ...options }: CleanupOptions): Promise<number> {
   return withCluster(options, async (cluster) => {
-    await warnOfRefusedServices(cluster, options.troupeNamespace)
-    await warnOfVaryingPeers(cluster, options.troupeNamespace)
+    await warnOfRefusedServices(cluster, options)
+    await warnOfVaryingPeers(cluster, options)
     await warnOfLeases(cluster, options.troupeNamespace)
     const left = await listLeftovers(cluster, options.troupeNamespace)
     if (left.length === 0) {
@@ -72,24 +73,26 @@ export function runCleanupCommand({ yes = false, ...options }: CleanupOptions): 
 }
 
 /** This also prints while Troupe runs, because the Services should be changed before the rollback. */
-async function warnOfRefusedServices(cluster: Pick<ApiClient, "request">, namespace: string): Promise<void> {
+async function warnOfRefusedServices(cluster: Pick<ApiClient, "request">, options: CleanupOptions): Promise<void> {
+  const namespace = options.troupeNamespace
   const pools = await listCollection(cluster, configurationCollections(namespace).pools)
   const objects = [
     ...(await requireCollection(cluster, serviceCollection)),
     ...("objects" in pools ? pools.objects : []),
   ]
-  for (const line of listRefusedServices(parseClusterObjects(createObjectSet(objects, namespace), namespace)))
+  for (const line of listRefusedServices(parseClusterObjects(createObjectSet(objects, namespace), namespace), options))
     printError(line)
 }
 
 /** This also prints while Troupe runs, because only its speakers know the values. */
-async function warnOfVaryingPeers(cluster: Pick<ApiClient, "request">, namespace: string): Promise<void> {
+async function warnOfVaryingPeers(cluster: Pick<ApiClient, "request">, options: CleanupOptions): Promise<void> {
+  const namespace = options.troupeNamespace
   const listed = await listCollection(cluster, configurationCollections(namespace).peers)
   const names = "objects" in listed ? listed.objects.filter(variesByNode).map(getName) : []
   if (names.length === 0) return
   printError(`Warning: MetalLB ignores the values by node in BGPPeer ${names.join(", ")}.
 Before you go back, while Troupe's speakers run, replace them with plain ones:
-  troupe get peers --resolved -o yaml | kubectl apply -f -`)
+  ${scopeCommand("troupe get peers --resolved -o yaml | kubectl apply -f -", options)}`)
 }
 
 /** This also prints while Troupe runs, so that the addresses can be reserved before their leases end. */

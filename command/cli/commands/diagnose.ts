@@ -1,4 +1,5 @@
 import { type DiagnoseRequest, diagnoseServices } from "../../admin/diagnose/diagnose-services.ts"
+import { SparedPorts } from "../../admin/diagnose/spared-ports.ts"
 import { describeDiagnoses, describeDiagnosis } from "../../admin/diagnose/text.ts"
 import { describeFindings } from "../../admin/health/text.ts"
 import { exitCode } from "../../../common/exit-code.ts"
@@ -32,9 +33,10 @@ export async function runDiagnoseCommand(name: string | undefined, options: Diag
   let findings: readonly HealthFinding[] = []
   const isRelevant = ({ result, services }: HealthFinding) =>
     result !== "forbidden" && (isWhole || found.some(({ service }) => services?.includes(service)))
+  const request = { ...options, signal, spared: new SparedPorts(), onProgress: showProgress }
   async function attempt() {
     const earlier = new Map(found.map((diagnosis) => [diagnosis.service, diagnosis]))
-    const later = await diagnoseServices(name, { ...options, signal, onProgress: showProgress }).finally(clearProgress)
+    const later = await diagnoseServices(name, request).finally(clearProgress)
     // If `--timeout` interrupts a repetition of `--wait`, keep each unfinished Service's earlier result.
     found = later.diagnoses.map((diagnosis) =>
       signal.aborted && diagnosis.state === "unknown" ? (earlier.get(diagnosis.service) ?? diagnosis) : diagnosis,

@@ -10,14 +10,21 @@ import {
 } from "../../../kubernetes/client/connection/collections.ts"
 import type { JsonObject } from "../../../common/json.ts"
 import { listArchivedCollections } from "../collect/collections.ts"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { UserError } from "../../../common/user-error.ts"
 import { exitCode } from "../../../common/exit-code.ts"
 import { listCollection } from "../../admin/manifests/cluster.ts"
 import { type MigrationCheck, checkMigration } from "../migrate/check.ts"
-import { type MigrationImpact, migrationImpacts, formatFindingSection } from "../migrate/finding.ts"
+import {
+  type MigrationImpact,
+  migrationImpacts,
+  formatFindingSection,
+  scopeMigrationFindings,
+} from "../migrate/finding.ts"
 import { detectInstallation } from "../migrate/installed.ts"
 import { print } from "../../../common/output.ts"
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
+import { scopeCommand } from "../../admin/connect/scope.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printStructured } from "../output.ts"
 
@@ -57,7 +64,13 @@ export function runMigrateCheckCommand(options: MigrateCheckOptions): Promise<nu
       if ("failure" in found) unreadable.push(`Cannot list ${found.resource}: ${found.failure}`)
       else objects.push(...found.objects)
     }
-    const check = checkMigration(objects, namespace, pkg.version, unreadable)
+    const { findings, next, rollback, ...rest } = checkMigration(objects, namespace, pkg.version, unreadable)
+    const check = omitUndefined<MigrationCheck>({
+      ...rest,
+      findings: scopeMigrationFindings(findings, options),
+      next: scopeCommand(next, options),
+      rollback: rollback && scopeCommand(rollback, options),
+    })
     if (isStructuredOutput(options.output)) printStructured(options.output, check)
     else print(describeMigration(check))
     return check.ready ? exitCode.ok : exitCode.failed

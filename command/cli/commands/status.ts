@@ -7,6 +7,7 @@ import { requireCollection } from "../../admin/manifests/cluster.ts"
 import { printError, print } from "../../../common/output.ts"
 import { selectCluster, withCluster } from "../../admin/connect/cluster.ts"
 import { type DaemonOptions, selectsAllDaemons, withDaemons } from "../../admin/connect/daemons.ts"
+import { scopeFindings } from "../../admin/connect/scope.ts"
 import { getTextWidth, isStructuredOutput, printStructured } from "../output.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { describeSession, describeSessions, listSessionViews, type SessionView } from "../../admin/status/bgp.ts"
@@ -121,7 +122,7 @@ export async function runStatusCommand(options: StatusOptions): Promise<number> 
   const read = (await selectsAllDaemons(options)) ? readClusterReport : readSpeakerReport
   const { statuses, findings, healthyMessage } = await readUntilHealthy(options, read)
   const { state, exitCode: code } = judgeFindings(findings)
-  const listed = describeFindings(findings, getTextWidth())
+  const listed = describeFindings(scopeFindings(findings, options), getTextWidth())
   const parts = state === "works" ? [healthyMessage, verdictScope, listed] : [listed, verdictScope]
   const summary = parts.filter(Boolean).join("\n")
   if (isStructuredOutput(options.output)) {

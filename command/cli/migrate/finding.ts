@@ -1,5 +1,7 @@
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { wrapText } from "../../../common/plain-text.ts"
+import type { ClusterOptions } from "../../admin/connect/cluster.ts"
+import { scopeCommand } from "../../admin/connect/scope.ts"
 
 /**
  * The categories of the results of `troupe migrate check`, in output order. `first` means that the user must act before
@@ -36,3 +38,10 @@ export function formatFindingSection(title: string, findings: readonly Migration
   ])
   return lines.length === 0 ? [] : ["", title, ...lines]
 }
+
+/** Applies `scopeCommand` to the command of each finding. */
+export const scopeMigrationFindings = (
+  findings: readonly MigrationFinding[],
+  options: ClusterOptions,
+): readonly MigrationFinding[] =>
+  findings.map((one) => (one.command === undefined ? one : { ...one, command: scopeCommand(one.command, options) }))

@@ -1,10 +1,15 @@
 import { compileConfiguration, omitSpeakerConfig } from "../../../config/compile.ts"
+import type { ClusterOptions } from "../../admin/connect/cluster.ts"
+import { scopeCommand } from "../../admin/connect/scope.ts"
 import type { ParsedCluster } from "../../admin/manifests/parse-objects.ts"
 import { isHostPart, resolveRequest } from "../../../decisions/allocation/renumber.ts"
 import { getRequestedIps, getRequestedPools, poolAnnotation } from "../../../decisions/allocation/request.ts"
 
 /** Lists the Services from which MetalLB takes the addresses, and what to do about each. Returns lines of text. */
-export function listRefusedServices({ services, configuration }: ParsedCluster): readonly string[] {
+export function listRefusedServices(
+  { services, configuration }: ParsedCluster,
+  options: ClusterOptions = {},
+): readonly string[] {
   const compiled = compileConfiguration(omitSpeakerConfig(configuration))
   const commands: string[] = []
   const split: string[] = []
@@ -22,7 +27,7 @@ export function listRefusedServices({ services, configuration }: ParsedCluster):
       loadBalancerIP === undefined
         ? `annotate --overwrite service ${name} metallb.io/loadBalancerIPs=${addresses.value.join()}`
         : `patch service ${name} -p '{"spec":{"loadBalancerIP":"${addresses.value.join()}"}}'`
-    commands.push(`  kubectl -n ${namespace} ${change}`)
+    commands.push(scopeCommand(`  kubectl -n ${namespace} ${change}`, options))
   }
   const section = (title: string, lines: readonly string[]) => (lines.length > 0 ? [title, ...lines, ""] : [])
   return [

@@ -2,7 +2,8 @@ import { shell } from "../../../common/plain-text.ts"
 import { apiGroup } from "../../../common/api-group.ts"
 import { describeExclusion, type ExclusionReason } from "../../../decisions/announcement/candidates.ts"
 import { canServe, hasLocalTrafficPolicy, listEndpointNodes } from "../../../decisions/announcement/endpoints.ts"
-import type { DiagnosisCause, DiagnosisFinding } from "../../diagnosis.ts"
+import { getRequestedIps } from "../../../decisions/allocation/request.ts"
+import type { Advice, DiagnosisCause, DiagnosisFinding } from "../../diagnosis.ts"
 import type { DiagnosisInput } from "../../input.ts"
 import { formatList, deduplicate, inflect } from "../../text.ts"
 
@@ -74,12 +75,33 @@ function selectRelevantNodes(
   return hosts.length > 0 ? new Map(hosts) : all
 }
 
+/** Services share an address only with one policy. While they differ, only a Service that requests the address gets it back. */
+function suggestClusterPolicy({ service, sharers = [] }: DiagnosisInput): Advice {
+  const text = "To let nodes without a Pod announce the address instead, set externalTrafficPolicy to Cluster"
+  const addresses = new Set(service.ingress.map(({ ip }) => ip))
+  const others = sharers.filter(
+    ({ key, ingress }) => key !== service.key && ingress.some(({ ip }) => addresses.has(ip)),
+  )
+  const all = [service, ...others]
+  const run = [...Map.groupBy(all, ({ namespace }) => namespace)]
+    .map(
+      ([namespace, group]) =>
+        shell`kubectl -n ${namespace} patch service ${group.map(({ name }) => name)} -p '{"spec":{"externalTrafficPolicy":"Cluster"}}'`,
+    )
+    .join("; ")
+  if (others.length === 0) return { text, run }
+  const forAll = `${text} for ${formatList(all.map(({ key }) => key))}, which share it`
+  if (all.every((one) => getRequestedIps(one).length > 0)) return { text: forAll, run }
+  return { text: `${forAll}. First request the address in each, by metallb.io/loadBalancerIPs, or one loses it` }
+}
+
 function describeCause(
-  { service, installNamespace }: DiagnosisInput,
+  input: DiagnosisInput,
   cause: NodeCause,
   nodes: readonly string[],
   advertisements: string,
 ): Pick<DiagnosisFinding, "reason" | "fix"> {
+  const { service, installNamespace } = input
   const [node = ""] = nodes
   switch (cause) {
     case "no-local-endpoint":
@@ -87,10 +109,7 @@ function describeCause(
         reason: "externalTrafficPolicy is Local, and no node that the advertisement selects has a ready Pod",
         fix: [
           { text: "Schedule a Pod on a node that the advertisement selects, or widen its nodeSelectors" },
-          {
-            text: "To let nodes without a Pod announce the address instead, set externalTrafficPolicy to Cluster",
-            run: shell`kubectl -n ${service.namespace} patch service ${service.name} -p '{"spec":{"externalTrafficPolicy":"Cluster"}}'`,
-          },
+          suggestClusterPolicy(input),
         ],
       }
     case "node-excluded":

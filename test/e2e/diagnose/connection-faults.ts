@@ -144,6 +144,12 @@ export function connectionFaults({
       verdict: "probable large-packets-lost",
       build: build("layer2", [proxy("inc"), loseOneWay("meta length > 1400")], ownEndpoints),
     },
+    "healthy-rate-limit": {
+      ...healthy,
+      build: build("bgp", [
+        onRouter(`ip saddr ${subnets.wan.client} ct state new limit rate over 2/second burst 8 packets reject`),
+      ]),
+    },
     "healthy-busy-nat": { ...healthy, build: build("layer2", [proxy("random"), nat, otherClient], ownEndpoints) },
     "healthy-bgp-nat": { ...healthy, build: build("bgp", [proxy("random"), nat], ownEndpoints) },
 

@@ -1,5 +1,6 @@
 // Faults whose fix is a complete command. The test runs the command as `troupe diagnose` prints it.
 import type { ExecutionContext } from "ava"
+import { scopeCommand } from "../../../command/admin/connect/scope.ts"
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
 import { waitForHttpResponse } from "../../../command/lab/actions.ts"
 import type { TestLab } from "../../../command/lab/lab.ts"
@@ -14,11 +15,11 @@ const address = "192.0.2.200"
 
 /** Breaks one Service again and again. `lab` has three nodes and no configuration. */
 export async function checkFixes(t: ExecutionContext, lab: TestLab): Promise<void> {
-  const { name, directory, nodes, subnets } = lab.layout
+  const { name, nodes, subnets } = lab.layout
   const [leader, other] = nodes
   if (leader === undefined || other === undefined) throw new Error("the lab needs three nodes")
   async function run(command: string): Promise<void> {
-    const prelude = `export KUBECONFIG=${directory}/kubeconfig; troupe() { '${process.execPath}' '${troupeMain}' "$@" --lab ${name}; }`
+    const prelude = `export KUBECONFIG=/nowhere; troupe() { '${process.execPath}' '${troupeMain}' "$@"; }`
     const { code, error } = await runProgram("sh", ["-c", `${prelude}; ${command}`], { timeoutMs: 60_000 })
     t.is(code, 0, `${command}: ${error}`)
   }
@@ -62,7 +63,7 @@ export async function checkFixes(t: ExecutionContext, lab: TestLab): Promise<voi
     ["node-out-of-service", `kubectl taint node ${leader.name} node.kubernetes.io/out-of-service:NoExecute`],
     ["node-drained", `troupe drain ${leader.name} --force`],
   ] as const) {
-    await run(fault)
+    await run(scopeCommand(fault, { lab: name }))
     await repair(cause)
   }
 }

@@ -546,3 +546,23 @@ test("a cause that breaks many Services is reported once", (t) => {
     "40 Services: 40 broken.",
   ])
 })
+
+test("the fix for one of two Services that share an address changes both, and only if both get it back", (t) => {
+  function getFix(annotations: Readonly<Record<string, string>>) {
+    const sharers = ["web", "other"].flatMap((name, i) => [
+      service(name, {
+        ip: "192.0.2.200",
+        pool: "segment",
+        annotations: { "metallb.io/allow-shared-ip": "dns", ...annotations },
+        spec: { externalTrafficPolicy: "Local", selector: { app: "dns" }, ports: [{ protocol: "TCP", port: 80 + i }] },
+      }),
+      endpoints(name, "n1"),
+    ])
+    const onRack = resource("L2Advertisement", "l2", { nodeSelectors: [{ matchLabels: { rack: "a" } }] })
+    return verdictOf([...healthy, onRack, node("n2", { rack: "a" }), ...sharers]).fix.at(-1)
+  }
+  t.regex(getFix({ "metallb.io/loadBalancerIPs": "192.0.2.200" })?.run ?? "", /patch service web other -p/)
+  const { text = "", run } = getFix({}) ?? {}
+  t.regex(text, /default\/web.*default\/other.*First request the address/)
+  t.is(run, undefined)
+})

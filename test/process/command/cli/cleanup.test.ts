@@ -87,7 +87,7 @@ test("cleanup lists leftovers, removes them with --yes, and keeps foreign object
   t.regex(early.error, /controller-1 is still running/)
   t.regex(
     early.error,
-    /kubectl -n default annotate --overwrite service dns metallb.io\/loadBalancerIPs=192.0.2.53,fc00::53\n/,
+    /kubectl --kubeconfig \S+ -n default annotate --overwrite service dns metallb.io\/loadBalancerIPs=192.0.2.53,fc00::53\n/,
   )
   t.regex(early.error, /default\/two \(four, six\)/)
   t.regex(early.error, /nothing renews the leases of IPAddressPool leased.\n.*\n {2}192.0.2.130\n/)
