@@ -1,4 +1,4 @@
-/** Explains why a connection of the command failed. `client.ts` decides which explanation applies. */
+/** Explains why a connection of the command failed. `client-ends.ts` decides which explanation applies. */
 import { formatElapsed } from "../../common/elapsed.ts"
 import { shell } from "../../common/plain-text.ts"
 import { describeMachine, getNeighborMac, isOnLink, type Sighting } from "../connections.ts"
