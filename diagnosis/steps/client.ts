@@ -147,7 +147,8 @@ function checkSuccess(input: DiagnosisInput, target: ClientTarget, success: Succ
       const byNode = new Map(open.map(({ node, seen }) => [node, seen?.source]))
       const source = open.find(({ made, seen }) => seen && seen.source !== made.source?.address)?.seen?.source
       const times = open.length > 1 ? ` ${open.length === 2 ? "twice" : `${open.length} times`}` : ""
-      const message = `${connects}${times} on ${formatList([...byNode.keys()].sort())}${source ? `, probably as ${source}` : ""}`
+      const nodes = formatList([...byNode.keys()].sort())
+      const message = `${machine} connects${times} to ${port} on ${nodes}${source ? `, probably as ${source}` : ""}`
       return [...byNode].map(([node, client]) => buildPassedCheck(omitUndefined({ ...target, node, client }), message))
     }
   }

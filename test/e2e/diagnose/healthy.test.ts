@@ -95,7 +95,7 @@ async function fromOtherMachines(t: ExecutionContext, lab: TestLab): Promise<voi
   const file = `${temporaryDirectory()}/kubeconfig`
   fs.writeFileSync(file, kubeconfig(gateway.url, { user: { token: "a-token" } }))
   const runs = [
-    ["client", "web", {}, "works", /^this machine connects to TCP port 80 twice on node-1$/],
+    ["client", "web", {}, "works", /^this machine connects twice to TCP port 80 on node-1$/],
     ["client", "web", { probe: false }, "unknown", /--no-probe/],
     ["client", "shop", {}, "works", /^this machine connects/],
     ["client", "shop", { from: "nodes" }, "unknown", /^--from nodes makes no connection$/],
