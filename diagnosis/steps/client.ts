@@ -185,7 +185,14 @@ function checkLoss(
       const subject = { ...target, node: loss.seen.node, client: loss.seen.source }
       return { ...buildPassedCheck(subject, message), isOneWay: true }
     }
-    default: {
+    case "query-unanswered":
+    case "unrouted":
+    case "unwatched":
+    case "unseen":
+    case "wrong-node":
+    case "unserved":
+    case "reply-lost":
+    case "stalled": {
       const [detail, cause] = explainFailure(input, plan, made, loss)
       const measured = `${describeSymptom(made)} from ${machine} (${made.source?.address}), ${detail}`
       // From another subnet, only a second witness shows that the fault is not in this machine's own network.
