@@ -250,6 +250,8 @@ function readInterfacePattern(
 function configureGossip(flags: SpeakerFlags, nodeName: string, logLevel: LogLevel): GossipThreadConfig | undefined {
   const bindAddress = flags.text("ml-bindaddr")
   if (bindAddress === "" || flags.text("ml-labels") === "") return undefined
+  if (bindAddress === "0.0.0.0" || bindAddress === "::")
+    throw new UserError(`--ml-bindaddr ${bindAddress}: other speakers cannot connect to it. Use the Pod's status.podIP`)
   const port = flags.text("ml-bindport")
   if (port !== "" && !(/^\d{1,5}$/.test(port) && Number(port) < 65_536)) {
     throw new UserError(`unable to parse ml-bindport: ${JSON.stringify(port)} is not a port`)

@@ -84,6 +84,7 @@ export const jsonResponse = (value: unknown, status = 200): HandlerResponse => (
 /** Where to listen: a TCP port, or a Unix socket that only its owner may open. */
 export type HttpListenAddress =
   | {
+      /** As in Go, `0.0.0.0`, `::` and the empty string mean all addresses of both families. */
       readonly host: string
       readonly port: number
       readonly tls?: ServerTls
@@ -183,9 +184,12 @@ export async function serveHttp(
       )
     }
     if ("socket" in listenAddress) server.listen(listenAddress.socket, onListening)
-    else server.listen(listenAddress.port, listenAddress.host, onListening)
+    else server.listen(listenAddress.port, toNodeHost(listenAddress.host), onListening)
   })
 }
+
+/** Without a host, Node listens in both families, and falls back to IPv4 on a kernel without IPv6. */
+const toNodeHost = (host: string): string | undefined => (["", "0.0.0.0", "::"].includes(host) ? undefined : host)
 
 function parseHead(request: http.IncomingMessage): RequestHead | undefined {
   const url = URL.parse(request.url ?? "/", "http://localhost")

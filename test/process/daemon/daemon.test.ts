@@ -114,6 +114,11 @@ for (const [what, args, message] of [
     ["speaker", ...quiet, "--node-name=a", "--ml-bindaddr=127.0.0.1", "--ml-labels=a=b", "--ml-bindport=x"],
     /^troupe: unable to parse ml-bindport: "x" is not a port\n$/,
   ],
+  [
+    "gossip on all addresses",
+    ["speaker", ...quiet, "--node-name=a", "--ml-bindaddr=0.0.0.0", "--ml-labels=a=b"],
+    /^troupe: --ml-bindaddr 0\.0\.0\.0: other speakers cannot connect to it/,
+  ],
   ["an unknown command", ["juggle"], /unknown command 'juggle'/],
   ["no daemon at the socket", ["actors", "--socket=/nowhere.sock"], /^troupe: no response from \/nowhere.sock: /],
 ] as const) {
