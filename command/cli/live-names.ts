@@ -1,5 +1,3 @@
-import fs from "node:fs"
-import { parse } from "yaml"
 import { type ClusterOptions, withCluster } from "../admin/connect/cluster.ts"
 import { listRunningLabs } from "../admin/connect/local-labs.ts"
 import { fetchServices, type ServiceScope, getServiceKey } from "../admin/connect/select-services.ts"
@@ -12,8 +10,8 @@ import {
   nodeCollection,
 } from "../../kubernetes/client/connection/collections.ts"
 import { configurationCollections } from "../../kubernetes/client/watch/parse/configuration.ts"
-import { asArray, getObjectAt, asString } from "../../common/json.ts"
 import { findDefaultKubeconfig } from "../../kubernetes/client/connection/default-config.ts"
+import { readKubeconfig } from "../../kubernetes/client/connection/kubeconfig/files.ts"
 import { getName } from "../../kubernetes/client/connection/metadata.ts"
 
 /** The kinds of names that shell completion can list. */
@@ -55,7 +53,6 @@ async function readNames(kind: CompletionNameKind, options: ClusterOptions & Ser
 function listContextNames({ kubeconfig }: ClusterOptions): readonly string[] {
   const files = kubeconfig === undefined ? findDefaultKubeconfig() : [kubeconfig]
   if (files === undefined || files === "in-cluster") return []
-  return files
-    .flatMap((file) => asArray(getObjectAt(parse(fs.readFileSync(file, "utf8")))["contexts"]))
-    .map((context) => asString(getObjectAt(context)["name"]))
+  const config = readKubeconfig(files)
+  return config.ok ? config.value.contexts.map(({ name }) => name) : []
 }

@@ -89,7 +89,7 @@ export async function withCluster<T>(options: ClusterOptions, use: (cluster: Api
   const { kubeconfig, context } = await selectCluster(options)
   // Imported lazily, since commands that read only files do not need it.
   const { loadApiClient } = await import("../../../kubernetes/client/connection/load.ts")
-  const cluster = await loadApiClient(omitUndefined({ kubeconfig, context }))
+  const cluster = await loadApiClient(omitUndefined({ kubeconfig, context, isCommand: true }))
   if (!cluster.ok) throw new UserError(cluster.error)
   try {
     return await use(cluster.value)

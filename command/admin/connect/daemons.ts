@@ -54,7 +54,7 @@ export async function withDaemons<T>(options: DaemonOptions, use: (found: FoundD
     const daemons = filterByNode(node, listLabDaemons(selection.lab), formatLabTitle(selection.lab))
     return use({ daemons, missing: [], lab: selection.lab })
   }
-  // If no flag or kubeconfig file selects a cluster, use the speaker on this machine. In a Pod, `~/.kube/config` is ignored.
+  // If no flag or kubeconfig file selects a cluster, use the speaker on this machine.
   if (isLocalSpeaker(options, selection)) {
     if (node !== undefined)
       throw new UserError(`--node ${node} needs a cluster. Select one with --kubeconfig, --context or --lab.`)

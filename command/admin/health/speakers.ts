@@ -199,7 +199,7 @@ export function checkSpeakers(
       kind: "unchecked",
       result: isForbidden ? "forbidden" : "unknown",
       message: isForbidden
-        ? "gossip, the controllers' leader and the speakers' own view, because you may not create pods/portforward"
+        ? "gossip, the controllers' leader and the speakers' own view, because you may not get and create pods/portforward"
         : `the ${inflect(nodes, "speaker", "speakers")} on ${formatList(nodes)} did not respond properly (${mute[0][1]})`,
       nodes,
     })

@@ -104,7 +104,7 @@ export const createTcpTransport = (host: string, port: number): DebugTransport =
   get: (path) => request({ host, port, path }),
 })
 
-/** Connects to a Pod's health port by port forwarding, which needs `create pods/portforward`. */
+/** Connects to a Pod's health port by port forwarding, which needs `get and create pods/portforward`. */
 export const createForwardTransport = (
   cluster: Pick<ApiClient, "forward">,
   namespace: string,

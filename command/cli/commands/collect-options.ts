@@ -19,7 +19,7 @@ The archive contains the metallb.io resources, Services, EndpointSlices, Nodes a
 Leases and Events of Troupe's namespace; the daemons' current and previous logs, metrics, actor trees and status; and an
 explanation of each Service. errors.txt lists what could not be collected.
 
-Querying the daemons needs create pods/portforward. For the controller, get pods/proxy is enough.
+Querying the daemons needs get and create pods/portforward. For the controller, get pods/proxy is enough.
 
 Secret data, passwords, tokens, private keys, and environment variables and annotations with sensitive names are removed
 wherever they occur, also in base64. Review the archive before you share it: it names your nodes, Services and addresses.

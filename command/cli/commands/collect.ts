@@ -298,7 +298,7 @@ async function addLocal(context: CollectContext): Promise<void> {
 }
 
 async function connectToCluster(options: CollectOptions, { kubeconfig, context }: ClusterSelection) {
-  const cluster = await loadApiClient(omitUndefined({ kubeconfig, context }))
+  const cluster = await loadApiClient(omitUndefined({ kubeconfig, context, isCommand: true }))
   // Fail if the cluster cannot be loaded, unless --socket or --local provides another source of data.
   if (!cluster.ok && options.socket === undefined && options.local !== true) throw new UserError(cluster.error)
   return cluster

@@ -15,7 +15,7 @@ Serves a read-only page on this machine and prints its URL. The page uses your p
 Services of all namespaces unless you use -n or -l.
 
 Permissions: list and watch services, endpointslices, nodes, namespaces, pods, and the resources of metallb.io and ${apiGroup}. The
-timeline and the diagnosis also need create pods/portforward; without it, a failover appears about 5 s late. Probes need
+timeline and the diagnosis also need get and create pods/portforward; without it, a failover appears about 5 s late. Probes need
 create serviceaccounts/token. The page names
 missing permissions.
 

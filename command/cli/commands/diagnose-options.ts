@@ -28,8 +28,8 @@ selection, the findings of "troupe status" count too.
 Checks Troupe itself, and then follows a client's packet: address, announcement, ARP, NDP or route, ingress, endpoints, return path.
 It also opens several connections to each TCP port while the nodes watch. UDP ports get an empty datagram, or a DNS query.
 
-Permissions: list services, endpointslices, nodes, namespaces, pods and the resources of metallb.io; create
-pods/portforward and serviceaccounts/token. The output names missing permissions.
+Permissions: list services, endpointslices, nodes, namespaces, pods and the resources of metallb.io; get and create
+pods/portforward; create serviceaccounts/token. The output names missing permissions.
 
 Exit code: 0 all checks passed; 2 a check failed; 1 a check could not be completed, this machine does not reach
 the Service, or no port of a named Service has answered.`)

@@ -24,7 +24,7 @@ export function addDrainCommands(program: TroupeCommand, exit: (code: number) =>
     .option("--status", "Only show the drain status of the node, or of all nodes")
     .notes(`
 In a cluster, adds the taint ${apiGroup}/drain to the node until undrain removes it (permissions: get and patch nodes, list pods,
-create pods/portforward). In a lab or with --socket, the speaker stays drained until undrain or its next restart.
+get and create pods/portforward). In a lab or with --socket, the speaker stays drained until undrain or its next restart.
 
 Layer 2: the standby node announces each address before this node stops. This takes a few hundred milliseconds, and at most
 2 s. BGP: routes get the community GRACEFUL_SHUTDOWN (RFC 8326) and are withdrawn 300 ms later. Sessions stay up.

@@ -8,7 +8,7 @@ import type { HttpResponse, HttpRequest } from "./exchange.ts"
 import { createConnectionPool } from "./http.ts"
 import { parseJson } from "../../../common/json.ts"
 import type { ClusterLogin, PodPort } from "./login.ts"
-import type { Time } from "./time.ts"
+import { sleep, type Time } from "./time.ts"
 import { httpMethodsByVerb, type Verb } from "./verbs.ts"
 
 /** An authenticated client for one API server. */
@@ -50,24 +50,33 @@ export interface ApiRequest {
 // The size limit of a response body. A page of 500 objects could exceed it in theory, but real pages are far smaller.
 const maxBodyBytes = 256 * 1024 * 1024
 
-/** Creates a client, which connects on its first request. */
-export function createApiClient(login: ClusterLogin, time: Time): ApiClient {
+/** Creates a client, which connects on its first request. It repeats a request up to `maxRetries` times if `Retry-After` asks for it. */
+export function createApiClient(login: ClusterLogin, time: Time, maxRetries = 0): ApiClient {
   const { server, context, namespace } = login
   const connections = createConnectionPool(time)
   const counters = createRequestCounters()
 
+  const loadCredentials = () =>
+    login.loadCredentials().then(ok, (thrown: unknown) => err(toUnreachableFailure(login.describeFailure(thrown))))
+
   async function send(request: ApiRequest, signal: AbortSignal): Promise<Result<Readable, ApiFailure>> {
-    let credentials
-    try {
-      credentials = await login.loadCredentials()
-    } catch (thrown) {
-      return err(toUnreachableFailure(login.describeFailure(thrown)))
+    for (let retries = 0; ; retries++) {
+      const result = await sendOnce(request, signal)
+      const waitMs = !result.ok && result.error.kind === "refused" ? result.error.retryAfterMs : undefined
+      if (waitMs === undefined || retries === maxRetries) return result
+      await sleep(time, waitMs, signal)
+      if (signal.aborted) return result
     }
+  }
+
+  async function sendOnce(request: ApiRequest, signal: AbortSignal): Promise<Result<Readable, ApiFailure>> {
+    const credentials = await loadCredentials()
+    if (!credentials.ok) return credentials
     const startMs = time.monotonicMs()
     const count = (code: string) =>
       counters.count(request.verb, request.resource, code, (time.monotonicMs() - startMs) / 1000)
     try {
-      const response = await connections.send(toHttpRequest(server, request, signal), credentials)
+      const response = await connections.send(toHttpRequest(server, request, signal), credentials.value)
       const { status, headers } = response
       const body = decompress(response)
       count(String(status))
@@ -112,7 +121,12 @@ export function createApiClient(login: ClusterLogin, time: Time): ApiClient {
         }
       }),
     open: (request) => withTimeout(request, (signal) => send(request, signal)),
-    forward: (podPort) => login.forward(time, podPort),
+    async forward(podPort) {
+      const credentials = await loadCredentials()
+      // Only commands forward ports, and that needs the large Kubernetes client library.
+      const { forwardPort } = await import("./port-forward.ts")
+      return credentials.ok ? forwardPort(server, credentials.value, time, podPort) : credentials
+    },
     checkConnection: () => connections.check(),
     counters: () => counters.read(),
     close: async () => connections.close(),

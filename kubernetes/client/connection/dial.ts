@@ -1,8 +1,7 @@
-import { isIP } from "node:net"
 import { setImmediate } from "node:timers/promises"
 import tls, { type TLSSocket } from "node:tls"
-import { omitUndefined } from "../../../common/omit-undefined.ts"
-import type { ClientTls } from "./exchange.ts"
+import { type ClientTls, toTlsOptions } from "./exchange.ts"
+import { withoutBrackets } from "./proxy.ts"
 import { sleep, type Time } from "./time.ts"
 
 const timeoutMs = 30_000
@@ -23,21 +22,19 @@ const handshakeRetriesMs = [1_000, 2_000, 4_000, 8_000]
  */
 export async function dialTls(server: URL, options: ClientTls, time: Time, signal: AbortSignal): Promise<TLSSocket> {
   signal.throwIfAborted()
-  const host = server.hostname.replace(/^\[(.*)\]$/, "$1")
+  const host = withoutBrackets(server.hostname)
   const pending = new Set<TLSSocket>()
   const { promise, resolve, reject } = Promise.withResolvers<TLSSocket>()
 
   function attempt(): void {
-    const socket = tls.connect(
-      omitUndefined({
-        host,
-        port: Number(server.port || 443),
-        ALPNProtocols: ["h2", "http/1.1"],
-        // SNI does not allow IP addresses (RFC 6066 §3).
-        servername: isIP(host) === 0 ? host : undefined,
-        ...options,
-      }),
-    )
+    const socket = tls.connect({
+      host,
+      port: Number(server.port || 443),
+      ALPNProtocols: ["h2", "http/1.1"],
+      ...toTlsOptions({ servername: host, ...options }),
+      // The first attempt waits for a distant address. The others soon move on, in case that address is dead.
+      ...(pending.size > 0 && { autoSelectFamilyAttemptTimeout: 250 }),
+    })
     pending.add(socket)
     socket.once("secureConnect", () => resolve(socket))
     socket.on("error", (error) => {

@@ -1,5 +1,7 @@
 import type { IncomingHttpHeaders } from "node:http"
+import { isIP, type TcpSocketConnectOpts } from "node:net"
 import type { Readable } from "node:stream"
+import tls from "node:tls"
 
 /** The options of `tls.connect` that a kubeconfig can set. */
 export interface ClientTls {
@@ -9,6 +11,31 @@ export interface ClientTls {
   readonly rejectUnauthorized?: boolean
   readonly servername?: string
 }
+
+/** Returns options for `tls.connect` that reach and trust the servers that Go does, where Node's defaults would not. */
+export function toTlsOptions({
+  servername,
+  ...options
+}: ClientTls): tls.ConnectionOptions & Partial<TcpSocketConnectOpts> {
+  return {
+    ...options,
+    ca: options.ca ?? (options.rejectUnauthorized === false ? [] : listSystemAuthorities()),
+    // Each certificate of `ca` is trusted, even one that another CA has signed. OpenSSL would demand the root.
+    allowPartialTrustChain: true,
+    // Node gives up an address after 250 ms if the name has another one. This outlasts one lost SYN.
+    autoSelectFamilyAttemptTimeout: 2_000,
+    ...(servername !== undefined && {
+      // SNI does not allow IP addresses (RFC 6066 §3).
+      servername: isIP(servername) === 0 ? servername : "",
+      checkServerIdentity: (_, certificate) => tls.checkServerIdentity(servername, certificate),
+    }),
+  }
+}
+
+/** Node's own list comes on top, because the system's may be empty, as in a small image. */
+const listSystemAuthorities = () => [
+  ...new Set([...tls.getCACertificates("system"), ...tls.getCACertificates("default")]),
+]
 
 export interface HttpRequest {
   readonly url: string

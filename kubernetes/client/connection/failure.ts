@@ -27,7 +27,11 @@ export function toTransportFailure(server: string, thrown: unknown): ApiFailure 
 
 function formatTransportError(server: string, thrown: unknown): string {
   const { code, message } = findRootCause(thrown)
+  const distrust = describeCertificateError(code, message)
+  if (distrust !== undefined) return `${server} cannot be trusted: ${distrust}`
   switch (code) {
+    case "ERR_SSL_EE_KEY_TOO_SMALL":
+      return `the client certificate for ${server} has a weak key. Reissue it with at least 2048 bits`
     case "ECONNREFUSED":
       return `nothing listens at ${server} (connection refused)`
     case "ENOTFOUND":
@@ -42,10 +46,22 @@ function formatTransportError(server: string, thrown: unknown): string {
     case "EPIPE":
       return `the connection to ${server} broke`
     default:
-      if (/CERT|SELF_SIGNED|UNABLE_TO_|ERR_TLS|ERR_SSL/.test(code)) return `${server} cannot be trusted: ${message}`
       if (code.startsWith("HPE_")) return `${server} sent a response that is not valid HTTP`
       return `the request to ${server} failed: ${message}`
   }
+}
+
+/** Explains why TLS refused a server, without Node's advice about its own flags. Returns undefined for other errors. */
+export function describeCertificateError(code: string, message: string): string | undefined {
+  if (message.endsWith("certificate key too weak")) {
+    const owner = message.startsWith("CA") ? "the CA of its certificate" : "its certificate"
+    return `${owner} has a weak key. Reissue it with at least 2048 bits`
+  }
+  if (code === "INVALID_PURPOSE")
+    return "its certificate is not meant for a server. Reissue it with the usage serverAuth, and without nsCertType"
+  if (/SELF_SIGNED|UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)/.test(code))
+    return "no trusted CA has signed its certificate. Check ca.crt or certificate-authority. If kubectl connects, reissue the certificate with another subject than its CA's"
+  return /CERT|ERR_TLS|ERR_SSL_(?!EE_KEY)/.test(code) ? message : undefined
 }
 
 function findRootCause(thrown: unknown): { code: string; message: string } {

@@ -1,16 +1,19 @@
 import http from "node:http"
 import https from "node:https"
+import type { Duplex } from "node:stream"
 import { isDeepStrictEqual } from "node:util"
-import type { HttpResponse, HttpRequest, ClientTls } from "./exchange.ts"
+import { type HttpResponse, type HttpRequest, type ClientTls, toTlsOptions } from "./exchange.ts"
+import { withoutBrackets } from "./proxy.ts"
 import { SharedConnection } from "./shared-connection.ts"
 import type { Time } from "./time.ts"
+import { openTunnel } from "./tunnel.ts"
 
 /** Authentication headers and TLS options of a request. */
 export interface Credentials {
-  readonly headers: Readonly<Record<string, string>>
+  readonly headers: Readonly<Record<string, string | string[]>>
   readonly tls: ClientTls
-  /** The agent of an HTTP proxy. Absent for a direct connection. */
-  readonly proxy?: http.Agent
+  /** The URL of a proxy. Absent for a direct connection. */
+  readonly proxy?: string
 }
 
 export interface ConnectionPool {
@@ -35,29 +38,25 @@ const idleMs = 30_000
 export function createConnectionPool(time: Time): ConnectionPool {
   let transport: Transport | undefined
 
-  function getTransport(url: string, tls: ClientTls): Transport {
+  function getTransport(url: string, credentials: Credentials): Transport {
+    const { tls, proxy } = credentials
     if (transport !== undefined && isDeepStrictEqual(transport.tls, tls)) return transport
     // Changed TLS options need new connections. Requests that are in flight complete on the old connections.
     transport?.shared?.retire()
-    const options = { keepAlive: true, timeout: idleMs }
-    transport = url.startsWith("http:")
-      ? { tls, agent: new http.Agent(options) }
-      : {
-          tls,
-          agent: new https.Agent({ ...options, ...tls }),
-          shared: new SharedConnection(new URL(url), tls, time),
-        }
+    const server = new URL(url)
+    const agent = createAgent(server, credentials)
+    const hasHttp2 = server.protocol === "https:" && proxy === undefined
+    transport = hasHttp2 ? { tls, agent, shared: new SharedConnection(server, tls, time) } : { tls, agent }
     return transport
   }
 
   return {
-    async send(request, { headers: login, tls, proxy }) {
+    async send(request, credentials) {
       const { body } = request
       // Node.js does not set Content-Length for DELETE requests.
       const length = body === undefined ? {} : { "Content-Length": Buffer.byteLength(body) }
-      const headers = { ...request.headers, ...login, ...length }
-      if (proxy !== undefined) return sendHttp1(request, headers, proxy)
-      const { shared, agent } = getTransport(request.url, tls)
+      const headers = { ...request.headers, ...credentials.headers, ...length }
+      const { shared, agent } = getTransport(request.url, credentials)
       return (await shared?.send(request, headers)) ?? sendHttp1(request, headers, agent)
     },
     check: () => transport?.shared?.check(),
@@ -69,10 +68,31 @@ export function createConnectionPool(time: Time): ConnectionPool {
   }
 }
 
+/** Creates an agent for HTTP/1.1 connections to the server. */
+export function createAgent(server: URL, { tls, proxy }: Credentials): http.Agent {
+  const options = { keepAlive: true, timeout: idleMs }
+  const agent =
+    server.protocol === "http:"
+      ? new http.Agent(options)
+      : new https.Agent({ ...options, ...toTlsOptions({ servername: withoutBrackets(server.hostname), ...tls }) })
+  if (proxy === undefined) return agent
+  const connect = agent.createConnection.bind(agent)
+  agent.createConnection = (request, done) => {
+    openTunnel(proxy, server, tls)
+      .then((socket) => (server.protocol === "http:" ? socket : connect({ ...request, socket } as typeof request)))
+      .then(
+        (socket) => done?.(null, socket as Duplex),
+        (error: Error) => done?.(error, undefined as never),
+      )
+    return undefined
+  }
+  return agent
+}
+
 interface Transport {
   readonly tls: ClientTls
   readonly agent: http.Agent
-  /** The HTTP/2 connection. Absent without TLS, because API servers support HTTP/2 only over TLS. */
+  /** The HTTP/2 connection. Absent with a proxy, and without TLS. */
   readonly shared?: SharedConnection
 }
 

@@ -1,40 +1,42 @@
+import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../../common/result.ts"
 import { type ApiClient, createApiClient } from "./api-client.ts"
+import { getHomeKubeconfigPath, findDefaultKubeconfig, describeKubeconfig, isInPod } from "./default-config.ts"
+import type { Credentials } from "./http.ts"
+import { readKubeconfig } from "./kubeconfig/files.ts"
+import { loadKubeconfigLogin } from "./kubeconfig/login.ts"
 import type { ClusterLogin } from "./login.ts"
-import { loadPlainLogin } from "./plain-kubeconfig.ts"
-import { loadServiceAccountLogin } from "./service-account.ts"
-import { systemTime, type Time, waitWithTimeout } from "./time.ts"
-import { getHomeKubeconfigPath, findDefaultKubeconfig, describeKubeconfig } from "./default-config.ts"
 import { findProxyInEnvironment } from "./proxy.ts"
+import { loadServiceAccountLogin } from "./service-account.ts"
+import { systemTime, type Time } from "./time.ts"
 
 export interface LoadOptions {
   /** Path of a kubeconfig. Default: `$KUBECONFIG`, then the Pod's ServiceAccount, then `~/.kube/config`. */
   readonly kubeconfig?: string
   /** The kubeconfig context to use. It defaults to the current context. */
   readonly context?: string
+  /** If true, the client behaves like kubectl and not like a daemon. For one, `~/.kube/config` outranks the ServiceAccount. */
+  readonly isCommand?: boolean
   readonly time?: Time
   /** Path prefix of the ServiceAccount files, for tests. */
   readonly root?: string
 }
 
-// The timeout for loading credentials. It is long, because a plugin may wait for a login in a browser.
-const credentialTimeoutMs = 120_000
+/** How often kubectl obeys `Retry-After` for one request. The daemons back off in their watches and writers instead. */
+const commandRetries = 10
 
 /** Finds the API server and loads credentials, without connecting. An error names the file, context or plugin at fault. */
 export async function loadApiClient(options: LoadOptions = {}): Promise<Result<ApiClient, string>> {
-  const time = options.time ?? systemTime
-  const found = await findLogin(options)
+  const found = findLogin(options)
   if (!found.ok) return found
   const { login, from } = found.value
   try {
     // Load the credentials now, so that a broken plugin or a missing file causes one clear error and not one per watch.
-    const credentials = await waitWithTimeout(time, credentialTimeoutMs, login.loadCredentials())
-    if (credentials === undefined)
-      return err(`${from}: loading the credentials timed out after ${credentialTimeoutMs / 1000} s`)
+    await login.loadCredentials()
   } catch (thrown) {
     return err(`${from}: ${login.describeFailure(thrown)}`)
   }
-  return ok(createApiClient(login, time))
+  return ok(createApiClient(login, options.time ?? systemTime, options.isCommand ? commandRetries : 0))
 }
 
 interface FoundLogin {
@@ -43,30 +45,41 @@ interface FoundLogin {
   readonly from: string
 }
 
-async function findLogin({ kubeconfig, context, root = "" }: LoadOptions): Promise<Result<FoundLogin, string>> {
-  if (kubeconfig !== undefined) return loadFromKubeconfig([kubeconfig], context)
-  const defaultFiles = findDefaultKubeconfig(root)
-  if (defaultFiles === "in-cluster") {
-    const from = "cannot use the Pod's service account"
-    if (context !== undefined) return err(`context "${context}" cannot be selected without a kubeconfig`)
-    return ok({ login: loadServiceAccountLogin(process.env, root), from })
-  }
-  if (defaultFiles !== undefined) return loadFromKubeconfig(defaultFiles, context)
-  return err(
-    `No kubeconfig found. None was given, KUBECONFIG is not set, ${getHomeKubeconfigPath()} does not exist, and this process is not in a Pod.`,
-  )
+function findLogin(options: LoadOptions): Result<FoundLogin, string> {
+  const { context, isCommand = false, root = "" } = options
+  const files = findFiles(options)
+  if (files === "in-cluster") return findPodLogin(options)
+  if (files === undefined)
+    return err(
+      `No kubeconfig found. None was given, KUBECONFIG is not set, ${getHomeKubeconfigPath()} does not exist, and this process is not in a Pod.`,
+    )
+  const config = readKubeconfig(files)
+  if (!config.ok) return config
+  // In a Pod, kubectl takes from the ServiceAccount what the kubeconfig leaves open.
+  const pod = isCommand && isInPod(root) ? findPodLogin({ isCommand, root }) : undefined
+  if (pod !== undefined && (context ?? config.value.currentContext) === "") return pod
+  const login = loadKubeconfigLogin(config.value, context, isCommand)
+  if (!login.ok) return login
+  const namespace = login.value.namespace ?? (pod?.ok ? pod.value.login.namespace : undefined)
+  return ok({ login: { ...login.value, namespace }, from: describeKubeconfig(files) })
 }
 
-/** Loads kubeconfig files. If possible, it avoids the Kubernetes client library, which takes about 20 MiB and is slow to load. */
-async function loadFromKubeconfig(
-  files: readonly string[],
-  context: string | undefined,
-): Promise<Result<FoundLogin, string>> {
-  const [file, ...others] = files
-  const plain = file === undefined || others.length > 0 ? undefined : loadPlainLogin(file, context)
-  if (plain !== undefined && findProxyInEnvironment(plain.server) === undefined)
-    return ok({ login: plain, from: describeKubeconfig(files) })
-  const { loadKubeconfigLogin } = await import("./kubeconfig.ts")
-  const login = loadKubeconfigLogin(files, context)
-  return login.ok ? ok({ login: login.value, from: describeKubeconfig(files) }) : login
+function findFiles({ kubeconfig, isCommand, root }: LoadOptions): ReturnType<typeof findDefaultKubeconfig> {
+  if (kubeconfig !== undefined) return [kubeconfig]
+  if (isCommand) return findDefaultKubeconfig(root)
+  const named = process.env["KUBECONFIG"]
+  if (!named) return isInPod(root) ? "in-cluster" : findDefaultKubeconfig(root)
+  const found = findDefaultKubeconfig(root)
+  // A daemon that was given a kubeconfig must not act on the cluster that hosts it.
+  return found === "in-cluster" ? [named] : found
+}
+
+function findPodLogin({ context, isCommand, root = "" }: LoadOptions): Result<FoundLogin, string> {
+  if (context !== undefined) return err(`context "${context}" cannot be selected without a kubeconfig`)
+  const from = "cannot use the Pod's service account"
+  const login = loadServiceAccountLogin(process.env, root)
+  if (!isCommand) return ok({ login, from })
+  const proxy = findProxyInEnvironment(login.server)
+  const loadCredentials = async () => omitUndefined<Credentials>({ ...(await login.loadCredentials()), proxy })
+  return ok({ login: { ...login, namespace: process.env["POD_NAMESPACE"] || login.namespace, loadCredentials }, from })
 }

@@ -1,8 +1,4 @@
-import type { Duplex } from "node:stream"
-import type { Result } from "../../../common/result.ts"
-import type { ApiFailure } from "./failure.ts"
 import type { Credentials } from "./http.ts"
-import type { Time } from "./time.ts"
 
 /** An API server and its credentials, from a kubeconfig or the Pod's ServiceAccount. */
 export interface ClusterLogin {
@@ -14,7 +10,6 @@ export interface ClusterLogin {
   loadCredentials(): Promise<Credentials>
   /** Formats an error of `loadCredentials` without secrets. */
   describeFailure(thrown: unknown): string
-  forward(time: Time, podPort: PodPort): Promise<Result<Duplex, ApiFailure>>
 }
 
 export interface PodPort {

@@ -1,8 +1,10 @@
-import { type KubeConfig, PortForward } from "@kubernetes/client-node"
+import { KubeConfig, PortForward } from "@kubernetes/client-node"
+import type { RequestOptions } from "node:https"
 import { Duplex, PassThrough } from "node:stream"
 import { err, ok, type Result } from "../../../common/result.ts"
-import { type ApiFailure, toUnreachableFailure } from "./failure.ts"
+import { type ApiFailure, toTransportFailure, toUnreachableFailure } from "./failure.ts"
 import { asString, getObjectAt } from "../../../common/json.ts"
+import { type Credentials, createAgent } from "./http.ts"
 import type { PodPort } from "./login.ts"
 import { type Time, waitWithTimeout } from "./time.ts"
 
@@ -10,7 +12,8 @@ const openWithinMs = 10_000
 
 /** Opens a TCP connection to a Pod's loopback address through the API server. Closing the stream closes the connection. */
 export async function forwardPort(
-  config: KubeConfig,
+  server: string,
+  credentials: Credentials,
   time: Time,
   podPort: PodPort,
 ): Promise<Result<Duplex, ApiFailure>> {
@@ -26,6 +29,7 @@ export async function forwardPort(
   })
   // Without a listener, a stream error that occurs before the caller starts reading would crash the process.
   output.on("error", () => undefined)
+  const config = toLibraryConfig(server, credentials)
   const opening = new PortForward(config).portForward(namespace, pod, [port], output, errors, input).then(
     (socket) => ok(typeof socket === "function" ? socket() : socket),
     // The client library rejects with a WebSocket error event. Its message contains the HTTP status, but no credentials.
@@ -35,9 +39,9 @@ export async function forwardPort(
             kind: "refused",
             status: 403,
             reason: "Forbidden",
-            message: `you may not forward ports to Pods in namespace ${namespace} (missing permission: create pods/portforward)`,
+            message: `you may not forward ports to Pods in namespace ${namespace} (missing permission: get and create pods/portforward)`,
           } as const)
-        : fail(getMessage(thrown)),
+        : fail(describeFailure(server, thrown)),
   )
   const opened = await waitWithTimeout(time, openWithinMs, opening)
   if (opened === undefined) {
@@ -55,6 +59,22 @@ export async function forwardPort(
   const stream = Duplex.from({ writable: input, readable: output })
   stream.once("close", () => socket.close())
   return ok(stream)
+}
+
+/** Makes the library connect with the credentials, the trust and the proxy of every other request. */
+function toLibraryConfig(server: string, credentials: Credentials): KubeConfig {
+  const config = new KubeConfig()
+  config.loadFromClusterAndUser({ name: "cluster", server, skipTLSVerify: false }, { name: "user" })
+  config.applyToHTTPSOptions = async (options: RequestOptions) => {
+    options.headers = credentials.headers
+    options.agent = createAgent(new URL(server), credentials)
+  }
+  return config
+}
+
+function describeFailure(server: string, event: unknown): string {
+  const error = getObjectAt(event, "error")
+  return "code" in error ? toTransportFailure(server, error).message : getMessage(event)
 }
 
 const getMessage = (thrown: unknown): string =>

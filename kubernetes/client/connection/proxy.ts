@@ -36,4 +36,4 @@ function contains(range: string, address: string): boolean {
   return list.check(address, family)
 }
 
-const withoutBrackets = (host: string): string => host.replace(/^\[(.*)\]$/, "$1")
+export const withoutBrackets = (host: string): string => host.replace(/^\[(.*)\]$/, "$1")

@@ -23,8 +23,6 @@ export function loadServiceAccountLogin(environment: NodeJS.ProcessEnv, root: st
       const { code, path } = thrown as { readonly code?: string; readonly path?: string }
       return `${path ?? directory} cannot be read (${code ?? "unknown error"})`
     },
-    // Import the large Kubernetes client library on demand, because only CLI commands forward ports.
-    forward: async (time, podPort) => (await import("./kubeconfig.ts")).forwardFromPod(root, time, podPort),
   }
 }
 

@@ -90,10 +90,10 @@ test("diagnose raises no alarm for varied Services on three nodes, before and af
 
 /** Runs the command as for a real cluster, on several hosts. No second node can test the ports. */
 async function fromOtherMachines(t: ExecutionContext, lab: TestLab): Promise<void> {
-  const gateway = await podGateway(lab.kube.url, "a-token")
+  const gateway = await podGateway(lab.kube.url)
   gateway.forwards.set("speaker-node-1", getDebugSocketPath(lab.layout, "node-1"))
   const file = `${temporaryDirectory()}/kubeconfig`
-  fs.writeFileSync(file, kubeconfig(gateway.url, { user: { token: "a-token" } }))
+  fs.writeFileSync(file, kubeconfig(gateway.url))
   const runs = [
     ["client", "web", {}, "works", /^this machine connects twice to TCP port 80 on node-1$/],
     ["client", "web", { probe: false }, "unknown", /--no-probe/],
@@ -215,9 +215,9 @@ function otherShapes(): readonly LabObject[] {
 
 /** Diagnoses through port forwarding, without and with permission for it. */
 async function throughTheApi(t: ExecutionContext, lab: TestLab): Promise<void> {
-  const gateway = await podGateway(lab.kube.url, "a-token")
+  const gateway = await podGateway(lab.kube.url)
   const kubeconfigFile = `${temporaryDirectory()}/kubeconfig`
-  fs.writeFileSync(kubeconfigFile, kubeconfig(gateway.url, { user: { token: "a-token" } }))
+  fs.writeFileSync(kubeconfigFile, kubeconfig(gateway.url))
   const runDiagnose = async () =>
     (await diagnoseServices("web", { kubeconfig: kubeconfigFile, troupeNamespace: systemNamespace })).diagnoses
   try {

@@ -322,7 +322,7 @@ test.serial("a port that cannot be opened is logged, counted and retried, and bl
 requires(linux).serial("the health port answers during a slow start", async (t) => {
   // Credentials come from a plugin that blocks until the test releases it.
   const go = path.join(directory, "go")
-  const file = kubeconfig("http://127.0.0.1:9")
+  const file = kubeconfig("https://127.0.0.1:9")
   const config = JSON.parse(fs.readFileSync(file, "utf8")) as { users: object[] }
   const exec = {
     apiVersion: "client.authentication.k8s.io/v1",

@@ -18,7 +18,7 @@ export interface PodGateway {
   readonly close: () => Promise<void>
 }
 
-export async function podGateway(apiUrl: string, token: string): Promise<PodGateway> {
+export async function podGateway(apiUrl: string): Promise<PodGateway> {
   const requests: string[] = []
   const logs = new Map<string, string | Buffer>()
   const forwards = new Map<string, string>()
@@ -28,7 +28,6 @@ export async function podGateway(apiUrl: string, token: string): Promise<PodGate
   const server = http.createServer((request, response) => {
     const url = new URL(request.url ?? "/", "http://gateway")
     requests.push(`${request.method} ${url.pathname}${url.search}`)
-    if (request.headers.authorization !== `Bearer ${token}`) return void response.writeHead(401).end()
     // Forwarded ports lead to debug sockets, which do not review the token.
     if (url.pathname.endsWith("/serviceaccounts/default/token"))
       return void response
@@ -73,8 +72,7 @@ export async function podGateway(apiUrl: string, token: string): Promise<PodGate
     socket.on("error", () => undefined)
     const pod = /\/pods\/([^/]+)\/portforward\?ports=\d+$/.exec(request.url ?? "")?.[1] ?? ""
     const socketPath = forwards.get(pod)
-    if (socketPath === undefined || request.headers.authorization !== `Bearer ${token}`)
-      return void socket.end("HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\n\r\n")
+    if (socketPath === undefined) return void socket.end("HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\n\r\n")
     forward(socket, request, net.connect(socketPath))
   })
 

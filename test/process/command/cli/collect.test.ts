@@ -43,7 +43,7 @@ function leaks(files: ReadonlyMap<string, string>, secret: string): readonly str
 async function setUp(t: ExecutionContext) {
   const set = await stage()
   t.teardown(set.close)
-  const gateway = await podGateway(set.api.url, token)
+  const gateway = await podGateway(set.api.url)
   t.teardown(gateway.close)
   const kubeconfig = path.join(set.directory, "operator.kubeconfig")
   fs.writeFileSync(
@@ -119,7 +119,7 @@ test.serial("the archive has objects, logs, explanations and the daemons' status
   t.regex(errors, /^pods\/speaker-1\/speaker\.log: /m)
   t.regex(
     errors,
-    /^daemons\/speaker-1: port forwarding: you may not forward ports to Pods in namespace metallb-system/m,
+    /^daemons\/speaker-1: port forwarding: you may not forward ports to Pods in namespace metallb-system \(missing permission: get and create pods\/portforward\)/m,
   )
   t.notRegex(errors, /frr/, "what is not installed is no error")
 

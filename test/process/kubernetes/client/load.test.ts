@@ -1,5 +1,5 @@
 import test from "ava"
-import { mkdirSync, writeFileSync } from "node:fs"
+import { mkdirSync, rmSync, writeFileSync } from "node:fs"
 import path from "node:path"
 import { loadApiClient } from "../../../../kubernetes/client/connection/load.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
@@ -26,7 +26,7 @@ const file = (name: string, text: string): string => {
 }
 const errorOf = async (text: string, context?: string): Promise<string> => {
   const at = file("config", text)
-  const loaded = await loadApiClient(omitUndefined({ kubeconfig: at, context }))
+  const loaded = await loadApiClient(omitUndefined({ kubeconfig: at, context, isCommand: true }))
   return loaded.ok ? "no error" : loaded.error.replaceAll(at, "FILE")
 }
 
@@ -39,8 +39,8 @@ test.serial("kubeconfig errors name the file and the cause", async (t) => {
   })
 
   t.is(await errorOf("users:\n  - token: secret\n  a: [b\n"), "kubeconfig FILE is not YAML: line 3")
-  t.is(await errorOf(""), "kubeconfig FILE names no clusters")
-  t.is(await errorOf("just text"), "kubeconfig FILE names no clusters")
+  t.is(await errorOf(""), "kubeconfig FILE has no current context (available: none)")
+  t.is(await errorOf("just text"), "kubeconfig FILE is not a YAML mapping")
   const good = kubeconfig("https://10.0.0.1:6443")
   t.is(await errorOf(good, "there"), 'kubeconfig FILE has no context "there" (available: here)')
   t.is(
@@ -53,13 +53,17 @@ test.serial("kubeconfig errors name the file and the cause", async (t) => {
   )
   t.is(
     await errorOf(good.replace('"user":"tester"', '"user":"other"')),
-    'kubeconfig FILE has no user "other", which context "here" refers to',
+    'kubeconfig FILE has no credentials for user "other", which context "here" refers to',
   )
-  t.is(await errorOf(kubeconfig("10.0.0.1")), 'kubeconfig FILE has an invalid server URL "10.0.0.1" for cluster "fake"')
+  t.is(
+    await errorOf(kubeconfig("https://10.0.0.1", { user: { as: "bob", "as-groups": "admins" } })),
+    'kubeconfig FILE: user "tester": as-groups must be a list of strings',
+  )
+  t.is(await errorOf(kubeconfig("tcp://a")), 'kubeconfig FILE has an invalid server URL "tcp://a" for cluster "fake"')
 })
 
 test.serial("a missing certificate file and a failing credential plugin are reported at once", async (t) => {
-  const ca = { cluster: { "certificate-authority": "missing.crt" } }
+  const ca = { cluster: { "certificate-authority": "missing.crt" }, user: { token: "a" } }
   t.is(
     await errorOf(kubeconfig("https://10.0.0.1", ca)),
     `kubeconfig FILE: ${path.join(directory, "missing.crt")} is referenced in the kubeconfig but cannot be read (ENOENT)`,
@@ -67,12 +71,12 @@ test.serial("a missing certificate file and a failing credential plugin are repo
   const plugin = (command: string, ...args: string[]) =>
     errorOf(
       kubeconfig("https://10.0.0.1", {
-        user: { exec: { apiVersion: "client.authentication.k8s.io/v1", command, args } },
+        user: { exec: { apiVersion: "client.authentication.k8s.io/v1beta1", command, args, installHint: "Ask Bob." } },
       }),
     )
   const named = (command: string) => `kubeconfig FILE: the credential plugin "${command}" of user "tester"`
-  t.is(await plugin("no-such-plugin"), `${named("no-such-plugin")} is not installed`)
-  t.is(await plugin("sh", "-c", "echo 'session expired' >&2; exit 1"), `${named("sh")} failed: session expired`)
+  t.is(await plugin("no-such-plugin"), `${named("no-such-plugin")} is not installed. Ask Bob.`)
+  t.is(await plugin("sh", "-c", "exit 3"), `${named("sh")} failed with exit code 3`)
   t.is(await plugin("sh", "-c", "echo token-that-is-secret"), `${named("sh")} printed no ExecCredential`)
   t.is(await plugin("sh", "-c", "echo '{}'"), `${named("sh")} printed no ExecCredential`)
 })
@@ -123,13 +127,13 @@ test.serial("in a Pod the service account is used, with its namespace", async (t
   })
 })
 
-test.serial("requests carry the token, and failures have readable messages", async (t) => {
+test.serial("no token is sent without TLS, and failures have readable messages", async (t) => {
   const api = await fakeApi()
   const cluster = await connectTo(api, { user: { token: "the-token" } })
   const get = () => cluster.request({ verb: "get", path: "/version", resource: "version" })
   api.intercept(() => true, json({ major: "1" }))
   t.deepEqual(await get(), { ok: true, value: { major: "1" } })
-  t.is(api.requests[0]?.headers.authorization, "Bearer the-token")
+  t.is(api.requests[0]?.headers.authorization, undefined)
 
   api.intercept(() => true, status(401, "Unauthorized", "Unauthorized"))
   t.deepEqual(await get(), {
@@ -203,24 +207,22 @@ test.serial("a rotated token and CA are reloaded; otherwise connections are reus
   await api.close()
 })
 
-test.serial("inline and file-based certificates and keys are used by both kubeconfig loaders", async (t) => {
-  const { loadPlainLogin } = await import("../../../../kubernetes/client/connection/plain-kubeconfig.ts")
-  const { loadKubeconfigLogin } = await import("../../../../kubernetes/client/connection/kubeconfig.ts")
-  file("client.crt", "a certificate")
-  const at = file(
-    "plain",
-    kubeconfig("https://10.0.0.1:6443/", {
-      cluster: { "certificate-authority-data": btoa("an authority"), "tls-server-name": "api.example" },
-      user: { "client-certificate": "client.crt", "client-key-data": btoa("a key"), token: "a-token" },
-    }),
-  )
-  const plain = loadPlainLogin(at, undefined)
-  const library = loadKubeconfigLogin([at], undefined)
-  if (plain === undefined || !library.ok) throw new Error("it cannot be read")
-  t.deepEqual(await plain.loadCredentials(), await library.value.loadCredentials())
-  t.is(plain.server, library.value.server)
-  t.is(plain.context, library.value.context)
-  t.is(plain.namespace, library.value.namespace)
-  const plugin = file("plugin", kubeconfig("https://10.0.0.1", { user: { exec: { command: "aws" } } }))
-  t.is(loadPlainLogin(plugin, undefined), undefined)
+test.serial("in a Pod, a daemon prefers the ServiceAccount to ~/.kube/config, and KUBECONFIG to both", async (t) => {
+  mkdirSync(path.join(directory, ".kube"))
+  t.teardown(() => rmSync(path.join(directory, ".kube"), { recursive: true }))
+  file(".kube/config", kubeconfig("https://10.0.0.2"))
+  const start = () => inPod("10.0.0.1", "6443", { token: "pod-token", "ca.crt": "" })
+  t.is((await start()).cluster.server, "https://10.0.0.1:6443")
+  process.env["KUBECONFIG"] = "/nowhere"
+  t.teardown(() => delete process.env["KUBECONFIG"])
+  await t.throwsAsync(start, { message: "kubeconfig /nowhere does not exist" })
+})
+
+test.serial("disable-compression is honored", async (t) => {
+  const api = await fakeApi()
+  const cluster = await connectTo(api, { cluster: { "disable-compression": true } })
+  await cluster.request({ verb: "list", path: "/api/v1/services", resource: "services" })
+  t.is(api.requests[0]?.headers["accept-encoding"], "identity")
+  await cluster.close()
+  await api.close()
 })

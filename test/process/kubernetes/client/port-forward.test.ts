@@ -3,10 +3,10 @@ import { podGateway } from "../../../support/cli/pod-gateway.ts"
 import { connectTo, temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
 
 test("forwarding to a closed port gives an error response and no crash", async (t) => {
-  const gateway = await podGateway("http://127.0.0.1:1", "secret")
+  const gateway = await podGateway("http://127.0.0.1:1")
   t.teardown(gateway.close)
   gateway.forwards.set("speaker", `${temporaryDirectory()}/missing.sock`)
-  const cluster = await connectTo(gateway, { user: { token: "secret" } })
+  const cluster = await connectTo(gateway)
   t.teardown(() => cluster.close())
   const forwarded = await cluster.forward({ namespace: "metallb-system", pod: "speaker", port: 17472 })
   const { message } = forwarded.ok
