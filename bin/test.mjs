@@ -67,6 +67,7 @@ const nightlyStages = {
   diagnose: () => runScript("test/e2e/diagnose/nightly.ts"),
   chaos: () => runScript("bin/troupe.mjs", "lab", "--name=nightly", "--script=chaos"),
   install: () => runScript("test/e2e/cluster/install-nightly.ts"),
+  ipv6: () => runScript("test/e2e/cluster/ipv6-nightly.ts"),
   flood: () => runScript("test/e2e/cluster/flood-nightly.ts"),
   draining: () => runScript("test/e2e/cluster/draining-nightly.ts"),
   "late-events": () => runScript("test/e2e/cluster/nightly.ts"),

@@ -29,7 +29,7 @@ jobs:
           - aging diagnose chaos
           - kernel
           - programs address-faults dhcp-cluster
-          - programs install flood draining late-events nftables-reject
+          - programs install ipv6 flood draining late-events nftables-reject
           - programs labs
           - programs clusters
           - versions

@@ -14,10 +14,13 @@ const getControlSocketPath = (lab: LabLayout): string => `${lab.directory}/bird.
 
 export const getRouterLogPath = (lab: LabLayout): string => `${lab.directory}/bird.log`
 
+/** Which of a host's addresses its BGP session uses. */
+type SessionAddress = "address" | "address6"
+
 /** Configures BIRD as a top-of-rack router with ECMP and one eBGP neighbor per node. `bfdMs`, if set, is the BFD interval. */
-export function defineRouterProgram(lab: LabLayout, bfdMs?: number): Program {
+export function defineRouterProgram(lab: LabLayout, bfdMs?: number, over: SessionAddress = "address"): Program {
   const file = `${lab.directory}/bird.conf`
-  fs.writeFileSync(file, renderBirdConfig(lab, bfdMs))
+  fs.writeFileSync(file, renderBirdConfig(lab, bfdMs, over))
   return {
     name: "router",
     namespace: lab.router.namespace,
@@ -26,12 +29,12 @@ export function defineRouterProgram(lab: LabLayout, bfdMs?: number): Program {
   }
 }
 
-function renderBirdConfig(lab: LabLayout, bfdMs: number | undefined): string {
+function renderBirdConfig(lab: LabLayout, bfdMs: number | undefined, over: SessionAddress): string {
   const bfd = bfdMs === undefined ? [] : [`protocol bfd { interface "*" { interval ${bfdMs} ms; multiplier 3; }; }`]
   const neighbors = lab.nodes.map(
     (node) => `protocol bgp ${node.name.replace("-", "")} {
-  local ${lab.router.address} as ${routerAsn};
-  neighbor ${node.address} as ${nodeAsn};
+  local ${lab.router[over]} as ${routerAsn};
+  neighbor ${node[over]} as ${nodeAsn};
   passive on;
   bfd ${bfdMs === undefined ? "off" : "on"};
   graceful restart aware;

@@ -81,7 +81,7 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
     undo.push(() => proxy.close())
     const controlPlane = await startControlPlane(layout, processes, proxy.port, stacked)
     proxy.open(controlPlane.server)
-    processes.start(defineRouterProgram(layout))
+    processes.start(defineRouterProgram(layout, undefined, layout.isIpv6Only ? "address6" : "address"))
 
     const images = `${layout.directory}/images`
     await awaitUnlessStopped(writeImages(images, options))

@@ -4,9 +4,10 @@ import { type Host, getKubeconfigPath } from "../../command/lab/layout.ts"
 import type { ProcessSupervisor, Program } from "../../command/lab/processes.ts"
 import { adminUser, buildServerArguments, writeCredentials, writeKubeconfig } from "./programs/api-server.ts"
 import { getProgramPath } from "./programs/build.ts"
-import type { ClusterLayout, NodeHost } from "./layout.ts"
+import { type ClusterLayout, listAddresses, type NodeHost } from "./layout.ts"
+import { createAuthority, issueCertificate } from "./openssl.ts"
 import { withParentDeathSignal } from "./process.ts"
-import { apiPort, buildEtcdArguments, routeApiTraffic, writeSharedCertificate } from "./stacked.ts"
+import { apiPort, buildEtcdArguments, routeApiTraffic } from "./stacked.ts"
 import type { ObjectOf } from "../../kubernetes/objects.ts"
 
 const proxyUser = "system:kube-proxy"
@@ -38,17 +39,18 @@ export async function startControlPlane(
   localPort: number,
   isStacked: boolean,
 ): Promise<ControlPlane> {
-  const { address } = cluster.controlPlane
+  const [address] = listAddresses(cluster, cluster.controlPlane)
+  const url = `https://${cluster.isIpv6Only ? `[${address}]` : address}:${apiPort}`
   const hosts: readonly Host[] = isStacked ? cluster.nodes.slice(0, 3) : [cluster.controlPlane]
   const directory = `${cluster.directory}/control-plane`
-  const authority = `${directory}/certificates/apiserver.crt`
   fs.mkdirSync(directory)
+  const authority = writeCertificates(cluster, `${directory}/certificates`, isStacked ? hosts : [])
   const tokens = writeCredentials(directory, [
     adminUser,
     ...[managerUser, schedulerUser, proxyUser].map((name) => ({ name })),
     ...cluster.nodes.map((node) => ({ name: getNodeUser(node), group: "system:nodes" })),
   ])
-  const writeUserKubeconfig = (file: string, user: string, server = `https://${address}:${apiPort}`): string => {
+  const writeUserKubeconfig = (file: string, user: string, server = url): string => {
     writeKubeconfig(file, server, authority, tokens.get(user) ?? "")
     return `--kubeconfig=${file}`
   }
@@ -56,7 +58,6 @@ export async function startControlPlane(
   writeUserKubeconfig(getKubeconfigPath(cluster), adminUser.name, `https://localhost:${localPort}`)
 
   if (isStacked) {
-    await writeSharedCertificate(`${directory}/certificates`, [cluster.controlPlane, ...hosts])
     for (const [i, host] of [...cluster.nodes, cluster.controlPlane].entries())
       await routeApiTraffic(cluster, host, hosts[i % hosts.length] ?? host)
   }
@@ -81,7 +82,7 @@ export async function startControlPlane(
     defineProgram(host, "kube-apiserver", [
       "--etcd-servers=http://127.0.0.1:2379",
       "--bind-address=0.0.0.0",
-      `--advertise-address=${host.address}`,
+      `--advertise-address=${listAddresses(cluster, host)[0]}`,
       `--secure-port=${apiPort}`,
       "--authorization-mode=Node,RBAC",
       "--allow-privileged",
@@ -89,7 +90,7 @@ export async function startControlPlane(
       "--enable-aggregator-routing",
       // There is no DNS for the names of nodes: `kubectl logs` and `exec` need their addresses.
       "--kubelet-preferred-address-types=InternalIP",
-      ...buildServerArguments(directory),
+      ...buildServerArguments(directory, cluster.isIpv6Only),
     ]),
   ]
   const commonArguments = [`--leader-elect=${isStacked}`, "--secure-port=0"]
@@ -120,6 +121,22 @@ export async function startControlPlane(
       for (const controller of hosts.flatMap(defineControllers)) processes.start(controller)
     },
   }
+}
+
+/**
+ * Prepares the API servers' `--cert-dir`, and returns the file that clients trust. A single dual-stack server signs its own
+ * certificate. Otherwise the cluster's CA is an intermediate, and the file lacks the root.
+ */
+function writeCertificates(cluster: ClusterLayout, directory: string, stacked: readonly Host[]): string {
+  if (stacked.length === 0 && !cluster.isIpv6Only) return `${directory}/apiserver.crt`
+  fs.mkdirSync(directory)
+  const authority = createAuthority(directory, "kubernetes", { issuer: createAuthority(directory, "company") })
+  const hosts = [cluster.controlPlane, ...stacked].flatMap((host) => listAddresses(cluster, host))
+  issueCertificate(directory, "apiserver", {
+    issuer: authority,
+    hosts: ["localhost", "10.96.0.1", "fd00:10:96::1", ...hosts],
+  })
+  return authority.certFile
 }
 
 /** Lets kube-proxies read Services and their endpoints. */

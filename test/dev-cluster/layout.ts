@@ -8,6 +8,8 @@ export interface NodeSettings {
   readonly proxyMode: (typeof proxyModes)[number]
   /** What a node does with a packet to a port that is not open. Default: drop. */
   readonly firewall: (typeof firewalls)[number]
+  /** If true, nodes, Pods, Services and the API server have only IPv6 addresses. Not with `stacked`. Default: dual-stack. */
+  readonly isIpv6Only: boolean
 }
 
 /** The hosts and addresses of the development cluster. Adds a control plane host and Pod CIDRs to the virtual test network. */
@@ -17,19 +19,21 @@ export interface ClusterLayout extends LabLayout, NodeSettings {
 }
 
 export interface NodeHost extends Host {
-  readonly podCidrs: { readonly ipv4: string; readonly ipv6: string }
+  /** One for each family of the cluster. */
+  readonly podCidrs: readonly string[]
 }
 
 export function createClusterLayout(
   name: string,
   nodes: number,
-  { proxyMode = "iptables", firewall = "drop" }: Partial<NodeSettings>,
+  { proxyMode = "iptables", firewall = "drop", isIpv6Only = false }: Partial<NodeSettings>,
 ): ClusterLayout {
   const lab = createLabLayout(name, nodes)
   return {
     ...lab,
     proxyMode,
     firewall,
+    isIpv6Only,
     controlPlane: {
       name: "control-plane",
       namespace: `troupe-${name}-control-plane`,
@@ -38,10 +42,21 @@ export function createClusterLayout(
     },
     nodes: lab.nodes.map((host, i) => ({
       ...host,
-      podCidrs: { ipv4: `10.244.${i + 1}.0/24`, ipv6: `fd00:10:244:${i + 1}::/64` },
+      podCidrs: selectFamilies({ isIpv6Only }, `10.244.${i + 1}.0/24`, `fd00:10:244:${i + 1}::/64`),
     })),
   }
 }
+
+/** Returns the values for the cluster's families, the primary one first. */
+export const selectFamilies = (
+  { isIpv6Only }: Pick<NodeSettings, "isIpv6Only">,
+  ipv4: string,
+  ipv6: string,
+): readonly [string, ...string[]] => (isIpv6Only ? [ipv6] : [ipv4, ipv6])
+
+/** Returns a host's addresses in the cluster's families, the primary one first. */
+export const listAddresses = (cluster: ClusterLayout, host: Host) =>
+  selectFamilies(cluster, host.address, host.address6)
 
 export const listClusterHosts = (cluster: ClusterLayout): readonly Host[] => [
   ...listLabHosts(cluster),

@@ -1,6 +1,6 @@
 import { connectHosts, setSysctls } from "../../command/lab/network.ts"
 import { runIpBatch } from "../../command/lab/run.ts"
-import { type ClusterLayout, listClusterHosts, type NodeHost } from "./layout.ts"
+import { type ClusterLayout, listAddresses, listClusterHosts, type NodeHost } from "./layout.ts"
 import { runShellOnHost } from "./stacked.ts"
 
 export const vxlanPort = 8472
@@ -17,19 +17,18 @@ export async function buildClusterNetwork(cluster: ClusterLayout): Promise<void>
     })
   for (const host of [cluster.controlPlane, ...cluster.nodes]) {
     await runIpBatch(host.namespace, [
+      ...(cluster.isIpv6Only ? [`address del ${host.address}/${cluster.subnets.lan.length} dev eth0`] : []),
       // The kernel looks up a route before kube-proxy's DNAT applies, so ClusterIPs are unreachable without a default route.
-      `route add default via ${cluster.router.address}`,
-      `route add default via ${cluster.router.address6}`,
+      ...listAddresses(cluster, cluster.router).map((router) => `route add default via ${router}`),
     ])
     await setSysctls(host, { "net.ipv4.ip_forward": 1, "net.ipv6.conf.all.forwarding": 1 })
   }
   // The control plane is no node, and reaches the webhooks by plain routes.
   await runIpBatch(
     cluster.controlPlane.namespace,
-    cluster.nodes.flatMap(({ podCidrs, address, address6 }) => [
-      `route add ${podCidrs.ipv4} via ${address}`,
-      `route add ${podCidrs.ipv6} via ${address6}`,
-    ]),
+    cluster.nodes.flatMap((node) =>
+      listAddresses(cluster, node).map((address, i) => `route add ${node.podCidrs[i]} via ${address}`),
+    ),
   )
   for (const node of cluster.nodes) {
     await buildOverlay(cluster, node)
@@ -41,15 +40,16 @@ export async function buildClusterNetwork(cluster: ClusterLayout): Promise<void>
 const getTunnelAddress = (cidr: string): string => cidr.replace(/\/\d+$/, "")
 
 /** Does what Flannel does: a VXLAN device with static neighbors, and masquerading for what leaves the Pods' network. */
-async function buildOverlay({ nodes }: ClusterLayout, node: NodeHost): Promise<void> {
+async function buildOverlay(cluster: ClusterLayout, node: NodeHost): Promise<void> {
+  const { nodes } = cluster
   const getMac = (host: NodeHost) => `02:00:00:00:84:${String(nodes.indexOf(host) + 1).padStart(2, "0")}`
-  const listEnds = ({ podCidrs }: NodeHost) => Object.values(podCidrs).map(getTunnelAddress)
+  const listEnds = ({ podCidrs }: NodeHost) => podCidrs.map(getTunnelAddress)
   const connect = (other: NodeHost) => [
-    `bridge fdb add ${getMac(other)} dev flannel.1 dst ${other.address}`,
+    `bridge fdb add ${getMac(other)} dev flannel.1 dst ${listAddresses(cluster, other)[0]}`,
     ...listEnds(other).map((end) => `ip neighbor add ${end} lladdr ${getMac(other)} dev flannel.1`),
   ]
   const commands = [
-    `ip link add flannel.1 up address ${getMac(node)} type vxlan id 1 local ${node.address} dev eth0 dstport ${vxlanPort} nolearning`,
+    `ip link add flannel.1 up address ${getMac(node)} type vxlan id 1 local ${listAddresses(cluster, node)[0]} dev eth0 dstport ${vxlanPort} nolearning`,
     ...listEnds(node).map((end) => `ip address add ${end} dev flannel.1`),
     ...nodes.filter((other) => other !== node).flatMap(connect),
     "nft 'table inet overlay { chain out { type nat hook postrouting priority 110; iifname cni0 oifname eth0 masquerade; }; }'",
@@ -59,7 +59,7 @@ async function buildOverlay({ nodes }: ClusterLayout, node: NodeHost): Promise<v
 
 /** Adds or deletes a node's routes to the Pods of the other nodes. */
 export async function setPodRoutes({ nodes }: ClusterLayout, node: NodeHost, verb: "add" | "del"): Promise<void> {
-  const cidrs = nodes.flatMap((other) => (other === node ? [] : Object.values(other.podCidrs)))
+  const cidrs = nodes.flatMap((other) => (other === node ? [] : other.podCidrs))
   await runIpBatch(
     node.namespace,
     cidrs.map((cidr) => `route ${verb} ${cidr} via ${getTunnelAddress(cidr)} dev flannel.1 onlink`),

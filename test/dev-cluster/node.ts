@@ -3,7 +3,7 @@ import path from "node:path"
 import { fileURLToPath } from "node:url"
 import type { Program } from "../../command/lab/processes.ts"
 import { pollUntil } from "../../command/lab/wait.ts"
-import type { ClusterLayout, NodeHost } from "./layout.ts"
+import { type ClusterLayout, listAddresses, type NodeHost, selectFamilies } from "./layout.ts"
 import { withParentDeathSignal } from "./process.ts"
 
 const script = fileURLToPath(new URL("./node/node.sh", import.meta.url))
@@ -34,10 +34,10 @@ export function defineNodeProgram(
 ): Program {
   const directory = `${cluster.directory}/${host.name}`
   fs.mkdirSync(`${directory}/cni`, { recursive: true })
-  fs.writeFileSync(`${directory}/cni/bridge.conflist`, JSON.stringify(buildCniConfig(host), null, 2))
+  fs.writeFileSync(`${directory}/cni/bridge.conflist`, JSON.stringify(buildCniConfig(cluster, host), null, 2))
   const environment = {
     NAME: host.name,
-    ADDRESSES: `${host.address},${host.address6}`,
+    ADDRESSES: listAddresses(cluster, host).join(","),
     NAMESPACE: host.namespace,
     CGROUP: getCgroupPath(cluster, host.name),
     DIRECTORY: cluster.directory,
@@ -52,7 +52,7 @@ export function defineNodeProgram(
 }
 
 /** CNI configuration with one bridge per node. `network.ts` adds the routes between nodes. */
-const buildCniConfig = ({ podCidrs }: NodeHost) => ({
+const buildCniConfig = (cluster: ClusterLayout, { podCidrs }: NodeHost) => ({
   cniVersion: "0.4.0",
   name: "pods",
   plugins: [
@@ -60,14 +60,14 @@ const buildCniConfig = ({ podCidrs }: NodeHost) => ({
       type: "bridge",
       bridge: "cni0",
       isGateway: true,
-      // VXLAN takes 50 bytes.
-      mtu: 1450,
+      // VXLAN takes 50 bytes over IPv4, and 70 over IPv6.
+      mtu: cluster.isIpv6Only ? 1430 : 1450,
       // Hairpin mode lets a Pod reach itself through its own Service.
       hairpinMode: true,
       ipam: {
         type: "host-local",
-        ranges: [[{ subnet: podCidrs.ipv4 }], [{ subnet: podCidrs.ipv6 }]],
-        routes: [{ dst: "0.0.0.0/0" }, { dst: "::/0" }],
+        ranges: podCidrs.map((subnet) => [{ subnet }]),
+        routes: selectFamilies(cluster, "0.0.0.0/0", "::/0").map((dst) => ({ dst })),
       },
     },
     { type: "portmap", capabilities: { portMappings: true } },

@@ -1,6 +1,5 @@
-// Helpers for a stacked control plane, in which etcd and the API server run on several nodes. They set up the etcd cluster, a
-// shared certificate and a load balancer for the API servers.
-import fs from "node:fs"
+// Helpers for a stacked control plane, in which etcd and the API server run on several nodes. They set up the etcd cluster
+// and a load balancer for the API servers.
 import { UserError } from "../../common/user-error.ts"
 import type { Host } from "../../command/lab/layout.ts"
 import { runProgram } from "../../command/lab/run.ts"
@@ -60,22 +59,4 @@ export function buildEtcdArguments(host: Host, members: readonly Host[]): readon
     `--initial-advertise-peer-urls=${peerUrl(host)}`,
     `--initial-cluster=${members.map((member) => `${member.name}=${peerUrl(member)}`).join(",")}`,
   ]
-}
-
-/**
- * Writes one self-signed certificate for all API servers into their `--cert-dir`.
- * @throws {UserError} if openssl fails.
- */
-export async function writeSharedCertificate(directory: string, hosts: readonly Host[]): Promise<void> {
-  fs.mkdirSync(directory)
-  const names = ["DNS:localhost", "IP:10.96.0.1", ...hosts.map(({ address }) => `IP:${address}`)]
-  const request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 365 -subj /CN=kube-apiserver"
-  const files = ["-keyout", `${directory}/apiserver.key`, "-out", `${directory}/apiserver.crt`]
-  const { code, error } = await runProgram("openssl", [
-    ...request.split(" "),
-    "-addext",
-    `subjectAltName=${names.join(",")}`,
-    ...files,
-  ])
-  if (code !== 0) throw new UserError(`cannot create the API servers' certificate: ${error.trim()}`)
 }

@@ -3,7 +3,7 @@
 #
 # Environment variables:
 #   NAME        of the node: node-1
-#   ADDRESSES   of the node: IPv4,IPv6
+#   ADDRESSES   of the node: IPv4,IPv6, or only IPv6
 #   NAMESPACE   of the node's network; `ip netns` knows it
 #   CGROUP      name for the node's cgroups
 #   DIRECTORY   of the cluster: kubeconfigs and logs

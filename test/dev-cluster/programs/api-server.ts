@@ -177,9 +177,9 @@ export function writeCredentials(directory: string, users: readonly ApiUser[]): 
 }
 
 /** Returns the flags that all test API servers share. `directory` holds the files of `writeCredentials`. */
-export const buildServerArguments = (directory: string): readonly string[] => [
+export const buildServerArguments = (directory: string, isIpv6Only = false): readonly string[] => [
   `--cert-dir=${directory}/certificates`,
-  "--service-cluster-ip-range=10.96.0.0/16,fd00:10:96::/112",
+  `--service-cluster-ip-range=${isIpv6Only ? "" : "10.96.0.0/16,"}fd00:10:96::/112`,
   "--service-account-issuer=https://kubernetes.default.svc",
   `--service-account-key-file=${directory}/service-account.key`,
   `--service-account-signing-key-file=${directory}/service-account.key`,
