@@ -79,10 +79,12 @@ export function takeDueAnnouncements(
 ): { readonly due: readonly Ip[]; readonly bursts: AnnouncementBursts; readonly isLimited: boolean } {
   const due: Ip[] = []
   const next = new Map(bursts)
-  for (const isFirst of [true, false]) {
+  for (const turn of ["new", "repeat"]) {
     for (const [ip, { left, dueMs, hasExtra }] of bursts) {
       if (due.length === batchSize) break
-      if ((dueMs > nowMs && hasExtra !== true) || (left === burstsPerAddress) !== isFirst) continue
+      const isDue = dueMs <= nowMs || hasExtra === true
+      const kind = left === burstsPerAddress ? "new" : "repeat"
+      if (!isDue || kind !== turn) continue
       if (!trySend(ip)) return { due, bursts: next, isLimited: true }
       due.push(ip)
       // Reinserting moves the address to the end of the queue.
