@@ -14,7 +14,7 @@ const delayMs = 3_000
 /**
  * The same wait if an older endpoint is terminating. A server that serves on closes its keep-alive connections in that second,
  * and the move would break them. But nginx closes its port at once, and refuses new connections meanwhile. Connection draining
- * keeps the old connections, so nothing waits with it: a late kube-proxy only drops a SYN, which the client repeats.
+ * keeps the old connections, so nothing waits while it works: a late kube-proxy only drops a SYN, which the client repeats.
  */
 const shortDelayMs = 1_000
 
@@ -37,7 +37,7 @@ export function selectStableEndpoints(
     readonly stabilizing: StabilizingEndpoints | undefined
   },
   nowMs: number,
-  hasDraining: boolean,
+  keepsConnections: boolean,
 ): {
   /** The Service's endpoints, except those on nodes that still wait for kube-proxy to sync. */
   readonly counted: ServiceEndpoints
@@ -47,8 +47,8 @@ export function selectStableEndpoints(
   const established = listServingEndpoints(allEndpoints).filter(({ nodeName = "" }) => known.has(nodeName))
   if (established.length === 0) return { counted: allEndpoints }
   // With `externalTrafficPolicy: Local`, a node drops requests until kube-proxy has synced its new endpoint.
-  const waitMs = established.every(isEndpointReady) ? delayMs : hasDraining ? 0 : shortDelayMs
-  // Speakers with the same flags have the same delay, so all still elect the same node.
+  const waitMs = established.every(isEndpointReady) ? delayMs : keepsConnections ? 0 : shortDelayMs
+  // All speakers have the same delay, and so elect the same node. If connection draining fails on only some, they differ for a second.
   const sinceMs = new Map(
     [...listEndpointNodes(listServingEndpoints(allEndpoints)).difference(known)]
       .map((node) => [node, previousResult.stabilizing?.sinceMs.get(node) ?? nowMs] as const)

@@ -1,7 +1,7 @@
 import type { CancelFunction, HostNetworkConfigReader, NetworkResult, PacketSocket } from "../../common/host-network.ts"
 import { getProbePort, probeAddresses } from "../../common/pass-table.ts"
 import type { DrainingAddress } from "../../decisions/draining/announcers.ts"
-import { probeIntervalMs, probeTimeoutMs } from "../../decisions/draining/probes.ts"
+import { probeIntervalMs, probeTimeoutMs, restIntervalMs } from "../../decisions/draining/probes.ts"
 import type { DrainingNode } from "../../decisions/draining/segment.ts"
 import { describeDrainingProblem, type LinkStatus } from "../../decisions/draining/status.ts"
 import type { Ip, IpFamily } from "../../protocols/ip.ts"
@@ -44,11 +44,15 @@ interface DrainingState {
   /** The last problem that was logged, by family and interface. */
   readonly logged: Map<string, string>
   counted?: { readonly reply: ConnectionCount; readonly untilMs: number }
+  /** While the next round is far away, the time from which a change may start it. */
+  wakeMs: number | undefined
   isRemoved: boolean
 }
 type Context = ActorContext<Message>
 
 const proxyWaitMs = 30_000
+/** Changes start no round sooner after the last one, so that a stream of them shares its writes. */
+const pauseMs = probeIntervalMs - probeTimeoutMs
 
 /** Owns the nftables tables of connection draining, and probes the nodes that packets are passed to. See README.md. */
 export const drainingActor: Actor<DrainingConfig, DrainingState, Message> = {
@@ -73,6 +77,7 @@ export const drainingActor: Actor<DrainingConfig, DrainingState, Message> = {
       isNetworkKnown: false,
       isKubeProxyUp: undefined,
       logged: new Map(),
+      wakeMs: undefined,
       isRemoved: false,
     }
   },
@@ -98,7 +103,7 @@ function handle(state: DrainingState, message: Message, context: Context): void 
       return onAnnouncers(state, message, context)
     case "links-changed":
       state.isNetworkKnown = false
-      return
+      return wake(state, context)
     case "node-health":
       state.isKubeProxyUp ||= message.isKubeProxyUp ?? state.isKubeProxyUp
       return
@@ -124,6 +129,14 @@ function onAnnouncers(state: DrainingState, { update }: AnnouncersUpdate, contex
   if (announcers.header === undefined) context.send(context.self, { kind: "probes-due" })
   for (const ip of announcers.apply(update).keys()) tables.onAddress(ip)
   if (update.header !== undefined) state.isNetworkKnown = false
+  wake(state, context)
+}
+
+/** Brings the next round forward, which writes what has changed. */
+function wake(state: DrainingState, { environment, timers }: Context): void {
+  if (state.wakeMs === undefined) return
+  timers.set("round", Math.max(0, Math.ceil(state.wakeMs - environment.clock.monotonicMs())), { kind: "probes-due" })
+  state.wakeMs = undefined
 }
 
 function updateNetwork(state: DrainingState, { environment }: Context): void {
@@ -144,6 +157,7 @@ function buildProbe(family: IpFamily, probe: Probe, { tableName }: DrainingConfi
 
 function sendProbes(state: DrainingState, context: Context): void {
   const { clock } = context.environment
+  state.wakeMs = undefined
   if (!state.isNetworkKnown) updateNetwork(state, context)
   for (const [family, keeper] of state.tables.listKeepers()) {
     keeper.write(clock.monotonicMs())
@@ -163,8 +177,11 @@ function checkProbes(state: DrainingState, context: Context): void {
   const isSettled = keepers.every((keeper) => keeper.isSettled())
   context.publish(drainingTopic, { kind: "draining-report", status: { links }, isSettled })
   const delaysMs = keepers.map((keeper) => keeper.getDelayMs(clock.monotonicMs()))
-  const delayMs = Math.ceil(Math.min(probeIntervalMs - probeTimeoutMs, ...delaysMs))
+  const delayMs = Math.ceil(Math.min(restIntervalMs, ...delaysMs))
+  if (delayMs > pauseMs) state.wakeMs = clock.monotonicMs() + pauseMs
   context.timers.set("round", Math.max(0, delayMs), { kind: "probes-due" })
+  // The nodes or interfaces may have changed during this round.
+  if (!state.isNetworkKnown) wake(state, context)
 }
 
 /** Logs each change once. The families of an interface share a line if they have the same news. */

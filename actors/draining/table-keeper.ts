@@ -7,22 +7,41 @@ import type { DrainingAddress } from "../../decisions/draining/announcers.ts"
 import { planHops, updateRecent, visitsAll } from "../../decisions/draining/hops.ts"
 import {
   checkProbe,
+  getNextMultiple,
   getProbeDelayMs,
   isUndecided,
   newRecord,
   type ProbeRecord,
+  slackMs,
 } from "../../decisions/draining/probes.ts"
 import { mapPeerMacs, type Peer, type Segment } from "../../decisions/draining/segment.ts"
 import { classifyFailure, type DrainingProblem, type LinkStatus } from "../../decisions/draining/status.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
-/** The table's lease is 90 s. A failed write is repeated as seldom, because each may make the kernel search for modules. */
-const renewMs = 10_000
+/**
+ * Any write makes a running `iptables-save` start again, and kube-proxy waits for that. So changes of Pods are gathered for
+ * this long. A failed write is repeated as seldom, because each may make the kernel search for modules.
+ */
+const gatherMs = 10_000
+/** The table's lease is 90 s. */
+const renewMs = 30_000
 const maxSilent = 10
 
 interface KnownAddress extends DrainingAddress {
   readonly recent: readonly string[]
 }
+
+/**
+ * Returns what must be written at once. That includes the start and end of this node's own announcement: its connections
+ * are about to be passed to it, and it takes only those of the Pods in its table.
+ */
+const selectUrgent = (address: KnownAddress | undefined) =>
+  address && {
+    active: address.announcers === "many" ? undefined : new Set(address.announcers.active),
+    recent: new Set(address.recent),
+    ports: address.tcpPorts,
+    approaches: address.approaches.length,
+  }
 
 /** The fields by which a table finds the node to probe. */
 export interface Probe {
@@ -45,6 +64,8 @@ export class TableKeeper {
   #probed: readonly Peer[] = []
   /** The addresses to write. */
   readonly #changed = new Set<Ip>()
+  /** False while only their Pods have changed. */
+  #isUrgent = false
   /** True if the nodes have changed since the last write. That can concern each address. */
   #hasNewPeers = true
   /** Undefined while the kernel has no table of this keeper. */
@@ -71,7 +92,9 @@ export class TableKeeper {
   /** Undefined removes the address. */
   setAddress(ip: Ip, address: DrainingAddress | undefined, recent = this.#addresses.get(ip)?.recent ?? []): void {
     const known = address && { ...address, recent: updateRecent(recent, address.announcers) }
-    this.#tally(this.#addresses.get(ip), -1)
+    const before = this.#addresses.get(ip)
+    this.#isUrgent ||= !isDeepStrictEqual(selectUrgent(before), selectUrgent(known))
+    this.#tally(before, -1)
     this.#tally(known, 1)
     setOrDelete(this.#addresses, ip, known)
     this.#changed.add(ip)
@@ -95,9 +118,10 @@ export class TableKeeper {
     for (const address of this.#records.keys()) if (!live.has(address)) this.#records.delete(address)
   }
 
-  /** Writes the table if it has changed, or if its lease is due. */
+  /** Writes the table if a change cannot wait, or if its time has come. That is the same for all tables. */
   write(nowMs: number): void {
-    const isDue = nowMs - this.#writtenMs >= renewMs
+    const isIdle = this.#changed.size === 0 && this.#failure === undefined
+    const isDue = nowMs >= getNextMultiple(this.#writtenMs, isIdle ? renewMs : gatherMs)
     if (!(isDue || (this.#isDirty() && this.#failure === undefined))) return
     const { interfaceIndex, interfaceName, peers } = this.#segment
     const before = this.#written
@@ -117,11 +141,11 @@ export class TableKeeper {
     this.#failure = result.ok ? undefined : result.error
     this.#writtenMs = nowMs
     this.#changed.clear()
-    this.#hasNewPeers = false
+    this.#hasNewPeers = this.#isUrgent = false
   }
 
   #isDirty(): boolean {
-    return this.#hasNewPeers || this.#changed.size > 0
+    return this.#hasNewPeers || this.#isUrgent
   }
 
   #createPlanner(): (ip: Ip) => PassEntry | undefined {
@@ -142,7 +166,7 @@ export class TableKeeper {
 
   /** Returns the probes to send now. Call `checkProbes` when they have had time to return. */
   startProbes(nowMs: number): readonly Probe[] {
-    this.#probed = this.#listProbeDelays(nowMs).flatMap(({ peer, delayMs }) => (delayMs <= 0 ? peer : []))
+    this.#probed = this.#listProbeDelays(nowMs).flatMap(({ peer, delayMs }) => (delayMs <= slackMs ? peer : []))
     const { interfaceIndex: sequence = 0, nodes = [] } = this.#written ?? {}
     return this.#probed.map(({ address }) => ({ sequence, destinationPort: nodes.indexOf(address) + 1 }))
   }

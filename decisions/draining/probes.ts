@@ -11,11 +11,14 @@ export interface ProbeRecord {
 
 /** How long a probe may take. It is also the shortest interval. */
 export const probeTimeoutMs = 100
+/** The interval after a miss. */
 export const probeIntervalMs = 500
+/** The interval while nothing changes. A node that gets no packets is probed five times as seldom. */
+export const restIntervalMs = 1_800
 /** The kernel gives the age of an answer in ticks of up to 10 ms, and timers are not exact. */
-const slackMs = 20
+export const slackMs = 20
 /**
- * The misses after which a peer gets no more packets. For a node that is up, that takes about 4.5 s: longer than a pause, and
+ * The misses after which a peer gets no more packets. For a node that is up, that takes 4 to 5.8 s: longer than a pause, and
  * shorter than the 6.2 s at which a client's fifth retransmission asks for its reset.
  */
 const maxMisses = { up: 9, leaving: 2, down: 0 }
@@ -33,9 +36,15 @@ export const isUndecided = ({ isReachable, misses }: ProbeRecord): boolean => !i
  */
 export function getProbeDelayMs(peer: Peer, record: ProbeRecord, isNeeded: boolean, nowMs: number): number {
   const isUrgent = isUndecided(record) || (peer.state === "leaving" && record.isReachable && isNeeded)
-  const intervalMs = isUrgent ? probeTimeoutMs : !isNeeded ? 10_000 : record.isReachable ? probeIntervalMs : 2_000
-  return record.checkedMs + intervalMs - probeTimeoutMs - slackMs - nowMs
+  if (isUrgent) return record.checkedMs - nowMs
+  const isInDoubt = isNeeded && record.isReachable && record.misses > 0
+  if (isInDoubt) return record.checkedMs + probeIntervalMs - probeTimeoutMs - slackMs - nowMs
+  return getNextMultiple(record.checkedMs, isNeeded ? restIntervalMs : 5 * restIntervalMs) - nowMs
 }
+
+/** Returns the first multiple of the interval after a time. Work that is due at such times shares one round. */
+export const getNextMultiple = (afterMs: number, intervalMs: number): number =>
+  (Math.floor(afterMs / intervalMs) + 1) * intervalMs
 
 /** Records the result of a probe. A late answer to an earlier probe counts too. Without any answer, its age is infinite. */
 export function checkProbe(peer: Peer, record: ProbeRecord, answeredAgoMs: number, nowMs: number): ProbeRecord {

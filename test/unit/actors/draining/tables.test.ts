@@ -12,6 +12,7 @@ import {
   type DrainingAddress,
   describeAddress,
 } from "../../../../decisions/draining/announcers.ts"
+import { restIntervalMs } from "../../../../decisions/draining/probes.ts"
 import type { DrainingNode } from "../../../../decisions/draining/segment.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { bgp, endpoints, ip, pool, service, snapshot, view } from "../../../support/announcer/objects.ts"
@@ -81,6 +82,11 @@ function createSite(count: number, left: readonly string[] = []) {
       setOrDelete(addresses, address, announcers && { announcers, tcpPorts: [80], endpoints: [], approaches })
       tables.onAddress(address)
     },
+    change(address: Ip, change: Partial<DrainingAddress>) {
+      const known = addresses.get(address)
+      setOrDelete(addresses, address, known && { ...known, ...change })
+      tables.onAddress(address)
+    },
     setNodes(changes: Readonly<Record<string, Partial<DrainingNode>>> = {}, links = [toLink("eth0", 2, "192.0.2.1")]) {
       const nodes = listNames(count).map((name) => ({ ...toNode(name), ...changes[name] }))
       tables.setNetwork(nodes, links)
@@ -139,21 +145,61 @@ test("a drain does not wait for connections that the move has reset", (t) => {
     1,
   )
   site.silent.add("n2").add("n3")
-  site.run(5_000)
+  site.run(6_000)
   t.is(
     site.getKeeper()?.countConnections(() => true),
     0,
   )
 })
 
-test("among 100 nodes, one at rest sends 14 probes a second, and writes once in 10 s", (t) => {
+test("among 100 nodes, one at rest sends 12 probes a second, and writes twice a minute", (t) => {
   const site = startSite(100, { active: ["n1", "n2", "n3"] })
   const { kernel } = site
   Object.assign(kernel, { probes: 0, writes: 0 })
-  site.run(100_000)
-  t.is(Math.round(kernel.probes / 100), 14)
-  t.is(kernel.writes, 10)
+  site.run(180_000)
+  t.is(Math.round(kernel.probes / 180), 12)
+  t.is(kernel.writes, 6)
 })
+
+test("at rest, all probes share one round in 1.8 s", (t) => {
+  const site = startSite(100, { active: ["n1", "n2", "n3"] })
+  const rounds = Array.from({ length: 180 }, () => {
+    site.kernel.probes = 0
+    site.run(100)
+    return site.kernel.probes
+  })
+  t.is(rounds.filter((probes) => probes > 0).length, 10)
+})
+
+const getPod = (index: number) => ip(`10.244.0.${index}`)
+
+test("while only Pods change, the table is written six times a minute, so that iptables-save can finish", (t) => {
+  const site = startSite(3, { active: ["n1", "n2", "n3"] })
+  site.kernel.writes = 0
+  for (let i = 1; i <= 120; i++) {
+    // With the policy Local, the order of the nodes follows that of the Pods.
+    const active = i % 2 === 0 ? ["n1", "n2", "n3"] : ["n3", "n2", "n1"]
+    site.change(web, { endpoints: [getPod(i)], announcers: { active } })
+    site.run(500)
+  }
+  t.is(site.kernel.writes, 6)
+  site.run(10_000)
+  t.deepEqual(site.byName.get(undefined)?.entries.get(web)?.endpoints, [getPod(120)])
+})
+
+for (const [what, change] of Object.entries<Partial<DrainingAddress>>({
+  "a move": { announcers: layer2("n2", "n1") },
+  "a new port": { tcpPorts: [80, 443] },
+  "the end of this node's announcement": { approaches: [] },
+}))
+  test(`${what} is written at once, with the newest Pods`, (t) => {
+    const site = startSite(3, layer2("n1", "n2"))
+    site.change(web, { approaches: [{ neighbor: web }] })
+    site.write()
+    site.change(web, { ...change, endpoints: [getPod(1)] })
+    site.write()
+    t.deepEqual(site.byName.get(undefined)?.entries.get(web)?.endpoints, [getPod(1)])
+  })
 
 test("a node that has just booted reaches the connections of any node of a small cluster", (t) => {
   t.deepEqual(startSite(4, layer2("n1", "n3")).listHops(), ["n3", "n2", "n4"])
@@ -167,13 +213,16 @@ test("a new speaker goes on passing to the nodes that only its predecessor knew"
   t.deepEqual(site.listHops(), ["n90"])
 })
 
-test("a node that pauses for 3 s keeps its connections, and those of a dead one are reset after 5 s", (t) => {
-  const site = startSite(3, layer2("n1", "n2"))
-  site.silent.add("n2")
-  site.run(3_500)
-  t.deepEqual(site.listHops(), ["n2", "n3"])
-  site.run(1_500)
-  t.deepEqual(site.listHops(), ["n3"])
+test("a node that pauses for 3 s keeps its connections, and those of a dead one are reset within 6 s", (t) => {
+  for (let phaseMs = 0; phaseMs < restIntervalMs; phaseMs += 100) {
+    const site = startSite(3, layer2("n1", "n2"))
+    site.run(phaseMs)
+    site.silent.add("n2")
+    site.run(3_800)
+    t.deepEqual(site.listHops(), ["n2", "n3"])
+    site.run(2_200)
+    t.deepEqual(site.listHops(), ["n3"])
+  }
 })
 
 test("while its own link is down, a node sends no probe that would prolong the outage, and keeps its hops", (t) => {

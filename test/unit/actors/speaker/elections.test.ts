@@ -1,6 +1,7 @@
 // Three speakers with the same facts must agree on the leader, the standbys and the BGP advertisers.
 import test from "ava"
 import { rankCandidates } from "../../../../decisions/announcement/election.ts"
+import type { DrainingStatus, LinkStatus } from "../../../../decisions/draining/status.ts"
 import { ip, node } from "../../../support/announcer/objects.ts"
 import { bgpNamed } from "../../../support/configuration.ts"
 import type { MemoryClusterApi } from "../../../support/memory-cluster-api.ts"
@@ -19,18 +20,20 @@ const names = nodeNames(3)
 const local = { externalTrafficPolicy: "Local", annotations: { "metallb.io/allow-shared-ip": "key" } }
 const hashOrder = (address: string) => rankCandidates(names, ip(address), () => 0).map((ranked) => ranked.node)
 
-async function ring(kind: "troupe" | "mixed", before: (cluster: MemoryClusterApi) => void, hasDraining = false) {
+const activeLink: LinkStatus = { family: "ipv4", interface: "eth0", reachable: 2, silent: [], skipped: 0 }
+
+async function ring(kind: "troupe" | "mixed", before: (cluster: MemoryClusterApi) => void, draining?: DrainingStatus) {
   const speakers = new Map<string, Speaker>()
   for (const nodeName of names) {
     const harness = await speaker({
       nodeName,
       livenessConfig: fastFailover,
-      hasDraining,
+      hasDraining: draining !== undefined,
       before: (cluster) => cluster.configure(dualStack),
     })
     await harness.change(before)
     await harness.members(...names.map((name) => troupeMember(name)), ...(kind === "mixed" ? [member("metallb")] : []))
-    if (hasDraining) await harness.drainingSettled()
+    if (draining) await harness.drainingSettled(draining)
     speakers.set(nodeName, harness)
   }
   const where = (holds: (speaker: Speaker) => boolean | undefined) =>
@@ -114,12 +117,28 @@ for (const [family, addressOf] of Object.entries(families)) {
       cluster.putEndpoints(endpointsOn("a", [first]))
       put(cluster, "a", address, local)
     }
-    const speaker = await ring("troupe", before, true)
+    const speaker = await ring("troupe", before, { links: [activeLink] })
     await speaker.change((cluster) => cluster.putEndpoints(endpointsOn("a", [first, second])), 100)
     t.deepEqual([speaker.answering(address), speaker.advertising()], [[first], [first]])
     await speaker.change(terminating)
     t.deepEqual([speaker.answering(address), speaker.advertising()], [[second], [second]])
   })
+
+  for (const [where, links] of Object.entries<readonly LinkStatus[]>({
+    "without a table": [],
+    "with Cilium": [{ ...activeLink, problem: { rule: "bypassed", device: "cilium_host" } }],
+    "in one family": [activeLink, { ...activeLink, family: "ipv6", problem: { rule: "no-reply" } }],
+    "for one node": [{ ...activeLink, silent: ["other"] }],
+  }))
+    test(`${family}: if connection draining has no effect ${where}, a terminating Pod keeps its second`, async (t) => {
+      const before = (cluster: MemoryClusterApi) => {
+        cluster.putEndpoints(endpointsOn("a", [first]))
+        put(cluster, "a", address, local)
+      }
+      const speaker = await ring("troupe", before, { links })
+      await speaker.change(terminating, 900)
+      t.deepEqual([speaker.answering(address), speaker.advertising()], [[first], [first]])
+    })
 
   test(`${family}: in a rolling update, the address visits no other old Pod, and returns to no terminating one`, async (t) => {
     const speaker = await ring("troupe", (cluster) => {

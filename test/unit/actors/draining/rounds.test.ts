@@ -1,0 +1,67 @@
+import test from "ava"
+import { drainingActor } from "../../../../actors/draining/draining.ts"
+import type { PassTableApi } from "../../../../common/pass-table.ts"
+import { ok } from "../../../../common/result.ts"
+import type { DrainingAddress } from "../../../../decisions/draining/announcers.ts"
+import type { DrainingNode } from "../../../../decisions/draining/segment.ts"
+import type { Environment } from "../../../../supervision/environment.ts"
+import { simulate } from "../../../../supervision/simulator/environment.ts"
+import { startActorSystem } from "../../../../supervision/system.ts"
+import { ip } from "../../../support/announcer/objects.ts"
+import { recordingLog } from "../../../support/supervision/harness.ts"
+
+const header = ["n1", "n2"].map(
+  (name, i): DrainingNode => ({ name, internalIps: [ip(`10.0.0.${i + 1}`)], linkIps: [], macs: [name], state: "up" }),
+)
+
+/** Starts the actor of n1 on virtual time. Its kernel counts the calls, and n2 returns each probe. */
+async function start() {
+  const sim = simulate(1)
+  const calls = { reads: 0, writes: 0 }
+  const write = () => ok(void calls.writes++)
+  const table: PassTableApi = {
+    readHops: () => ok(new Map()),
+    create: write,
+    update: write,
+    read() {
+      calls.reads++
+      return ok({ packets: { passed: 0, limited: 0 }, answeredAgoMs: new Map([["n2", 0]]) })
+    },
+    remove: write,
+    scanConnections: () => ok(undefined),
+  }
+  const host = sim.environment("n1")
+  // The simulator has no loopback interface.
+  const packets: Environment["packets"] = {
+    ...host.packets,
+    open: (at, on) => host.packets.open({ ...at, interfaceIndex: 2 }, on),
+  }
+  const environment = { ...host, packets, openPassTable: () => table }
+  const system = startActorSystem({ name: "test", environment, log: recordingLog() })
+  const actor = system.spawn({ id: "draining", actor: drainingActor, config: { nodeName: "n1", tableName: "troupe" } })
+  function moveTo(node: string): void {
+    const address: DrainingAddress = { announcers: { active: [node] }, tcpPorts: [80], endpoints: [], approaches: [] }
+    const entries = new Map([[ip("192.0.2.200"), address]])
+    system.send(actor, { kind: "announcers", update: { isFull: false, header, entries } })
+  }
+  moveTo("n1")
+  await sim.runFor(10_000)
+  Object.assign(calls, { reads: 0, writes: 0 })
+  return { sim, calls, moveTo }
+}
+
+test("at rest, the thread has a round in 1.8 s, and writes twice a minute", async (t) => {
+  const { sim, calls } = await start()
+  await sim.runFor(180_000)
+  t.deepEqual(calls, { reads: 100, writes: 6 })
+})
+
+test("a move is written within 0.4 s, however far away the next round was", async (t) => {
+  for (let phaseMs = 0; phaseMs < 1_800; phaseMs += 100) {
+    const { sim, calls, moveTo } = await start()
+    await sim.runFor(phaseMs)
+    moveTo("n2")
+    await sim.runFor(410)
+    t.is(calls.writes, 1, `${phaseMs}`)
+  }
+})
