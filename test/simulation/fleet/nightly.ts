@@ -1,5 +1,5 @@
 // Runs many seeded cluster simulations: `node bin/with-node.mjs test/simulation/fleet/nightly.ts`
-//   --seeds 1-1000    the range of seeds. The default is fixed, because some others meet the exceptions of cluster/liveness/README.md
+//   --seeds 1-1000    the range of seeds. By default, TROUPE_TEST_SEED selects 1,000
 //   --jobs N          the number of processes, by default one per processor
 //   --seed 4711       runs one seed and prints its faults
 //   --scenario JSON   runs a scenario that a failure printed
@@ -8,6 +8,7 @@ import { type ChildProcess, fork } from "node:child_process"
 import { availableParallelism } from "node:os"
 import { fileURLToPath } from "node:url"
 import { parseArgs } from "node:util"
+import { getSeedRange } from "../../support/seed.ts"
 import { type Outcome, runScenario } from "../../support/simulated/run.ts"
 import { shrink } from "./shrink.ts"
 import { type Scenario, generateScenario } from "../../support/simulated/scenario.ts"
@@ -15,7 +16,7 @@ import { formatPercentiles, formatFailure } from "./report.ts"
 
 const { values } = parseArgs({
   options: {
-    seeds: { type: "string", default: "1-1000" },
+    seeds: { type: "string", default: getSeedRange(1000) },
     jobs: { type: "string", default: `${availableParallelism()}` },
     seed: { type: "string" },
     scenario: { type: "string" },

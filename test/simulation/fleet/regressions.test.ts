@@ -4,7 +4,7 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import { ip } from "../../support/announcer/objects.ts"
 import { runScenario } from "../../support/simulated/run.ts"
-import type { Scenario, TimedFault } from "../../support/simulated/scenario.ts"
+import { generateScenario, type Scenario, type TimedFault } from "../../support/simulated/scenario.ts"
 import { formatFailure } from "./report.ts"
 import { isNightly } from "../../support/requires.ts"
 
@@ -333,3 +333,9 @@ for (const {
     }
   })
 }
+
+for (const seed of [4710007, 4710050, ...(isNightly ? [880298] : [])])
+  test.serial(`seed ${seed} meets a listed exception, and nothing else`, async (t) => {
+    const outcome = await runScenario(generateScenario(seed))
+    t.is(outcome.violation, undefined, formatFailure(outcome))
+  })

@@ -1,6 +1,6 @@
 // Runs a random scenario twice, with heartbeats and with gossip alone, and compares what the clients experience.
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import { defaultDetectionMs, minDetectionMs } from "../../../cluster/liveness/settings.ts"
+import { defaultDetectionMs, discoveryMs, minDetectionMs } from "../../../cluster/liveness/settings.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import { Model, type ModelNode, type ModelOptions, randomFrom, type Traffic } from "./model.ts"
 
@@ -79,6 +79,8 @@ const settleMs = 7000
 const toleranceMs = 500
 /** The shortest time in which gossip finds a failure. */
 const minGossipMs = 5000
+/** The longest one. Heartbeats that miss a fault must be no later than that. */
+const maxLateMs = 8000
 
 /** Returns 2 to 6 speakers, 1 to 4 addresses and 1 to 3 faults. Faults of different nodes may overlap. */
 export function scenarioOf(seed: number): Scenario {
@@ -118,6 +120,12 @@ export function scenarioOf(seed: number): Scenario {
     firewall: pick(undefined, "drop" as const, "reject" as const),
     faults: list.map((fault) => (fault.kind === "crash" ? { ...fault, kind: pick(fault.kind, ...otherExits) } : fault)),
   })
+}
+
+/** Makes the last fault last 25 s, so that an outage without an end differs from one more failover. */
+export function prolong(scenario: Scenario): Scenario {
+  const last = scenario.faults.at(-1)
+  return { ...scenario, faults: scenario.faults.map((fault) => (fault === last ? { ...fault, forMs: 25_000 } : fault)) }
 }
 
 /**
@@ -322,8 +330,44 @@ function countMoves({ options, moves, cache, nodes }: Model): number {
   }, 0)
 }
 
+const restarts: readonly Fault["kind"][] = ["link-down", "power-off", "crash", ...otherExits]
+const darkPorts: readonly Fault["kind"][] = ["gap-with-carrier", "partition", "cannot-send"]
+
+/** Returns true for the two outages without an end that docs/reference/limits.md lists. */
+function isKnownLimit({ faults: list, switch: lan }: Scenario, { targets, answering }: Sample, nowMs: number): boolean {
+  return list.some(({ kind, node, atMs, forMs }) => {
+    if (nowMs < atMs) return false
+    // The switch replies for a node that receives nothing, so the others leave the clients there (seed 100546).
+    if (kind === "cannot-receive")
+      return lan?.answers === "suppression" && targets === 1 << node && nowMs < atMs + forMs
+    // A node starts without a peer to miss, and so never learns that its announcements were lost (seed 104767).
+    const isJustOver = (other: Fault) => other.node === node && Math.abs(atMs - other.atMs - other.forMs) <= discoveryMs
+    const hasJustStarted = list.some((other) => restarts.includes(other.kind) && isJustOver(other))
+    return darkPorts.includes(kind) && hasJustStarted && answering === 1 << node
+  })
+}
+
+/** Returns for how long only gossip alone serves the client, although heartbeats have had time for each fault's start and end. */
+function measureLateMs(scenario: Scenario, ours: readonly Sample[], baseline: readonly Sample[]): number {
+  const graceMs = (scenario.detectionMs ?? defaultDetectionMs) + 1000
+  const changesMs = scenario.faults.flatMap(({ atMs, forMs }) => [atMs, atMs + forMs])
+  const isCalm = (nowMs: number) => changesMs.every((atMs) => nowMs < atMs || nowMs > atMs + graceMs)
+  const late = ours.filter((now, i) => {
+    const nowMs = firstFaultMs + i * stepMs
+    return !now.isServed && baseline[i]?.isServed === true && isCalm(nowMs) && !isKnownLimit(scenario, now, nowMs)
+  })
+  return stepMs * late.length
+}
+
 export interface Comparison {
+  /** The failures, and breaches of strict bounds that bad luck can cause too. It is for seeds that are known to pass. */
   readonly violations: readonly string[]
+  /** What is wrong with any seed: a client that is served too late, or an address that does not return to its owner. */
+  readonly failures: readonly string[]
+  /** The longest time for which a client is served late. */
+  readonly lateMs: number
+  /** By how much a client's outage is longer than with gossip alone, at most. 0 within the tolerance. */
+  readonly excessMs: number
   /** Outages that exceed the tolerance only because of a second failure. */
   readonly secondFailures: readonly {
     readonly text: string
@@ -345,15 +389,20 @@ export function comparePair(scenario: Scenario): Comparison {
   const [{ model, series }, baseline] = [runScenario(scenario, true), runScenario(scenario, false)]
   const outageOf = (samples: readonly Sample[]) => stepMs * samples.filter(({ isServed }) => !isServed).length
   const violations: string[] = []
+  const failures: string[] = []
   const secondFailures: Comparison["secondFailures"][number][] = []
-  const total = { outageMs: 0, baselineMs: 0 }
+  const total = { outageMs: 0, baselineMs: 0, lateMs: 0, excessMs: 0 }
   for (const [i, { ip, client, samples }] of series.entries()) {
     const baselineSamples = baseline.series[i]?.samples ?? []
     const [outageMs, baselineMs] = [outageOf(samples), outageOf(baselineSamples)]
     total.outageMs += outageMs
     total.baselineMs += baselineMs
+    const lateMs = measureLateMs(scenario, samples, baselineSamples)
+    total.lateMs = Math.max(total.lateMs, lateMs)
+    if (lateMs > maxLateMs) failures.push(`${ip}, ${client}: only gossip alone serves it for ${lateMs} ms`)
     const excessMs = outageMs - baselineMs
     if (excessMs <= toleranceMs) continue
+    total.excessMs = Math.max(total.excessMs, excessMs)
     const text = `${ip}, ${client}: out for ${outageMs} ms, with gossip alone ${baselineMs} ms`
     const steps = secondFailureSteps(scenario, samples, baselineSamples)
     const failOverMs = outageOf(steps.filter(({ best }) => best >= 0))
@@ -367,15 +416,15 @@ export function comparePair(scenario: Scenario): Comparison {
     const owner = model.node(ranking.find((index) => index < scenario.nodes) ?? 0)
     const macs = [model.cache.get(ip), model.switch.resolveDestination(ip, model.switch.findReplyMac(ip)) ?? owner.mac]
     if (model.answering(ip).join() !== String(owner.index))
-      violations.push(`${ip}: nodes [${model.answering(ip).join()}] answer, the owner is ${owner.index}`)
-    if (macs.some((mac) => mac !== owner.mac)) violations.push(`${ip}: a cache does not point to the owner`)
+      failures.push(`${ip}: nodes [${model.answering(ip).join()}] answer, the owner is ${owner.index}`)
+    if (macs.some((mac) => mac !== owner.mac)) failures.push(`${ip}: a cache does not point to the owner`)
   }
   const [moves, baselineMoves] = [countMoves(model), countMoves(baseline.model)]
   const cached = baseline.series.filter(({ client }) => client === "cached")
   const upgradeMoves = cached.reduce((sum, { samples }) => sum + countUpgradeMoves(scenario, samples), 0)
   if (moves > baselineMoves + upgradeMoves && !mayMove(scenario))
     violations.push(`${moves} moves, with gossip alone ${baselineMoves}`)
-  return { violations, secondFailures, ...total, moves, baselineMoves }
+  return { violations: [...failures, ...violations], failures, secondFailures, ...total, moves, baselineMoves }
 }
 
 export function describeScenario({ rankings, faults: list, ...network }: Scenario): string {

@@ -72,6 +72,8 @@ export class Fleet {
   readonly #members = new Map<string, ReadonlySet<string>>()
   /** When a member last joined or left in each host's gossip. */
   readonly membersChangedMs = new Map<string, number>()
+  /** The hosts that tell gossip of their hold-down. */
+  readonly heldDown = new Set<string>()
   readonly #pods: Set<string>
   readonly #conditions = new Map<string, Condition>()
   readonly #listeners = new Map<string, Set<PacketSocketHandlers>>()
@@ -111,8 +113,11 @@ export class Fleet {
       ipv6: addresses.some((address) => getIpFamily(address) === "ipv6"),
       environmentOf: (host, environment) => this.#watched(host, environment),
       speakerOf: (host) => ({ api: this.view(host).connect(this.it.api) }),
-      onMembers: (host, members) =>
-        this.#onMembers(host, new Set(members.filter(isLiveMember).map(({ name }) => name))),
+      onMembers: (host, members) => {
+        const { lastResort } = members.find(({ name }) => name === host)?.nodeMeta ?? {}
+        this.heldDown[lastResort === "hold-down" ? "add" : "delete"](host)
+        this.#onMembers(host, new Set(members.filter(isLiveMember).map(({ name }) => name)))
+      },
     })
     this.#pods = new Set(pods)
     for (const address of addresses) this.#putService(address)

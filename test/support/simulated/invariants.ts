@@ -10,6 +10,8 @@ import { settledMs, type TimedFault } from "./scenario.ts"
 const bounds = {
   /** Two nodes that can exchange heartbeats answer for one address. */
   twoMs: 2500,
+  /** The same after a partition of the segment, with 50 nodes and the shortest detection time. */
+  twoAfterSplitMs: 2800,
   /** The same with frame loss. */
   twoWithLossMs: 6000,
   /** The same if gossip alone decides. */
@@ -67,6 +69,10 @@ interface Finding {
 /** The neighbor cache of a client next to one host. */
 interface Client {
   holder?: string
+  /** Since its last announcement, another node than its holder has answered beyond a partition of the segment. */
+  wasCutOff?: boolean
+  /** It was cut off, and its holder has given the address up. It keeps the old MAC. */
+  hasMissedMove?: boolean
   movedMs: number
   moves: number
   /** The moves that each cause explains. */
@@ -200,12 +206,15 @@ class AddressCheck {
     if (hosts.join() !== this.#answering.join()) this.#observed.answers.push({ atMs: fleet.nowMs(), address, hosts })
     this.#answering = hosts
     this.#recordMissedNews()
+    this.#recordMissedMoves()
     this.#lastAnswering = hosts.length > 0 ? hosts : this.#lastAnswering.filter((host) => this.#mayAnswer(host))
     for (const [i, host] of hosts.entries()) {
       for (const other of hosts.slice(i + 1)) yield* this.#findTwo(host, other)
       if (getStanding(fleet, host, address) !== "eligible" || !this.#mayAnswer(host)) yield* this.#findWrong(host)
     }
     for (const group of groups) {
+      // A node that is cut off during its hold-down does not answer.
+      if (group.length === 1 && group.every((host) => fleet.heldDown.has(host) && !hosts.includes(host))) continue
       const detail = this.#explainDark(group)
       if (detail !== undefined) for (const finding of this.#findDark(group)) yield { ...finding, detail }
     }
@@ -236,9 +245,21 @@ class AddressCheck {
   listMisled(owner: string): readonly string[] {
     // By MetalLB's rules, an owner announces again only when its own gossip changes.
     const knownMs = this.#hasMetallb ? (this.#fleet.membersChangedMs.get(owner) ?? 0) : Infinity
-    return [...this.#clients].flatMap(([host, { holder, movedMs }]) =>
-      holder === owner || movedMs > knownMs ? [] : host,
+    return [...this.#clients].flatMap(([host, { holder, movedMs, hasMissedMove }]) =>
+      holder === owner || movedMs > knownMs || hasMissedMove === true ? [] : host,
     )
+  }
+
+  /** If a node on the client's side answers until the partition heals, the winner has to announce, unless that node is held down. */
+  #recordMissedMoves(): void {
+    for (const [host, client] of this.#clients) {
+      const { holder = "" } = client
+      const isBeyond = (node: string) => node !== holder && !this.#fleet.isOnSameSide("raw-ethernet", host, node)
+      const isCutOff = this.#answering.some(isBeyond)
+      client.wasCutOff ||= isCutOff
+      client.hasMissedMove ||=
+        (isCutOff && this.#answering.every(isBeyond)) || (client.wasCutOff && this.#fleet.heldDown.has(holder))
+    }
   }
 
   #recordMissedNews(): void {
@@ -273,7 +294,9 @@ class AddressCheck {
     if (!this.#fleet.canCommunicate(a, b)) return
     // Beside MetalLB there are no heartbeats, so the two need gossip and the same news.
     if (this.#hasMetallb && !(this.#fleet.reach("tcp-udp", a, b) && this.#areInformed([a, b]))) return
-    const byHeartbeatsMs = this.#fleet.scenario.loss > 0 ? bounds.twoWithLossMs : bounds.twoMs
+    const { loss, hosts, isQuick, faults } = this.#fleet.scenario
+    const awaitsHello = hosts >= 50 && isQuick === true && faults.some(({ kind }) => kind === "split")
+    const byHeartbeatsMs = loss > 0 ? bounds.twoWithLossMs : awaitsHello ? bounds.twoAfterSplitMs : bounds.twoMs
     const boundMs = this.#hasMetallb ? bounds.twoByGossipMs : byHeartbeatsMs
     yield { invariant: "one", text: `${a} and ${b} answer for ${this.#address}`, boundMs, into: this.#observed.twoMs }
   }
@@ -355,7 +378,9 @@ class AddressCheck {
     const [fleet, nowMs] = [this.#fleet, this.#fleet.nowMs()]
     for (const [host, client] of this.#clients) {
       const from = client.holder
-      if (from === to || !fleet.isOnSameSide("raw-ethernet", host, to)) continue
+      if (!fleet.isOnSameSide("raw-ethernet", host, to)) continue
+      client.wasCutOff = client.hasMissedMove = false
+      if (from === to) continue
       Object.assign(client, { holder: to, movedMs: nowMs })
       if (from === undefined || nowMs < settledMs) continue
       if (++client.moves > this.#moves) [this.#moves, this.#observed.moves] = [client.moves, this.#observed.moves + 1]

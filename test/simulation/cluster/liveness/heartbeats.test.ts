@@ -8,6 +8,7 @@ import {
   comparePair,
   describeScenario,
   ordinaryWeekOf,
+  prolong,
   runScenario,
   scenarioOf,
 } from "../../../support/liveness/pairs.ts"
@@ -44,6 +45,11 @@ test("a stand-in whose replies are dropped does not hold back a node that gossip
 
 test("clients leave a node that has handed an address over, although its successor missed its announcement", (t) => {
   t.deepEqual(comparePair(scenarioOf(315)).violations, [], describeScenario(scenarioOf(315)))
+})
+
+test("clients do not stay with a node that has taken over and failed, once the only other one is back", (t) => {
+  for (const scenario of [103816, 104392, 104844].map((seed) => prolong(scenarioOf(seed))))
+    t.deepEqual(comparePair(scenario).failures, [], describeScenario(scenario))
 })
 
 test("the events of an ordinary week move nothing, in any order", (t) => {

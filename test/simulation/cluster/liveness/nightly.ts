@@ -1,47 +1,35 @@
-// Compares heartbeats with gossip alone: `node bin/with-node.mjs test/simulation/cluster/liveness/nightly.ts [--seeds 1-2000]`.
+// Compares heartbeats with gossip alone: `node bin/with-node.mjs test/simulation/cluster/liveness/nightly.ts [--seeds 1-3000]`.
+// Overlapping faults can cost one more failover by bad luck. So only `failures` fail a seed, and the rest counts in the totals.
 import { parseArgs } from "node:util"
-import { comparePair, describeScenario, scenarioOf } from "../../../support/liveness/pairs.ts"
+import { comparePair, describeScenario, prolong, scenarioOf } from "../../../support/liveness/pairs.ts"
+import { getSeedRange } from "../../../support/seed.ts"
 
-// These seeds are fixed, because some others are known to fail: see test/bench/README.md.
-const { values } = parseArgs({ options: { seeds: { type: "string", default: "1-2000" } } })
+const { values } = parseArgs({ options: { seeds: { type: "string", default: getSeedRange(3000) } } })
 const [first = 1, last = first] = values.seeds.split("-").map(Number)
-const count = last - first + 1
-const total = {
-  failed: 0,
-  secondFailures: 0,
-  excessMs: 0,
-  failOverMs: 0,
-  outageMs: 0,
-  baselineMs: 0,
-  moves: 0,
-  baselineMoves: 0,
-  moved: 0,
-}
+const total = { outageMs: 0, baselineMs: 0, moves: 0, baselineMoves: 0 }
+const counts = { failed: 0, longer: 0, moved: 0 }
+const worst = { excessMs: 0, lateMs: 0 }
 for (let seed = first; seed <= last; seed++) {
-  const scenario = scenarioOf(seed)
-  const { violations, secondFailures, outageMs, baselineMs, moves, baselineMoves } = comparePair(scenario)
-  total.moves += moves
-  total.baselineMoves += baselineMoves
-  if (moves > baselineMoves) total.moved++
-  total.outageMs += outageMs
-  total.baselineMs += baselineMs
-  if (violations.length + secondFailures.length === 0) continue
-  total[violations.length > 0 ? "failed" : "secondFailures"]++
-  total.excessMs = Math.max(total.excessMs, ...secondFailures.map(({ excessMs }) => excessMs))
-  total.failOverMs = Math.max(total.failOverMs, ...secondFailures.map(({ failOverMs }) => failOverMs))
-  const lines = [
-    describeScenario(scenario),
-    ...violations.map((text) => `FAILED: ${text}`),
-    ...secondFailures.map(({ text, failOverMs }) => `${text} (second failure, failover ${failOverMs} ms)`),
-  ]
-  console.log(lines.join("\n  "))
+  const scenario = prolong(scenarioOf(seed))
+  const pair = comparePair(scenario)
+  for (const name of ["outageMs", "baselineMs", "moves", "baselineMoves"] as const) total[name] += pair[name]
+  if (pair.moves > pair.baselineMoves) counts.moved++
+  if (pair.excessMs > 0) counts.longer++
+  for (const name of ["excessMs", "lateMs"] as const) worst[name] = Math.max(worst[name], pair[name])
+  if (pair.failures.length === 0) continue
+  counts.failed++
+  console.log([describeScenario(scenario), ...pair.failures.map((text) => `FAILED: ${text}`)].join("\n  "))
 }
-const seconds = (ms: number) => (ms / 1000).toFixed(1)
-console.log(`${count - total.failed - total.secondFailures} of ${count} pairs hold. ${total.failed} fail.`)
+const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`
 console.log(
-  `${total.secondFailures} are worse only because of a second failure, by at most ${seconds(total.excessMs)} s. ` +
-    `The longest failover among them takes ${seconds(total.failOverMs)} s.`,
+  `${counts.failed} of ${last - first + 1} pairs fail. A client is late for at most ${seconds(worst.lateMs)}.`,
 )
-console.log(`Total outage: ${seconds(total.outageMs)} s, with gossip alone ${seconds(total.baselineMs)} s.`)
-console.log(`Moves: ${total.moves}, with gossip alone ${total.baselineMoves}. ${total.moved} pairs have more moves.`)
-process.exitCode = total.failed === 0 ? 0 : 1
+console.log(
+  `${counts.longer} pairs have a longer outage than with gossip alone, by at most ${seconds(worst.excessMs)}.`,
+)
+console.log(`Total outage: ${seconds(total.outageMs)}, with gossip alone ${seconds(total.baselineMs)}.`)
+console.log(`Moves: ${total.moves}, with gossip alone ${total.baselineMoves}. ${counts.moved} pairs have more moves.`)
+// The totals of a few seeds are luck too.
+const isWorse = last - first >= 1000 && (total.outageMs > total.baselineMs || total.moves > total.baselineMoves)
+if (isWorse) console.log("FAILED: in total, heartbeats do worse than gossip alone.")
+process.exitCode = counts.failed > 0 || isWorse ? 1 : 0
