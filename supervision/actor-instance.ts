@@ -1,3 +1,4 @@
+import { channel } from "node:diagnostics_channel"
 import type { Envelope } from "nact/lib/actor.js"
 import type { CancelFunction } from "../common/host-network.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
@@ -28,6 +29,9 @@ export interface ResolvedChildSpec {
   /** Creates each instance, if it is not a plain `ActorInstance`. */
   readonly create?: (runtime: ActorRuntime, parent: ActorInstance, spec: ResolvedChildSpec) => ActorInstance
 }
+
+/** Gets each error that an actor throws. Tests subscribe, because a restart would hide the bug from them. */
+const errors = channel("troupe:actor-error")
 
 type Watcher = (exit: Exit) => void
 
@@ -165,6 +169,7 @@ export class ActorInstance extends ScheduledActor {
   }
 
   crash(error: unknown): void {
+    errors.publish({ path: this.location, error })
     this.end("crash", describeThrown(error), error instanceof Error ? error.stack : undefined)
   }
 

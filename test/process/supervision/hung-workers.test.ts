@@ -4,6 +4,9 @@ import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import { startActorSystem } from "../../../supervision/system.ts"
 import { memoryLog } from "../../support/kubernetes/client/fake-api.ts"
 import { until } from "../../support/until.ts"
+import { expectCrashes } from "../../support/crashes.ts"
+
+expectCrashes(/^the worker thread /)
 
 test("workers that hang while loading do not pile up, and the thread restarts when they exit", async (t) => {
   const config = new Int32Array(new SharedArrayBuffer(12))

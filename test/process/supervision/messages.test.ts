@@ -6,6 +6,9 @@ import type { ActorRef } from "../../../supervision/reference.ts"
 import { createActorRef, startActorSystem } from "../../../supervision/system.ts"
 import type { Environment } from "../../../supervision/environment.ts"
 import { type Inside, nodeAt, recordingLog, scripted, simulated, start } from "../../support/supervision/harness.ts"
+import { expectCrashes } from "../../support/crashes.ts"
+
+expectCrashes(/^boom$/)
 
 const withinMs = 100_000
 const boom: Inside = () => {

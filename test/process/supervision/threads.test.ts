@@ -8,6 +8,9 @@ import { nodeAt, type Running, start } from "../../support/supervision/harness.t
 import { until } from "../../support/until.ts"
 import type { SleeperMessage } from "../../support/supervision/threads/sleeper.ts"
 import type { WorkerConfig, WorkerMessage } from "../../support/supervision/threads/worker.ts"
+import { expectCrashes } from "../../support/crashes.ts"
+
+expectCrashes(/cannot start|missing\.ts/)
 
 const url = new URL("../../support/supervision/threads/worker.ts", import.meta.url).href
 

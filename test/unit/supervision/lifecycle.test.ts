@@ -4,6 +4,9 @@ import type { ActorRef } from "../../../supervision/reference.ts"
 import { createActorRef } from "../../../supervision/system.ts"
 import { type Inside, nodeAt, type Simulated, scripted, simulated, start } from "../../support/supervision/harness.ts"
 import { until } from "../../support/until.ts"
+import { expectCrashes } from "../../support/crashes.ts"
+
+expectCrashes(/^(boom|chance|never|too late)$/)
 
 const withinMs = 100_000
 const patient: SupervisionPolicy = {

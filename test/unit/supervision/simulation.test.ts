@@ -8,6 +8,9 @@ import { createActorRef, startActorSystem, type ActorSystem } from "../../../sup
 import type { TcpConnection, BoundUdpSocket, Environment } from "../../../supervision/environment.ts"
 import { recordingLog } from "../../support/supervision/harness.ts"
 import { isNightly } from "../../support/requires.ts"
+import { expectCrashes } from "../../support/crashes.ts"
+
+expectCrashes(/^(chance|crash|late|not yet)$/)
 
 const withinMs = 600_000
 

@@ -11,6 +11,9 @@ import { simulate } from "../../../../supervision/simulator/environment.ts"
 import { startActorSystem, type ActorSystem } from "../../../../supervision/system.ts"
 import { recordingLog } from "../../../support/supervision/harness.ts"
 import { until } from "../../../support/until.ts"
+import { expectCrashes } from "../../../support/crashes.ts"
+
+expectCrashes(/gossip cannot bind|bindAddress "\?"/)
 
 /** Short intervals keep the tests fast. A stream may take as long as a busy machine needs. */
 const profile = {

@@ -1,6 +1,7 @@
 // Plays the allocator's chaos for many seeds: `node bin/with-node.mjs test/simulation/actors/allocator/nightly.ts [--seeds 1-1000]`.
 // It prints each broken promise, and then exits with 1.
 import { parseArgs } from "node:util"
+import "../../../support/crashes.ts"
 import { getSeedRange } from "../../../support/seed.ts"
 import { playChaos } from "./chaos.ts"
 

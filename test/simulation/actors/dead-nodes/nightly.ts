@@ -5,6 +5,7 @@ import { once } from "node:events"
 import { availableParallelism } from "node:os"
 import { fileURLToPath } from "node:url"
 import { parseArgs } from "node:util"
+import "../../../support/crashes.ts"
 import { getSeedRange } from "../../../support/seed.ts"
 import { runScenario } from "./scenario.ts"
 

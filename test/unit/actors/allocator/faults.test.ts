@@ -21,6 +21,9 @@ import { l2Named, node } from "../../../support/configuration.ts"
 import { dualStack, holding, service } from "../../../support/service.ts"
 import { ProbeScheduler } from "../../../../actors/allocator/probe-coordinator.ts"
 import { MemoryConfigMap } from "../../../support/memory-config-map.ts"
+import { expectCrashes } from "../../../support/crashes.ts"
+
+expectCrashes(/^test$/)
 
 const test = ava.serial
 type Facts = Partial<ParsedService>
@@ -315,6 +318,21 @@ for (const moment of ["first", "later", "adopting"] as const)
     await advance(1_000)
     t.deepEqual([crashes <= 0, addressOf("web"), addressOf("a-waits")], [true, "10.0.0.1", ""])
   })
+
+test("a Service whose actor crashes just after it got the last address keeps it, although the pool counts as full", async (t) => {
+  const { api, log, create, advance, addressOf } = await start(t, one)
+  let crashes = 1
+  // The actor logs between the pool's grant and the write.
+  Object.assign(log, {
+    info(_: string, { event }: { event?: string } = {}) {
+      if (event === "ipAllocated" && crashes-- > 0) throw new Error("test")
+    },
+  })
+  api.putService(service("ns/web"))
+  await create("a-waits")
+  await advance(1_000)
+  t.deepEqual([crashes <= 0, addressOf("web"), addressOf("a-waits")], [true, "10.0.0.1", ""])
+})
 
 test("a Service whose pool crashes during its request gets an address, and is not told of a failure", async (t) => {
   const serviceAllocation = { serviceSelectors: [{ matchLabels: { team: "a" } }] }

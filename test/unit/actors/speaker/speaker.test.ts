@@ -5,6 +5,9 @@ import { endpoints, node, service } from "../../../support/announcer/objects.ts"
 import { bgpNamed, l2Named, peerNamed, poolNamed } from "../../../support/configuration.ts"
 import { member, plain, pods, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
 import { peersAfter, tablesAfter } from "../../../support/speaker/tables.ts"
+import { expectCrashes } from "../../../support/crashes.ts"
+
+expectCrashes(/by the test$/)
 
 // 192.0.2.10 and .11 are led by charlie, which is this node; .12 by bravo, then alpha; .13 by alpha, then charlie.
 
