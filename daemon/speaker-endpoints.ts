@@ -79,11 +79,17 @@ export function createSpeakerEndpoints({ context, system, cluster, api }: Daemon
       probedWithinMs,
     ),
   )
+  let [lacksNetRaw, needsLayer2] = [false, false]
   return {
     async getNotReadyReason() {
-      if (bgpReadiness.isReady()) return undefined
+      if (bgpReadiness.isReady() && !lacksNetRaw) return undefined
       // Unlike a published value, a reply shows that the announcer has worked through its mailbox.
       const status = await queryStatus(system)
+      lacksNetRaw ||= status?.lacksNetRaw === true
+      needsLayer2 = status === undefined ? needsLayer2 : status.layer2Duty !== undefined
+      if (lacksNetRaw && needsLayer2)
+        return "an L2Advertisement selects this node, but the speaker lacks the capability NET_RAW, so it cannot answer ARP or NDP"
+      if (bgpReadiness.isReady()) return undefined
       if (!status?.synced) return "waiting for the initial sync with the API server"
       const { configuration, gossip, awaitedPeers, sessions } = status
       // Staying unready halts a rolling update, so the old speakers keep running with the last valid configuration.
@@ -91,6 +97,7 @@ export function createSpeakerEndpoints({ context, system, cluster, api }: Daemon
       // A rolling update must not stop the next speaker before this one can take over its addresses.
       const hasJoined = gossip === "off" || (gossip !== "unknown" && gossip.settled)
       if (!hasJoined) return parts.secret?.getWaitReason() ?? "the speaker has not joined the gossip cluster yet"
+      if (status.layer2Duty === "starting") return "waiting for the layer 2 thread"
       return bgpReadiness.getWaitReason(awaitedPeers, sessions)
     },
     async exportMetrics(to) {

@@ -32,15 +32,22 @@ export interface DrainedService {
   readonly service: ServiceKey
   readonly protocol: "layer2" | "bgp"
   readonly ips: readonly string[]
+  /** BGP only: the addresses whose routes an established session of this node carries. */
+  readonly routed?: readonly string[]
   /** Whether this node still announces the Service, or other nodes have taken over. */
   readonly state:
     | "announced" // This node still announces the Service.
     | "handing-over" // This node answers ARP and NDP until another node takes over.
-    | "moved" // Other nodes announce the Service.
+    | "moved" // This node has stopped, and other nodes are configured to announce the Service.
     | "retained" // This drained node still announces. The nodes that would take over do not support `troupe drain`.
     | "unannounced" // This drained node has stopped announcing, and no other node can take over.
-  /** The node that answers ARP and NDP for the Service once this node is drained. Absent for BGP, or if no node does. */
+  /** The node that answers ARP and NDP for the Service once this node is drained. Absent if no node does. */
   readonly to?: string
+  /**
+   * Whether another speaker has said that it announces a Service that has moved. `to` then names it, also for BGP. The command
+   * adds this. Absent if it has asked no other speaker.
+   */
+  readonly confirmed?: boolean
   /** True if no other node can announce the Service. */
   readonly isOnlyCandidate: boolean
 }

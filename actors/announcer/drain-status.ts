@@ -1,31 +1,25 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ParsedService } from "../../config/objects.ts"
 import type { Announcement } from "../../decisions/announcement/transition.ts"
-import type { Ip } from "../../protocols/ip.ts"
-import { decideBgp } from "../../decisions/announcement/bgp.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { isOnlyDrained, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
+import { isOnlyDrained } from "../../decisions/announcement/layer2.ts"
 import { isDrainReason, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import { decideService, type ProtocolDecisions } from "../../decisions/announcement/service.ts"
 import type { DrainedService, DrainStatus } from "./drain-messages.ts"
 import { findDrainedNodes, isHandingOver } from "./drain.ts"
-import type { AnnouncerCache, CachedService } from "./cache.ts"
+import { type BgpNodeCounter, createBgpNodeCounter } from "./bgp-nodes.ts"
+import type { CachedService } from "./cache.ts"
+import { getWholeSnapshot } from "./outages.ts"
 import type { AnnouncerState } from "./state.ts"
 import { findServicePool } from "../../decisions/announcement/service-pool.ts"
+import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 
 /** Computes the progress of a drain. On a node that is not drained, it predicts the effect of a drain. */
 export function computeDrainStatus(state: AnnouncerState, nowMs: number): DrainStatus {
-  const { config, drain, view, cache } = state
+  const { config, drain, view } = state
   const { sessions, sessionsUnknown } = state.bgp
   const node = config.nodeName
-  // Count this node as drained even if it is not, to predict where its Services would move.
-  const drains = findDrainedNodes({ ...drain, isDrained: true }, state.members, node)
-  const services =
-    view === undefined
-      ? []
-      : [...cache.records.values()].flatMap((record) =>
-          listDrainedServices(state, record, view, { ...view, ...drains }, nowMs),
-        )
+  const services = view === undefined ? [] : listDrainedServices(state, view, nowMs)
   const routes = Object.fromEntries(
     sessions.flatMap(({ name, prefixesSent }) => (prefixesSent > 0 ? [[name, prefixesSent]] : [])),
   )
@@ -40,11 +34,28 @@ export function computeDrainStatus(state: AnnouncerState, nowMs: number): DrainS
   })
 }
 
-function listDrainedServices(
+function listDrainedServices(state: AnnouncerState, view: ClusterView, nowMs: number): DrainedService[] {
+  // Count this node as drained even if it is not, to predict where its Services would move.
+  const drainedView = {
+    ...view,
+    ...findDrainedNodes({ ...state.drain, isDrained: true }, state.members, view.nodeName),
+  }
+  const countOthers = createBgpNodeCounter({ ...drainedView, snapshot: getWholeSnapshot(state.configuration, view) })
+  return [...state.cache.records.values()].flatMap((record) =>
+    listProtocols(state, record, { view, drainedView, countOthers }, nowMs),
+  )
+}
+
+interface Prediction {
+  readonly view: ClusterView
+  readonly drainedView: ClusterView
+  readonly countOthers: BgpNodeCounter
+}
+
+function listProtocols(
   state: AnnouncerState,
   record: CachedService,
-  view: ClusterView,
-  drainedView: ClusterView,
+  { view, drainedView, countOthers }: Prediction,
   nowMs: number,
 ): DrainedService[] {
   const { decided, service, shared } = record
@@ -60,7 +71,7 @@ function listDrainedServices(
   const isHandedOver = (ip: string) => !isHandingOver(drain, layer2, ip, nowMs)
   return [
     buildLayer2Status(current, afterDrain, view, wasOwn, isHandedOver),
-    buildBgpStatus(cache, current, view),
+    buildBgpStatus(state, current, view, countOthers),
   ].filter((status) => status !== undefined)
 }
 
@@ -82,8 +93,9 @@ function buildLayer2Status(
   const isAnnouncedLocally = announcement?.layer2 !== undefined
   const isDone = ips.every(isHandedOver)
   const isDrained = findIneligibleReason(view, nodeName) !== undefined
-  const leader = findLayer2Leader(afterDrain.layer2)
-  const to = leader === nodeName ? undefined : leader
+  const elected = afterDrain.layer2.reasons.find((reason) => reason.rule === "election")?.candidates[0]
+  // A node without the interface is elected as the last resort, but cannot answer.
+  const to = elected?.node === nodeName || elected?.lastResort === "no-interface" ? undefined : elected?.node
   const wasAnnouncedLocally = ips.some(wasOwn) && (isDrained || !isDone)
   const isUnannounced = to === undefined && !isAnnouncedLocally && isOnlyDrained(now.layer2, nodeName)
   if (!isAnnouncedLocally && !wasAnnouncedLocally && !isUnannounced) return undefined
@@ -101,9 +113,10 @@ function buildLayer2Status(
 }
 
 function buildBgpStatus(
-  { endpoints }: AnnouncerCache,
+  { cache, bgp }: AnnouncerState,
   { service, announcement, now }: CurrentDecision,
   view: ClusterView,
+  countOthers: BgpNodeCounter,
 ): DrainedService | undefined {
   const isAnnouncedLocally = announcement?.bgp !== undefined
   const isWithdrawnByDrain = now.bgp.reasons.some(
@@ -111,15 +124,19 @@ function buildBgpStatus(
   )
   if (!isAnnouncedLocally && !isWithdrawnByDrain) return undefined
   const pool = findServicePool(now.ips, view.snapshot, service)
-  const { speakers, nodes, nodeName } = view
-  const others = [...(speakers === "off" || speakers === "unknown" ? nodes.keys() : speakers)]
-  const isOnlyCandidate = !others.some(
-    (other) =>
-      other !== nodeName &&
-      pool !== undefined &&
-      decideBgp(service, now.ips, pool, endpoints.get(service.key), { ...view, nodeName: other }).decision.kind ===
-        "announce",
-  )
+  const isOnlyCandidate = countOthers(service, cache.endpoints.get(service.key), pool?.name ?? "") === 0
   const state = isAnnouncedLocally ? "announced" : isOnlyCandidate ? "unannounced" : "moved"
-  return { service: service.key, protocol: "bgp", ips: now.ips, state, isOnlyCandidate }
+  const up = bgp.sessions.filter((session) => session.state === "established" && session.prefixesSent > 0)
+  const routed = now.ips.filter((ip) =>
+    announcement?.bgp?.routes.some(
+      ({ prefix, peers }) =>
+        prefix.includes(":") === ip.includes(":") &&
+        up.some(
+          ({ name, blockedFamilies = [] }) =>
+            (peers.length === 0 || peers.includes(name)) &&
+            blockedFamilies.every(({ family }) => family !== getIpFamily(ip)),
+        ),
+    ),
+  )
+  return { service: service.key, protocol: "bgp", ips: now.ips, routed, state, isOnlyCandidate }
 }

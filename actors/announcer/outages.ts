@@ -2,6 +2,7 @@ import { memoize } from "../../common/collections.ts"
 import { compileConfiguration } from "../../config/compile.ts"
 import type { ConfigResources, ServiceKey } from "../../config/objects.ts"
 import { selectorsAllow } from "../../config/selector.ts"
+import type { ConfigSnapshot } from "../../config/snapshot.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { listServingEndpoints } from "../../decisions/announcement/endpoints.ts"
 import { findServicePool } from "../../decisions/announcement/service-pool.ts"
@@ -62,8 +63,7 @@ type Unannounced = NonNullable<SpeakerMetrics["unannounced"]>
 export function listUnannounced(state: OutageInput, view: ClusterView): Unannounced {
   const { speakers, nodeName } = view
   if (speakers === "unknown") return []
-  const { resources, isStale } = state.configuration
-  const snapshot = (resources && !isStale && compileForAllNodes(resources).snapshot) || view.snapshot
+  const snapshot = getWholeSnapshot(state.configuration, view)
   const countBgpNodes = createBgpNodeCounter({ ...view, snapshot })
   return [...state.cache.records].flatMap(([key, { service, decided }]): Unannounced => {
     if (service === undefined || decided === undefined) return []
@@ -99,7 +99,11 @@ function findReason(layer2: boolean | undefined, bgp: boolean | undefined): Unan
   return layer2 === false ? "no-layer2" : bgp === false ? "no-bgp" : undefined
 }
 
-/** A speaker's own snapshot lacks the BGPPeers and BGPAdvertisements of other nodes. Without node selectors it is complete. */
+/** Returns the configuration of all nodes. A speaker's own snapshot lacks the BGPPeers and BGPAdvertisements of the others. */
+export const getWholeSnapshot = ({ resources, isStale }: SpeakerConfiguration, view: ClusterView): ConfigSnapshot =>
+  (resources && !isStale && compileForAllNodes(resources).snapshot) || view.snapshot
+
+/** Without node selectors, the speaker's own snapshot is complete. */
 const compileForAllNodes = memoize((resources: ConfigResources) => {
   const varies = [...resources.peers, ...resources.bgpAdvertisements].some(({ spec }) => spec.nodeSelectors?.length)
   const compiled = varies ? compileConfiguration(resources) : undefined

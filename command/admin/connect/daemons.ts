@@ -37,6 +37,8 @@ export interface FoundDaemons {
   /** One message for each Pod that is not running. */
   readonly missing: readonly string[]
   readonly lab?: string
+  /** The other running daemons of the cluster or lab. Absent if the flags name a single daemon's port. */
+  readonly unselected?: readonly Daemon[]
 }
 
 /**
@@ -50,10 +52,7 @@ export async function withDaemons<T>(options: DaemonOptions, use: (found: FoundD
     return use({ daemons: [{ name: "", at: socket ?? parseHostPort(address ?? "") }], missing: [] })
   }
   const selection = await selectCluster(options)
-  if (selection.lab !== undefined) {
-    const daemons = filterByNode(node, listLabDaemons(selection.lab), formatLabTitle(selection.lab))
-    return use({ daemons, missing: [], lab: selection.lab })
-  }
+  if (selection.lab !== undefined) return use(findLabDaemons(selection.lab, node))
   // If no flag or kubeconfig file selects a cluster, use the speaker on this machine.
   if (isLocalSpeaker(options, selection)) {
     if (node !== undefined)
@@ -86,13 +85,13 @@ export const findDaemons = async (
   selection: ClusterSelection,
   options: DaemonOptions,
 ): Promise<FoundDaemons> =>
-  selection.lab === undefined
-    ? listClusterDaemons(cluster, options)
-    : {
-        daemons: filterByNode(options.node, listLabDaemons(selection.lab), formatLabTitle(selection.lab)),
-        missing: [],
-        lab: selection.lab,
-      }
+  selection.lab === undefined ? listClusterDaemons(cluster, options) : findLabDaemons(selection.lab, options.node)
+
+function findLabDaemons(lab: string, node: string | undefined): FoundDaemons {
+  const all = listLabDaemons(lab)
+  const daemons = filterByNode(node, all, formatLabTitle(lab))
+  return { daemons, missing: [], lab, unselected: all.filter((daemon) => !daemons.includes(daemon)) }
+}
 
 async function listClusterDaemons(
   cluster: ApiClient,
@@ -128,6 +127,7 @@ async function listClusterDaemons(
   return {
     daemons: running.map(({ pod }) => toDaemon(pod)).toSorted(compareByName),
     missing: stopped.map(({ name, component }) => `${name}: the ${component} Pod is not running`),
+    unselected: all.filter((pod) => pod.isRunning && !wanted.some((one) => one.pod === pod)).map(toDaemon),
   }
 }
 

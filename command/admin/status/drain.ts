@@ -34,14 +34,15 @@ function describeNode({ node, ineligibleReason, done }: DrainStatus): string {
   return done ? `${node} announces nothing: ${reason}` : `${node} is moving its Services to other nodes: ${reason}`
 }
 
-function describe({ state, to, isOnlyCandidate }: DrainedService): string {
+function describe({ state, to, confirmed, isOnlyCandidate }: DrainedService): string {
   switch (state) {
     case "announced":
       return isOnlyCandidate ? "only this node can announce the Service" : `would move to ${to ?? "other nodes"}`
     case "handing-over":
       return `the Service is moving to ${to ?? "another node"}`
     case "moved":
-      return to === undefined ? "other nodes announce the Service" : `node ${to} announces the Service`
+      if (confirmed === undefined) return `this node has stopped${to === undefined ? "" : `, and ${to} is next`}`
+      return confirmed ? `node ${to} announces the Service` : "no other node was seen to announce it"
     case "retained":
       return "this node still announces the Service"
     case "unannounced":

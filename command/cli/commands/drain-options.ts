@@ -29,6 +29,9 @@ get and create pods/portforward). In a lab or with --socket, the speaker stays d
 Layer 2: the standby node announces each address before this node stops. This takes a few hundred milliseconds, and at most
 2 s. BGP: routes get the community GRACEFUL_SHUTDOWN (RFC 8326) and are withdrawn 300 ms later. Sessions stay up.
 
+Without --force, it refuses unless each Service has another node with a BGP session, or with a speaker that can answer in the
+address's subnet. --wait ends when those nodes announce. With --socket, no other speaker is asked.
+
 With connection draining, open connections still pass through the node. --wait also waits until they have ended.
 
 ${codes}`)

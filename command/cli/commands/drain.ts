@@ -8,7 +8,9 @@ import { withCluster } from "../../admin/connect/cluster.ts"
 import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { describeDrain } from "../../admin/status/drain.ts"
+import { confirmMoves } from "../../admin/status/successors.ts"
 import { parseTimeoutMs, type WaitOptions } from "../waiting.ts"
+import { askOthers, requireSuccessors } from "./drain-others.ts"
 import { setDrainTaint } from "./drain-taint.ts"
 import { isStructuredOutput, printStructured } from "../output.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
@@ -31,22 +33,30 @@ export async function runDrainCommand(nodeName: string | undefined, options: Dra
   if (nodeName !== undefined && options.node !== undefined && nodeName !== options.node)
     throw new UserError(`The argument ${nodeName} conflicts with --node ${options.node}. Name only one node.`)
   const node = nodeName ?? options.node
-  return withDaemons(omitUndefined({ ...options, node }), async ({ daemons, missing }) => {
+  return withDaemons(omitUndefined({ ...options, node }), async ({ daemons, missing, unselected }) => {
     const [silent] = missing
     if (silent !== undefined && node !== undefined) throw new UserError(silent)
     if (options.status === true && node === undefined) return printAllStatuses(daemons, missing, options.output)
     const speaker = selectOnlySpeaker(daemons)
     const action = options.status === true ? "status" : options.undo === true ? "undo" : "drain"
-    const initial = await applyAction(speaker, action, options)
-    const isDone = ({ command, ineligibleReason, done, connections = 0 }: DrainStatus) =>
+    const isForced = options.force === true
+    const others = unselected?.filter(({ component }) => component === "speaker")
+    const readStatus = () => requestDrain(speaker.at, "status", false)
+    async function confirm(own: DrainStatus): Promise<DrainStatus> {
+      const moved = own.services.filter(({ state }) => state === "moved")
+      return others === undefined || action === "undo" ? own : confirmMoves(own, await askOthers(others, moved))
+    }
+    if (action === "drain" && !isForced && others !== undefined) await requireSuccessors(await readStatus(), others)
+    const isDone = ({ command, ineligibleReason, done, services, connections = 0 }: DrainStatus) =>
       action === "undo"
         ? !command && ineligibleReason !== "drain-taint"
-        : action === "status" || (done && connections === 0)
+        : action === "status" ||
+          (done && connections === 0 && (isForced || services.every(({ confirmed }) => confirmed !== false)))
     const endMs = performance.now() + timeoutMs
-    let status = initial
+    let status = await confirm(await applyAction(speaker, action, options))
     while (options.wait === true && !isDone(status) && performance.now() < endMs) {
       await setTimeout(pollMs)
-      status = await requestDrain(speaker.at, "status", false)
+      status = await confirm(await readStatus())
     }
     // After `troupe undrain`, omit the Services and routes from the output. The speaker may not have updated them yet.
     const shown = action === "undo" ? { ...status, services: [], routes: {} } : status
@@ -66,7 +76,8 @@ async function printAllStatuses(
 ): Promise<number> {
   const speakers = daemons.filter(({ component }) => component !== "controller")
   const results = await Promise.allSettled(speakers.map(({ at }) => requestDrain(at, "status", false)))
-  const all = results.flatMap((result) => (result.status === "fulfilled" ? result.value : []))
+  const read = results.flatMap((result) => (result.status === "fulfilled" ? result.value : []))
+  const all = speakers.length === 1 ? read : read.map((status) => confirmMoves(status, read))
   const errors = results.flatMap((result) => (result.status === "rejected" ? describeSystemError(result.reason) : []))
   if (all.length === 0 && errors[0] !== undefined) throw new UserError(errors[0])
   if (isStructuredOutput(output)) printStructured(output, speakers.length === 1 ? all[0] : all)
@@ -97,13 +108,6 @@ async function applyAction(
     throw new UserError(
       "To drain a node, use a kubeconfig for its cluster, or pass the speaker's debug socket with --socket.",
     )
-  const before = await requestDrain(at, "status", false)
-  const stranded = before.services.filter(({ isOnlyCandidate, state }) => isOnlyCandidate && state === "announced")
-  if (action === "drain" && stranded.length > 0 && !isForced) {
-    const names = stranded.slice(0, 5).map(({ service }) => service)
-    const more = stranded.length > names.length ? ` and ${stranded.length - names.length} more` : ""
-    throw new UserError(`No other node can announce ${names.join(", ")}${more}. Use --force to drain anyway.`)
-  }
   // Without access to the speaker's debug socket, drain or undrain the speaker by changing a taint on its Node.
   await withCluster(options, (cluster) => setDrainTaint(cluster, name, action === "drain"))
   return requestDrain(at, "status", false)

@@ -124,6 +124,7 @@ export const speakerStatus = {
   "missingToJoin?": "string",
   interfaces: names,
   "lacksNetRaw?": "boolean",
+  "layer2Duty?": oneOf("starting", "selected"),
   "liveness?": { ...onOrOff, "report?": liveness },
   "policies?": onOrOff,
   "witness?": {
@@ -150,7 +151,9 @@ export const drainStatus = {
       protocol: oneOf("layer2", "bgp"),
       ips: names,
       state: oneOf("announced", "handing-over", "moved", "retained", "unannounced"),
+      "routed?": names,
       "to?": "string",
+      "confirmed?": "boolean",
       isOnlyCandidate: "boolean",
     },
   ],

@@ -72,9 +72,16 @@ test("the drain status has one line for each Service and protocol", (t) => {
   t.is(
     describeDrain({
       ...statusOf(
-        service({ state: "moved" }),
+        service({ state: "moved", confirmed: true }),
+        service({ service: "default/next", state: "moved" }),
         service({ service: "default/mail", state: "handing-over" }),
-        service({ service: "default/far", protocol: "bgp", ips: ["198.51.100.1", "2001:db8::1"], state: "moved" }),
+        service({
+          service: "default/far",
+          protocol: "bgp",
+          ips: ["198.51.100.1", "2001:db8::1"],
+          state: "moved",
+          confirmed: false,
+        }),
         { ...lonely, service: "default/lone", state: "unannounced" },
         { ...lonely, service: "default/old", state: "retained" },
       ),
@@ -83,8 +90,9 @@ test("the drain status has one line for each Service and protocol", (t) => {
     }),
     `alpha is moving its Services to other nodes: the node was drained with \`troupe drain\`
   default/web   layer2  192.0.2.10                 node bravo announces the Service
+  default/next  layer2  192.0.2.10                 this node has stopped, and bravo is next
   default/mail  layer2  192.0.2.10                 the Service is moving to bravo
-  default/far   bgp     198.51.100.1, 2001:db8::1  node bravo announces the Service
+  default/far   bgp     198.51.100.1, 2001:db8::1  no other node was seen to announce it
   default/lone  layer2  192.0.2.10                 no node announces the Service
   default/old   layer2  192.0.2.10                 this node still announces the Service
   some Services cannot move, because other speakers do not support troupe drain
