@@ -30,6 +30,8 @@ interface ControllerParts {
   readonly webhooks: WebhookServer | undefined
   readonly exportSourceMetrics: Endpoints["exportMetrics"] | undefined
   readonly isSynced: () => boolean
+  /** True while the allocator waits for pools of the Helm values, which only a ready webhook admits. */
+  readonly isCreatingPools: () => boolean
   readonly hasBadValues: () => boolean
 }
 
@@ -39,7 +41,7 @@ const requestMetrics = <Reply>(replyTo: ActorRef<Reply>) => ({ kind: "metrics", 
 
 /** Returns the controller's readiness check, metrics and debug routes. */
 export function createControllerEndpoints({ system, api }: Daemon, parts: ControllerParts): Endpoints {
-  const { isAllocator, leadership, webhooks, exportSourceMetrics, isSynced, hasBadValues } = parts
+  const { isAllocator, leadership, webhooks, exportSourceMetrics, isSynced, isCreatingPools, hasBadValues } = parts
   const readAllocatorMetrics = async () =>
     isAllocator ? queryActor(system, allocator, requestMetrics<AllocatorMetrics>) : undefined
   const readLeaderMetrics = async (): Promise<LeaderMetrics | undefined> => {
@@ -61,7 +63,9 @@ export function createControllerEndpoints({ system, api }: Daemon, parts: Contro
       // A controller that was ready as a standby stays ready when it becomes the leader, so that it keeps serving webhooks.
       isReady ||=
         !isAllocator ||
-        (leadership.role() === "standby" ? isSynced() : ((await readAllocatorMetrics())?.isReady ?? false))
+        (leadership.role() === "standby" || isCreatingPools()
+          ? isSynced()
+          : ((await readAllocatorMetrics())?.isReady ?? false))
       if (isReady) return leadership.getNotReadyReason()
       return isSynced()
         ? "the initial sync of Services is not complete"

@@ -61,6 +61,24 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
     setTimeout(checkConnection, apiHealthCheckMs[leadership.role()]).unref()
   }
   checkConnection()
+  const secretName = flags.text("resources-secret")
+  let valuesError: string | undefined
+  const chartResources =
+    secretName === ""
+      ? undefined
+      : new ChartResourceWatcher({
+          cluster,
+          namespace,
+          secretName,
+          hasSources: flags.boolean("address-sources"),
+          isLeader: leadership.mayWrite,
+          log,
+          time: systemTime,
+          onChecked: (error) => {
+            valuesError = error
+            api.reportValuesError(error)
+          },
+        })
   if (isAllocator) {
     // Standby controllers watch too, so that their cache is already filled when they become the leader.
     const synced = new Promise<void>((resolve) => {
@@ -96,6 +114,7 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
     const beginWork = async () => {
       // The first list may be older than the predecessor's last write. The allocator lists again only after it has ended.
       if (leadership.term() > 0) await synced
+      await chartResources?.waitForPools()
       if (leadership.role() === "leader") system.send<ControllerCommand>(controller, { kind: "lead" })
     }
     leadership.start({
@@ -116,30 +135,13 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
   // A webhook-only controller still creates its ConfigurationState status object, but reports no validation result in it.
   if (!isAllocator) api.keepConfigurationState()
   const webhooks = startWebhooks(mode, cluster, context)
-  const secretName = flags.text("resources-secret")
-  let valuesError: string | undefined
-  const chartResources =
-    secretName === ""
-      ? undefined
-      : new ChartResourceWatcher({
-          cluster,
-          namespace,
-          secretName,
-          hasSources: flags.boolean("address-sources"),
-          isLeader: leadership.mayWrite,
-          log,
-          time: systemTime,
-          onChecked: (error) => {
-            valuesError = error
-            api.reportValuesError(error)
-          },
-        })
   const endpoints = createControllerEndpoints(daemon, {
     isAllocator,
     leadership,
     webhooks,
     exportSourceMetrics,
     isSynced: () => isSynced,
+    isCreatingPools: () => chartResources?.isCreatingPools === true,
     hasBadValues: () => valuesError !== undefined,
   })
   try {

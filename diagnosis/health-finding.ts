@@ -18,6 +18,7 @@ export const alertsByKind = {
   "controller-down": [],
   "webhook-unreachable": [],
   "configuration-invalid": ["MetalLBStaleConfig", "MetalLBConfigNotLoaded"],
+  "values-missing": [],
   "frr-not-applied": ["TroupePrefixesNotSent"],
   "session-down": ["MetalLBBGPSessionDown", "TroupeBGPPeerUnresolved"],
   "bfd-down": ["TroupeBFDSessionDown"],

@@ -13,6 +13,7 @@ import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
 import type { AllocationHints } from "../../decisions/allocation/reservations.ts"
 import { findPendingProbe } from "../../decisions/allocation/reasons.ts"
 import { getIngressIps } from "../../decisions/allocation/pending-write.ts"
+import { parseCurrentAddresses } from "../../decisions/allocation/request.ts"
 import { parseIp } from "../../protocols/ip.ts"
 
 /* The controller reconciles one Service at a time, so that address allocation is deterministic. */
@@ -229,7 +230,12 @@ function recordVerdict(
 ): void {
   const addresses = decision.ingress.flatMap((ip) => parseIp(ip) ?? [])
   const nowMs = context.environment.clock.wallMs()
-  state.reservations.retention.update(entry.service, addresses, state.directory.definitions, nowMs)
+  const { retention } = state.reservations
+  const pools = state.directory.definitions
+  // An installation can start without pools. What a Service shows then is its address, although no record says so yet.
+  if (pools.size === 0 && !retention.records.has(entry.service.key))
+    retention.update(entry.service, parseCurrentAddresses(entry.service), pools, nowMs)
+  retention.update(entry.service, addresses, pools, nowMs)
   for (const reason of reasons) if (reason.kind === "renumbered") state.renumbered[reason.isKept ? "kept" : "changed"]++
   const pendingProbe = findPendingProbe(reasons)
   state.probes?.setWaiting(entry.service.key, pendingProbe)

@@ -35,7 +35,12 @@ export function buildChartArchive(project: string, repository = placeholderRepos
   return buildArchive(
     files.map((file) => ({
       path: `troupe/${path.relative(chart, file)}`,
-      content: Buffer.from(fs.readFileSync(file, "utf8").replaceAll(placeholderRepository, repository)),
+      content: Buffer.from(
+        fs
+          .readFileSync(file, "utf8")
+          .replaceAll(placeholderRepository, repository)
+          .replace(/(?<=helm upgrade .*) deploy\/chart /g, ` troupe-${readPackageJson(project).version}.tgz `),
+      ),
     })),
   )
 }

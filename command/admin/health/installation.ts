@@ -7,6 +7,7 @@ import type { ParsedCluster } from "../manifests/parse-objects.ts"
 import { checkConfiguration, checkController, checkNodes, type Installation } from "./components.ts"
 import { type PodHealth, readPodHealth } from "./pods.ts"
 import { checkSessions, checkSpeakers, type SessionHealth } from "./speakers.ts"
+import { checkValues } from "./values.ts"
 
 /** Lists the findings about Troupe itself, its nodes and its sessions, causes before their effects. */
 export function assessInstallation(
@@ -59,6 +60,7 @@ export function assessInstallation(
         : finding,
     ),
     ...checkConfiguration(reported.length > 0 ? reported : configurationErrors),
+    ...checkValues(installation),
     ...checkSpeakers(state.polled ?? state, down),
     ...checkSessions(sessions.filter(({ node }) => isCurrent(node))),
     ...checkSources(listSources(listKind("AddressSource"), installNamespace), cluster, installNamespace),

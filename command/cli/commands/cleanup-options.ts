@@ -15,7 +15,8 @@ Use this command after going back to MetalLB. With --yes, it removes:
 
 Run it before going back, too. It lists the Services that MetalLB would refuse.
 
-Addresses, MetalLB's resources, Secrets, roles and your annotations are kept.
+Addresses, MetalLB's resources, Secrets, roles and your annotations are kept. So are the pools, advertisements and peers
+of the Helm values, which it lists.
 
 Exit code: 0 nothing is left; 2 something is left; 1 the cluster could not be read, or Troupe is still running.`)
     .action(async (options) => exit(await (await import("./cleanup.ts")).runCleanupCommand(options)))

@@ -37,3 +37,12 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- $own := printf "%s-speaker" (include "troupe.fullName" .) -}}
 {{ .Values.speaker.serviceAccount.name | default (.Values.speaker.serviceAccount.create | ternary $own "default") }}
 {{- end }}
+
+{{/* Introduces the options of an upgrade that keeps the other values. Only its owner knows the command for a parent chart. */}}
+{{- define "troupe.upgrade" -}}
+{{- if .Chart.IsRoot -}}
+helm upgrade {{ .Release.Name }} deploy/chart -n {{ .Release.Namespace }} --reset-then-reuse-values
+{{- else -}}
+upgrade your chart, with the prefix "{{ .Chart.Name }}." before any key
+{{- end -}}
+{{- end }}

@@ -21,9 +21,21 @@
 {{- if $items }}{{ toJson $items }}{{ end -}}
 {{- end }}
 
-{{/* Not empty if the daemons serve AddressSources. */}}
+{{/* Not empty if the controller has made `object` from the values of `root`. */}}
+{{- define "troupe.isGenerated" -}}
+{{- $mark := printf "%s-resources/%s" (include "troupe.fullName" .root) .object.metadata.name -}}
+{{- if eq $mark (dig "metadata" "annotations" "chart.troupe.dev/generated-as" "" .object) }}true{{ end -}}
+{{- end }}
+
+{{/* Not empty if the daemons serve AddressSources. That of earlier values counts too, or nobody would renew its leases. */}}
 {{- define "troupe.hasAddressSources" -}}
-{{- if or (.Values.addressSources | default dict).enabled (eq (toString .Values.addresses) "dhcp") }}true{{ end -}}
+{{- if or (.Values.addressSources | default dict).enabled (eq (toString .Values.addresses) "dhcp") -}}
+true
+{{- else if .Capabilities.APIVersions.Has "troupe.dev/v1beta1/AddressSource" -}}
+{{- with lookup "troupe.dev/v1beta1" "AddressSource" .Release.Namespace "from-values" -}}
+{{- include "troupe.isGenerated" (dict "root" $ "object" .) -}}
+{{- end -}}
+{{- end -}}
 {{- end }}
 
 {{/* Name of the TLS Secret for the metrics port. Before 0.16, MetalLB had this key under `prometheus`. Takes `root` and `of`. */}}

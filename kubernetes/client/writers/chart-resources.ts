@@ -1,26 +1,31 @@
+import { createHash } from "node:crypto"
+import { isDeepStrictEqual } from "node:util"
 import type { Log } from "../../../common/log.ts"
 import { formatTimestamp } from "../../../common/timestamp.ts"
-import { apiGroup } from "../../../common/api-group.ts"
 import { err, ok, type Result } from "../../../common/result.ts"
-import { compileConfiguration } from "../../../config/compile.ts"
+import { validateConfiguration } from "../../../config/compile.ts"
 import { sourceLabel } from "../../../config/pools.ts"
 import type { ConfigResources } from "../../../config/objects.ts"
+import { createLossFinder, describeLoss, type ValuesLoss } from "../../../config/values-loss.ts"
+import { generatedAnnotation, getValuesSecret, itemAnnotation } from "../../../config/values-marks.ts"
 import type { ApiRequest, ApiClient } from "../connection/api-client.ts"
 import {
   addressSourceCollection,
   type Collection,
   secretCollection,
   selectByName,
+  serviceCollection,
   eventCollection,
 } from "../connection/collections.ts"
 import { configurationCollections } from "../watch/parse/configuration.ts"
 import { parseResource } from "../watch/parse/resource.ts"
+import { parseService } from "../watch/parse/service.ts"
 import type { ApiFailure } from "../connection/failure.ts"
 import { type Informer, startInformer } from "../watch/informer.ts"
 import { type JsonObject, getObjectAt, parseJson } from "../../../common/json.ts"
 import { getUid, getResourceVersion, getName } from "../connection/metadata.ts"
 import { toReconcileResult, type ReconcileResult, type Reconciler, startReconciler } from "./reconciler.ts"
-import { type Time } from "../connection/time.ts"
+import { type Time, waitWithTimeout } from "../connection/time.ts"
 import type { ApiObject, ObjectOf, Secret } from "../../objects.ts"
 import { requestList, requestObject } from "../connection/requests.ts"
 
@@ -46,8 +51,6 @@ interface Resource {
   readonly collection: Collection
   readonly name: string
   readonly object: ApiObject
-  /** If true, the values give only the first spec, and edits stay. */
-  readonly isEditable?: boolean
 }
 
 /** Configuration resources, keyed by kind and name with a space between them, such as `IPAddressPool default`. */
@@ -58,15 +61,17 @@ interface Problems {
   readonly warnings?: readonly string[]
 }
 
-/** The annotation that marks a custom resource as generated from the Helm values. */
-const generatedAnnotation = `chart.${apiGroup}/generated-as`
 const maxProblems = 10
 const resyncMs = 20_000
 const leaderPollMs = 1_000
+/** A new pool waits for the webhook, and so for kube-proxy. */
+const poolsWithinMs = 60_000
+const servicesPerPage = 500
 
 /**
- * Creates, updates and deletes the pools, advertisements and peers that the Helm values list.
- * It never changes other resources. Helm cannot create custom resources in the release that installs their CRDs.
+ * Creates, updates and deletes the pools, advertisements and peers that the Helm values list, because Helm cannot create custom
+ * resources in the release that installs their CRDs. It never changes other resources, and takes nothing that a Service needs.
+ * The resources have no owner, so they outlive the Secret.
  */
 export class ChartResourceWatcher {
   readonly #options: SyncerOptions
@@ -74,11 +79,9 @@ export class ChartResourceWatcher {
   /** Watches the Secret in which the Helm chart stores the pools, advertisements and peers to create. */
   readonly #secret: Informer<Secret>
   readonly #reconciler: Reconciler
-  /**
-   * Stores two resourceVersions for each custom resource that was written from the Helm values: its own, and that of
-   * the Secret that holds those values. While both stay the same, the resource is not written again.
-   */
-  readonly #writtenVersions = new Map<string, string>()
+  /** Resolves once the pools of the values exist, or cannot be created. */
+  readonly #pools = Promise.withResolvers<void>()
+  #isCreatingPools = false
   #lastReport = ""
 
   constructor(options: SyncerOptions) {
@@ -96,10 +99,23 @@ export class ChartResourceWatcher {
     })
     const collection = selectByName(secretCollection(namespace), secretName)
     this.#secret = startInformer({ cluster, collection, keep: (secret) => secret, log, time })
-    this.#secret.listen({ changed: () => this.#reconciler.enqueue(secretName) })
+    const enqueue = () => this.#reconciler.enqueue(secretName)
+    this.#secret.listen({ changed: enqueue, listed: enqueue })
+  }
+
+  /** True while the first pools of the values are missing. The API server needs the webhook to create them. */
+  get isCreatingPools(): boolean {
+    return this.#isCreatingPools
+  }
+
+  /** Waits for the pools of the values. An allocator that began without them would clear the addresses that Services show. */
+  async waitForPools(): Promise<void> {
+    this.#reconciler.enqueue(this.#options.secretName)
+    await waitWithTimeout(this.#options.time, poolsWithinMs, this.#pools.promise)
   }
 
   async stop(): Promise<void> {
+    this.#pools.resolve()
     await this.#secret.stop()
     await this.#reconciler.stop()
   }
@@ -107,23 +123,33 @@ export class ChartResourceWatcher {
   async #reconcile(signal: AbortSignal): Promise<ReconcileResult> {
     const [secret] = this.#secret.values.values()
     const { isLeader, onChecked } = this.#options
-    if (secret === undefined || !(await isLeader())) {
+    if (!this.#secret.isListed || !(await isLeader())) {
       onChecked(undefined)
-      return { kind: "done", hasWritten: false, ...(secret && { requeueAfterMs: leaderPollMs }) }
+      return { kind: "done", hasWritten: false, requeueAfterMs: leaderPollMs }
     }
-    const problems = await this.#sync(secret, signal)
+    const existing = await this.#list(signal)
+    if (!existing.ok) return toReconcileResult(existing.error)
+    const problems = secret ? await this.#sync(secret, existing.value, signal) : ok(this.#checkOrphans(existing.value))
     if (!problems.ok) return toReconcileResult(problems.error)
+    this.#pools.resolve()
+    this.#isCreatingPools = false
     const { errors, warnings = [] } = problems.value
     onChecked(errors.length > 0 ? errors.slice(0, maxProblems).join("\n") : undefined)
-    await this.#report(secret, [...warnings, ...errors], signal)
+    if (secret || warnings.length > 0) await this.#report(secret, [...warnings, ...errors], signal)
     return { kind: "done", hasWritten: false, requeueAfterMs: resyncMs }
+  }
+
+  /** An upgrade that forgets the values deletes the Secret, and so does an uninstall. */
+  #checkOrphans(existing: Resources): Problems {
+    const ids = [...existing].flatMap(([id, resource]) => (this.#isGenerated(resource) ? id : []))
+    return { errors: [], warnings: ids.map((id) => `${id} stays, although the Helm values no longer list it.`) }
   }
 
   /**
    * Makes the cluster's custom resources match the list in `secret`.
    * Returns the problems that the user must fix, or an API error to retry.
    */
-  async #sync(secret: Secret, signal: AbortSignal): Promise<Result<Problems, ApiFailure>> {
+  async #sync(secret: Secret, existing: Resources, signal: AbortSignal): Promise<Result<Problems, ApiFailure>> {
     const listed = this.#parse(secret)
     if (listed === undefined)
       return ok({
@@ -131,45 +157,95 @@ export class ChartResourceWatcher {
           `The Helm chart's Secret ${this.#options.secretName} has no valid list of custom resources under the key resources.json. Nothing was changed.`,
         ],
       })
-    const existing = await this.#list(signal)
-    if (!existing.ok) return existing
-    const foreign = new Map([...existing.value].filter(([, resource]) => !this.#isGenerated(resource)))
-    // An AddressSource leaves its pool behind. It must not block the values' pool when `addresses` changes from `dhcp` to a list.
-    for (const [id, { collection, name, object }] of foreign) {
-      const isLeftOver = collection.kind === "IPAddressPool" && object.metadata?.labels?.[sourceLabel] === name
-      if (isLeftOver && listed.has(id) && !foreign.has(`AddressSource ${name}`)) foreign.delete(id)
-    }
-    const desired = new Map([...listed].filter(([id]) => !foreign.has(id)))
-    const errors = this.#validate(desired, foreign)
+    this.#isCreatingPools = listed.entries().some(([id, resource]) => isPool(resource) && !existing.has(id))
+    if (!this.#isCreatingPools) this.#pools.resolve()
+    const { changed, dropped, conflicts } = this.#compare(listed, existing)
+    const next = applyChanges(existing, changed, dropped)
+    const errors = this.#validate(next, changed)
     if (errors.length > 0)
       return ok({ errors: errors.with(0, `Nothing was changed, because the Helm values are invalid: ${errors[0]}`) })
-
-    // Write the new resources before deleting the old ones, so that renaming an advertisement does not interrupt announcements. A
-    // renamed IPAddressPool is rejected at first, because it overlaps the old pool until that pool is deleted.
-    let rejections = await this.#write(secret, desired, existing.value, signal)
+    const loss = await this.#findLoss(existing, next, signal)
+    if (!loss.ok) return loss
+    if (loss.value !== undefined) return ok({ errors: [describeLoss(loss.value)] })
+    const rejections = await this.#apply(existing, changed, dropped, signal)
     if (!rejections.ok) return rejections
-    for (const [id, resource] of existing.value) {
-      if (desired.has(id) || foreign.has(id)) continue
-      const deleted = await this.#send("delete", resource, { preconditions: { uid: getUid(resource.object) } }, signal)
-      if (!deleted.ok) return deleted
-      this.#writtenVersions.delete(id)
-    }
-    const rejected = rejections.value
-    const retried = new Map([...desired].filter(([id]) => rejected.has(id)))
-    rejections = await this.#write(secret, retried, existing.value, signal)
-    if (!rejections.ok) return rejections
-    const conflicts = [...listed.keys()].filter((id) => foreign.has(id))
     return ok({
       warnings: conflicts.map((id) => `${id} already exists and was not created from Helm values. It stays unchanged.`),
       errors: [...rejections.value].map(([id, message]) => `${id} of the Helm values was rejected: ${message}`),
     })
   }
 
+  /** A resource is written only when its item changes, so that edits stay, as with Helm's own objects. */
+  #compare(listed: Resources, existing: Resources) {
+    const isForeign = (id: string) => {
+      const current = existing.get(id)
+      if (current === undefined || this.#isGenerated(current)) return false
+      // An AddressSource leaves its pool behind. It must not block the values' pool when `addresses` changes from `dhcp` to a list.
+      const source = existing.get(`AddressSource ${current.name}`)
+      return !(hasSource(current) && listed.has(id) && (source === undefined || this.#isGenerated(source)))
+    }
+    const getHash = (resource?: Resource) => resource?.object.metadata?.annotations?.[itemAnnotation]
+    return {
+      changed: new Map(
+        [...listed].filter(([id, item]) => !isForeign(id) && getHash(item) !== getHash(existing.get(id))),
+      ),
+      dropped: new Map([...existing].filter(([id]) => !isForeign(id) && !listed.has(id))),
+      conflicts: [...listed.keys()].filter(isForeign),
+    }
+  }
+
+  /**
+   * Writes before it deletes, so that renaming an advertisement does not interrupt announcements. A resource that conflicts with a
+   * dropped one is rejected at first, and written again. Returns an error message for each resource that stays rejected.
+   */
+  async #apply(
+    existing: Resources,
+    changed: Resources,
+    dropped: Resources,
+    signal: AbortSignal,
+  ): Promise<Result<ReadonlyMap<string, string>, ApiFailure>> {
+    const rejections = await this.#write(changed, existing, signal)
+    if (!rejections.ok) return rejections
+    const { rejected = [], written = [] } = Object.groupBy(changed, ([id]) =>
+      rejections.value.has(id) ? "rejected" : "written",
+    )
+    if (rejected.length > 0) {
+      const loss = await this.#findLoss(existing, applyChanges(existing, new Map(written), dropped), signal)
+      if (!loss.ok) return loss
+      if (loss.value !== undefined) return rejections
+    }
+    for (const resource of dropped.values()) {
+      const deleted = await this.#send("delete", resource, { preconditions: { uid: getUid(resource.object) } }, signal)
+      if (!deleted.ok) return deleted
+    }
+    return this.#write(new Map(rejected), existing, signal)
+  }
+
+  /** Asks the Services themselves, because the status of a pool can lag. */
+  async #findLoss(
+    existing: Resources,
+    next: Resources,
+    signal: AbortSignal,
+  ): Promise<Result<ValuesLoss | undefined, ApiFailure>> {
+    if (existing.entries().every(([id, resource]) => isDeepStrictEqual(next.get(id), resource))) return ok(undefined)
+    // Without its source, nothing renews the leases of a pool.
+    const isLost = (id: string) => existing.has(id) && !next.has(id)
+    const kept = [...next].filter(([, resource]) => !(hasSource(resource) && isLost(`AddressSource ${resource.name}`)))
+    const findLoss = createLossFinder(this.#toConfig(existing), this.#toConfig(new Map(kept)))
+    let token: string | undefined
+    do {
+      const query = { limit: servicesPerPage, continue: token }
+      const page = await requestList(this.#options.cluster, serviceCollection, { query, signal })
+      if (!page.ok) return page
+      const loss = page.value.items.map((service) => findLoss(parseService(service))).find(Boolean)
+      if (loss !== undefined) return ok(loss)
+      token = page.value.next
+    } while (token !== undefined)
+    return ok(undefined)
+  }
+
   #isGenerated({ name, object }: Resource): boolean {
-    // Check the annotation that marks a custom resource as created from the Helm values.
-    // Its value must include the resource's own name. Otherwise, a user's copy of such a resource would also match,
-    // and the controller would delete the copy.
-    return object.metadata?.annotations?.[generatedAnnotation] === `${this.#options.secretName}/${name}`
+    return getValuesSecret(name, object.metadata?.annotations ?? {}) === this.#options.secretName
   }
 
   #parse(secret: Secret): Resources | undefined {
@@ -181,17 +257,13 @@ export class ChartResourceWatcher {
       const { kind, name, labels, annotations, spec } = getObjectAt(item)
       const collection = this.#collections.find((candidate) => candidate.kind === kind)
       if (collection === undefined || typeof name !== "string") return undefined
-      const metadata = {
-        name,
-        labels: getObjectAt(labels),
-        annotations: { ...getObjectAt(annotations), [generatedAnnotation]: `${secretName}/${name}` },
-        ownerReferences: [{ apiVersion: "v1", kind: "Secret", name: secretName, uid: getUid(secret) }],
+      const marks = {
+        [generatedAnnotation]: `${secretName}/${name}`,
+        [itemAnnotation]: createHash("sha256").update(JSON.stringify(item)).digest("hex"),
       }
+      const metadata = { name, labels: getObjectAt(labels), annotations: { ...getObjectAt(annotations), ...marks } }
       const object: JsonObject = { apiVersion: collection.apiVersion, kind, metadata, spec: getObjectAt(spec) }
-      // `addresses=dhcp` stands for a source and its advertisement. No value sets their fields.
-      const isEditable =
-        kind === "AddressSource" || (kind === "L2Advertisement" && resources.has(`AddressSource ${name}`))
-      resources.set(`${collection.kind} ${name}`, { collection, name, object, isEditable })
+      resources.set(`${collection.kind} ${name}`, { collection, name, object })
     }
     return resources
   }
@@ -213,51 +285,48 @@ export class ChartResourceWatcher {
    * Validates the configuration that would result from the Helm values. This happens before any write, so that a typo in the
    * values cannot delete a working IPAddressPool.
    */
-  #validate(desired: Resources, foreign: Resources): readonly string[] {
+  #validate(next: Resources, changed: Resources): readonly string[] {
     const errors: string[] = []
-    const lists = Object.entries(configurationCollections(this.#options.namespace)).map(([list, { kind }]) => [
-      list,
-      [...foreign, ...desired].flatMap(([id, { collection, object }]) => {
-        if (collection.kind !== kind) return []
-        const parsed = parseResource(object, kind)
-        if (!parsed.ok && desired.has(id)) errors.push(...parsed.error.map(({ message }) => `${id}: ${message}`))
-        return parsed.ok ? [parsed.value] : []
-      }),
-    ])
-    const compiled = compileConfiguration({
-      ...Object.fromEntries(lists),
-      nodes: [],
-      namespaces: [],
-    } as ConfigResources)
-    for (const { object, other, text, isTransient } of compiled.ok ? [] : compiled.error)
-      if (isTransient !== true && [object.name, other].some((name) => desired.has(`${object.kind} ${name}`)))
+    const config = this.#toConfig(next, (id, message) => changed.has(id) && errors.push(`${id}: ${message}`))
+    for (const { object, other, text, isTransient } of validateConfiguration(config, {}))
+      if (isTransient !== true && [object.name, other].some((name) => changed.has(`${object.kind} ${name}`)))
         errors.push(`${object.kind} ${object.name}: ${text}`)
     return errors
   }
 
-  /**
-   * Creates or updates the `desired` custom resources in the API server.
-   * Returns an error message for each rejected resource.
-   */
+  #toConfig(resources: Resources, onError?: (id: string, message: string) => void): ConfigResources {
+    const lists = Object.entries(configurationCollections(this.#options.namespace)).map(([list, { kind }]) => [
+      list,
+      [...resources].flatMap(([id, { collection, object }]) => {
+        if (collection.kind !== kind) return []
+        const parsed = parseResource(object, kind)
+        for (const { message } of parsed.ok ? [] : parsed.error) onError?.(id, message)
+        return parsed.ok ? [parsed.value] : []
+      }),
+    ])
+    return { ...Object.fromEntries(lists), nodes: [], namespaces: [] } as ConfigResources
+  }
+
+  /** Creates or updates resources. Returns an error message for each one that is rejected. */
   async #write(
-    secret: Secret,
-    desired: Resources,
+    changed: Resources,
     existing: Resources,
     signal: AbortSignal,
   ): Promise<Result<ReadonlyMap<string, string>, ApiFailure>> {
     const rejections = new Map<string, string>()
-    const formatVersions = (object?: ApiObject) => `${getResourceVersion(secret)} ${getResourceVersion(object)}`
-    for (const [id, resource] of desired) {
+    for (const [id, resource] of changed) {
       const current = existing.get(id)?.object
-      if (this.#writtenVersions.get(id) === formatVersions(current)) continue
       const { resourceVersion, finalizers } = current?.metadata ?? {}
       const metadata = { ...resource.object.metadata, resourceVersion, finalizers }
-      const { spec } = (resource.isEditable && current) || resource.object
-      const verb = current ? "update" : "create"
-      const response = await this.#send(verb, resource, { ...resource.object, metadata, spec }, signal)
-      if (response.ok) this.#writtenVersions.set(id, formatVersions(getObjectAt(response.value)))
-      else if (isRejection(response.error)) rejections.set(id, response.error.message)
-      else return err(response.error)
+      const response = await this.#send(
+        current ? "update" : "create",
+        resource,
+        { ...resource.object, metadata },
+        signal,
+      )
+      if (response.ok) continue
+      if (!isRejection(response.error)) return err(response.error)
+      rejections.set(id, response.error.message)
     }
     return ok(rejections)
   }
@@ -268,7 +337,7 @@ export class ChartResourceWatcher {
   }
 
   /** Logs the problems with the Helm values, and records them as an Event on the chart's Secret. */
-  async #report(secret: Secret, problems: readonly string[], signal: AbortSignal): Promise<void> {
+  async #report(secret: Secret | undefined, problems: readonly string[], signal: AbortSignal): Promise<void> {
     const { cluster, namespace, secretName, log, time } = this.#options
     const isApplied = problems.length === 0
     const message = isApplied
@@ -277,6 +346,7 @@ export class ChartResourceWatcher {
     const report = `${getResourceVersion(secret)} ${message}`
     if (report === this.#lastReport) return
     if (isApplied) log.info("applied the custom resources defined in the Helm values")
+    else if (secret === undefined) log.warn("the Helm values list no custom resources", { error: message })
     else log.error("failed to apply the custom resources defined in the Helm values", { error: message })
     const now = formatTimestamp(time.wallMs())
     const body: ObjectOf<"Event"> = {
@@ -285,7 +355,7 @@ export class ChartResourceWatcher {
       metadata: { generateName: `${secretName}-` },
       involvedObject: { apiVersion: "v1", kind: "Secret", namespace, name: secretName, uid: getUid(secret) },
       type: isApplied ? "Normal" : "Warning",
-      reason: isApplied ? "Applied" : "ApplyFailed",
+      reason: isApplied ? "Applied" : secret ? "ApplyFailed" : "ValuesMissing",
       message,
       source: { component: "metallb-controller" },
       firstTimestamp: now,
@@ -295,6 +365,15 @@ export class ChartResourceWatcher {
     if (created.ok) this.#lastReport = report
   }
 }
+
+const applyChanges = (existing: Resources, changed: Resources, dropped: Resources): Resources =>
+  new Map([...existing, ...changed].filter(([id]) => !dropped.has(id)))
+
+const isPool = ({ collection }: Resource): boolean => collection.kind === "IPAddressPool"
+
+/** Returns true for a pool that the AddressSource of its name has written. */
+const hasSource = (resource: Resource): boolean =>
+  isPool(resource) && resource.object.metadata?.labels?.[sourceLabel] === resource.name
 
 const isRejection = (failure: ApiFailure): boolean =>
   failure.kind === "refused" && [400, 403, 422].includes(failure.status)

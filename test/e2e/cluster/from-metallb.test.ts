@@ -287,6 +287,7 @@ if (isNightly)
       web = before.web
       objects = before.objects
       await cluster.kubectl(["delete", "service", "of-parent", "--ignore-not-found"])
+      await inSystem("delete", "ipaddresspool,l2advertisement", "parent", "--ignore-not-found")
     })
     await helm("upgrade", parentChart("metallb", metallb), "--set", `metallb.x-image=${metallbImage}`, ...waiting)
     web = await addClusterService(cluster, "of-parent", "parent")
@@ -310,6 +311,7 @@ if (isNightly)
         await cluster.kubectl(["--namespace", systemNamespace, "get", "daemonsets", "--output=yaml"]),
         /--ignore-exclude-lb/,
       )
+      await t.throwsAsync(helm("upgrade", chart), { message: /Helm would delete IPAddressPool parent/ })
       await helm("rollback", ...waiting)
     })
     t.is(await addressesOfServices(), addresses)
@@ -400,7 +402,9 @@ if (isNightly)
     await expectNames("from-values mine")
     t.is(await addressesOfServices(), addresses)
     await helm("upgrade", chart, "--reset-values")
-    await expectNames("mine")
+    await waitForSpeakers(cluster)
+    await expectNames("from-values mine")
+    t.is(await addressesOfServices(), addresses)
     t.is(await mine(), before)
   })
 

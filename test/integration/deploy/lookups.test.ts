@@ -34,7 +34,7 @@ requires(helmProgram, "kubectl")("the command in the notes creates a pool", asyn
   t.notRegex(text, /Ignored|WARNING/)
   t.regex(
     text,
-    /^With externalTrafficPolicy Local, we recommend --set speaker.connectionDraining.enabled=true.*\nTroupe /,
+    /^With externalTrafficPolicy Local, we recommend connection draining: helm upgrade metallb .* --reset-then-reuse-values --set .*\nTroupe /,
   )
   const script = `kubectl() { command kubectl --server=${server} --cache-dir=${temporaryDirectory()} "$@"; }\n${text.slice(text.indexOf("kubectl"))}`
   const { stdout } = await promisify(execFile)("sh", ["-ec", script])
@@ -82,4 +82,50 @@ test("keys without effect are accepted, and the notes name them", async (t) => {
     "Ignored: speaker.readinessProbe.port. All probes use speaker.livenessProbe.port.",
     "Ignored: controller.tlsMinVersion, prometheus.rbacProxy, speaker.tolerateMastr. This chart has no such values.",
   ])
+})
+
+test("the chart refuses to replace a real image of Troupe by the placeholder, but not one of MetalLB", async (t) => {
+  const withSpeaker = (args: readonly string[]) => {
+    const containers = [{ name: "speaker", image: "registry.example/speaker:1", args }]
+    const metadata = {
+      name: "metallb-speaker",
+      namespace,
+      labels: { "app.kubernetes.io/managed-by": "Helm" },
+      annotations: { "meta.helm.sh/release-name": "metallb", "meta.helm.sh/release-namespace": namespace },
+    }
+    return cluster(t, [
+      { apiVersion: "apps/v1", kind: "DaemonSet", metadata, spec: { template: { spec: { containers } } } },
+    ])
+  }
+  const server = await withSpeaker(["--history-dir=/dev/shm/troupe"])
+  t.regex((await notes(server)).text, /runs registry.example\/speaker:1, .* no node can pull.*speaker.image.repository/)
+  t.true((await notes(server, { speaker: { image: { repository: "registry.example/troupe" } } })).ok)
+  t.true((await notes(await withSpeaker([]))).ok)
+})
+
+test("the notes warn of a pool that the values have forgotten", async (t) => {
+  const annotations = { "chart.troupe.dev/generated-as": "metallb-resources/from-values" }
+  const metadata = { name: "from-values", namespace, annotations }
+  const pool = {
+    apiVersion: "metallb.io/v1beta1",
+    kind: "IPAddressPool",
+    metadata,
+    spec: { addresses: ["192.0.2.0/24"] },
+  }
+  const server = await cluster(t, [pool], crds)
+  t.regex((await notes(server, { crds: { enabled: false } })).text, /WARNING: .* from-values. It stays/)
+  t.notRegex((await notes(server, { crds: { enabled: false }, addresses: ["192.0.2.0/24"] })).text, /WARNING/)
+})
+
+test("the chart does not replace a parent chart that has pools", async (t) => {
+  const annotations = { "meta.helm.sh/release-name": "metallb", "meta.helm.sh/release-namespace": namespace }
+  const metadata = { name: "parent", namespace, annotations }
+  const pool = {
+    apiVersion: "metallb.io/v1beta1",
+    kind: "IPAddressPool",
+    metadata,
+    spec: { addresses: ["192.0.2.0/24"] },
+  }
+  const { text } = await notes(await cluster(t, [pool], crds), { crds: { enabled: false } })
+  t.regex(text, /Helm would delete IPAddressPool parent/)
 })

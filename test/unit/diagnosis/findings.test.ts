@@ -464,3 +464,22 @@ test("a value of the wrong type in the files of `explain --state` throws nothing
         selectServices([...others, damaged], "198.51.100.1", {}, "default")
       }, JSON.stringify(damaged))
 })
+
+test("a pool is a warning if the controller has lost the Helm values that it came from", (t) => {
+  const annotations = { "chart.troupe.dev/generated-as": "metallb-resources/routed" }
+  const metadata = { name: "routed", namespace: installNamespace, annotations }
+  const objects = [...healthy, { ...pool("routed", ["198.51.100.0/24"]), metadata }]
+  const withArgs = (...args: readonly string[]) => {
+    const template = {
+      metadata: { labels: { component: "controller" } },
+      spec: { containers: [{ name: "controller", args }] },
+    }
+    return assess(objects, { workloads: [own("apps/v1", "Deployment", "controller", { spec: { template } })] }).findings
+  }
+  t.deepEqual(withArgs("--resources-secret=metallb-resources"), [])
+  t.like(withArgs(), [{ kind: "values-missing", result: "warning" }])
+  t.regex(
+    describeFindings(withArgs(), 80),
+    /annotate ipaddresspool.metallb.io\/routed chart.troupe.dev\/generated-as-$/,
+  )
+})

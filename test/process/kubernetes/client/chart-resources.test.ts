@@ -26,6 +26,12 @@ async function start(t: ExecutionContext, isLeader = () => true) {
   t.teardown(() => resources.stop())
   return {
     objects,
+    /** Creates a Service that shows this address. No pool's status knows of it. */
+    show: (ip: string) => {
+      const metadata = { name: "web", namespace: "default" }
+      const web = { apiVersion: "v1", kind: "Service", metadata, spec: { type: "LoadBalancer", ports: [{ port: 80 }] } }
+      objects.put({ ...web, status: { loadBalancer: { ingress: [{ ip }] } } })
+    },
     pools: () =>
       objects
         .list(apiVersion, "IPAddressPool")
@@ -96,6 +102,88 @@ test("invalid values change nothing", async (t) => {
     t.regex(await apply(items), /Nothing was changed/)
     t.deepEqual(pools(), ["a 10.0.0.0/24", "mine 10.9.0.0/24"])
   }
+})
+
+const layer2 = (name: string, spec: object = {}) => ({ kind: "L2Advertisement", name, spec })
+const bgp = { kind: "BGPAdvertisement", name: "bgp" }
+const peer = { kind: "BGPPeer", name: "tor", spec: { myASN: 1, peerASN: 2, peerAddress: "192.0.2.1" } }
+const used = item("a", "10.0.0.0/24")
+
+for (const [slip, before, after, loss] of [
+  ["drop the pool", [used, layer2("x")], [item("b", "10.0.1.0/24"), layer2("x")], "IPAddressPool a"],
+  ["rename the pool", [used], [item("b", "10.0.0.0/24")], "IPAddressPool a"],
+  ["shrink the pool", [used], [item("a", "10.0.0.0/25")], "a range of IPAddressPool a"],
+  ["drop the advertisement", [used, layer2("x")], [used], "the last advertisement of IPAddressPool a"],
+  ["advertise another pool", [used, layer2("x")], [used, layer2("x", { ipAddressPools: ["b"] })], "the last advert"],
+  ["drop the peer", [used, bgp, peer], [used, bgp], "the last BGPPeer of IPAddressPool a"],
+  ["leave only BGP without a peer", [used, layer2("x")], [used, bgp], "the last BGPPeer"],
+] as const)
+  test(`values that ${slip} change nothing while a Service needs it`, async (t) => {
+    const { objects, show, apply } = await start(t)
+    const list = () =>
+      ["IPAddressPool", "L2Advertisement", "BGPAdvertisement"].map((kind) => objects.list(apiVersion, kind))
+    await apply(before)
+    show("10.0.0.200")
+    const applied = list()
+    t.regex(await apply(after), new RegExp(`^Nothing was changed, .* drop ${loss}.* default/web needs for 10.0.0.200`))
+    t.deepEqual(list(), applied)
+    objects.delete("v1", "Service", "web", "default")
+    t.regex(await apply(after), /are applied/)
+  })
+
+test("a used pool can grow, get wholly new ranges, and change its advertisement", async (t) => {
+  const { show, apply, pools } = await start(t)
+  await apply([used, layer2("x")])
+  show("10.0.0.200")
+  for (const items of [
+    [used, layer2("renamed")],
+    [item("a", "10.0.0.0/23"), bgp, peer],
+    [item("a", "10.7.0.0/24"), bgp, peer],
+  ])
+    t.regex(await apply(items), /are applied/)
+  t.deepEqual(pools(), ["a 10.7.0.0/24"])
+})
+
+test("an edit stays until its item changes, and after that while a Service needs it", async (t) => {
+  const { objects, show, apply, pools } = await start(t)
+  await apply([used])
+  for (const object of objects.list(apiVersion, "IPAddressPool"))
+    objects.put({ ...object, spec: { addresses: ["10.0.0.0/24", "10.5.0.0/24"] } })
+  t.regex(await apply([used, layer2("x")]), /are applied/)
+  t.deepEqual(pools(), ["a 10.0.0.0/24,10.5.0.0/24"])
+  show("10.5.0.1")
+  t.regex(await apply([item("a", "10.0.0.0/23"), layer2("x")]), /drop a range of IPAddressPool a/)
+  objects.delete("v1", "Service", "web", "default")
+  await apply([item("a", "10.0.0.0/23")])
+  t.deepEqual(pools(), ["a 10.0.0.0/23"])
+})
+
+test("a detached pool keeps the advertisement of the values", async (t) => {
+  const { objects, show, apply } = await start(t)
+  await apply([used, layer2("x")])
+  objects.put(pool("a", ["10.0.0.0/24"]))
+  show("10.0.0.200")
+  t.regex(await apply([]), /the last advertisement/)
+})
+
+test("the values keep the source of a pool that a Service uses", async (t) => {
+  const { objects, show, apply, pools } = await start(t)
+  await apply([{ kind: "AddressSource", name: "a", spec: { dhcp: {} } }, layer2("x")])
+  const labels = { "troupe.dev/address-source": "a" }
+  objects.put({ ...pool("a", ["10.9.0.7/32"]), metadata: { name: "a", namespace: ours, labels } })
+  show("10.9.0.7")
+  t.regex(await apply([layer2("x")]), /drop IPAddressPool a/)
+  t.regex(await apply([item("a", "10.9.0.0/24"), layer2("x")]), /are applied/)
+  t.deepEqual([pools(), objects.list("troupe.dev/v1beta1", "AddressSource")], [["a 10.9.0.0/24"], []])
+})
+
+test("without the Secret, the resources stay, and an Event says so", async (t) => {
+  const { objects, apply, pools } = await start(t)
+  await apply([used])
+  objects.delete("v1", "Secret", "values", ours)
+  await until(() => objects.list("v1", "Event").some((event) => getObjectAt(event)["reason"] === "ValuesMissing"))
+  t.deepEqual(pools(), ["a 10.0.0.0/24"])
+  t.is(objects.list(apiVersion, "IPAddressPool")[0]?.metadata.ownerReferences, undefined)
 })
 
 test("a standby controller writes nothing until it leads", async (t) => {

@@ -196,3 +196,12 @@ for (const problem of ["missing", "damaged", "forbidden"])
     t.is(await create("new"), "10.0.0.2")
     t.regex(JSON.stringify(log.lines), new RegExp(`"warn"[^}]*previous addresses[^}]*${problem}`))
   })
+
+test("Services get back the addresses that they showed before the first pool existed", async (t) => {
+  const { pools, create, advance, addressOf } = await start(t, {})
+  await create("web", { ingress: [{ ip: "10.0.0.1" }] })
+  await create("database", { ingress: [{ ip: "10.0.0.3" }] })
+  pools(small)
+  await advance(1_000)
+  t.deepEqual(["web", "database"].map(addressOf), ["10.0.0.1", "10.0.0.3"])
+})

@@ -1,0 +1,26 @@
+{{- /* Upgrades that were meant for another way of installing. Nothing is rendered here. */}}
+{{- range $of, $kind := dict "controller" "Deployment" "speaker" "DaemonSet" }}
+{{- $next := include "troupe.image" (dict "root" $ "of" $of) }}
+{{- if and (index $.Values $of).enabled (contains ".invalid/" $next) }}
+{{- with lookup "apps/v1" $kind $.Release.Namespace (printf "%s-%s" (include "troupe.fullName" $) $of) }}
+{{- $pod := .spec.template.spec }}
+{{- range $pod.containers }}
+{{- if and (eq .name $of) (not (contains ".invalid/" .image)) (not (include "troupe.isMetallb" $pod)) }}
+{{- fail (printf "the %s runs %s, and this upgrade would replace it by %s, which no node can pull. Use the chart that you installed, with --reset-then-reuse-values. Or set controller.image.repository and speaker.image.repository." $of .image $next) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- /* This chart renders no pool, so one that belongs to the release is a parent chart's. */}}
+{{- if and .Chart.IsRoot (.Capabilities.APIVersions.Has "metallb.io/v1beta1/IPAddressPool") }}
+{{- range $kind := list "IPAddressPool" "L2Advertisement" "BGPAdvertisement" }}
+{{- range (lookup "metallb.io/v1beta1" $kind $.Release.Namespace "").items }}
+{{- $isKept := eq "keep" (dig "metadata" "annotations" "helm.sh/resource-policy" "" .) }}
+{{- if and (include "troupe.isOfRelease" (dict "root" $ "object" .)) (not $isKept) }}
+{{- fail (printf "Helm would delete %s %s, which another chart has installed as the release %s. Upgrade that chart, with Troupe as its dependency. Or first give the object the annotation helm.sh/resource-policy=keep." $kind .metadata.name $.Release.Name) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}

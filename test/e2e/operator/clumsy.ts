@@ -1,0 +1,200 @@
+// An operator who slips: seeded sequences of the commands that we print, from the README's installation.
+// No step names a pool or a range to remove. So each Service must keep its first address, and that must stay advertised.
+//
+//   unshare --net node test/e2e/operator/clumsy.ts FIRST-LAST
+import assert from "node:assert/strict"
+import fs from "node:fs"
+import { pollUntil } from "../../../command/lab/wait.ts"
+import { asStringArray, getObjectAt } from "../../../common/json.ts"
+import {
+  eventCollection,
+  secretCollection,
+  selectByName,
+  serviceCollection,
+} from "../../../kubernetes/client/connection/collections.ts"
+import { getName } from "../../../kubernetes/client/connection/metadata.ts"
+import { mergePatch } from "../../../kubernetes/client/connection/requests.ts"
+import { configurationCollections } from "../../../kubernetes/client/watch/parse/configuration.ts"
+import { kubernetesVersion } from "../../dev-cluster/programs/build.ts"
+import { readBlocks } from "../../support/docs.ts"
+import { randomFrom } from "../../support/liveness/model.ts"
+import { type ChartCluster, limitMs, namespace, startChartCluster } from "./cluster.ts"
+import { detach, findCommands, install, rollbacks, uninstall, upgrades, upgradeStart } from "./commands.ts"
+
+const stepsPerSeed = 6
+const collections = configurationCollections(namespace)
+const kubectl = `kubectl -n ${namespace}`
+const upgrade = `helm upgrade metallb deploy/chart -n ${namespace}`
+const [, range = ""] = /addresses=\{(.*?)\}/.exec(install) ?? []
+const services = "/api/v1/namespaces/default/services"
+const secret = selectByName(secretCollection(namespace), "metallb-resources")
+
+class Operator {
+  readonly #cluster: ChartCluster
+  readonly #pick: <T>(all: readonly T[]) => T
+  readonly #addresses = new Map<string, string>()
+  readonly #log: string[] = []
+  #notes = ""
+  #revision = 0
+
+  constructor(cluster: ChartCluster, seed: number) {
+    const random = randomFrom(seed)
+    this.#cluster = cluster
+    this.#pick = (all) => all[Math.floor(random() * all.length)] ?? assert.fail("there is nothing to pick")
+  }
+
+  async play(): Promise<void> {
+    try {
+      // A load balancer that is gone has left these addresses, in an order that a new allocation would not give.
+      await this.#addService("database", "192.0.2.245")
+      await this.#addService("web", "192.0.2.240")
+      await this.#run(install, true)
+      await this.#addService("dns")
+      for (let step = 0; step < stepsPerSeed; step++) await this.#slip()
+      await this.#finish()
+    } catch (error) {
+      console.log(this.#log.join("\n"))
+      throw error
+    }
+  }
+
+  async #slip(): Promise<void> {
+    const flag = this.#pick(["--reset-then-reuse-values", "--reset-then-reuse-values", "--reuse-values", "", ""])
+    const withFlag = (command: string) => this.#run(command.replace("--reset-then-reuse-values", flag))
+    const addresses = this.#pick(["", `--set 'addresses={${range}}'`])
+    const steps = [
+      () => withFlag(this.#pick(upgrades)),
+      () => withFlag(this.#pick([...findCommands(this.#notes, upgradeStart), ...upgrades.slice(0, 1)])),
+      () => withFlag(this.#pick(upgrades.filter((command) => command.includes("pools.yaml")))),
+      () => this.#run(`${upgrade} ${flag} -f renamed.yaml`),
+      () => this.#run(this.#pick(rollbacks).replace("REVISION", String(this.#pick([1, 2, this.#revision])))),
+      () =>
+        this.#run(
+          `helm template metallb deploy/chart -n ${namespace} --kube-version ${kubernetesVersion} --set crds.enabled=false ${addresses} ${this.#pick(["", "-f pools.yaml"])} | kubectl apply -f -`,
+        ),
+      () => this.#run(`${kubectl} delete secret metallb-resources`),
+      () => this.#run(detach).then(() => this.#run(`${upgrade} ${flag} --set addresses=null`)),
+      () => this.#run(uninstall).then(() => this.#run(install, true)),
+      () => this.#restart(),
+      () => this.#grow(`${upgrade} ${flag} --set 'addresses={${range},203.0.113.1/32}'`, "203.0.113.1"),
+      () =>
+        this.#grow(
+          `${kubectl} patch ipaddresspool from-values --type=json -p '[{"op": "add", "path": "/spec/addresses/-", "value": "203.0.113.2/32"}]'`,
+          "203.0.113.2",
+        ),
+    ]
+    await this.#pick(steps)()
+  }
+
+  async #grow(command: string, ip: string): Promise<void> {
+    if ([...this.#addresses.values()].includes(ip)) return this.#restart()
+    await this.#run(command)
+    const pools = await this.#cluster.list(collections.pools)
+    if (JSON.stringify(pools.map((pool) => getObjectAt(pool, "spec"))).includes(`${ip}/32`))
+      await this.#addService(`late-${this.#addresses.size}`, undefined, ip)
+  }
+
+  async #restart(): Promise<void> {
+    await this.#cluster.stopController()
+    await this.#run("true")
+  }
+
+  /** A controller that refused everything would pass the steps. So values that take nothing away must still be applied. */
+  async #finish(): Promise<void> {
+    const added = "--set 'addresses={192.0.2.240-192.0.2.250,203.0.113.0/30}' --set communities[0].name=last"
+    await this.#run(`${upgrade} -f pools.yaml ${added}`, true)
+    assert.deepEqual((await this.#cluster.list(collections.communities)).map(getName), ["last"])
+    await this.#cluster.stopController()
+    const kinds =
+      "ipaddresspools,l2advertisements,bgpadvertisements,bgppeers.metallb.io,communities,configmaps,leases,events"
+    const { isOk, text } = await this.#cluster.sh(
+      `${uninstall}; ${kubectl} delete ${kinds} --all --wait=false; kubectl delete services ${[...this.#addresses.keys()].join(" ")}`,
+    )
+    assert.ok(isOk, text)
+  }
+
+  /** Runs a command, waits until the controller has judged the values, and checks the Services. */
+  async #run(command: string, mustSucceed = false): Promise<void> {
+    const cluster = this.#cluster
+    const readVersion = async () => (await cluster.list(secret))[0]?.metadata?.resourceVersion
+    const countVerdicts = async () =>
+      (await cluster.list(eventCollection(namespace))).filter(({ reason }) => reason?.startsWith("Appl")).length
+    const [version, verdicts] = [await readVersion(), await countVerdicts()]
+    const { isOk, text } = await cluster.sh(command)
+    this.#log.push(`$ ${command}${isOk ? "" : `\n  ${text.trim()}`}`)
+    assert.ok(isOk || !mustSucceed, text)
+    if (text.includes("NOTES:")) this.#notes = text
+    this.#revision = Number(/^REVISION: (\d+)/m.exec(text)?.[1] ?? this.#revision)
+    const controller = await cluster.syncController()
+    const next = await readVersion()
+    if (
+      next !== undefined &&
+      next !== version &&
+      controller?.child.spawnargs.some((arg) => arg.startsWith("--resources-secret"))
+    )
+      await pollUntil("waiting for the verdict on the values", limitMs, async () => (await countVerdicts()) > verdicts)
+    await this.#check()
+  }
+
+  async #addService(name: string, shown?: string, requested?: string): Promise<void> {
+    const { api } = this.#cluster
+    const spec = { type: "LoadBalancer", ports: [{ port: 80 }], loadBalancerIP: requested }
+    await api.request({ verb: "create", path: services, resource: "services", body: { metadata: { name }, spec } })
+    if (shown !== undefined)
+      await api.request({
+        verb: "patch",
+        path: `${services}/${name}/status`,
+        resource: "services/status",
+        contentType: mergePatch,
+        query: { fieldManager: "controller" },
+        body: { status: { loadBalancer: { ingress: [{ ip: shown }] } } },
+      })
+    const read = async () => (await this.#listServices()).find((one) => one.name === name)?.ip
+    this.#addresses.set(name, await pollUntil(`waiting for the address of ${name}`, limitMs, read))
+  }
+
+  async #listServices() {
+    return (await this.#cluster.list(serviceCollection))
+      .filter(({ spec }) => spec?.type === "LoadBalancer")
+      .map((service) => ({
+        name: getName(service),
+        ip: service.status?.loadBalancer?.ingress?.[0]?.ip ?? undefined,
+        pool: service.metadata?.annotations?.["metallb.io/ip-allocated-from-pool"] ?? "from-values",
+      }))
+  }
+
+  async #check(): Promise<void> {
+    const cluster = this.#cluster
+    const found = await this.#listServices()
+    assert.deepEqual(new Map(found.map(({ name, ip }) => [name, ip])), this.#addresses)
+    const hasPeer = (await cluster.list(collections.peers)).length > 0
+    const pools = (await cluster.list(collections.pools)).map(getName)
+    const selections = [
+      ...(await cluster.list(collections.l2Advertisements)),
+      ...(hasPeer ? await cluster.list(collections.bgpAdvertisements) : []),
+    ].map((advertisement) => asStringArray(getObjectAt(advertisement, "spec")["ipAddressPools"]))
+    for (const { name, pool } of found) {
+      const isAdvertised = selections.some((names) => names.length === 0 || names.includes(pool))
+      assert.ok(pools.includes(pool) && isAdvertised, `the pool ${pool} of ${name} is gone, or not advertised`)
+    }
+  }
+}
+
+const [first = 1, last = first] = (process.argv[2] ?? "1").split("-").map(Number)
+const cluster = await startChartCluster()
+try {
+  const pools = readBlocks("guides/install.md").find(({ text }) => text.startsWith("ipAddressPools:"))?.text ?? ""
+  fs.writeFileSync(`${cluster.directory}/pools.yaml`, pools)
+  const renamed = {
+    addresses: [],
+    ipAddressPools: [{ name: "lan", spec: { addresses: [range] } }],
+    l2Advertisements: [{ name: "all" }],
+  }
+  fs.writeFileSync(`${cluster.directory}/renamed.yaml`, JSON.stringify(renamed))
+  for (let seed = first; seed <= last; seed++) {
+    console.log(`seed ${seed}`)
+    await new Operator(cluster, seed).play()
+  }
+} finally {
+  await cluster.stop()
+}
