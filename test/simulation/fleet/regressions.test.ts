@@ -30,6 +30,16 @@ interface Regression {
 
 const regressions: readonly Regression[] = [
   {
+    about: "a drain by command takes effect on a tainted node, although it changes none of that node's decisions",
+    faults: [
+      { kind: "api-cut", host: "bravo", atMs: 16_000, forMs: 20_000 },
+      { kind: "drain-taint", host: "charlie", atMs: 17_000, forMs: 15_000 },
+      { kind: "drain-command", host: "charlie", atMs: 19_000, forMs: 10_000 },
+    ],
+    twoMs: 500,
+    unansweredMs: 100,
+  },
+  {
     about: "after a full partition of three minutes, the conflict is resolved before gossip rejoins",
     faults: [{ kind: "split", planes: both, groups: [["charlie"], ["alpha", "bravo"]], atMs: 16_000, forMs: 180_000 }],
     twoMs: 800,
