@@ -10,7 +10,7 @@ import { settledMs, type TimedFault } from "./scenario.ts"
 const bounds = {
   /** Two nodes that can exchange heartbeats answer for one address. */
   twoMs: 2500,
-  /** The same after a partition of the segment, with 50 nodes and the shortest detection time. */
+  /** The same just after a partition of a large segment, where hellos are rare. */
   twoAfterSplitMs: 2800,
   /** The same with frame loss. */
   twoWithLossMs: 6000,
@@ -294,8 +294,14 @@ class AddressCheck {
     if (!this.#fleet.canCommunicate(a, b)) return
     // Beside MetalLB there are no heartbeats, so the two need gossip and the same news.
     if (this.#hasMetallb && !(this.#fleet.reach("tcp-udp", a, b) && this.#areInformed([a, b]))) return
-    const { loss, hosts, isQuick, faults } = this.#fleet.scenario
-    const awaitsHello = hosts >= 50 && isQuick === true && faults.some(({ kind }) => kind === "split")
+    const { loss, hosts, faults } = this.#fleet.scenario
+    const hasJustHealed = (fault: TimedFault) => {
+      const agoMs = this.#fleet.nowMs() - fault.atMs - fault.forMs
+      return (
+        fault.kind === "split" && fault.planes.includes("raw-ethernet") && agoMs >= 0 && agoMs <= bounds.twoAfterSplitMs
+      )
+    }
+    const awaitsHello = hosts > 12 && faults.some(hasJustHealed)
     const byHeartbeatsMs = loss > 0 ? bounds.twoWithLossMs : awaitsHello ? bounds.twoAfterSplitMs : bounds.twoMs
     const boundMs = this.#hasMetallb ? bounds.twoByGossipMs : byHeartbeatsMs
     yield { invariant: "one", text: `${a} and ${b} answer for ${this.#address}`, boundMs, into: this.#observed.twoMs }
