@@ -3,6 +3,7 @@ import { UserError } from "../../common/user-error.ts"
 import { type LabClient, createNamespaceClient } from "./client.ts"
 import { gossipPort, type Host, listLabHosts, type LabLayout } from "./layout.ts"
 import { getFirstLine, runIpBatch, runProgram, killProcess } from "./run.ts"
+import { namespaceSysctls } from "./sysctls.ts"
 
 /**
  * Builds all namespaces, links, addresses and routes, without changing the machine's own network. If it fails, the caller must
@@ -42,6 +43,7 @@ export async function connectHosts(lab: LabLayout, hosts: readonly Host[]): Prom
     const added = await runProgram("unshare", ["--net", "ip", "netns", "add", host.namespace])
     if (added.code !== 0)
       throw new UserError(`cannot create the network namespace ${host.namespace}: ${getFirstLine(added.error)}`)
+    await setSysctls(host, namespaceSysctls)
   }
   await runIpBatch(lab.switch.namespace, ["link add lan type bridge stp_state 0", "link set lan up", "link set lo up"])
   for (const host of hosts) if (host !== lab.switch) await plugIn(lab, host)

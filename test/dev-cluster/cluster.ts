@@ -1,3 +1,4 @@
+import { UserError } from "../../common/user-error.ts"
 import { lockLab, unlockLab } from "../../command/lab/lock.ts"
 import { getKubeconfigPath } from "../../command/lab/layout.ts"
 import { readNodeMacs } from "../../command/lab/network.ts"
@@ -105,7 +106,11 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
         180_000,
         () => succeeds(admin.kubectl(["wait", "--for=condition=Ready", `node/${host}`, "--timeout=5s"])),
         500,
-      )
+      ).catch(async (error: Error) => {
+        // The logs are removed with the cluster.
+        const { out } = await runProgram("sh", ["-c", 'tail -n 12 "$0".log "$0"-*.log', `${layout.directory}/${host}`])
+        throw new UserError(`${error.message}\n${out}`)
+      })
     const readLeaseRenewTime = (host: string): Promise<string> =>
       admin.kubectl(["--namespace=kube-node-lease", "get", "lease", host, "--output=jsonpath={.spec.renewTime}"])
     for (const { name: host } of layout.nodes) await awaitUnlessStopped(waitForNodeReady(host))

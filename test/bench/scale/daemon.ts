@@ -11,6 +11,7 @@ import { systemNamespace } from "../../../command/lab/objects.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { apiAddress, ip, nodeAddress } from "../../support/bundled/network.ts"
 import { type BenchCluster } from "./cluster.ts"
+import { addNamespace } from "../../support/add-namespace.ts"
 
 export interface DaemonOptions {
   readonly role?: Role
@@ -27,7 +28,8 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
   const { role = "speaker", gossip = false, flags = [] } = options
   const netns = `node-${node}`
   if (!fs.existsSync(`/run/netns/${netns}`)) {
-    ip([`netns add ${netns}`, `link add ${netns} up master lan type veth peer name eth0 netns ${netns}`])
+    addNamespace(netns)
+    ip([`link add ${netns} up master lan type veth peer name eth0 netns ${netns}`])
     ip(["link set lo up", `address add ${nodeAddress(node)}/16 dev eth0`, "link set eth0 up"], netns)
   }
   await cluster.addPod(node, role === "speaker" ? program.name : "none")

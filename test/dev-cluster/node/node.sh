@@ -22,11 +22,16 @@ unified=$(test -e /sys/fs/cgroup/cgroup.controllers && echo yes || true)
 join_cgroups() {
   if [ "$unified" ]; then
     # After a power loss, the old cgroup still delegates its controllers, so no process could join it.
-    [ ! -d "/sys/fs/cgroup/$CGROUP" ] || find "/sys/fs/cgroup/$CGROUP" -depth -type d -exec rmdir {} +
+    # Its last processes may still be ending.
+    for _ in $(seq 100); do
+      [ -d "/sys/fs/cgroup/$CGROUP" ] || break
+      find "/sys/fs/cgroup/$CGROUP" -depth -type d -exec rmdir {} + 2>/dev/null || sleep 0.1
+    done
+    [ ! -d "/sys/fs/cgroup/$CGROUP" ] || fail "cannot remove its old cgroup" "/sys/fs/cgroup/$CGROUP"
     # Create it directly below the root, because a cgroup with processes cannot delegate controllers.
-    mkdir -p "/sys/fs/cgroup/$CGROUP/first"
+    mkdir -p "/sys/fs/cgroup/$CGROUP/first" || fail "cannot create its cgroup" /sys/fs/cgroup
     pass_controllers /sys/fs/cgroup
-    echo $$ >"/sys/fs/cgroup/$CGROUP/cgroup.procs"
+    enter "/sys/fs/cgroup/$CGROUP"
   else
     # Create them below this process's cgroups. Read the whole list first, because each move changes it.
     mine=$(cat /proc/self/cgroup)
@@ -45,20 +50,33 @@ join_cgroups() {
   exec unshare --cgroup "$0" separate
 }
 
+# Ends with a message and the state of a cgroup of version 2.
+fail() {
+  {
+    echo "$NAME $1. It needs the machine's root cgroup, and may write to it: in a container, use --privileged --cgroupns=host."
+    echo "This process is in $(cat /proc/self/cgroup). Mounted: $(grep cgroup2 /proc/mounts)"
+    for file in type controllers subtree_control; do echo "$2/cgroup.$file: $(cat "$2/cgroup.$file" 2>&1)"; done
+    echo "$2 has $(wc -l <"$2/cgroup.procs") processes."
+  } >&2
+  exit 1
+}
+
+# Unlike the shell's echo, tee prints the kernel's reason.
+enter() {
+  echo $$ | tee "$1/cgroup.procs" >/dev/null || fail "cannot join the cgroup $1" "$1"
+}
+
 pass_controllers() {
-  for controller in $(cat "$1/cgroup.controllers"); do
-    # Unlike the shell's echo, tee prints the kernel's reason.
-    echo "+$controller" | tee "$1/cgroup.subtree_control" >/dev/null || {
-      echo "$NAME cannot enable the cgroup controller $controller in $1." >&2
-      # kubelet can do without the others.
-      case $controller in cpu | cpuset | memory | pids) exit 1 ;; esac
-    }
+  # kubelet can do without the others.
+  for controller in $(cat "$1/cgroup.controllers"); do echo "+$controller" | tee "$1/cgroup.subtree_control" >/dev/null || true; done
+  for controller in cpu cpuset memory pids; do
+    grep -qw "$controller" "$1/cgroup.subtree_control" || fail "cannot enable the cgroup controller $controller" "$1"
   done
 }
 
 # 2. In the node's cgroup namespace: create the other namespaces, and start their first process.
 separate() {
-  [ "$unified" ] && echo $$ >"/sys/fs/cgroup/$CGROUP/first/cgroup.procs"
+  [ -z "$unified" ] || enter "/sys/fs/cgroup/$CGROUP/first"
   exec nsenter --net="/run/netns/$NAMESPACE" unshare --mount --uts --ipc --pid --fork --kill-child "$0" inside
 }
 

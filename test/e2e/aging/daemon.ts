@@ -5,6 +5,7 @@ import net from "node:net"
 import { json, text } from "node:stream/consumers"
 import { ip, nodeAddress } from "../../support/bundled/network.ts"
 import { systemNamespace } from "../../../command/lab/objects.ts"
+import { addNamespace } from "../../support/add-namespace.ts"
 
 /** The monotonic clock passes 2³² ms, or 49.7 days, this long after the start. */
 export const wrapAfterMs = 60_000
@@ -12,7 +13,8 @@ export const kubeconfig = "/run/kubeconfig"
 
 /** Runs a bundled daemon on a new host of the bridge `lan`. It ends with this process. */
 export function startDaemon(name: string, host: number, [node = "", ...args]: readonly string[], logs: string) {
-  ip([`netns add ${name}`, `link add ${name} up master lan type veth peer name eth0 netns ${name}`])
+  addNamespace(name)
+  ip([`link add ${name} up master lan type veth peer name eth0 netns ${name}`])
   ip(["link set lo up", `address add ${nodeAddress(host)}/16 dev eth0`, "link set eth0 up"], name)
   const [socketPath, heapSocket] = [`/run/${name}.sock`, `/run/${name}-heap.sock`]
   const command = [node, "--expose-gc", `--require=${import.meta.dirname}/preload.cjs`, ...args]

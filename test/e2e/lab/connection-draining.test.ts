@@ -21,6 +21,7 @@ import { pollUntil } from "../../../command/lab/wait.ts"
 import { getProbePort, probeAddresses } from "../../../common/pass-table.ts"
 import { labTest, troupe } from "../../support/lab/support.ts"
 import { nextOutput } from "../../support/next-output.ts"
+import { addNamespace } from "../../support/add-namespace.ts"
 
 const layout = createLabLayout(`draining${process.pid}`, 3)
 const names = layout.nodes.map(({ name }) => name)
@@ -406,7 +407,7 @@ async function startPod(t: ExecutionContext, node: string, { ipv4, ipv6 }: actio
   const host = getTestLabNode(layout, node)
   const pod = { ...host, namespace: `${host.namespace}-pod`, address: "", address6: "" }
   const [net, net6] = [`10.244.${node.at(-1)}.`, `fd00:244:${node.at(-1)}::`]
-  await runProgram("ip", ["netns", "add", pod.namespace])
+  addNamespace(pod.namespace)
   t.teardown(() => runProgram("ip", ["netns", "delete", pod.namespace]))
   await onNode(
     node,

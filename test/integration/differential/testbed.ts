@@ -13,6 +13,7 @@ import { until } from "../../support/until.ts"
 import { generateCases, type PeerCase, routerAsnFor, routerPort } from "./generate.ts"
 import { captureCommand } from "./headers.ts"
 import { routerConfiguration } from "./router.ts"
+import { addNamespace } from "../../support/add-namespace.ts"
 
 type Side = "node" | "router"
 const sides = ["router", "node"] as const
@@ -123,7 +124,7 @@ export class Testbed {
       execFileSync("ip", ["-n", this.#namespace(side), "-batch", "-"], { input: commands.join("\n") })
     const settings = ["net.ipv4.ip_forward=1", "net.ipv6.conf.all.forwarding=1", "net.ipv6.conf.default.accept_dad=0"]
     for (const side of sides) {
-      execFileSync("ip", ["netns", "add", this.#namespace(side)])
+      addNamespace(this.#namespace(side))
       execFileSync("ip", ["netns", "exec", this.#namespace(side), "sysctl", "-qw", ...settings])
     }
     run(

@@ -2,6 +2,7 @@ import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_pr
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
+import { addNamespace } from "../../support/add-namespace.ts"
 
 const run = (command: string, ...args: string[]): string =>
   execFileSync(command, args, { encoding: "utf8", stdio: ["ignore", "pipe", "pipe"] })
@@ -43,7 +44,7 @@ export function addSite(): Site {
   const devices = Object.fromEntries(
     linkNames.map((name, i) => [name, { ours: `ti${pid}x${index * 4 + i}`, theirs: `up${i}` }]),
   ) as Site["devices"]
-  run("ip", "netns", "add", namespace)
+  addNamespace(namespace)
   namespaces.push(namespace)
   run("ip", "-n", namespace, "link", "set", "lo", "up")
   for (const { ours, theirs } of Object.values(devices)) {

@@ -11,6 +11,7 @@ import {
 import { type Program, Wire } from "../io/namespaces.ts"
 import { until } from "../until.ts"
 import type { SpeakerCommand } from "./programs/speaker.ts"
+import { addNamespace } from "../add-namespace.ts"
 
 const frr = "/usr/lib/frr"
 
@@ -45,7 +46,7 @@ export class Network {
     const { host, client } = this.wire
     ip("-n", host, "addr", "add", `${address.host}/24`, "dev", "eth0")
     ip("-n", host, "addr", "add", `${address.host6}/64`, "dev", "eth0", "nodad")
-    ip("netns", "add", this.far)
+    addNamespace(this.far)
     ip("-n", this.far, "link", "set", "lo", "up")
     ip("link", "add", "eth1", "netns", client, "type", "veth", "peer", "name", "eth0", "netns", this.far)
     ip("-n", client, "addr", "add", "198.51.100.1/24", "dev", "eth1")

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:
 import { tmpdir } from "node:os"
 import path from "node:path"
 import { until } from "../until.ts"
+import { addNamespace } from "../add-namespace.ts"
 
 const run = (...command: readonly [string, ...string[]]): string =>
   execFileSync(command[0], command.slice(1), { encoding: "utf8", stdio: ["ignore", "pipe", "pipe"] })
@@ -36,7 +37,7 @@ export async function frrAndRouter(
     rmSync(directory, { recursive: true, force: true })
   })
   for (const namespace of [node, router]) {
-    run("ip", "netns", "add", namespace)
+    addNamespace(namespace)
     run("ip", "-n", namespace, "link", "set", "lo", "up")
   }
   run("ip", "-n", node, "link", "add", "lan", "type", "veth", "peer", "name", "lan", "netns", router)

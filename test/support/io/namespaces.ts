@@ -3,6 +3,7 @@ import { once } from "node:events"
 import { createInterface } from "node:readline"
 import { promisify } from "node:util"
 import { until } from "../until.ts"
+import { addNamespace } from "../add-namespace.ts"
 
 const run = promisify(execFile)
 
@@ -35,7 +36,7 @@ export class Wire {
 
   up(): void {
     for (const namespace of [this.host, this.client]) {
-      ip("netns", "add", namespace)
+      addNamespace(namespace)
       ip("-n", namespace, "link", "set", "lo", "up")
       // Disable duplicate address detection, so that link-local addresses are usable at once.
       execFileSync("ip", ["netns", "exec", namespace, "sysctl", "-qw", "net.ipv6.conf.default.accept_dad=0"])

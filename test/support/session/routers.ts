@@ -3,6 +3,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
 import { until } from "../until.ts"
+import { addNamespace } from "../add-namespace.ts"
 
 /** Real routers, each in a network namespace of its own, joined to this one by a veth pair. */
 export interface Link {
@@ -37,7 +38,7 @@ export function addLink({ ipv4 = true }: { readonly ipv4?: boolean } = {}): Link
     theirs6: `fd64:${(pid & 0xffff).toString(16)}:${index + 1}::2`,
   }
   const device = `tb${pid}x${index}`
-  run("ip", "netns", "add", link.namespace)
+  addNamespace(link.namespace)
   links.push(link)
   run("ip", "link", "add", device, "type", "veth", "peer", "name", "up0", "netns", link.namespace)
   if (ipv4) run("ip", "addr", "add", `${link.ours}/30`, "dev", device)

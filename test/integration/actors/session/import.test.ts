@@ -9,6 +9,7 @@ import { requires } from "../../../support/requires.ts"
 import { Bird, cleanUp, Frr, GoBgp, type Link } from "../../../support/session/routers.ts"
 import type { LogLine } from "../../../support/session/system.ts"
 import { until } from "../../../support/until.ts"
+import { addNamespace } from "../../../support/add-namespace.ts"
 
 /*
  *                    ┌── up1 ── router1 (BIRD) ──┐
@@ -45,7 +46,7 @@ const address = (namespace: string, device: string, ...all: string[]): void => {
 
 anyTest.before(() => {
   for (const namespace of [node, one, two, client]) {
-    ip("netns", "add", namespace)
+    addNamespace(namespace)
     ip("-n", namespace, "link", "set", "lo", "up")
     inside(namespace, "sysctl", "-qw", "net.ipv4.ip_forward=1", "net.ipv6.conf.all.forwarding=1")
     // Routing is asymmetric, so strict reverse path filtering would drop the requests.
