@@ -25,6 +25,8 @@ import { queryActor } from "./query-actor.ts"
 
 interface SpeakerParts {
   readonly hasGossip: boolean
+  /** Returns the last error of the gossip thread. */
+  readonly getGossipError: () => string | undefined
   readonly secret: GossipSecret | undefined
   /** The peers whose sessions this speaker takes from frr-k8s. */
   readonly takenOver: Promise<HandOver> | undefined
@@ -79,6 +81,9 @@ export function createSpeakerEndpoints({ context, system, cluster, api }: Daemon
       probedWithinMs,
     ),
   )
+  const findGossipError = ({ gossip }: SpeakerStatus) => (gossip === "unknown" ? parts.getGossipError() : undefined)
+  const complete = (status: SpeakerStatus | undefined): SpeakerStatus | null =>
+    status === undefined ? null : omitUndefined({ ...status, nowMs: Date.now(), gossipError: findGossipError(status) })
   let [lacksNetRaw, needsLayer2] = [false, false]
   return {
     async getNotReadyReason() {
@@ -96,7 +101,12 @@ export function createSpeakerEndpoints({ context, system, cluster, api }: Daemon
       if (!configuration.loaded) return "the configuration is invalid, and this speaker has never loaded a valid one"
       // A rolling update must not stop the next speaker before this one can take over its addresses.
       const hasJoined = gossip === "off" || (gossip !== "unknown" && gossip.settled)
-      if (!hasJoined) return parts.secret?.getWaitReason() ?? "the speaker has not joined the gossip cluster yet"
+      if (!hasJoined)
+        return (
+          findGossipError(status) ??
+          parts.secret?.getWaitReason() ??
+          "the speaker has not joined the gossip cluster yet"
+        )
       if (status.layer2Duty === "starting") return "waiting for the layer 2 thread"
       return bgpReadiness.getWaitReason(awaitedPeers, sessions)
     },
@@ -124,7 +134,7 @@ export function createSpeakerEndpoints({ context, system, cluster, api }: Daemon
     handlers: [
       async ({ path, query }) =>
         path === "/debug/status"
-          ? jsonResponse(withTime(await queryStatus(system, parseStatusQuery(query))))
+          ? jsonResponse(complete(await queryStatus(system, parseStatusQuery(query))))
           : undefined,
       async ({ path, query }) => {
         if (path !== "/debug/bgp/routes") return undefined
@@ -155,6 +165,3 @@ const parseStatusQuery = (query: URLSearchParams): StatusQuery =>
     services: (["none", "announced", "all"] as const).find((choice) => choice === query.get("services")),
     continue: query.get("continue") ?? undefined,
   })
-
-const withTime = (status: SpeakerStatus | undefined): SpeakerStatus | null =>
-  status === undefined ? null : { ...status, nowMs: Date.now() }

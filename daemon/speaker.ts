@@ -101,11 +101,15 @@ export async function runSpeaker(context: DaemonContext<SpeakerFlags>): Promise<
     backend.kind !== "frr-k8s" && previous.namespace !== ""
       ? takeOverFromFrrK8s(cluster, api.frrK8s(previous), previous, log)
       : undefined
+  let gossipError: string | undefined
   const system = startActorSystem({
     name: "speaker",
     environment: context.simulation?.environment ?? createRealEnvironment({ host: hostNetworkReader }),
     log,
-    crashed: (...crash) => history.recordCrash(...crash),
+    crashed(path, error) {
+      history.recordCrash(path, error)
+      if (path === "/speaker/cluster") gossipError = error
+    },
   })
   const history = startHistory(system, context, { component: "speaker", name: nodeName })
   const captureHandler = createCaptureHandler(system, {
@@ -148,6 +152,7 @@ export async function runSpeaker(context: DaemonContext<SpeakerFlags>): Promise<
   const parts = { hasGossip, secret, takenOver, stepDowns, captureHandler }
   const endpoints = createSpeakerEndpoints(daemon, {
     ...parts,
+    getGossipError: () => gossipError,
     countConnections: draining && (() => countConnections(system)),
   })
   try {

@@ -9,6 +9,7 @@ import { getDebugSocketPath } from "../admin/connect/local-labs.ts"
 import { buildService, systemNamespace } from "./objects.ts"
 import { type LabState, readLabState } from "./observe.ts"
 import { listLabHints } from "./view.ts"
+import { pollUntil } from "./wait.ts"
 
 /**
  * Shows the `troupe top` screen with extra keyboard shortcuts that control the local test cluster. Without a terminal, prints
@@ -23,6 +24,10 @@ export async function runInteractiveLab(
   await lab.kube.apply(buildService("web", undefined, true))
   if (lab.hasRouter) await lab.kube.apply(buildService("shop", "routed", true))
   if (process.stdout.isTTY && process.stdin.isTTY) {
+    // The first screen would call the Services broken. If they take too long, it does, and says why.
+    console.log("Waiting for the Services to answer …")
+    const isUp = async () => stopped.aborted || (await readLabState(lab)).services.every(({ ok }) => ok)
+    await pollUntil("waiting for the Services", 20_000, isUp, 200).catch(() => undefined)
     const options = { lab: lab.layout.name, troupeNamespace: systemNamespace }
     const observeLab = async () => toScreenContent(lab, await readLabState(lab))
     await runTop(options, stopped, {

@@ -154,7 +154,7 @@ export function checkConfiguration(errors: readonly string[]): readonly HealthFi
   const [first, ...others] = new Set(errors)
   if (first === undefined) return []
   const more = others.length === 0 ? "" : `, and ${pluralize(others.length, "more error")}`
-  const message = `the configuration is invalid (${first}${more}). The last valid configuration stays active`
+  const message = `the configuration is invalid (${first.replace(/\.$/, "")}${more}). The last valid configuration stays active`
   const fix = [{ text: "Show the errors", run: "kubectl get configurationstates -A" }]
   return [{ kind: "configuration-invalid", result: "failed", message, fix }]
 }

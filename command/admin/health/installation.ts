@@ -51,9 +51,13 @@ export function assessInstallation(
         peer,
       }),
     )
+  // A speaker that says why it is not ready needs no second finding.
+  const hasReason = (node: string) =>
+    statuses.some((one) => one.node === node && (one.gossipError !== undefined || (one.lacksNetRaw && one.layer2Duty)))
+  const isExplained = ({ kind, nodes: names = [] }: HealthFinding) => kind === "speaker-down" && names.every(hasReason)
   const findings = [
     ...checkController(installation),
-    ...byNodes,
+    ...byNodes.filter((finding) => !isExplained(finding)),
     ...(state.findings ?? []).map((finding) =>
       finding.kind === "webhook-unreachable" && controller === "does-not-run"
         ? { ...finding, fix: [{ text: "The controller serves the webhook, so repair the controller first" }] }

@@ -153,10 +153,11 @@ export function checkSpeakers(
   { statuses, silent, isForbidden = false }: SpeakerAnswers,
   down: ReadonlySet<string> = new Set(),
 ): readonly HealthFinding[] {
+  const isAnyDown = down.size > 0 || statuses.some(({ gossipError }) => gossipError !== undefined)
   const findings = [
     ...groupByText(
       statuses.flatMap((status) =>
-        listFaults(status, down.size > 0).map(([kind, text]) => ({ node: status.node, kind, text })),
+        listFaults(status, isAnyDown, down.has(status.node)).map(([kind, text]) => ({ node: status.node, kind, text })),
       ),
     ),
     ...checkKubeProxy(statuses),
@@ -265,16 +266,21 @@ export const checkStatuses = (statuses: readonly SpeakerStatus[]): readonly Heal
   ...checkSpeakers({ statuses, silent: new Map() }),
 ]
 
-function listFaults(status: SpeakerStatus, isAnyDown: boolean): readonly (readonly [HealthFinding["kind"], string])[] {
-  const { connection, missingToJoin, witness, problem } = status
+function listFaults(
+  status: SpeakerStatus,
+  isAnyDown: boolean,
+  isUnready: boolean,
+): readonly (readonly [HealthFinding["kind"], string])[] {
+  const { connection, missingToJoin, gossipError, witness, problem } = status
   const faults: (readonly [HealthFinding["kind"], string])[] = []
   if (connection?.connected === false)
     faults.push(["api-unreachable", `the API server is unreachable (${connection.reason})`])
   // A speaker that has joined the others also waits for each one that is down.
   const hasPeers = typeof status.gossip !== "string" && status.gossip.speakers.length > 1
-  if (missingToJoin !== undefined && !(isAnyDown && hasPeers))
+  if (gossipError !== undefined) faults.push(["gossip-cut", gossipError])
+  else if (missingToJoin !== undefined && !(isAnyDown && hasPeers))
     faults.push(["gossip-cut", `the speaker has not joined the gossip cluster yet because ${missingToJoin}`])
-  if (status.lacksNetRaw && status.counts.layer2 > 0)
+  if (status.lacksNetRaw && (status.counts.layer2 > 0 || (isUnready && status.layer2Duty)))
     faults.push(["no-net-raw", "the speaker cannot answer ARP or NDP, because it lacks the capability NET_RAW"])
   if (problem !== undefined) faults.push(["frr-not-applied", `FRR has not applied the configuration (${problem})`])
   if (witness?.up === false) faults.push(["witness-down", `the witness is unreachable at ${witness.displayUrl}`])

@@ -2,6 +2,7 @@ import fs from "node:fs"
 import path from "node:path"
 import { UserError } from "../../../common/user-error.ts"
 import { describeSystemError } from "../../../common/output.ts"
+import { formatList, inflect } from "../../../diagnosis/text.ts"
 import { parseManifests, type ManifestSource } from "./parse.ts"
 import { type ClassifiedManifests, classifyManifests } from "./unrendered.ts"
 
@@ -26,12 +27,26 @@ export async function readManifestSources(paths: readonly string[], isRecursive:
   return sources
 }
 
+export interface LoadedManifests extends ClassifiedManifests {
+  /** The files of a directory that are no manifests, such as Helm values. A file that is named itself is never skipped. */
+  readonly skipped: readonly string[]
+}
+
+/** Returns the sentence about the skipped files, if there are any. */
+export const describeSkipped = ({ skipped }: LoadedManifests): readonly string[] =>
+  skipped.length === 0
+    ? []
+    : [`Skipped ${formatList(skipped)}, which ${inflect(skipped, "is no manifest", "are no manifests")}.`]
+
 /**
  * Reads, parses and classifies manifests. Also reads nearby kustomization files to find out which manifests are patches.
  * @throws {UserError} if a file cannot be read.
  */
-export async function loadManifests(paths: readonly string[], isRecursive: boolean): Promise<ClassifiedManifests> {
-  const sources = await readManifestSources(paths, isRecursive)
+export async function loadManifests(paths: readonly string[], isRecursive: boolean): Promise<LoadedManifests> {
+  const read = await readManifestSources(paths, isRecursive)
+  const { sources = [], skipped = [] } = Object.groupBy(read, (source) =>
+    source.name === "standard input" || paths.includes(source.name) || isManifest(source) ? "sources" : "skipped",
+  )
   const candidates = sources.flatMap(({ name }) =>
     ["kustomization.yaml", "kustomization.yml", "../kustomization.yaml"].map((file) =>
       path.join(path.dirname(name), file),
@@ -41,8 +56,15 @@ export async function loadManifests(paths: readonly string[], isRecursive: boole
     [...new Set(candidates)].filter((file) => fs.existsSync(file)),
     false,
   )
-  return classifyManifests(parseManifests(sources), parseManifests(nearby).manifests)
+  const classified = classifyManifests(parseManifests(sources), parseManifests(nearby).manifests)
+  return { ...classified, skipped: skipped.map(({ name }) => name) }
 }
+
+/** Goes by the text, so that a manifest with a syntax error, a missing field or a template expression still counts. */
+const isManifest = ({ name, text }: ManifestSource): boolean =>
+  /^kustomization\.ya?ml$/.test(path.basename(name)) ||
+  (path.basename(name) !== "Chart.yaml" &&
+    /^(?:apiVersion|kind|spec):|[-{,]\s*"?(?:apiVersion|op)"?\s*:|metallb\.io\/v1/m.test(text))
 
 /**
  * Reads standard input as a stream, because a synchronous read of an empty pipe fails with EAGAIN. Stops soon after

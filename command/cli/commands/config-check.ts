@@ -12,7 +12,7 @@ import { UserError } from "../../../common/user-error.ts"
 import { exitCode } from "../../../common/exit-code.ts"
 import { getObjectId, isMetalLBResource, toObjectKey } from "../../admin/manifests/objects.ts"
 import type { Manifest } from "../../admin/manifests/parse.ts"
-import { loadManifests } from "../../admin/manifests/sources.ts"
+import { describeSkipped, loadManifests } from "../../admin/manifests/sources.ts"
 import { printError, print } from "../../../common/output.ts"
 import type { ClusterOptions } from "../../admin/connect/cluster.ts"
 import type { OutputFormat } from "../connect-options.ts"
@@ -34,6 +34,7 @@ export interface ConfigCheckOptions extends ClusterOptions {
 export async function runConfigCheckCommand(options: ConfigCheckOptions): Promise<number> {
   const { filename = [], recursive = false, mode, output, kubeconfig, context, lab } = options
   const parsed = await loadManifests(filename, recursive)
+  for (const line of describeSkipped(parsed)) printError(line)
   const { unrendered, namespace: fileNamespace = defaultInstallNamespace } = parsed
   // If no files are given, check the cluster's configuration. If both files and a cluster are given, check the configuration that
   // applying the files would produce.

@@ -5,8 +5,8 @@ import { exitCode } from "../../../common/exit-code.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 import { inferInstallNamespace, createObjectSet, type ObjectSet } from "../../admin/manifests/objects.ts"
 import { type FileError, parseManifests, type Manifest } from "../../admin/manifests/parse.ts"
-import { loadManifests, readManifestSources } from "../../admin/manifests/sources.ts"
-import { print } from "../../../common/output.ts"
+import { describeSkipped, loadManifests, readManifestSources } from "../../admin/manifests/sources.ts"
+import { print, printError } from "../../../common/output.ts"
 import type { PlannedRoute } from "../../admin/planning/announcement-change.ts"
 import { planChanges, type Plan, type ServiceChange } from "../../admin/planning/plan.ts"
 import type { ClusterOptions } from "../../admin/connect/cluster.ts"
@@ -38,6 +38,7 @@ export interface PlanCommandOptions extends SourceOptions {
 export async function runPlanCommand(options: PlanCommandOptions): Promise<number> {
   const { output } = options
   const files = await loadManifests(options.filename, options.recursive ?? false)
+  for (const line of describeSkipped(files)) printError(line)
   const { manifests, namespace: fileNamespace = defaultInstallNamespace } = files
   throwFirst([...files.errors, ...files.unrendered])
   if (manifests.length === 0) throw new UserError(`No Kubernetes objects found in ${options.filename.join(", ")}.`)

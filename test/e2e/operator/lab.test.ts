@@ -1,4 +1,5 @@
-// Maintenance and roll-outs that would take a Service down.
+// Maintenance and roll-outs that go wrong.
+import assert from "node:assert/strict"
 import fs from "node:fs"
 import { fetchSpeakerStatus } from "../../../command/admin/connect/debug-client.ts"
 import { getDebugSocketPath } from "../../../command/admin/connect/local-labs.ts"
@@ -10,6 +11,7 @@ import { getName } from "../../../kubernetes/client/connection/metadata.ts"
 import { get } from "../../support/cli/get.ts"
 import { labTest, troupe } from "../../support/lab/support.ts"
 import { layer2, pool, service } from "../diagnose/broken-services.ts"
+import { listen } from "../diagnose/fixture.ts"
 import { rule, sh } from "../diagnose/injected-faults.ts"
 
 const test = labTest("bird", "birdc", "nft", "setpriv")
@@ -89,4 +91,22 @@ test("a drain counts only nodes that announce, or can, and one without NET_RAW i
   for (const object of await lab.kube.list("/apis/metallb.io/v1beta1/namespaces/metallb-system/l2advertisements"))
     await lab.kube.remove(layer2(getName(object)))
   await pollUntil("waiting for a speaker of BGP alone", 60_000, async () => (await readReadiness()) === "ok\n")
+})
+
+test("status repeats the error of a speaker whose gossip port is taken, as the only problem", async (t) => {
+  t.timeout(120_000)
+  const lab = await startTestLab(createLabLayout(`taken${process.pid}`, 3), { report: () => undefined })
+  t.teardown(() => lab.stop())
+  await actions.waitForConvergence(lab)
+  const { name, namespace } = lab.layout.nodes[2] ?? assert.fail("the lab needs three nodes")
+  await lab.processes.kill(name)
+  const stranger = await listen({ ...lab.layout.client, namespace }, 7946)
+  t.teardown(() => stranger.kill())
+  lab.startSpeaker(name)
+  const expected = /^1 problem found:\n {2}node-3: .*gossip cannot (bind|listen).* port 7946/
+  const { out } = await pollUntil("waiting for the error", 60_000, async () => {
+    const ended = await troupe(["status", "--lab", lab.layout.name]).ended
+    return expected.test(ended.out) && ended
+  })
+  t.notRegex(out, /gossip key|not joined/)
 })

@@ -122,6 +122,7 @@ export const speakerStatus = {
   configuration: { loaded: "boolean", stale: "boolean", errors: names },
   gossip: union((value) => (typeof value === "string" ? oneOf("off", "unknown") : gossip)),
   "missingToJoin?": "string",
+  "gossipError?": "string",
   interfaces: names,
   "lacksNetRaw?": "boolean",
   "layer2Duty?": oneOf("starting", "selected"),
