@@ -47,12 +47,15 @@ function findVrfTable(vrf: string): SyscallResult<number> {
   return table === undefined ? syscallError(`cannot find the VRF ${vrf}`, errno.noDevice) : { ok: true, value: table }
 }
 
+/** From linux/if_link.h. */
+const ifla = { linkInfo: 18, infoKind: 1, infoData: 2, vrfTable: 1 }
+
 /** Reads IFLA_VRF_TABLE, which is nested in IFLA_INFO_DATA and IFLA_LINKINFO. Undefined if the link is no VRF. */
 function decodeVrfTable(link: DataView): number | undefined {
   const open = (bytes: Uint8Array = new Uint8Array()) =>
     decodeNetlinkAttributes(new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength), 0)
-  const info = open(decodeNetlinkAttributes(link, 16).get(18))
-  const table = open(info.get(2)).get(1)
-  const isVrf = Buffer.from(info.get(1) ?? []).toString() === "vrf\0"
+  const info = open(decodeNetlinkAttributes(link, 16).get(ifla.linkInfo))
+  const table = open(info.get(ifla.infoData)).get(ifla.vrfTable)
+  const isVrf = Buffer.from(info.get(ifla.infoKind) ?? []).toString() === "vrf\0"
   return isVrf && table?.length === 4 ? Buffer.from(table).readUInt32LE() : undefined
 }

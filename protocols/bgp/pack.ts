@@ -103,7 +103,14 @@ function buildAttributesOnlyUpdate(attributes: readonly Uint8Array[]): Uint8Arra
  * global and a link-local next hop.
  */
 export const getMaxAttributesLength = (limit = maxBgpMessageLength): number =>
-  limit - bgpHeaderLength - 4 - attributeHeader - 37 - 17
+  limit - bgpHeaderLength - lengthFields - attributeHeader - mpReachFields - maxPrefixLength
+
+/** The lengths of the withdrawn routes and of the attributes (RFC 4271 §4.3). */
+const lengthFields = 4
+/** AFI, SAFI, the next hop's length, two IPv6 next hops and a reserved octet (RFC 4760 §3). */
+const mpReachFields = 37
+/** An IPv6 prefix with its length. */
+const maxPrefixLength = 17
 
 function* splitIntoChunks(
   prefixes: readonly Prefix[],
