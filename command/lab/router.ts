@@ -10,7 +10,7 @@ export interface RouterRoute {
 
 export const isBirdInstalled = (): Promise<boolean> => isInstalled("bird")
 
-const getControlSocketPath = (lab: LabLayout): string => `${lab.directory}/bird.ctl`
+export const getControlSocketPath = (lab: LabLayout): string => `${lab.directory}/bird.ctl`
 
 export const getRouterLogPath = (lab: LabLayout): string => `${lab.directory}/bird.log`
 
