@@ -68,6 +68,7 @@ const nightlyStages = {
   chaos: () => runScript("bin/troupe.mjs", "lab", "--name=nightly", "--script=chaos"),
   install: () => runScript("test/e2e/cluster/install-nightly.ts"),
   ipv6: () => runScript("test/e2e/cluster/ipv6-nightly.ts"),
+  release: () => runScript("test/e2e/operator/release-nightly.ts"),
   flood: () => runScript("test/e2e/cluster/flood-nightly.ts"),
   draining: () => runScript("test/e2e/cluster/draining-nightly.ts"),
   "late-events": () => runScript("test/e2e/cluster/nightly.ts"),

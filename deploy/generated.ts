@@ -1,5 +1,6 @@
 import { buildDashboard } from "./grafana/dashboard.ts"
-import { readFileSync } from "node:fs"
+import { globSync, readFileSync } from "node:fs"
+import path from "node:path"
 import { stringify } from "yaml"
 import { crds } from "../kubernetes/resources/definitions.ts"
 import { formatCrdYaml } from "../kubernetes/resources/yaml.ts"
@@ -11,15 +12,26 @@ import {
   toWebhooksTemplate,
 } from "./chart-templates.ts"
 import pkg from "../package.json" with { type: "json" }
-import { placeholderRepository } from "./image/repository.ts"
 import { renderValuesPage } from "./values-page.ts"
 import { buildValueKeyTree, buildValuesSchema, omitPatterns, selectPatterns } from "./values-schema.ts"
+import { publish } from "./published.ts"
 import { renderMetricsPage } from "./metrics-page.ts"
+import { release } from "../common/release.ts"
 
 /** Returns the text of every generated file, by its path relative to `deploy/`. */
 export function generateFiles(): ReadonlyMap<string, string> {
   const files = new Map<string, string>()
-  const readSource = (file: string) => readFileSync(new URL(file, import.meta.url), "utf8")
+  const read = (file: string) => readFileSync(new URL(file, import.meta.url), "utf8")
+  // These are written by hand, except for the version and the locations of the release.
+  const published = [
+    "../README.md",
+    "../docs/**/*.md",
+    "*.yaml",
+    "chart/{README.md,values.yaml,files/alerts.yaml,templates/*.tpl}",
+  ]
+  for (const file of globSync(published, { cwd: import.meta.dirname }).sort())
+    files.set(file, publish(path.join("deploy", file), read(file), release))
+  const readSource = (file: string) => files.get(file) ?? read(file)
   for (const definition of crds) {
     const { plural } = definition.spec.names
     files.set(getDefinitionPath(plural), formatCrdYaml(definition))
@@ -69,7 +81,7 @@ function renderKustomization(): string {
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 images:
-  - name: ${placeholderRepository}
+  - name: ${release.image}
     newTag: ${pkg.version}
 resources:
 ${resources.map((file) => `  - ${file}\n`).join("")}`

@@ -25,7 +25,7 @@ export function renderValuesPage(valuesYaml: string): string {
   }
   return `# Values of Troupe's Helm chart
 
-This page is generated from \`deploy/chart/values.yaml\`. A key that also exists in MetalLB's chart has the same meaning.
+This page is generated from the chart's \`values.yaml\`. A key that also exists in MetalLB's chart has the same meaning.
 
 ${header}${single.join("")}
 ${sections.join("\n")}`

@@ -28,7 +28,7 @@ jobs:
           - dhcp-servers dhcp-home
           - aging diagnose chaos
           - kernel
-          - programs address-faults dhcp-cluster
+          - programs release address-faults dhcp-cluster
           - programs install ipv6 flood draining late-events nftables-reject
           - programs labs
           - programs clusters

@@ -29,7 +29,11 @@ jobs:
           test "$GITHUB_REF_NAME" = "v$(node -p 'require("./package.json").version')"
           grep -Fx "## ${GITHUB_REF_NAME#v}" CHANGELOG.md
       - run: npm ci
-      - run: npm run release -- --repository "ghcr.io/${GITHUB_REPOSITORY,,}"
+      - name: Name this repository in the files, also if package.json names none or another
+        run: npm pkg set "repository=github:$GITHUB_REPOSITORY" && npm run generate
+      - name: Check that the image's Node is the official one
+        run: node deploy/release/verify-node.ts https://nodejs.org/dist
+      - run: npm run release
       - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         with:
           name: release

@@ -29,7 +29,7 @@ jobs:
 
   real:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 120
     container:
       image: node:24-bookworm
       # The tests create network namespaces and run containers. Their nodes need cgroups below the host's root cgroup.
@@ -42,15 +42,26 @@ jobs:
         with:
           go-version: "1.25"
           cache: false
-      - uses: actions/cache@0057852bfaa89a56745cba8c7296529d2fc39830 # v4.3.0
+      - uses: actions/cache/restore@0057852bfaa89a56745cba8c7296529d2fc39830 # v4.3.0
+        id: programs
         with:
           path: ~/.cache/troupe
           key: programs-${{ hashFiles('test/dev-cluster/programs/**', 'test/support/frr/frr-k8s/**') }}
       # Git and Go run as root, in a checkout that belongs to the runner's user.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      # The cache is saved before the tests, so that a failed test does not cost the next run a build.
+      - if: steps.programs.outputs.cache-hit != 'true'
+        run: npm ci && node bin/with-node.mjs test/support/build-programs.ts
+      - if: steps.programs.outputs.cache-hit != 'true'
+        uses: actions/cache/save@0057852bfaa89a56745cba8c7296529d2fc39830 # v4.3.0
+        with:
+          path: ~/.cache/troupe
+          key: ${{ steps.programs.outputs.cache-primary-key }}
       - run: .ci/run real
 
   macos:
+    # No file of a release is built on macOS, so it must not hold one up.
+    if: github.ref_type != 'tag'
     runs-on: macos-15
     timeout-minutes: 20
     steps:

@@ -6,7 +6,7 @@ import { type LayerFile, buildLayerTar } from "./layer.ts"
 import { fetchNpmFiles } from "./npm-package.ts"
 import { type Platform, type PlatformImage, writeArchive } from "./oci.ts"
 import { bundleProgram, entrypoint, fetchKoffiFiles, nodeArchitecture, buildLauncherFiles } from "./program.ts"
-import { placeholderRepository } from "./repository.ts"
+import { release } from "../../common/release.ts"
 
 const project = fileURLToPath(new URL("../..", import.meta.url)).replace(/\/$/, "")
 
@@ -25,7 +25,7 @@ export interface BuiltImage {
 }
 
 /** Returns the image reference for the version in package.json. */
-export function getImageName(repository = placeholderRepository): string {
+export function getImageName(repository = release.image): string {
   const { version } = JSON.parse(fs.readFileSync(path.join(project, "package.json"), "utf8")) as { version: string }
   return `${repository}:${version}`
 }

@@ -10,9 +10,10 @@ import type { LayerFile } from "../image/layer.ts"
 import type { Platform } from "../image/oci.ts"
 import { formatDockerHint, platformOption } from "../image/options.ts"
 import { bundleProgram } from "../image/program.ts"
-import { isQualifiedRepository, placeholderRepository } from "../image/repository.ts"
+import { isQualifiedRepository } from "../image/repository.ts"
 import { buildChartArchive, buildCommandArchive, renderManifests, readPackageJson } from "./files.ts"
 import { buildSbom } from "./sbom.ts"
+import { placeholderImage, release } from "../../common/release.ts"
 
 interface Options {
   readonly output: string
@@ -26,7 +27,7 @@ const { version } = readPackageJson(project)
 const command = new Command("npm run release --")
   .description(`Build the files of release ${version}. The image is built only on Debian.`)
   .option("--output <directory>", "output directory; other files in it are kept", "dist")
-  .option("--repository <name>", "image repository for the chart and the manifests", placeholderRepository)
+  .option("--repository <name>", "image repository for the chart and the manifests", release.image)
   .addOption(platformOption)
   .showHelpAfterError()
   .parse()
@@ -37,6 +38,8 @@ if (!isQualifiedRepository(repository)) {
     `--repository ${repository} must be a lowercase registry host and path without a tag, as in registry.example/troupe.`,
   )
 }
+if (!fs.readFileSync(path.join(project, "deploy/speaker.yaml"), "utf8").includes(`image: ${release.image}\n`))
+  command.error("The generated files do not have the repository of package.json. Run: npm run generate")
 try {
   fs.mkdirSync(output, { recursive: true })
 } catch (error) {
@@ -80,6 +83,6 @@ writeAtomically(path.join(output, "SHA256SUMS"), Buffer.from(checksums))
 process.stdout.write(checksums)
 if (!hasImage) {
   console.error(formatDockerHint(getImageName(repository), platforms))
-} else if (repository === placeholderRepository) {
+} else if (repository === placeholderImage) {
   console.error(`Nodes cannot pull ${getImageName()}. Import ${image} on each node, or set --repository.`)
 }

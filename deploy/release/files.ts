@@ -5,7 +5,7 @@ import { gzip } from "node:zlib"
 import { parse } from "yaml"
 import { type LayerFile, buildLayerTar } from "../image/layer.ts"
 import { licensesFile } from "../image/program.ts"
-import { placeholderRepository } from "../image/repository.ts"
+import { release } from "../../common/release.ts"
 
 interface Package {
   readonly name: string
@@ -26,7 +26,7 @@ const buildArchive = async (files: readonly LayerFile[]): Promise<Buffer> =>
   promisify(gzip)(await buildLayerTar(files), { level: 9 })
 
 /** Packages the chart as `helm package` does, with `repository` as its default image. */
-export function buildChartArchive(project: string, repository = placeholderRepository): Promise<Buffer> {
+export function buildChartArchive(project: string, repository = release.image): Promise<Buffer> {
   const chart = path.join(project, "deploy/chart")
   const files = fs
     .readdirSync(chart, { recursive: true, withFileTypes: true })
@@ -38,15 +38,15 @@ export function buildChartArchive(project: string, repository = placeholderRepos
       content: Buffer.from(
         fs
           .readFileSync(file, "utf8")
-          .replaceAll(placeholderRepository, repository)
-          .replace(/(?<=helm upgrade .*) deploy\/chart /g, ` troupe-${readPackageJson(project).version}.tgz `),
+          .replaceAll(release.image, repository)
+          .replace(/(?<=helm upgrade .*) deploy\/chart /g, ` ${release.chart} `),
       ),
     })),
   )
 }
 
 /** Returns the manifests of `kubectl apply -k deploy` as one file, with `repository` as the image. */
-export function renderManifests(project: string, repository = placeholderRepository): string {
+export function renderManifests(project: string, repository = release.image): string {
   const directory = path.join(project, "deploy")
   const kustomization = parse(fs.readFileSync(path.join(directory, "kustomization.yaml"), "utf8")) as {
     readonly images: readonly { readonly name: string; readonly newTag: string }[]

@@ -38,6 +38,15 @@ export async function findAffected(changed: readonly string[], baseDir = process
   }
 }
 
+/** Returns the command whose tests cover a file that no quick test imports. */
+export function suggestTests(file: string): string {
+  if (/^test\/.*\.test\.ts$/.test(file)) return `npm test -- ${file}`
+  if (file.endsWith(".md")) return "npm test"
+  if (file.startsWith("deploy/")) return "npm test -- test/integration/deploy"
+  if (file.startsWith(".github/")) return "actionlint"
+  return "npm run test:all"
+}
+
 if (import.meta.main) {
   const git = (...args: readonly string[]) => execFileSync("git", args, { encoding: "utf8" }).split("\n").slice(0, -1)
   const changed = [
@@ -45,6 +54,7 @@ if (import.meta.main) {
     ...git("ls-files", "--others", "--exclude-standard"),
   ]
   const { tests, untested } = await findAffected(changed)
-  for (const file of untested) console.log(`No selected test imports ${file}`)
+  for (const [command, files] of Map.groupBy(untested, suggestTests))
+    console.log(`Not tested here: ${files.join(", ")}. Run: ${command}`)
   for (const file of tests) console.log(file)
 }

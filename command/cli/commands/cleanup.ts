@@ -31,6 +31,7 @@ import { readLearned } from "../../../decisions/address-source/plan.ts"
 import { parseStoredPool } from "../../../kubernetes/client/writers/source-store.ts"
 import type { ApiObject, Lease, ObjectOf, Service } from "../../../kubernetes/objects.ts"
 import { mergePatch } from "../../../kubernetes/client/connection/requests.ts"
+import { linkPage } from "../../../common/release.ts"
 
 export interface CleanupOptions extends ClusterOptions {
   readonly troupeNamespace: string
@@ -137,12 +138,12 @@ async function listLeftovers(cluster: Pick<ApiClient, "request">, namespace: str
   const holder = await findLiveHolder(() => listAll(leases))
   if (holder !== undefined)
     throw new UserError(
-      `Troupe's controller ${holder} is still running. Before you clean up, uninstall Troupe or go back to MetalLB (see docs/guides/from-metallb.md).`,
+      `Troupe's controller ${holder} is still running. Before you clean up, uninstall Troupe or go back to MetalLB (see ${linkPage("docs/guides/from-metallb.md")}).`,
     )
   const speakers = detectInstallation(await listAll(daemonSetCollection))
   if (speakers?.isTroupe === true)
     throw new UserError(
-      `Troupe's speakers are still running in ${speakers.namespace}. Before you clean up, uninstall Troupe or go back to MetalLB (see docs/guides/from-metallb.md).`,
+      `Troupe's speakers are still running in ${speakers.namespace}. Before you clean up, uninstall Troupe or go back to MetalLB (see ${linkPage("docs/guides/from-metallb.md")}).`,
     )
   return [
     ...(await listAll(serviceCollection)).flatMap(findLeftoverConditions),

@@ -1,4 +1,4 @@
-import pkg from "../../../package.json" with { type: "json" }
+import { release } from "../../../common/release.ts"
 import {
   type Collection,
   configMapCollection,
@@ -64,7 +64,7 @@ export function runMigrateCheckCommand(options: MigrateCheckOptions): Promise<nu
       if ("failure" in found) unreadable.push(`Cannot list ${found.resource}: ${found.failure}`)
       else objects.push(...found.objects)
     }
-    const { findings, next, rollback, ...rest } = checkMigration(objects, namespace, pkg.version, unreadable)
+    const { findings, next, rollback, ...rest } = checkMigration(objects, namespace, release, unreadable)
     const check = omitUndefined<MigrationCheck>({
       ...rest,
       findings: scopeMigrationFindings(findings, options),

@@ -10,6 +10,7 @@ import type { WorkloadSettings } from "./settings.ts"
 import type { MigratedWorkload } from "./workloads.ts"
 import { getName } from "../../../kubernetes/client/connection/metadata.ts"
 import { indexByKind } from "../../../kubernetes/objects.ts"
+import { linkPage } from "../../../common/release.ts"
 
 /** The installed MetalLB and the cluster's objects, which `checkBehaviorChanges` examines. */
 export interface BehaviorCheckInput {
@@ -155,7 +156,7 @@ function listBehaviorChanges(
       impact: "different",
       kind: "IPAddressPool",
       names: selectNames(pools, ({ spec }) => spec.serviceAllocation !== undefined && spec.autoAssign !== false),
-      text: "When a Service releases an address, Troupe reserves the address in case that Service returns. If this pool has only reserved addresses left, a new Service gets an address from another eligible pool. See docs/guides/backup.md.",
+      text: `When a Service releases an address, Troupe reserves the address in case that Service returns. If this pool has only reserved addresses left, a new Service gets an address from another eligible pool. See ${linkPage("docs/guides/backup.md")}.`,
     },
     {
       isApplicable: !wasFrr && bgpAdvertisements.some(({ spec }) => !spec.localPref),

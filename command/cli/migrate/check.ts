@@ -18,6 +18,7 @@ import { checkFrrK8sHandover } from "./frr-k8s.ts"
 import { checkHelmValues } from "./values.ts"
 import { getName } from "../../../kubernetes/client/connection/metadata.ts"
 import { indexByKind } from "../../../kubernetes/objects.ts"
+import { linkPage, type Release } from "../../../common/release.ts"
 
 /** The result of `troupe migrate check`. */
 export interface MigrationCheck {
@@ -33,13 +34,13 @@ export interface MigrationCheck {
 }
 
 /**
- * Predicts what changes if Troupe `version` replaces the installed MetalLB. Performs no I/O.
+ * Predicts what changes if the release `troupe` replaces the installed MetalLB. Performs no I/O.
  * `unreadable` holds the errors from listing optional resources, such as PrometheusRules.
  */
 export function checkMigration(
   objects: readonly JsonObject[],
   namespace: string,
-  version: string,
+  troupe: Release,
   unreadable: readonly string[] = [],
 ): MigrationCheck {
   const installed = detectInstallation(objects)
@@ -63,7 +64,7 @@ export function checkMigration(
     installed,
     findings,
     ready: isReady,
-    next: describeNextStep(installed, release, installNamespace, version),
+    next: describeNextStep(installed, release, installNamespace, troupe),
     rollback: release && describeRollback(release, installNamespace, installed?.bgp !== "native"),
   })
 }
@@ -133,13 +134,13 @@ function* checkBgpBackend({ bgp }: DetectedInstallation, kept: KeptFrr | undefin
     yield createMigrationFinding(
       "different",
       "BGP backend",
-      "Built-in BGP takes the sessions over from frr-k8s, one node at a time. The other nodes carry the traffic meanwhile. Remove frr-k8s afterwards (docs/guides/from-metallb.md).",
+      `Built-in BGP takes the sessions over from frr-k8s, one node at a time. The other nodes carry the traffic meanwhile. Remove frr-k8s afterwards (${linkPage("docs/guides/from-metallb.md")}).`,
     )
   else
     yield createMigrationFinding(
       "different",
       "BGP backend",
-      `Built-in BGP replaces ${bgp}. On each node, FRR stops before the speaker connects to the BGP peers, so the node's routes can be missing for a few seconds (docs/guides/from-metallb.md).`,
+      `Built-in BGP replaces ${bgp}. On each node, FRR stops before the speaker connects to the BGP peers, so the node's routes can be missing for a few seconds (${linkPage("docs/guides/from-metallb.md")}).`,
     )
 }
 
@@ -166,7 +167,7 @@ function* checkCustomFrr(
       yield createMigrationFinding(
         "lost",
         `ConfigMap ${namespace}/${name}`,
-        "The FRR settings in the ConfigMap bgpextras have no effect without the FRR sidecar. Either keep the sidecar with speaker.frr.enabled=true, or replace the settings with BGPPeer annotations. Annotations exist for most settings (docs/reference/annotations.md).",
+        `The FRR settings in the ConfigMap bgpextras have no effect without the FRR sidecar. Either keep the sidecar with speaker.frr.enabled=true, or replace the settings with BGPPeer annotations. Annotations exist for most settings (${linkPage("docs/reference/annotations.md")}).`,
       )
   }
   const own = listKind("FRRConfiguration").filter((object) => !getName(object).startsWith("metallb-"))
@@ -174,7 +175,7 @@ function* checkCustomFrr(
     yield createMigrationFinding(
       "lost",
       formatObjectId(getObjectId(object, "")),
-      "This object does not apply to built-in BGP, and a speaker cannot connect to a router while frr-k8s does. Keep frr-k8s as the backend (Helm value frrk8s.external=true), or use BGPPeer annotations (docs/reference/annotations.md).",
+      `This object does not apply to built-in BGP, and a speaker cannot connect to a router while frr-k8s does. Keep frr-k8s as the backend (Helm value frrk8s.external=true), or use BGPPeer annotations (${linkPage("docs/reference/annotations.md")}).`,
     )
   const isOfChart = typeof installed?.by === "object" || installed?.by === "chart"
   if (!isOfChart || own.length === 0) return
@@ -247,20 +248,20 @@ function describeNextStep(
   installed: DetectedInstallation | undefined,
   release: HelmRelease | undefined,
   installNamespace: string,
-  version: string,
+  troupe: Release,
 ): string {
-  const chart = `troupe-${version}.tgz`
+  const { version, chart, files } = troupe
   if (installed === undefined)
     return `helm install metallb ${chart} --namespace ${installNamespace} --create-namespace --wait`
   const { by } = installed
   const alias = release?.subchartPath.at(-1)
   if (release !== undefined && alias === undefined)
-    return shell`helm upgrade ${release.name} ${chart} -n ${installNamespace} --reset-then-reuse-values --wait`
+    return shell`helm upgrade ${release.name} ${chart.split(" ")} -n ${installNamespace} --reset-then-reuse-values --wait`
   if (release !== undefined)
     return [
       `In Chart.yaml of ${release.subchartPath.at(-2) ?? release.chart}, replace MetalLB's dependency with:`,
       `  - {name: troupe, alias: ${alias}, version: ${version}}`,
-      `Replace MetalLB's chart in charts/ with ${chart}.`,
+      `Replace MetalLB's chart in charts/ with ${files}troupe-${version}.tgz.`,
       `Upgrade the Helm release ${release.name} with your edited chart ${release.chart}.`,
     ].join("\n")
   // If MetalLB was installed from a Helm chart, recommend Troupe's chart. Troupe's plain YAML manifests name their objects
@@ -268,8 +269,8 @@ function describeNextStep(
   if (by === "chart" || typeof by === "object")
     return `Make your deployment tool use ${chart} instead of MetalLB's chart.\nKeep the release name. For a subchart, use the alias metallb.`
   return by === "operator"
-    ? "Make MetalLB's operator use Troupe's image. See docs/guides/from-metallb.md."
-    : `kubectl apply -f troupe-${version}.yaml`
+    ? `Make MetalLB's operator use Troupe's image. See ${linkPage("docs/guides/from-metallb.md")}.`
+    : `kubectl apply -f ${files}troupe-${version}.yaml`
 }
 
 function describeRollback({ name, revision, objects }: HelmRelease, namespace: string, usesFrr: boolean): string {

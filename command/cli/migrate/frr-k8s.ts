@@ -5,6 +5,7 @@ import type { DetectedInstallation } from "./installed.ts"
 import type { HelmRelease } from "./release.ts"
 import { formatHelmSetOption } from "./values.ts"
 import { indexByKind } from "../../../kubernetes/objects.ts"
+import { linkPage } from "../../../common/release.ts"
 
 /**
  * Reports what would leave a router without a route while built-in BGP replaces frr-k8s. Mirrors
@@ -35,7 +36,7 @@ export function* checkFrrK8sHandover(
   if (sole.length === 0) return
   const remedy = release
     ? "To let frr-k8s keep the sessions, add this option to helm upgrade:"
-    : "Let a second node announce it, or keep frr-k8s as the backend (docs/reference/frr.md)."
+    : `Let a second node announce it, or keep frr-k8s as the backend (${linkPage("docs/reference/frr.md")}).`
   yield createMigrationFinding(
     "first",
     `Route ${sole.slice(0, 3).join(", ")}${sole.length > 3 ? ` and ${sole.length - 3} more` : ""}`,

@@ -6,6 +6,7 @@ import type { HelmRelease } from "./release.ts"
 import { getEffectiveValue } from "./settings.ts"
 import type { MigratedWorkload } from "./workloads.ts"
 import { getPodTemplate } from "../../../kubernetes/objects.ts"
+import { linkPage } from "../../../common/release.ts"
 
 /** Reports how the migration to Troupe changes a daemon's metrics endpoint and Prometheus scrape annotations. */
 export function* checkScraping(
@@ -21,7 +22,7 @@ export function* checkScraping(
     yield createMigrationFinding(
       "different",
       `${component} metrics`,
-      `HTTP port ${oldPort} becomes HTTPS port ${port ?? "9120 by default"}, named metricshttps. Scrapes need a bearer token. Update your own scrape configuration (docs/guides/monitoring.md).`,
+      `HTTP port ${oldPort} becomes HTTPS port ${port ?? "9120 by default"}, named metricshttps. Scrapes need a bearer token. Update your own scrape configuration (${linkPage("docs/guides/monitoring.md")}).`,
     )
   const annotations = getPodTemplate(live).metadata?.annotations ?? {}
   if (annotations["prometheus.io/scrape"] !== "true" || port === undefined) return

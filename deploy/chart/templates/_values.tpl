@@ -77,3 +77,10 @@ true
 {{- end -}}
 {{- end -}}
 {{- end }}
+
+{{/* Converts a quantity of memory, such as 0.5Gi, 100M or 134217728, to MiB. */}}
+{{- define "troupe.toMebibytes" -}}
+{{- $unit := regexFind "[kKMGTPE]i?$" . -}}
+{{- $bytes := dict "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 -}}
+{{ divf (mulf (trimSuffix $unit . | float64) (get $bytes $unit | default 1e12)) 1048576 }}
+{{- end }}

@@ -27,7 +27,7 @@
 {{- if eq $key "addressPoolUsage" }}
 {{- range $threshold := $settings.thresholds }}
 {{- $text := merge (dict "expr" $expression) (omit $rule "labels") | toJson | replace "75" (toString $threshold.percent) }}
-{{- $rules = append $rules (merge ($text | fromJson) (dict "labels" ($threshold.labels | default dict))) }}
+{{- $rules = append $rules (merge (dict "annotations" (pick ($rule.annotations | default dict) "runbook_url")) ($text | fromJson) (dict "labels" ($threshold.labels | default dict))) }}
 {{- end }}
 {{- else }}
 {{- $rules = append $rules (merge (dict "expr" $expression "labels" ($settings.labels | default dict)) $rule) }}

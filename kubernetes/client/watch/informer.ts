@@ -61,7 +61,7 @@ export function startInformer<T, Kind extends string>({ log, ...options }: Infor
         isCrdMissing = true
         if (hasWarnedOfCrd) return
         hasWarnedOfCrd = true
-        const install = installedBy === undefined ? "Apply the manifests in deploy/crds" : `Install ${installedBy}`
+        const install = installedBy === undefined ? "Apply the CRDs of this release" : `Install ${installedBy}`
         log.warn(`The cluster has no CRD for ${kind} (${apiVersion}). ${install}.`, { resource })
       },
       unwatchable(reason) {

@@ -53,7 +53,7 @@ export function createPerNodeWriter<Report extends { readonly nodeName: string }
     if (isNotFound(error))
       return {
         kind: "failed",
-        reason: `The cluster has no CRD for ${kind}. Apply the manifests in deploy/crds.`,
+        reason: `The cluster has no CRD for ${kind}. Apply the CRDs of this release.`,
         isPermanent: true,
       }
     return toReconcileResult(error)

@@ -7,10 +7,12 @@ import path from "node:path"
 import { type DevCluster, startCluster } from "../../dev-cluster/cluster.ts"
 import { getProgramPath } from "../../dev-cluster/programs/build.ts"
 import { buildDemoDeployment } from "../../dev-cluster/troupe.ts"
+import { getImageName } from "../../../deploy/image/image.ts"
 import { runProgram } from "../../../command/lab/run.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { readBlocks } from "../../support/docs.ts"
 import { buildDockerfile } from "../image/dockerfile.ts"
+import { release } from "../../../common/release.ts"
 
 const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-install-"))
 process.on("exit", () => fs.rmSync(directory, { recursive: true }))
@@ -62,7 +64,11 @@ async function checkInstall(cluster: DevCluster): Promise<void> {
 
 const [givenImage] = process.argv.slice(2)
 const image = givenImage ?? `${directory}/image.tar`
-if (givenImage === undefined) buildDockerfile(findCommand("../README.md", "docker build"), image)
+// With a release, the README builds no image.
+const build = release.repository
+  ? `docker build --tag ${getImageName()} .`
+  : findCommand("../README.md", "docker build")
+if (givenImage === undefined) buildDockerfile(build, image)
 const cluster = await startCluster({ name: `install${process.pid}`, nodes: 2, image, onProgress: console.log })
 try {
   await checkInstall(cluster)

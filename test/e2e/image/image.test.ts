@@ -11,6 +11,7 @@ import { namespaces } from "../../support/prerequisites.ts"
 import { isNightly, requires } from "../../support/requires.ts"
 import { unpack } from "./archive.ts"
 import { runContainer } from "./container.ts"
+import { release } from "../../../common/release.ts"
 
 const live = requires(namespaces, "runc", "dpkg-deb", "apt-get", "qemu-aarch64-static").serial
 
@@ -52,7 +53,7 @@ live("a release names the given repository, and keeps other files in its output 
   t.regex(shell("sha256sum --check SHA256SUMS"), /^(troupe-\S+: OK\n){8}$/)
   for (const script of ["cat *.yaml", "tar xzOf troupe-[0-9]*.tgz", "tar xOf *-image.tar index.json"]) {
     t.true(shell(script).includes(repository), script)
-    t.false(shell(script).includes("troupe.invalid"), script)
+    t.false(shell(script).includes(release.image), script)
   }
 })
 

@@ -1,14 +1,14 @@
 // The commands that an operator copies: those of the pages, and those of Helm's notes.
 import fs from "node:fs"
+import { withLocalChart } from "../../support/docs.ts"
 
 const pages = ["README.md", ...fs.globSync("docs/**/*.md").sort()]
 
 /** No kubelet runs, so `--wait` would never end. */
 const adapt = (command: string): string =>
-  command
+  withLocalChart(command)
     .replace(/ --wait\b/, "")
     .replace(/\s+#.*/, "")
-    .replace(/ (troupe-[\d.]+\.tgz|oci:\S+ --version \S+) /, " deploy/chart ")
 
 /** Lists the commands in `text` that match `start`. They end with their line, or with their code span. */
 export const findCommands = (text: string, start: RegExp): readonly string[] =>

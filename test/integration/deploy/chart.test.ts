@@ -15,6 +15,7 @@ import { requires } from "../../support/requires.ts"
 import { differences } from "./differences.ts"
 import { chartWith, render, template } from "./helm.ts"
 import { type Manifest, manifestsIn, nameOf } from "./manifests.ts"
+import { release } from "../../../common/release.ts"
 
 const test = requires(helmProgram)
 const read = (file: string) => readFileSync(new URL(file, import.meta.url), "utf8")
@@ -91,11 +92,11 @@ test("a file with every key of MetalLB's chart renders, with our images beside F
     containersOf(object).map(({ name, image }) => `${asString(name)} ${asString(image).split(":")[0]}`),
   )
   t.deepEqual(images.sort(), [
-    "controller troupe.invalid/troupe",
+    `controller ${release.image}`,
     "frr quay.io/frrouting/frr",
-    "frr-metrics troupe.invalid/troupe",
+    `frr-metrics ${release.image}`,
     "reloader quay.io/frrouting/frr",
-    "speaker troupe.invalid/troupe",
+    `speaker ${release.image}`,
   ])
 })
 

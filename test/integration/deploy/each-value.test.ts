@@ -8,6 +8,7 @@ import { requires } from "../../support/requires.ts"
 import { differences } from "./differences.ts"
 import { render } from "./helm.ts"
 import type { Manifest } from "./manifests.ts"
+import { release } from "../../../common/release.ts"
 
 // An entry of each-value.yaml, which records the effect of each chart value.
 
@@ -36,7 +37,9 @@ test("each chart value has the expected effect", async (t) => {
   t.timeout(300_000)
   for (const { beside = {}, values, changes } of steps) {
     const changed = await render({ values: merged(beside, values) })
-    const lines = differences(await renderOnce(beside), changed).map((line) => line.replaceAll(pkg.version, "VERSION"))
+    const lines = differences(await renderOnce(beside), changed).map((line) =>
+      line.replaceAll(pkg.version, "VERSION").replaceAll(release.image, "IMAGE"),
+    )
     seen.push(lines)
     if (!rewrite) t.deepEqual(lines, changes ?? [], JSON.stringify(values))
     t.not(lines.length, 0, `${JSON.stringify(values)} changes nothing`)

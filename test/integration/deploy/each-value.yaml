@@ -161,10 +161,10 @@
     - "new: RoleBinding kube-node-lease/metallb-fence-dead-nodes"
 - values: {controller: {image: {repository: registry.example/troupe}}}
   changes:
-    - "Deployment metallb-controller: pod.containers[controller].image registry.example/troupe:VERSION, was troupe.invalid/troupe:VERSION"
+    - "Deployment metallb-controller: pod.containers[controller].image registry.example/troupe:VERSION, was IMAGE:VERSION"
 - values: {controller: {image: {tag: 9.9.9}}}
   changes:
-    - "Deployment metallb-controller: pod.containers[controller].image troupe.invalid/troupe:9.9.9, was troupe.invalid/troupe:VERSION"
+    - "Deployment metallb-controller: pod.containers[controller].image IMAGE:9.9.9, was IMAGE:VERSION"
 - values: {controller: {image: {pullPolicy: Always}}}
   changes:
     - "Deployment metallb-controller: pod.containers[controller].imagePullPolicy Always new"
@@ -459,7 +459,7 @@
     - "DaemonSet metallb-speaker: pod.containers[frr-metrics].args --metrics-port=9121 new"
     - "DaemonSet metallb-speaker: pod.containers[frr-metrics].command /troupe new"
     - "DaemonSet metallb-speaker: pod.containers[frr-metrics].command frr-metrics new"
-    - "DaemonSet metallb-speaker: pod.containers[frr-metrics].image troupe.invalid/troupe:VERSION new"
+    - "DaemonSet metallb-speaker: pod.containers[frr-metrics].image IMAGE:VERSION new"
     - "DaemonSet metallb-speaker: pod.containers[frr-metrics].ports[frrmetricshttps].containerPort 9121 new"
     - "DaemonSet metallb-speaker: pod.containers[frr-metrics].securityContext.allowPrivilegeEscalation false new"
     - "DaemonSet metallb-speaker: pod.containers[frr-metrics].securityContext.capabilities.add DAC_OVERRIDE new"
@@ -621,10 +621,10 @@
     - "DaemonSet metallb-speaker: pod.containers[speaker].securityContext.capabilities.add NET_BIND_SERVICE new"
 - values: {speaker: {image: {repository: registry.example/troupe}}}
   changes:
-    - "DaemonSet metallb-speaker: pod.containers[speaker].image registry.example/troupe:VERSION, was troupe.invalid/troupe:VERSION"
+    - "DaemonSet metallb-speaker: pod.containers[speaker].image registry.example/troupe:VERSION, was IMAGE:VERSION"
 - values: {speaker: {image: {tag: 9.9.9}}}
   changes:
-    - "DaemonSet metallb-speaker: pod.containers[speaker].image troupe.invalid/troupe:9.9.9, was troupe.invalid/troupe:VERSION"
+    - "DaemonSet metallb-speaker: pod.containers[speaker].image IMAGE:9.9.9, was IMAGE:VERSION"
 - values: {speaker: {image: {pullPolicy: Always}}}
   changes:
     - "DaemonSet metallb-speaker: pod.containers[speaker].imagePullPolicy Always new"
@@ -1005,12 +1005,12 @@
       image: {digest: "sha256:abababababababababababababababababababababababababababababababab"}
       frr: {image: {digest: "sha256:abababababababababababababababababababababababababababababababab"}}
   changes:
-    - "DaemonSet metallb-speaker: pod.containers[frr-metrics].image troupe.invalid/troupe:VERSION@sha256:abababababababababababababababababababababababababababababababab, was troupe.invalid/troupe:VERSION"
+    - "DaemonSet metallb-speaker: pod.containers[frr-metrics].image IMAGE:VERSION@sha256:abababababababababababababababababababababababababababababababab, was IMAGE:VERSION"
     - "DaemonSet metallb-speaker: pod.containers[frr].image quay.io/frrouting/frr:10.5.3@sha256:abababababababababababababababababababababababababababababababab, was quay.io/frrouting/frr:10.5.3"
     - "DaemonSet metallb-speaker: pod.containers[reloader].image quay.io/frrouting/frr:10.5.3@sha256:abababababababababababababababababababababababababababababababab, was quay.io/frrouting/frr:10.5.3"
-    - "DaemonSet metallb-speaker: pod.containers[speaker].image troupe.invalid/troupe:VERSION@sha256:abababababababababababababababababababababababababababababababab, was troupe.invalid/troupe:VERSION"
+    - "DaemonSet metallb-speaker: pod.containers[speaker].image IMAGE:VERSION@sha256:abababababababababababababababababababababababababababababababab, was IMAGE:VERSION"
     - "DaemonSet metallb-speaker: pod.initContainers[cp-frr-files].image quay.io/frrouting/frr:10.5.3@sha256:abababababababababababababababababababababababababababababababab, was quay.io/frrouting/frr:10.5.3"
-    - "Deployment metallb-controller: pod.containers[controller].image troupe.invalid/troupe:VERSION@sha256:abababababababababababababababababababababababababababababababab, was troupe.invalid/troupe:VERSION"
+    - "Deployment metallb-controller: pod.containers[controller].image IMAGE:VERSION@sha256:abababababababababababababababababababababababababababababababab, was IMAGE:VERSION"
 - values: {rbac: {viewers: [{kind: Group, name: developers}]}}
   changes:
     - "new: ClusterRoleBinding metallb:viewer"

@@ -8,6 +8,7 @@ import { temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { helmProgram } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { notes } from "./helm.ts"
+import { placeholderImage } from "../../../common/release.ts"
 
 // Tests the chart's cluster lookups and its notes.
 
@@ -98,9 +99,13 @@ test("the chart refuses to replace a real image of Troupe by the placeholder, bu
     ])
   }
   const server = await withSpeaker(["--history-dir=/dev/shm/troupe"])
-  t.regex((await notes(server)).text, /runs registry.example\/speaker:1, .* no node can pull.*speaker.image.repository/)
+  const placeholder = { speaker: { image: { repository: placeholderImage } } }
+  t.regex(
+    (await notes(server, placeholder)).text,
+    /runs registry.example\/speaker:1, .* no node can pull.*speaker.image.repository/,
+  )
   t.true((await notes(server, { speaker: { image: { repository: "registry.example/troupe" } } })).ok)
-  t.true((await notes(await withSpeaker([]))).ok)
+  t.true((await notes(await withSpeaker([]), placeholder)).ok)
 })
 
 test("the notes warn of a pool that the values have forgotten", async (t) => {
@@ -128,4 +133,16 @@ test("the chart does not replace a parent chart that has pools", async (t) => {
   }
   const { text } = await notes(await cluster(t, [pool], crds), { crds: { enabled: false } })
   t.regex(text, /Helm would delete IPAddressPool parent/)
+})
+
+test("the notes warn of a memory limit that is too low, in any unit", async (t) => {
+  const server = await cluster(t)
+  async function listWarned(controller: string | number, speaker: string | number) {
+    const limit = (memory: string | number) => ({ resources: { limits: { memory } } })
+    const { text } = await notes(server, { controller: limit(controller), speaker: limit(speaker) })
+    return [...text.matchAll(/WARNING: (\w+).resources.limits.memory/g)].map(([, daemon]) => daemon)
+  }
+  t.deepEqual(await listWarned("100Mi", "128M"), ["controller", "speaker"])
+  t.deepEqual(await listWarned("0.25Gi", "128Mi"), [])
+  t.deepEqual(await listWarned(300_000_000, 100_000_000), ["speaker"])
 })

@@ -7,6 +7,7 @@ import { asArray, getObjectAt, asString } from "../../../common/json.ts"
 import pkg from "../../../package.json" with { type: "json" }
 import { requires } from "../../support/requires.ts"
 import { type Manifest, manifestsIn, nameOf } from "./manifests.ts"
+import { release } from "../../../common/release.ts"
 
 const deploy = new URL("../../../deploy/", import.meta.url)
 
@@ -31,7 +32,7 @@ withKubectl("the kustomize base holds every manifest, and the image of this vers
       asString(getObjectAt(container)["image"]),
     ),
   )
-  t.deepEqual(images, [`troupe.invalid/troupe:${pkg.version}`, `troupe.invalid/troupe:${pkg.version}`])
+  t.deepEqual(images, [`${release.image}:${pkg.version}`, `${release.image}:${pkg.version}`])
 })
 
 withKubectl("names and selectors are those of MetalLB's manifests, which cannot change", (t) => {

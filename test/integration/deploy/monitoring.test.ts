@@ -35,7 +35,10 @@ function promtool(files: Readonly<Record<string, string>>, ...args: readonly str
 withPromtool("each alert fires when it should, and is silent otherwise", (t) => {
   const text = fs.readFileSync(cases, "utf8")
   for (const { alert } of alerts) t.true(text.includes(alert), `no case for ${alert}`)
-  const files = { "rules.yaml": fs.readFileSync(rulesFile, "utf8"), "cases.yaml": text }
+  const files = {
+    "rules.yaml": fs.readFileSync(rulesFile, "utf8").replaceAll(/^ +runbook_url: .*\n/gm, ""),
+    "cases.yaml": text,
+  }
   t.is(promtool(files, "test", "rules", "cases.yaml"), "")
 })
 

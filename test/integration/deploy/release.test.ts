@@ -12,6 +12,7 @@ import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/
 import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { until } from "../../support/until.ts"
+import { release } from "../../../common/release.ts"
 
 const project = fileURLToPath(new URL("../../..", import.meta.url)).replace(/\/$/, "")
 const { version } = readPackageJson(project)
@@ -45,7 +46,7 @@ const withKubectl = requires("kubectl")
 withKubectl("the manifests in one file are what `kubectl apply -k deploy` applies", (t) => {
   const text = renderManifests(project)
   t.deepEqual(objectsIn(text), objectsIn(kustomize.stdout))
-  t.is(text.split(`image: troupe.invalid/troupe:${version}\n`).length, 3)
+  t.is(text.split(`image: ${release.image}:${version}\n`).length, 3)
 })
 
 test("the chart's archive has the version of the package, and the same bytes each time", async (t) => {

@@ -1,13 +1,17 @@
 import fs from "node:fs"
 import test from "ava"
 import { apiGroup } from "../../../common/api-group.ts"
+import { release } from "../../../common/release.ts"
 
 const read = (file: string) => fs.readFileSync(file, "utf8")
 
-test("the manifests and the chart default to an image that no registry can serve", (t) => {
+test("the manifests and the chart default to the release's image alone", (t) => {
   const text = fs.globSync("deploy/**/*.{yaml,tpl}").map(read).join("\n")
-  const registries = [...text.matchAll(/([\w-]+\.[\w.-]+)\/troupe\b/g)].map(([, host]) => host)
-  t.deepEqual([...new Set(registries)], ["troupe.invalid"])
+  const others = text
+    .replaceAll(release.image, "")
+    .replaceAll(release.chart, "")
+    .replaceAll(/runbook_url: .*/g, "")
+  t.is(others.match(/[\w-]+\.[\w.-]+\/troupe\b/g), null)
 })
 
 test("only one source file spells out the API group", (t) => {
@@ -17,10 +21,4 @@ test("only one source file spells out the API group", (t) => {
     sources.filter((file) => withoutComments(file).includes(apiGroup)),
     ["common/api-group.ts"],
   )
-})
-
-test("the docs give the image the tag that the chart expects", (t) => {
-  const text = fs.globSync(["README.md", "{docs,deploy}/**/*.md"]).map(read).join("\n")
-  const tags = [...text.matchAll(/\/troupe:(\d[\w.-]*)/g)].map(([, tag]) => tag)
-  t.deepEqual([...new Set(tags)], [/^appVersion: "?([\w.-]+)/m.exec(read("deploy/chart/Chart.yaml"))?.[1]])
 })

@@ -2,7 +2,7 @@ import fs from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
 import test from "ava"
-import { findAffected } from "../../support/changed.ts"
+import { findAffected, suggestTests } from "../../support/changed.ts"
 
 test("a change selects the tests that load it, and what no test loads is named", async (t) => {
   const root = fs.realpathSync(fs.mkdtempSync(path.join(tmpdir(), "troupe-changed-")))
@@ -33,4 +33,9 @@ test("a change selects the tests that load it, and what no test loads is named",
     ],
     untested: ["io/unused.ts", "test/e2e/edited.test.ts"],
   })
+})
+
+test("a file that no test imports gets the tier that covers it", (t) => {
+  t.is(suggestTests("deploy/chart/templates/speaker.yaml"), "npm test -- test/integration/deploy")
+  t.is(suggestTests("test/e2e/lab/demo.test.ts"), "npm test -- test/e2e/lab/demo.test.ts")
 })

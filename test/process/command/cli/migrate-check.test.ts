@@ -1,3 +1,4 @@
+import { locateRelease } from "../../../../common/release.ts"
 import { execFile } from "node:child_process"
 import fs from "node:fs"
 import path from "node:path"
@@ -20,7 +21,8 @@ import {
   service,
 } from "../../../support/cli/small-cluster.ts"
 
-const check = (...objects: readonly JsonObject[]) => checkMigration(objects, installNamespace, "1.2.3")
+const check = (...objects: readonly JsonObject[]) =>
+  checkMigration(objects, installNamespace, locateRelease("", "1.2.3"))
 /** Returns the impact and subject of each finding other than `same`. */
 const changes = (...objects: readonly JsonObject[]) =>
   check(...objects).findings.flatMap(({ impact, subject }) => (impact === "same" ? [] : [`${impact} ${subject}`]))

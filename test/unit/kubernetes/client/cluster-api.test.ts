@@ -204,7 +204,7 @@ test("a missing CRD is logged, counts as empty, and does not block the sync", as
   t.deepEqual(
     log.lines.filter((line) => line.startsWith("warn The cluster has no")),
     [
-      'warn The cluster has no CRD for BGPPeer (metallb.io/v1beta2). Apply the manifests in deploy/crds. {"resource":"bgppeers"}',
+      'warn The cluster has no CRD for BGPPeer (metallb.io/v1beta2). Apply the CRDs of this release. {"resource":"bgppeers"}',
     ],
   )
   installed = true

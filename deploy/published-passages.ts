@@ -1,0 +1,69 @@
+import type { Release } from "../common/release.ts"
+
+const fence = (language: string, text: string) => `\`\`\`${language}\n${text}\n\`\`\``
+
+/** Returns the text for each passage of the pages that differs once there is a release. It stands between `<!--NAME-->` and `<!--/-->`. */
+export function renderPassages({
+  version,
+  repository,
+  image,
+  chart,
+  files,
+}: Release): Readonly<Record<string, string>> {
+  const command = `${files}troupe-command-${version}.tgz`
+  const install = (...options: readonly string[]) =>
+    [
+      `helm install metallb ${chart} --namespace metallb-system --create-namespace --wait`,
+      ...options,
+      "--set 'addresses={192.0.2.240-192.0.2.250}'",
+    ].join(" \\\n  ")
+  return {
+    install: `Choose free addresses of the nodes' subnet ([in kind](docs/guides/distributions.md#addresses-in-kind-k3d-and-minikube)):
+
+${fence("sh", install())}
+
+[The command](docs/guides/install.md#the-command-troupe) \`troupe\` needs Node: \`npm install --global ${command}\`.`,
+    "before-install": "Install with unused addresses of the nodes' subnet that are outside the DHCP range:",
+    image: `Nodes pull \`${image}:${version}\`, for amd64 or arm64. For your own registry, copy it:
+
+${fence(
+  "",
+  `skopeo copy --all docker://${image}:${version} docker://registry.example/troupe:${version}
+${install("--set controller.image.repository=registry.example/troupe --set speaker.image.repository=registry.example/troupe")}`,
+)}
+
+Without a registry, import the release's \`troupe-${version}-image.tar\` on each node, with \`ctr -n k8s.io images import\`.
+\`controller.image.digest\` and \`speaker.image.digest\` pin the image.
+
+## Release files
+
+[The release](https://github.com/${repository}/releases/tag/v${version}) has the chart \`troupe-${version}.tgz\`, the manifests, the image and the command.
+
+## Without Helm
+
+${fence(
+  "",
+  `kubectl apply -f ${files}troupe-${version}.yaml
+kubectl -n metallb-system rollout status deployment/controller      # before you apply your first pool`,
+)}
+`,
+    command: fence(
+      "",
+      `npm install --global ${command}
+npx ${command} version --client      # or for one call
+kubectl -n metallb-system exec deploy/metallb-controller -- /troupe version      # or without Node`,
+    ),
+    upgrade: "Name the new version, and update a pinned tag or digest.",
+    "before-tutorial": "Install [the command](guides/install.md#the-command-troupe).",
+    "before-gitops": "The chart is in an OCI registry.",
+    "before-migration": "Nodes must be able to pull [the image](install.md#the-image).",
+    chart: `${fence("", `helm install metallb ${chart} --namespace metallb-system --create-namespace --wait`)}
+
+Then apply an IPAddressPool and an advertisement.`,
+    verify: fence(
+      "",
+      `gh attestation verify troupe-${version}.tgz --repo ${repository}
+gh attestation verify oci://${image}:${version} --repo ${repository}`,
+    ),
+  }
+}

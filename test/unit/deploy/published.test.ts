@@ -1,0 +1,51 @@
+import fs from "node:fs"
+import test from "ava"
+import { parse } from "yaml"
+import { locateRelease, release } from "../../../common/release.ts"
+import { publish } from "../../../deploy/published.ts"
+
+const first = locateRelease("github:Some-Owner/lb", "0.1.0")
+const read = (file: string, at = first) => publish(file, fs.readFileSync(file, "utf8"), at)
+const guides = fs.globSync(["docs/{tutorial,faq}.md", "docs/{guides,reference}/*.md", "deploy/chart/README.md"])
+const deployed = ["deploy/speaker.yaml", "deploy/chart/{values.yaml,files/alerts.yaml,templates/*.tpl}"]
+const all = [...guides, "README.md", ...fs.globSync(deployed)]
+
+test("with a repository, no guide needs a checkout, or denies that there is a release", (t) => {
+  const stale =
+    /.*((?<![/(\w])deploy\/(?!metallb-)|-[fk] (deploy|examples)|\.invalid\/troupe|npm (link|run release)|docker build|public registry|OWNER).*/g
+  for (const page of [...guides, "README.md"]) t.is(read(page).match(stale), null, page)
+  t.regex(read("README.md"), /^helm install metallb oci:\/\/ghcr.io\/some-owner\/charts\/troupe --version 0.1.0 /m)
+  t.regex(
+    read("README.md"),
+    /^\$ npx https:\/\/github.com\/Some-Owner\/lb\/releases\/download\/v0.1.0\/troupe-command-0.1.0.tgz /m,
+  )
+})
+
+test("each alert links to its section", (t) => {
+  const headings = fs.readFileSync("docs/reference/alerts.md", "utf8").match(/(?<=^## ).*/gm) ?? []
+  const page = `${first.sources}docs/reference/alerts.md`
+  const links = headings.map((title) => `${page}#${title.toLowerCase().replace("'", "").replace(" ", "-")}`)
+  for (const { rules } of parse(read("deploy/chart/files/alerts.yaml")).groups)
+    for (const { alert, annotations } of rules) t.true(links.includes(annotations.runbook_url), alert)
+})
+
+test("a second run changes nothing, and a new version or name leaves nothing of the old", (t) => {
+  const next = locateRelease("other/troupe", "0.2.0-rc.1")
+  for (const file of all) {
+    const text = read(file)
+    t.is(publish(file, text, first), text, file)
+    t.is(publish(file, text, next), read(file, next), file)
+    t.is(publish(file, read(file, next), first), text, file)
+  }
+})
+
+test("a message cites a page only by a link", (t) => {
+  const code = fs
+    .globSync("{actors,command,config,daemon,decisions,diagnosis,kubernetes}/**/*.ts")
+    .flatMap((file) => fs.readFileSync(file, "utf8").split("\n"))
+  t.deepEqual(
+    code.filter((line) => /(?<!linkPage\(")docs\/\S+\.md/.test(line) && !/^\s*(\/\/|\/?\*)/.test(line)),
+    [],
+  )
+  t.throws(() => locateRelease("gitlab:a/b", release.version), { message: /must be github:OWNER\/NAME/ })
+})
