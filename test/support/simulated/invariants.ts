@@ -320,6 +320,11 @@ class AddressCheck {
     )
     for (const host of group.filter((each) => fleet.isAlive(each) && !fleet.condition(each).leaving)) {
       const fromMs = hasHungPeer ? fleet.condition(host).startedMs + bounds.firstReplyMs : 0
+      // In its hold-down, it leaves the address to a node that has missed the news that it is a candidate again.
+      const isAwaited = (other: string) =>
+        getStanding(fleet, other, address, host) === "eligible" &&
+        getStanding(fleet, other, address, other) !== "eligible"
+      if (fleet.heldDown.has(host) && group.some(isAwaited)) continue
       if (wouldMetallbAnswer(fleet, host, address))
         yield { invariant, text: `${dark}, where MetalLB on ${host} would`, boundMs: bounds.unansweredMs, fromMs }
     }
