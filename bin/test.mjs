@@ -74,6 +74,7 @@ const nightlyStages = {
   "late-events": () => runScript("test/e2e/cluster/nightly.ts"),
   ...(process.env.TROUPE_TEST_METALLB_SOURCE && {
     "real-metallb": () => runScript("test/e2e/cluster/real-metallb.ts"),
+    "diagnose-metallb": () => runScript("test/e2e/metallb/nightly.ts"),
   }),
   ...(process.env.TROUPE_TEST_KUBERNETES && { versions: () => runScript("test/e2e/cluster/versions-nightly.ts") }),
   "nftables-reject": () =>

@@ -1,7 +1,8 @@
 import { shell } from "../common/plain-text.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
+import type { BgpMode } from "../config/modes.ts"
 import type { Advice, DiagnosisFinding, ServiceCheck, CheckSubject } from "./diagnosis.ts"
-import type { DiagnosisInput } from "./input.ts"
+import type { DiagnosisInput, MetallbDaemons } from "./input.ts"
 import type { ObservationByProbe, ProbeResult, ProbeName } from "./observations.ts"
 
 /** Returns the result of one diagnostic probe on a node, or an error that says why the result is missing. */
@@ -67,6 +68,8 @@ const limits = {
   greeting: (port: string) => `${port} speaks first, and may ban idle clients. So few of its paths were tried.`,
   limit: (port: string) =>
     `${port} stopped accepting connections, as a rate limit does. So few of its paths were tried.`,
+  answerer: (address: string) => `Nothing confirms that it is a node that answers at ${address}.`,
+  cached: (protocol: string) => `${protocol} was not tested, because the neighbor cache had the address.`,
   udp: (port: string) => `${port} may be open or filtered.`,
   sctp: (port: string) => `${port} cannot be tested.`,
   /** `checkIngress` allows this one only if the port accepts connections on another path. */
@@ -101,6 +104,16 @@ export const suggestClientTest = (address: string, port: number): Advice => ({
     ? shell`curl -v -m 5 http://[${address}]:${port}/`
     : shell`curl -v -m 5 http://${address}:${port}/`,
 })
+
+/** Returns the advice for an invalid configuration. MetalLB's rules depend on its BGP backend. */
+export function suggestConfigCheck({ installNamespace, metallb }: DiagnosisInput): Advice {
+  const mode = metallb === undefined ? "" : shell` --mode ${getMetallbMode(metallb)}`
+  return { text: "Show the errors", run: shell`troupe config check --troupe-namespace ${installNamespace}` + mode }
+}
+
+/** Returns the rules by which MetalLB validates a configuration. */
+export const getMetallbMode = ({ backend }: Pick<MetallbDaemons, "backend">): BgpMode =>
+  backend === "native" ? "metallb-native" : backend
 
 /** Builds a check with the result `unknown`, for a probe that `probingNode` did not complete. */
 export function buildUnprobedCheck(

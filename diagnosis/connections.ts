@@ -113,7 +113,8 @@ export function planWatchers(
   const others = deduplicate([...input.disruptions.map(({ by }) => by), ...input.speakers]).filter(
     (node) => input.speakers.includes(node) && !input.silentSpeakers.has(node) && !announcers.includes(node),
   )
-  return [...announcers, ...(result === "passed" ? [] : others.slice(0, maxOtherWatchers))]
+  const able = announcers.filter((node) => !input.metallb?.speakers.has(node))
+  return [...able, ...(result === "passed" ? [] : others.slice(0, maxOtherWatchers))]
 }
 
 /** Lists the command's connections. */

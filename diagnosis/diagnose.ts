@@ -15,7 +15,7 @@ import { findIgnoredRequests } from "./ignored.ts"
 import { checkFlapping, summarizePast } from "./flapping.ts"
 import type { DiagnosisInput } from "./input.ts"
 import { isAnnounced, planProbes, type ProbePlan } from "./plan.ts"
-import { isProbeInapplicable, getObservation, buildUnknownCheck } from "./checks.ts"
+import { isProbeInapplicable, getObservation, buildUnknownCheck, buildUntestableCheck } from "./checks.ts"
 import { findServiceReport, preferReported } from "./reported.ts"
 import { checkAddress } from "./steps/address.ts"
 import { checkAnnounced } from "./steps/announced.ts"
@@ -25,12 +25,13 @@ import { checkConnections } from "./steps/client.ts"
 import { checkEndpoints } from "./steps/endpoints.ts"
 import { checkResolution, checkSpeakerReports } from "./steps/resolution.ts"
 import { checkIngress, checkSourceRanges } from "./steps/ingress.ts"
+import { checkNeighbors } from "./steps/metallb/neighbors.ts"
 import { checkReturnPath } from "./steps/return-path.ts"
 import { checkRoutes } from "./steps/routes.ts"
 import { checkTroupe } from "./steps/troupe.ts"
 import { summarizeChecks } from "./summary.ts"
 import { collectWarnings } from "./warnings.ts"
-import { listServiceAddresses, deduplicate } from "./text.ts"
+import { listServiceAddresses, deduplicate, getProductName } from "./text.ts"
 import { describeEffect, formatOutcomeLine, formatSilentLine, formatUnreachedLine, isAnswer } from "./verdict-line.ts"
 
 const emptyFields = {
@@ -54,7 +55,8 @@ export function diagnose(input: DiagnosisInput): Diagnosis {
     fix: ignored.flatMap(({ fix }) => fix),
     service: service.key,
     state: "unmanaged",
-    line: `${service.key} is not managed by Troupe: its ${field} is ${value}`,
+    ...(input.metallb?.isMixed === false && { metallb: "all" }),
+    line: `${service.key} is not managed by ${getProductName(input)}: its ${field} is ${value}`,
   })
   if (service.type !== "LoadBalancer") return reportUnmanaged("type", service.type)
   if (allocation.kind === "other-class")
@@ -85,9 +87,11 @@ export function diagnose(input: DiagnosisInput): Diagnosis {
     ),
     warnings: deduplicate([...weighed.warnings, ...collectWarnings(input)])
       .filter((warning) => !finding?.evidence?.includes(warning))
+      .filter((warning) => !(plan.hasMetallb && finding && warning.startsWith(finding.reason)))
       .map(toSingleLine)
       .filter((warning) => !checks.some(({ result, message }) => result !== "not-applicable" && message === warning)),
     past: summarizePast(input),
+    metallb: findMetallbShare(input, plan),
     unsteady: results.some(({ finding }) => finding?.cause === "some-connections-fail") || undefined,
   }
   if (cause !== undefined && finding !== undefined) {
@@ -122,7 +126,7 @@ export function diagnose(input: DiagnosisInput): Diagnosis {
         ? formatUnreachedLine(input, checks, unreached, known)
         : isSilent
           ? formatSilentLine(input, checks)
-          : formatOutcomeLine(input, checks, summary, common.warnings.length),
+          : formatOutcomeLine(input, plan, checks, summary, common.warnings.length),
     unreachedFrom: unreached.length > 0 ? describeMachine(input) : undefined,
     silent: isSilent || undefined,
     untested: summary.state === "works" ? summary.untestable : [],
@@ -150,6 +154,14 @@ function runChecks(input: DiagnosisInput, plan: ProbePlan): readonly StepCheck[]
     for (const step of ["found", "ingress", "endpoints", "return-path", "client"] as const) add(step, [skipped])
     return checks
   }
+  if (plan.hasMetallb) {
+    add("found", checkNeighbors(input, plan))
+    const message = "MetalLB's nodes cannot probe"
+    for (const step of ["ingress", "endpoints", "return-path"] as const)
+      add(step, [buildUntestableCheck({}, ["outside"], message)])
+    add("client", checkConnections(input, plan))
+    return checks
+  }
   add("found", [...checkResolution(input, plan), ...checkRoutes(input, plan)])
   add("return-path", checkReturnPath(input, plan))
   add("endpoints", checkEndpoints(input, plan))
@@ -160,6 +172,11 @@ function runChecks(input: DiagnosisInput, plan: ProbePlan): readonly StepCheck[]
     input.missingHistories.map((name) => buildUnknownCheck({}, `the event history of ${name} could not be read`)),
   )
   return checks
+}
+
+function findMetallbShare({ metallb }: DiagnosisInput, { hasMetallb }: ProbePlan): Diagnosis["metallb"] {
+  if (metallb?.isMixed) return hasMetallb ? "some" : undefined
+  return metallb && "all"
 }
 
 const noAnswer = "no port has answered"

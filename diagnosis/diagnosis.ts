@@ -36,6 +36,8 @@ export interface Diagnosis {
   /** What the verdict `works` does not cover, as complete sentences. */
   readonly untested: readonly string[]
   readonly skippedReason?: string
+  /** Set if MetalLB serves the Service, so that no node has probed it. `some` means that other nodes run Troupe. */
+  readonly metallb?: "all" | "some"
 }
 
 /** Advice in a diagnosis: a sentence without its final period, a command that the user can run, or both. */
@@ -115,6 +117,8 @@ export interface DiagnosisFinding
   readonly isPartial?: boolean
   /** True if the finding rests on recent events, and not on the present state. */
   readonly isPast?: boolean
+  /** True if the finding rests on a report that may be out of date. A connection that succeeds refutes it. */
+  readonly mayBeStale?: boolean
   /** The nodes whose reported faults could explain the failure. The default is the check's node, or all announcing nodes. */
   readonly suspects?: readonly string[]
   /** For a client's failure, the steps whose failures could cause it. The default is all. */

@@ -53,7 +53,7 @@ function isOutranked(input: DiagnosisInput, check: StepCheck, all: readonly Step
 
 /** Returns true if those connections took the very path that `check` is about. */
 function isRefuted(input: DiagnosisInput, check: StepCheck, all: readonly StepCheck[]): boolean {
-  if (check.finding?.isPast) return isOutranked(input, check, all)
+  if (check.finding?.isPast || check.finding?.mayBeStale) return isOutranked(input, check, all)
   // A fault in the cluster's objects is a fact, although a cache or another protocol may hide it.
   if (["troupe", "address", "announced"].includes(check.step)) return false
   const { layer2, bgp } = input.announced

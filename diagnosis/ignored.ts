@@ -5,7 +5,7 @@ import { prefixContains } from "../protocols/prefix.ts"
 import { hasAddressRequest } from "./annotations.ts"
 import type { Advice } from "./diagnosis.ts"
 import type { DiagnosisInput } from "./input.ts"
-import { formatList, listServiceAddresses } from "./text.ts"
+import { formatList, getProductName, listServiceAddresses } from "./text.ts"
 
 /** An address that the Service's owner probably expects Troupe to announce, though it does not. */
 export interface IgnoredRequest {
@@ -34,12 +34,12 @@ function findOtherClass(input: DiagnosisInput): IgnoredRequest | undefined {
   const hint = pooled.length > 0 ? `${formatList(pooled)} is in a pool` : "the Service has a MetalLB annotation"
   return {
     isForTroupe: true,
-    message: `${hint}, but Troupe ignores the Service because its loadBalancerClass differs from --lb-class. The class cannot be edited`,
+    message: `${hint}, but ${getProductName(input)} ignores the Service because its loadBalancerClass differs from --lb-class. The class cannot be edited`,
     fix: [
       {
         text: "Create the Service again with the class that --lb-class names, or with none if the flag is unset. For a Gateway, set this in its controller",
       },
-      { text: "Or set --lb-class on the controller and the speakers. Troupe then serves only that class" },
+      { text: "Or set --lb-class on the controller and the speakers. They then serve only that class" },
     ],
   }
 }
@@ -55,7 +55,7 @@ function findExternalIps(input: DiagnosisInput): IgnoredRequest | undefined {
   if (ignored.length === 0) return undefined
   return {
     isForTroupe: ignored.some((address) => isInPool(input, address)),
-    message: `Troupe does not announce spec.externalIPs (${formatList(ignored)})`,
+    message: `${getProductName(input)} does not announce spec.externalIPs (${formatList(ignored)})`,
     fix: [
       {
         text: "Unless your network routes that address to the nodes, remove it from spec.externalIPs, and request it with the annotation metallb.io/loadBalancerIPs on a LoadBalancer Service",

@@ -75,6 +75,41 @@ export interface DiagnosisInput {
   /** True with `--from nodes`: the command does not connect. */
   readonly isFromNodes?: boolean
   readonly machine?: ClientMachine
+  /** Absent if none of MetalLB's daemons runs. `speakers` never has its nodes. */
+  readonly metallb?: MetallbState
+}
+
+/** MetalLB's daemons. They answer no request of the command. */
+export interface MetallbDaemons {
+  /** The name of each speaker's Pod, by node. */
+  readonly speakers: ReadonlyMap<string, string>
+  /** The controller as an argument of kubectl, such as `pod/controller-x`. Absent if it is not MetalLB's. */
+  readonly controller?: string
+  /** True if other nodes run Troupe's speakers. */
+  readonly isMixed: boolean
+  readonly backend: "native" | "frr" | "frr-k8s"
+  /** The Pod in which FRR runs, by node. */
+  readonly frrPods: ReadonlyMap<string, { readonly namespace: string; readonly name: string }>
+}
+
+/** MetalLB's daemons, and what they report about one Service. Older versions report less. */
+export interface MetallbState extends MetallbDaemons {
+  /** The ServiceL2Statuses. No interfaces means all. */
+  readonly layer2: readonly { readonly node: string; readonly interfaces: readonly string[] }[]
+  /** The nodes seen to take the ServiceL2Status from another. Empty if only one has existed. */
+  readonly rivals: readonly string[]
+  /** The Warning Events, the newest first. */
+  readonly events: readonly { readonly reason: string; readonly message: string }[]
+}
+
+/** An entry of the ARP or NDP cache of the command's machine. */
+export interface Neighbor {
+  readonly address: string
+  /** Empty if nobody has answered. */
+  readonly mac: string
+  readonly device: string
+  /** True if the entry had a MAC before the command connected. */
+  readonly wasCached?: boolean
 }
 
 /** The machine from which the command can connect to Services. */
@@ -134,6 +169,8 @@ export type NodeSession = {
   readonly blockedFamilies?: readonly BlockedFamily[]
   /** True if BFD runs without the router's Echo packets, because they did not return to it. */
   readonly refusesEcho?: true
+  /** The state in MetalLB's words, such as `Active`. Absent for Troupe's sessions. */
+  readonly metallbState?: string
 } & Pick<ObservedBgpSession, "peer" | "address" | "state"> &
   Partial<ObservedBgpSession>
 
@@ -156,6 +193,8 @@ export type NetworkEvidence =
       readonly kind: "probed"
       readonly observations: readonly Observations[]
       readonly connections?: readonly ClientConnection[]
+      /** The entries of the Service's addresses and of the nodes'. They are read only beside MetalLB. */
+      readonly neighbors?: readonly Neighbor[]
     }
   /** Nothing was probed, and `reason` says why. */
   | { readonly kind: "skipped"; readonly reason: string }

@@ -1,21 +1,23 @@
 import type { CauseExplanation } from "./diagnosis.ts"
 import type { DiagnosisInput } from "./input.ts"
+import { getProductName } from "./text.ts"
 
 /**
  * Looks for a resource that Troupe ignores because it is in the wrong namespace.
  * Returns that mistake as the cause of an outage, or undefined if no resource matches `kinds` and `name`.
  */
 export function findMisplacedResource(
-  { misplaced, installNamespace }: DiagnosisInput,
+  input: DiagnosisInput,
   kinds: readonly string[],
   name?: string,
 ): CauseExplanation | undefined {
+  const { misplaced, installNamespace } = input
   const found = misplaced.find((resource) => kinds.includes(resource.kind) && resource.name === (name ?? resource.name))
   return (
     found && {
       cause: "resource-in-wrong-namespace",
       certainty: name === undefined ? "probable" : "certain",
-      reason: `${found.kind} ${found.name} is in namespace ${found.namespace}, but Troupe reads only namespace ${installNamespace}`,
+      reason: `${found.kind} ${found.name} is in namespace ${found.namespace}, but ${getProductName(input)} reads only namespace ${installNamespace}`,
       fix: [{ text: `Create the ${found.kind} in namespace ${installNamespace}` }],
     }
   )

@@ -15,6 +15,8 @@ export interface ProbePlan {
   readonly announcers: readonly string[]
   /** By node name, the probes that the node's speaker runs. */
   readonly probeNames: ReadonlyMap<string, readonly ProbeName[]>
+  /** True if one of MetalLB's nodes announces the Service. Then no node probes, and only Troupe's watch. */
+  readonly hasMetallb: boolean
 }
 
 /**
@@ -64,11 +66,17 @@ export function planProbes(input: DiagnosisInput): ProbePlan {
 
   const announcers = deduplicate([...(leader === undefined || announced.isStandIn ? [] : [leader]), ...routed])
   for (const node of announcers) add(node, "interfaces", "returnPath", "endpoints")
+  const all = [...(leader === undefined ? [] : [leader]), ...announced.bgp.map(({ node }) => node)]
+  if (all.some((node) => input.metallb?.speakers.has(node))) {
+    // MetalLB reports its sessions late, so the command connects even if all seem to be down.
+    const possible = announcers.length > 0 ? announcers : deduplicate(all)
+    return { leader, resolvers: [], nextHops, announcers: possible, probeNames: new Map(), hasMetallb: true }
+  }
   const hosts = deduplicate(endpoints.flatMap(({ nodeName }) => nodeName ?? [])).filter((node) =>
     speakers.includes(node),
   )
   if (announcers.length > 0) for (const node of hosts.slice(0, maxEndpointNodes)) add(node, "endpoints")
-  return { leader, resolvers, nextHops, announcers, probeNames }
+  return { leader, resolvers, nextHops, announcers, probeNames, hasMetallb: false }
 }
 
 /**

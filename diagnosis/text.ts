@@ -71,4 +71,8 @@ export const formatSysctlName = (interfaceName: string, setting: string): string
 /** Removes duplicates and keeps the order. */
 export const deduplicate = <T>(items: readonly T[]): readonly T[] => [...new Set(items)]
 
+/** Names the load balancer that the cluster runs. */
+export const getProductName = ({ metallb }: Pick<DiagnosisInput, "metallb">): string =>
+  metallb === undefined || metallb.isMixed ? "Troupe" : "MetalLB"
+
 export const getFamilyName = (address: string): string => (address.includes(":") ? "IPv6" : "IPv4")

@@ -86,6 +86,7 @@ function describePartialEffect(
 
 export function formatOutcomeLine(
   input: DiagnosisInput,
+  { hasMetallb }: ProbePlan,
   checks: readonly StepCheck[],
   summary: CheckSummary,
   warnings: number,
@@ -99,8 +100,10 @@ export function formatOutcomeLine(
   const addresses = formatList(deduplicate(proofs.flatMap(({ address }) => address ?? [])))
   const place = `at ${addresses} from ${proofs === answers ? "the nodes" : describeMachine(input)}${suffix}`
   const unrouted = checks.find(({ isUnrouted }) => isUnrouted)?.address
-  if (proofs !== own || unrouted === undefined) return `${key} works ${place}`
-  return `${key} works over ${getFamilyName(addresses)} ${place}; ${getFamilyName(unrouted)} was not tested`
+  // No node has confirmed more than that.
+  const verb = hasMetallb ? "answers" : "works"
+  if (proofs !== own || unrouted === undefined) return `${key} ${verb} ${place}`
+  return `${key} ${verb} over ${getFamilyName(addresses)} ${place}; ${getFamilyName(unrouted)} was not tested`
 }
 
 /** A datagram that reaches a node may still be dropped there, or on its way to the Pod. */

@@ -19,7 +19,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # The stages of bin/test.mjs, except real-metallb, which needs MetalLB's sources. `programs` builds Kubernetes.
+        # The stages of bin/test.mjs, except real-metallb and diagnose-metallb, which need MetalLB's sources. `programs` builds Kubernetes.
         stages:
           - properties
           - liveness dead-nodes allocator

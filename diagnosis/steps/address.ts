@@ -13,7 +13,7 @@ import type { CauseExplanation, DiagnosisFinding, ServiceCheck } from "../diagno
 import { findStatusConflict } from "../flapping.ts"
 import { findMisplacedResource } from "../misplaced.ts"
 import { formatPoolEdit } from "../pool-edit.ts"
-import { buildFailedCheck, buildPassedCheck } from "../checks.ts"
+import { buildFailedCheck, buildPassedCheck, suggestConfigCheck } from "../checks.ts"
 import type { DiagnosisInput } from "../input.ts"
 import { listServiceAddresses, formatList, deduplicate, inflect } from "../text.ts"
 import { apiGroup } from "../../common/api-group.ts"
@@ -94,22 +94,19 @@ function checkNodeAddress(
 
 const describeMissingAddress = (service: string): string => `${service} has no address`
 
-function explainInvalidPools(
-  { service, installNamespace }: DiagnosisInput,
-  errors: readonly string[],
-): DiagnosisFinding {
+function explainInvalidPools(input: DiagnosisInput, errors: readonly string[]): DiagnosisFinding {
   return {
     cause: "pools-invalid",
-    effect: describeMissingAddress(service.key),
+    effect: describeMissingAddress(input.service.key),
     reason: "the pool configuration is invalid",
     measured: "the controller has no valid pool configuration",
     evidence: errors.slice(0, 5),
-    fix: [{ text: "Show the errors", run: shell`troupe config check --troupe-namespace ${installNamespace}` }],
+    fix: [suggestConfigCheck(input)],
   }
 }
 
 function explainUnwrittenStatus(
-  { service, installNamespace, refusedWrite }: DiagnosisInput,
+  { service, installNamespace, refusedWrite, metallb }: DiagnosisInput,
   wanted: readonly string[],
 ): DiagnosisFinding {
   const effect = describeMissingAddress(service.key)
@@ -133,12 +130,13 @@ function explainUnwrittenStatus(
     reason: "the controller has not assigned an address yet",
     measured,
     evidence: [
+      ...(metallb?.events ?? []).slice(0, 1).map(({ reason, message }) => `Event ${reason}: ${message}`),
       "Assignment normally takes less than a second. The controller may be stuck or not be the leader, or its write may be refused.",
     ],
     fix: [
       {
         text: "Check the controller's log",
-        run: shell`kubectl -n ${installNamespace} logs -l component=controller --tail=50`,
+        run: shell`kubectl -n ${installNamespace} logs ${metallb?.controller ?? ["-l", "component=controller"]} --tail=50`,
       },
     ],
   }
@@ -268,9 +266,10 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Caus
         reason: `the requested address ${formatList(refusal.addresses)} is in no pool`,
         fix: [
           {
-            text: refusal.addresses.some(isHostPart)
-              ? `A host part needs a pool with the annotation ${apiGroup}/keep-host-bits, and must lie in that pool's ranges`
-              : "Request another address, or add it to a pool",
+            text:
+              refusal.addresses.some(isHostPart) && input.metallb?.controller === undefined
+                ? `A host part needs a pool with the annotation ${apiGroup}/keep-host-bits, and must lie in that pool's ranges`
+                : "Request another address, or add it to a pool",
             run: formatPoolEdit(input),
           },
         ],

@@ -8,6 +8,7 @@ import { listLastResorts } from "../last-resort.ts"
 import type { ProbePlan } from "../plan.ts"
 import { buildFailedCheck, buildPassedCheck, buildUnknownCheck } from "../checks.ts"
 import { listServiceAddresses, formatList, describeUnreachable, deduplicate, usesProtocol } from "../text.ts"
+import { checkLayer2Reports, hasRoutedReply } from "./metallb/reports.ts"
 import { explainNoBgp } from "./unannounced/bgp.ts"
 import { explainMissingInterface, explainNoLayer2 } from "./unannounced/layer2.ts"
 import { explainUnannounced } from "./unannounced/explain.ts"
@@ -40,6 +41,8 @@ function checkAnnouncers(input: DiagnosisInput, plan: ProbePlan): readonly Servi
     const fix = [{ text: "Try again when that speaker is back, or after --restart-time has moved the address" }]
     return [buildUnknownCheck({ node }, message, { fix }), ...more]
   }
+  const faults = input.metallb?.speakers.has(node) ? checkLayer2Reports(input, node) : []
+  if (faults.length > 0) return [...faults, ...more]
   const standby = listCandidates(verdicts.get(node)).filter((other) => other !== node)
   return [
     buildPassedCheck(
@@ -70,12 +73,14 @@ function checkUnused(input: DiagnosisInput, protocol: AnnouncementProtocol): rea
   ]
 }
 
-function checkSessions(input: DiagnosisInput, { nextHops }: ProbePlan): readonly ServiceCheck[] {
+function checkSessions(input: DiagnosisInput, { nextHops, hasMetallb }: ProbePlan): readonly ServiceCheck[] {
   const { sessions = [], service, announced } = input
   // Only the first node's sessions are probed. The one that it lost last has carried the Service's traffic.
   const [first] = sessions
     .filter(({ node }) => node === sessions[0]?.node)
     .sort((a, b) => (b.lostMs ?? 0) - (a.lostMs ?? 0))
+  if (nextHops.length === 0 && hasMetallb && hasRoutedReply(input))
+    return [buildPassedCheck({}, "the address is routed")]
   if (nextHops.length === 0 && first !== undefined) return [buildFailedCheck({}, explainSessionsDown(input, first))]
   const condition = service.conditions?.[reachableCondition.type]
   if (first === undefined && condition?.status === reachableCondition.status && condition.reason === "NoSession")

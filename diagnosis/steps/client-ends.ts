@@ -33,6 +33,8 @@ export type Success =
   /** The nodes watched and saw nothing. */
   | { readonly kind: "unseen"; readonly mac: string | undefined }
   | { readonly kind: "unwatched" }
+  /** MetalLB's nodes cannot watch, so the client's end decides. */
+  | { readonly kind: "answered"; readonly count: number }
   /** Neither end has seen anything after the handshake. */
   | { readonly kind: "half-open" }
   | { readonly kind: "served"; readonly open: readonly (Attempt & { readonly node: string })[] }
@@ -98,6 +100,10 @@ export function classifySuccess(
   if (all.some(({ node, made }) => node === "" && isUnseen(input, plan, made)))
     return mac && isForeignTo([...input.nodes.keys()]) ? { kind: "stranger-connected", mac } : { kind: "unseen", mac }
   const located = all.filter(({ node }) => node !== "")
+  if (plan.hasMetallb && located.length < all.length) {
+    const count = served.filter(({ made }) => made.ending !== "silent").length
+    return count === 0 ? { kind: "half-open" } : { kind: "answered", count }
+  }
   if (located.length === 0) return { kind: "unwatched" }
   const open = located.filter(({ made, seen }) => made.ending !== "silent" || seen?.closed)
   return open.length === 0 ? { kind: "half-open" } : { kind: "served", open }

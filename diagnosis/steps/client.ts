@@ -47,6 +47,7 @@ import {
 } from "./client-ends.ts"
 import { explainOtherHost } from "./conflicts.ts"
 import { explainExcludedClient } from "./ingress.ts"
+import { explainUnwatched, isTelling } from "./metallb/unwatched.ts"
 
 /** Judges the command's own connections to each port, by what both of their ends saw. */
 export function checkConnections(input: DiagnosisInput, plan: ProbePlan): readonly ServiceCheck[] {
@@ -54,6 +55,10 @@ export function checkConnections(input: DiagnosisInput, plan: ProbePlan): readon
   if (ports.length === 0) return [{ result: "not-applicable", message: "the Service has no TCP or UDP port" }]
   return listServiceAddresses(input).flatMap((address) => {
     const obstacle = explainNoConnection(input, address)
+    if (obstacle !== undefined && plan.hasMetallb) {
+      const fix = [{ text: "Run this command without --from on a client: a machine that is neither a node nor a Pod" }]
+      return buildUnknownCheck({ address }, obstacle, { fix })
+    }
     if (obstacle !== undefined) return buildUntestableCheck({ address }, ["client"], obstacle)
     if (isUnrouted(input, address)) {
       const message = `${describeMachine(input)} has no route to ${address}`
@@ -97,7 +102,8 @@ function checkPort(input: DiagnosisInput, plan: ProbePlan, target: ClientTarget)
   const check = checkLoss(input, plan, target, sample, served.length > 0)
   if (served.length === 0 || check.finding === undefined) return [...checks, check]
   const nodes = deduplicate(failed.flatMap(({ seen }) => seen?.node ?? [])).toSorted()
-  const isUnserved = ["node-drops-traffic", "node-refuses-traffic", "dns-unanswered"].includes(check.finding.cause)
+  const isUnserved =
+    plan.hasMetallb || ["node-drops-traffic", "node-refuses-traffic", "dns-unanswered"].includes(check.finding.cause)
   const finding = {
     ...check.finding,
     ...(isUnserved && explainSomeFailures(input, target, nodes.length > 0 ? nodes : plan.announcers)),
@@ -115,6 +121,8 @@ function checkSuccess(input: DiagnosisInput, target: ClientTarget, success: Succ
   const replied = `${machine} gets a reply to ${isDnsPort(target) ? "a DNS query" : "an empty datagram"} on ${port}`
   const connects = `${machine} connects to ${port}`
   const unseen = `${connects}, but no announcing node saw it`
+  const describeConnected = (count: number) =>
+    `${machine} connects${count === 1 ? "" : count === 2 ? " twice" : ` ${count} times`} to ${port}`
   switch (success.kind) {
     case "replied":
       return [buildPassedCheck(omitUndefined({ ...target, node: success.node }), replied)]
@@ -137,6 +145,8 @@ function checkSuccess(input: DiagnosisInput, target: ClientTarget, success: Succ
     }
     case "unwatched":
       return [buildUnknownCheck(target, `${connects}, but no node could confirm it`)]
+    case "answered":
+      return [buildPassedCheck(target, describeConnected(success.count))]
     case "half-open": {
       const text = 'A stateful firewall does not see the replies, and drops later packets as "invalid"'
       const message = `${connects}, but nothing shows that more than its first packet arrives`
@@ -146,9 +156,8 @@ function checkSuccess(input: DiagnosisInput, target: ClientTarget, success: Succ
       const { open } = success
       const byNode = new Map(open.map(({ node, seen }) => [node, seen?.source]))
       const source = open.find(({ made, seen }) => seen && seen.source !== made.source?.address)?.seen?.source
-      const times = open.length > 1 ? ` ${open.length === 2 ? "twice" : `${open.length} times`}` : ""
       const nodes = formatList([...byNode.keys()].sort())
-      const message = `${machine} connects${times} to ${port} on ${nodes}${source ? `, probably as ${source}` : ""}`
+      const message = `${describeConnected(open.length)} on ${nodes}${source ? `, probably as ${source}` : ""}`
       return [...byNode].map(([node, client]) => buildPassedCheck(omitUndefined({ ...target, node, client }), message))
     }
   }
@@ -194,9 +203,10 @@ function checkLoss(
     case "reply-lost":
     case "stalled": {
       const [detail, cause] = explainFailure(input, plan, made, loss)
-      const measured = `${describeSymptom(made)} from ${machine} (${made.source?.address}), ${detail}`
+      const measured = `${describeSymptom(made)} from ${machine} (${made.source?.address})${detail && `, ${detail}`}`
       // From another subnet, only a second witness shows that the fault is not in this machine's own network.
-      const hasWitness = seen !== undefined || hasWay || routers.length > 0
+      const hasWitness =
+        seen !== undefined || hasWay || routers.length > 0 || (plan.hasMetallb && isTelling(input, plan, made))
       if (!hasWitness && !isOnLink(input, made)) return reportUnreached(target, measured, cause)
       const place = seen?.node ?? "the announcing nodes"
       return buildFailedCheck(omitUndefined({ ...target, node: seen?.node }), {
@@ -227,6 +237,7 @@ function explainFailure(
         explainNoForwarding(made.address, failure.routers),
       ]
     case "unwatched":
+      if (plan.hasMetallb) return ["", explainUnwatched(input, plan, made, describeSymptom(made))]
       return [
         `and the nodes cannot tell whether ${packet} arrives`,
         { cause: "client-cannot-connect", reason: describeSymptom(made), fix: [] },
@@ -259,5 +270,5 @@ const describeSymptom = (made: ClientConnection): string =>
 const reportUnreached = (
   target: ClientTarget,
   message: string,
-  { candidates = [], fix = [] }: Partial<CauseExplanation> = {},
-): ServiceCheck => ({ ...buildUnknownCheck(target, message, { candidates, fix }), isUnreached: true })
+  { candidates = [], fix = [], commands = [] }: Partial<CauseExplanation> = {},
+): ServiceCheck => ({ ...buildUnknownCheck(target, message, { candidates, fix, commands }), isUnreached: true })

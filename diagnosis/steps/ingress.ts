@@ -1,7 +1,7 @@
 import { shell } from "../../common/plain-text.ts"
 import { icmpReasons } from "../../protocols/tcp/answer.ts"
 import type { CauseExplanation, DiagnosisFinding, ServiceCheck, CheckSubject } from "../diagnosis.ts"
-import type { DiagnosisInput } from "../input.ts"
+import type { ClientTarget, DiagnosisInput } from "../input.ts"
 import type { PortProbeResult, ServicePort } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
 import {
@@ -21,6 +21,7 @@ import {
   listServiceAddresses,
   formatList,
   formatPorts,
+  getFamilyName,
   describeShare,
   describeUnreachable,
   describeUnreliable,
@@ -201,9 +202,25 @@ function explainLostSize({ service }: DiagnosisInput, { name }: Path, probe: Pro
   }
 }
 
+const formatSliceQuery = ({ service }: DiagnosisInput): string =>
+  shell`kubectl -n ${service.namespace} get endpointslices -l kubernetes.io/service-name=${service.name}`
+
+/** Returns the cause if no EndpointSlice has this port in the family of the address. */
+export function explainUnbackedPort(input: DiagnosisInput, target: ClientTarget): CauseExplanation | undefined {
+  const { address, protocol, port } = target
+  const backedPorts = input.backedPorts.filter(({ isIpv6 }) => isIpv6 === address.includes(":"))
+  if (backedPorts.some((backed) => backed.protocol === protocol && backed.port === port)) return undefined
+  const text =
+    "Compare the name, protocol and targetPort of the Service port with the ports and IP addresses of the Pods"
+  return {
+    cause: "port-has-no-endpoints",
+    reason: `${formatPorts([target])} has no ${getFamilyName(address)} endpoints`,
+    fix: [{ text, run: formatSliceQuery(input) }],
+  }
+}
+
 function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): DiagnosisFinding {
-  const { address, protocol, port, from, outcome, unreachable } = probe
-  const { namespace, name: service } = input.service
+  const { address, protocol, from, outcome, unreachable } = probe
   const [name, place] = [formatPorts([probe]), describePath(path)]
   const isRejected = outcome === "refused" || outcome === "unreachable"
   const symptom = `${name} ${isRejected ? "is rejected" : "times out"} ${place}`
@@ -213,21 +230,9 @@ function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): Di
     measured: `${symptom} (probed from ${from}${icmp})`,
     fix: [],
   }
-  const slices = shell`kubectl -n ${namespace} get endpointslices -l kubernetes.io/service-name=${service}`
   const isIpv6 = address.includes(":")
-  const backedPorts = input.backedPorts.filter((backed) => backed.isIpv6 === isIpv6)
-  if (!backedPorts.some((backed) => backed.protocol === protocol && backed.port === port))
-    return {
-      ...common,
-      cause: "port-has-no-endpoints",
-      reason: `${name} has no ${isIpv6 ? "IPv6" : "IPv4"} endpoints`,
-      fix: [
-        {
-          text: "Compare the name, protocol and targetPort of the Service port with the ports and IP addresses of the Pods",
-          run: slices,
-        },
-      ],
-    }
+  const unbacked = explainUnbackedPort(input, probe)
+  if (unbacked !== undefined) return { ...common, ...unbacked }
   const notReady = input.nodes.get(path.subject.node ?? "")?.notReady
   if (notReady !== undefined)
     return {
@@ -260,7 +265,7 @@ function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): Di
       ...uncertain,
       cause: "udp-port-closed",
       reason: `${name} is closed`,
-      candidates: [{ text: "A Pod does not listen on the target port", run: slices }, proxy, firewall],
+      candidates: [{ text: "A Pod does not listen on the target port", run: formatSliceQuery(input) }, proxy, firewall],
     }
   if (path.kind === "router")
     return {

@@ -9,6 +9,7 @@ import type { DiagnosisInput, NodeSession } from "../input.ts"
 import { getObservation } from "../checks.ts"
 import { classifyFailure, classifyNotification, type SessionCause, describeSessionDown } from "../session-error.ts"
 import { listServiceAddresses, pluralize, describeUnreachable } from "../text.ts"
+import { explainMetallbSessions } from "./metallb/reports.ts"
 
 type SessionFinding = SessionCause & Partial<Pick<DiagnosisFinding, "evidence" | "candidates" | "fix" | "commands">>
 
@@ -20,6 +21,11 @@ const virtualGateway: Advice = {
 /** Builds the finding for a Service whose BGP sessions are all down. The cause is derived from `firstSession` alone. */
 export function explainSessionsDown(input: DiagnosisInput, firstSession: NodeSession): DiagnosisFinding {
   const { sessions = [], installNamespace, announced } = input
+  const effect =
+    announced.layer2 === undefined
+      ? describeUnreachable(input.service.key, listServiceAddresses(input))
+      : `${input.service.key} is announced by layer 2, but not by BGP`
+  if (firstSession.metallbState !== undefined) return { ...explainMetallbSessions(input, firstSession), effect }
   const probed = getObservation(input, firstSession.node, "sessions")?.sessions.find(
     ({ peer }) => peer === firstSession.peer,
   )
@@ -37,10 +43,7 @@ export function explainSessionsDown(input: DiagnosisInput, firstSession: NodeSes
       unanswered.has(finding.cause) && {
         candidates: [virtualGateway, ...(finding.candidates ?? listCandidates(finding.cause, edit))],
       }),
-    effect:
-      announced.layer2 === undefined
-        ? describeUnreachable(input.service.key, listServiceAddresses(input))
-        : `${input.service.key} is announced by layer 2, but not by BGP`,
+    effect,
     measured: `0 of ${pluralize(sessions.length, "BGP session")} established${since}`,
     reason: describeSessionDown(session, finding),
     evidence: [
@@ -136,7 +139,7 @@ export function explainBlockedFamily(input: DiagnosisInput, address: string): Di
     cause: "bgp-family-missing",
     reason: `no BGP session carries ${family}, because ${why}`,
     fix: [fix],
-    commands: [{ run: shell`troupe status bgp ${peer} --routes` }],
+    commands: first.metallbState === undefined ? [{ run: shell`troupe status bgp ${peer} --routes` }] : [],
   }
 }
 

@@ -43,6 +43,8 @@ export interface DevClusterOptions extends Partial<NodeSettings>, ImageOptions {
   readonly nodes?: number
   /** If true, etcd and the control plane run on each of the first three nodes. */
   readonly stacked?: boolean
+  /** More flags for kube-apiserver. */
+  readonly serverArguments?: readonly string[]
   /** Receives progress messages. */
   readonly onProgress?: (line: string) => void
   /** Aborts the startup. `startCluster` then cleans up, and throws the error "interrupted". */
@@ -80,7 +82,7 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
     undo.push(() => processes.stopAll())
     const proxy = await startNamespaceProxy(layout.controlPlane.namespace)
     undo.push(() => proxy.close())
-    const controlPlane = await startControlPlane(layout, processes, proxy.port, stacked)
+    const controlPlane = await startControlPlane(layout, processes, proxy.port, stacked, options.serverArguments)
     proxy.open(controlPlane.server)
     processes.start(defineRouterProgram(layout, undefined, layout.isIpv6Only ? "address6" : "address"))
 

@@ -38,6 +38,7 @@ export async function startControlPlane(
   processes: ProcessSupervisor,
   localPort: number,
   isStacked: boolean,
+  serverArguments: readonly string[] = [],
 ): Promise<ControlPlane> {
   const [address] = listAddresses(cluster, cluster.controlPlane)
   const url = `https://${cluster.isIpv6Only ? `[${address}]` : address}:${apiPort}`
@@ -91,6 +92,7 @@ export async function startControlPlane(
       // There is no DNS for the names of nodes: `kubectl logs` and `exec` need their addresses.
       "--kubelet-preferred-address-types=InternalIP",
       ...buildServerArguments(directory, cluster.isIpv6Only),
+      ...serverArguments,
     ]),
   ]
   const commonArguments = [`--leader-elect=${isStacked}`, "--secure-port=0"]

@@ -57,7 +57,7 @@ require("node:http").createServer((_, answer) => {
 /** Returns a Deployment of web servers, one per node, that respond with their node's name. With `movesPods`, a rollout prefers free nodes. */
 export function buildDemoDeployment(
   replicas: number,
-  { name = "hello", graceSeconds = 1, movesPods = false } = {},
+  { name = "hello", graceSeconds = 1, movesPods = false, server = demoServer } = {},
 ): LabObject {
   const labels = { app: name }
   return {
@@ -89,7 +89,7 @@ export function buildDemoDeployment(
             {
               name: "hello",
               image: getImageName(),
-              command: ["/bin/node", "--eval", demoServer],
+              command: ["/bin/node", "--eval", server],
               env: [{ name: "NODE", valueFrom: { fieldRef: { fieldPath: "spec.nodeName" } } }],
               // Without a request, a starting speaker on a busy machine starves the server for seconds.
               resources: { requests: { cpu: "200m" } },

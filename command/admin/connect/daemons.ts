@@ -7,6 +7,7 @@ import { findDefaultKubeconfig } from "../../../kubernetes/client/connection/def
 import { getDebugSocketPath, getLabDirectory, formatLabTitle } from "./local-labs.ts"
 import { type DaemonPod, selectDaemonPods } from "./pods.ts"
 import { ForbiddenError, UserError } from "../../../common/user-error.ts"
+import { formatList } from "../../../diagnosis/text.ts"
 import type { DebugEndpoint, TokenSource } from "./debug-client.ts"
 import { listCollection } from "../manifests/cluster.ts"
 import { type ClusterOptions, type ClusterSelection, selectCluster, withCluster } from "./cluster.ts"
@@ -34,7 +35,7 @@ export interface DaemonOptions extends ClusterOptions {
 /** The controllers and speakers that a CLI command talks to. `lab` is the name of their local test cluster, if any. */
 export interface FoundDaemons {
   readonly daemons: readonly Daemon[]
-  /** One message for each Pod that is not running. */
+  /** One message for each Pod that is not running, and one for all that run MetalLB. */
   readonly missing: readonly string[]
   readonly lab?: string
   /** The other running daemons of the cluster or lab. Absent if the flags name a single daemon's port. */
@@ -78,7 +79,7 @@ export const selectsAllDaemons = async (options: DaemonOptions): Promise<boolean
 
 /**
  * Finds the controllers and speakers by listing their Pods. In a local test cluster (`troupe lab`), uses their Unix sockets.
- * @throws {UserError} if no Pod is found.
+ * @throws {UserError} if no Pod of Troupe is found.
  */
 export const findDaemons = async (
   cluster: ApiClient,
@@ -103,6 +104,8 @@ async function listClusterDaemons(
   const all = selectDaemonPods(listed.objects)
   if (all.length === 0)
     throw new UserError(`No controller or speaker found in ${location}. Use --troupe-namespace for another namespace.`)
+  if (all.every(({ isMetallb }) => isMetallb))
+    throw new UserError("This needs Troupe's speakers. With MetalLB, use `troupe diagnose`.")
   const token = createDebugTokenSource(cluster, namespace, account)
   const toDaemon = (pod: DaemonPod): Daemon => ({
     name: getDaemonName(pod),
@@ -123,10 +126,18 @@ async function listClusterDaemons(
     all.map((pod) => ({ name: getDaemonName(pod), component: pod.component, pod })),
     location,
   )
-  const { running = [], stopped = [] } = Object.groupBy(wanted, ({ pod }) => (pod.isRunning ? "running" : "stopped"))
+  const {
+    running = [],
+    stopped = [],
+    metallb = [],
+  } = Object.groupBy(wanted, ({ pod }) => (pod.isMetallb ? "metallb" : pod.isRunning ? "running" : "stopped"))
+  const others = formatList(metallb.map(({ name }) => name))
   return {
     daemons: running.map(({ pod }) => toDaemon(pod)).toSorted(compareByName),
-    missing: stopped.map(({ name, component }) => `${name}: the ${component} Pod is not running`),
+    missing: [
+      ...stopped.map(({ name, component }) => `${name}: the ${component} Pod is not running`),
+      ...(others === "" ? [] : [`${others}: MetalLB still runs there, and this needs Troupe`]),
+    ],
     unselected: all.filter((pod) => pod.isRunning && !wanted.some((one) => one.pod === pod)).map(toDaemon),
   }
 }

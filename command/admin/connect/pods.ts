@@ -15,12 +15,14 @@ export interface DaemonPod {
   readonly restarted: ReadonlySet<string>
   readonly isRunning: boolean
   readonly healthPort: number
+  /** True if the Pod runs MetalLB's program, which answers no debug request. */
+  readonly isMetallb: boolean
 }
 
 const components = ["controller", "speaker"] as const
 
-/** Selects controller and speaker Pods by their component label or container name. */
-export function selectDaemonPods(pods: readonly Pod[]): readonly DaemonPod[] {
+/** Selects controller and speaker Pods by their component label or container name. That of frr-k8s is "controller" too. */
+export function selectDaemonPods(pods: readonly Pod[], includesFrrK8s = false): readonly DaemonPod[] {
   return pods.flatMap((pod) => {
     const { metadata, spec, status } = pod
     const labels = metadata?.labels ?? {}
@@ -32,7 +34,8 @@ export function selectDaemonPods(pods: readonly Pod[]): readonly DaemonPod[] {
         labels["app.kubernetes.io/component"] === candidate ||
         names.includes(candidate),
     )
-    if (component === undefined) return []
+    if (component === undefined || (labels["app.kubernetes.io/component"] === "frr-k8s" && !includesFrrK8s)) return []
+    const container = main.find(({ name }) => name === component || name === `metallb-${component}`) ?? {}
     const restarted = listContainerStatuses(pod).filter(({ restartCount }) => Number(restartCount) > 0)
     return [
       {
@@ -42,11 +45,18 @@ export function selectDaemonPods(pods: readonly Pod[]): readonly DaemonPod[] {
         containers: names,
         restarted: new Set(restarted.map(({ name }) => asString(name))),
         isRunning: status?.phase === "Running",
-        healthPort: readHealthPort(main.find((container) => container.name === component) ?? {}),
+        healthPort: readHealthPort(container),
+        isMetallb: runsMetallb(container),
       },
     ]
   })
 }
+
+/** Tells MetalLB's container from Troupe's. A mirror may rename the image, but only Troupe has the flag `--history-dir`. */
+export const runsMetallb = (container: Container): boolean =>
+  Boolean(container.image) &&
+  !container.image?.includes("troupe") &&
+  readPodFlag(container, "history-dir") === undefined
 
 /** Returns the statuses of a Pod's init containers, and then those of the others. */
 export const listContainerStatuses = ({ status }: Pod): readonly ContainerStatus[] =>

@@ -1,19 +1,26 @@
 import { spawn } from "node:child_process"
 import path from "node:path"
-import type { ClientConnection, ClientMachine, ClientTarget } from "../../../diagnosis/input.ts"
+import type { ClientConnection, ClientMachine, ClientTarget, Neighbor } from "../../../diagnosis/input.ts"
 import { findDefaultKubeconfig } from "../../../kubernetes/client/connection/default-config.ts"
 import type { ClusterSelection } from "../connect/cluster.ts"
 import { findLabByKubeconfig, getLabNamespace } from "../connect/local-labs.ts"
 import { connectSeries, listOwnAddresses } from "./connect.ts"
+import { readNeighbors } from "./neighbors.ts"
 
 /** In the bundle, the extension differs. */
 const connectProgram = path.join(import.meta.dirname, `connect-process${path.extname(import.meta.filename)}`)
+
+/** A request to the process in another network namespace. */
+export type ClientRequest =
+  | { readonly target: ClientTarget; readonly count: number }
+  | { readonly addresses: readonly string[]; readonly solicited: readonly string[] }
 
 /** The place from which `troupe diagnose` connects to Services. */
 export interface TestClient {
   readonly machine: ClientMachine
   /** Resolves to undefined if the attempts could not be made. */
   connect(target: ClientTarget, count: number): Promise<readonly ClientConnection[] | undefined>
+  readNeighbors(addresses: readonly string[], solicited: readonly string[]): Promise<readonly Neighbor[] | undefined>
   close(): void
 }
 
@@ -34,7 +41,12 @@ export async function openTestClient({ kubeconfig }: ClusterSelection): Promise<
   const namespace = process.env["TROUPE_CLIENT_NETNS"]
   if (namespace) return enterNamespace(namespace, "host")
   const kind = files === "in-cluster" ? "pod" : "host"
-  return { machine: { kind, addresses: listOwnAddresses() }, connect: connectSeries, close: () => undefined }
+  return {
+    machine: { kind, addresses: listOwnAddresses() },
+    connect: connectSeries,
+    readNeighbors,
+    close: () => undefined,
+  }
 }
 
 async function enterNamespace(namespace: string, kind: ClientMachine["kind"]): Promise<TestClient | undefined> {
@@ -46,19 +58,21 @@ async function enterNamespace(namespace: string, kind: ClientMachine["kind"]): P
   })
   const addresses = await Promise.race([ended, new Promise<string[]>((resolve) => child.once("message", resolve))])
   if (addresses === undefined) return undefined
-  const waiting = new Map<number, (connections: ClientConnection[]) => void>()
+  const waiting = new Map<number, (result: never) => void>()
   let nextId = 0
-  child.on("message", ({ id, connections }: { id: number; connections: ClientConnection[] }) => {
-    waiting.get(id)?.(connections)
+  child.on("message", ({ id, result }: { id: number; result: never }) => {
+    waiting.get(id)?.(result)
     waiting.delete(id)
   })
+  function call<Result>(request: ClientRequest): Promise<Result | undefined> {
+    const id = nextId++
+    child.send({ id, ...request })
+    return Promise.race([ended, new Promise<Result>((resolve) => waiting.set(id, resolve))])
+  }
   return {
     machine: { kind, addresses },
-    connect(target, count) {
-      const id = nextId++
-      child.send({ id, target, count })
-      return Promise.race([ended, new Promise<ClientConnection[]>((resolve) => waiting.set(id, resolve))])
-    },
+    connect: (target, count) => call({ target, count }),
+    readNeighbors: (wanted, solicited) => call({ addresses: wanted, solicited }),
     close: () => void child.kill(),
   }
 }

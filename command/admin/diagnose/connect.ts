@@ -1,12 +1,12 @@
 import { randomBytes } from "node:crypto"
 import dgram from "node:dgram"
-import fs from "node:fs"
 import net from "node:net"
 import os from "node:os"
 import { setTimeout as sleep } from "node:timers/promises"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { dropLimited, isDnsPort } from "../../../diagnosis/connections.ts"
 import type { ClientConnection, ClientTarget } from "../../../diagnosis/input.ts"
+import { readArpCache } from "./neighbors.ts"
 
 /** Long enough for a second SYN, which follows after one second. */
 const timeoutMs = 1_800
@@ -125,11 +125,6 @@ async function sendDatagram(target: ClientTarget): Promise<Attempt> {
 
 /** Returns the MAC, "" if ARP got no reply, or undefined if there is no entry or the system is not Linux. */
 function readArpEntry(address: string): string | undefined {
-  try {
-    const rows = fs.readFileSync("/proc/net/arp", "utf8").split("\n")
-    const entries = rows.map((row) => row.split(/\s+/)).filter(([ip]) => ip === address)
-    return entries.length === 0 ? undefined : (entries.find(([, , flags]) => flags !== "0x0")?.[3] ?? "")
-  } catch {
-    return undefined
-  }
+  const entries = readArpCache().filter((entry) => entry.address === address)
+  return (entries.find(({ mac }) => mac !== "") ?? entries[0])?.mac
 }

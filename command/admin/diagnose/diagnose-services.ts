@@ -82,7 +82,6 @@ export async function diagnoseServices(name: string | undefined, request: Diagno
       const keys = (pending ??= new Set(
         service === undefined ? (only ?? index.services.filter(isSelected)) : [service],
       ))
-      const skipped = request.probe === false ? "--no-probe" : gathered.unreachable
       const testClient = await opening
       const origin = omitUndefined({ isFromNodes, machine: testClient?.machine })
       const prober = new SpeakerProber(gathered.speakers, testClient, spared, signal)
@@ -92,6 +91,8 @@ export async function diagnoseServices(name: string | undefined, request: Diagno
         if (input === undefined && key === service) throw new UserError(`there is no Service ${key}`)
         // Skip a Service that has been deleted since the diagnosis began.
         if (input === undefined) return void (attempts.delete(key) && keys.delete(key))
+        const unreachable = input.metallb && planProbes(input).hasMetallb ? undefined : gathered.unreachable
+        const skipped = request.probe === false ? "--no-probe" : unreachable
         const earlier = attempts.get(key) ?? []
         const found =
           skipped === undefined
@@ -121,6 +122,7 @@ async function probeAndDiagnose(
   previous: Diagnosis | undefined,
 ): Promise<Diagnosis> {
   const fromState = diagnose(input)
-  if (fromState.state === "unmanaged" || planProbes(input).probeNames.size === 0) return fromState
+  const { probeNames, hasMetallb } = planProbes(input)
+  if (fromState.state === "unmanaged" || (probeNames.size === 0 && !hasMetallb)) return fromState
   return diagnose({ ...input, network: await prober.probe(input, previous) })
 }

@@ -14,6 +14,8 @@ import { assessInstallation } from "../health/installation.ts"
 import { listLostMembers, listSessions } from "../health/speakers.ts"
 import { parseClusterObjects } from "../manifests/parse-objects.ts"
 import { readReportedStatus } from "../manifests/reported-status.ts"
+import { findMetallb, listMetallbErrors, toMetallbView } from "../metallb/installation.ts"
+import { buildMetallbIndex, trustReports } from "../metallb/metallb-index.ts"
 import { AllocationSimulator } from "../planning/allocation.ts"
 import { predictAnnouncements, compileActiveConfig, type SpeakerContext } from "../planning/announcements.ts"
 import { collectLiveState } from "../planning/live-state.ts"
@@ -37,29 +39,38 @@ export interface DiagnosisIndex extends Pick<DiagnosisInput, "findings" | "runni
 /** Returns a lookup of the `DiagnosisInput` of each Service. Data that all Services share is computed only once. */
 export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
   const { objects, installNamespace, loadBalancerClass, statuses, silent, client, nowMs } = gathered
-  const parsedObjects = parseClusterObjects(objects, installNamespace)
+  const listKind = indexByKind([...objects.values(), ...(gathered.workloads ?? [])])
+  const installed = findMetallb(["Pod", "DaemonSet", "Deployment"].flatMap(listKind), installNamespace)
+  const asWritten = parseClusterObjects(objects, installNamespace)
+  const parsedObjects = installed === undefined ? asWritten : toMetallbView(asWritten, installed)
+  const metallb =
+    installed && buildMetallbIndex(installed, gathered.metallbReports, parsedObjects, listKind, installNamespace)
   const allocation = new AllocationSimulator({ loadBalancerClass, namespace: installNamespace, objects })
-  const poolErrors = allocation.start(parsedObjects.services.values(), parsedObjects.configuration)
-  const active = compileActiveConfig(parsedObjects, installNamespace)
+  const allocated = installed?.controller === undefined ? asWritten : parsedObjects
+  const poolErrors = allocation.start(allocated.services.values(), allocated.configuration)
+  const compiled = compileActiveConfig(parsedObjects, installNamespace)
+  // MetalLB elects a node for each Service, even if it shares its address.
+  const active = installed?.speakers.size ? { ...compiled, listSharers: () => [] } : compiled
   const live = collectLiveState(statuses)
   const reported = readReportedStatus(objects.values())
   const sessions = listSessions(statuses, reported.sessions)
-  const sessionsByNode = Map.groupBy(sessions, ({ node }) => node)
+  const sessionsByNode = Map.groupBy([...sessions, ...(metallb?.sessions ?? [])], ({ node }) => node)
   const disruptions = findDisruptions(gathered.histories ?? [])
   const addressAgesMs = findAddressAgesMs(gathered.histories ?? [])
-  const listKind = indexByKind([...objects.values(), ...(gathered.workloads ?? [])])
   const manifests = new Map(listKind("Service").map((object) => [getServiceKey(object), object]))
   const slices = Map.groupBy(listKind("EndpointSlice"), (slice) => parseEndpointSlice(slice)?.service)
-  const errors = active.errors.map(({ object, text }) => `${object.kind} ${object.name}: ${text}`)
+  const errors = (
+    installed === undefined ? active.errors : listMetallbErrors(installed, parsedObjects, active.errors, listKind)
+  ).map(({ object, text }) => `${object.kind} ${object.name}: ${text}`)
   const rejected = deduplicate(statuses.flatMap(({ configuration }) => configuration.errors))
-  const configurationErrors = rejected.length > 0 ? rejected : errors
-  const { findings, running, controller } = assessInstallation(
-    gathered,
-    parsedObjects,
-    listKind,
-    sessions,
-    configurationErrors,
-  )
+  const computed = rejected.length > 0 ? rejected : errors
+  const health = assessInstallation(gathered, parsedObjects, listKind, sessions, computed)
+  const { running, controller } = health
+  const findings = [...health.findings, ...(metallb?.findings ?? [])]
+  const configurationErrors = installed === undefined ? computed : deduplicate(health.errors)
+  // A version that writes ConfigurationStates also reports the announcements of both protocols.
+  const isByReports =
+    installed?.isMixed === false && configurationErrors.length > 0 && listKind("ConfigurationState").length > 0
   const refusedWrites = findRefusedWrites(listKind("Event"))
   const sharers = Map.groupBy(
     parsedObjects.services.values().filter(({ ingress }) => ingress.length > 0),
@@ -125,13 +136,14 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
       const pool = findPool(service)
       const { layer2 = [], bgp = [] } = reported.announced.get(key) ?? {}
       const writers = [...layer2, ...bgp.map(({ node }) => node)].filter((node) => running?.has(node) ?? true)
-      const announcement = withObservedLeader(
-        elected,
-        service,
-        pool,
-        statuses,
-        layer2.filter((node) => writers.includes(node)),
-      )
+      const current = {
+        layer2: layer2.filter((node) => writers.includes(node)),
+        bgp: bgp.filter(({ node }) => writers.includes(node)),
+      }
+      const unasked = current.layer2.filter((node) => statuses.length === 0 || installed?.speakers.has(node))
+      const announcement = isByReports
+        ? trustReports(elected, service, current)
+        : withObservedLeader(elected, service, pool, statuses, unasked)
       const known = deduplicate(
         announcement.bgp.flatMap(({ node, peers }) =>
           (sessionsByNode.get(node) ?? []).filter(({ peer }) => peers.includes(peer)),
@@ -170,6 +182,7 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
           reason: "this check reads the cluster's objects and status, and sends no test packets",
         },
         client,
+        metallb: metallb?.getState(service, running),
       })
     },
   })

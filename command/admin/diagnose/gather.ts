@@ -14,6 +14,7 @@ import { listCollection, listClusterObjects } from "../manifests/cluster.ts"
 import { findLoadBalancerClass } from "../manifests/load-balancer-class.ts"
 import { getObjectId, createObjectSet } from "../manifests/objects.ts"
 import { listHealthCollections } from "../manifests/reported-status.ts"
+import { readMetallbReports } from "../metallb/read.ts"
 import { readSpeakerStatuses } from "../status/read.ts"
 import type { ClusterState } from "../health/cluster-state.ts"
 
@@ -57,7 +58,7 @@ export async function gatherClusterState(
     readWorkloads(cluster, installNamespace),
   ])
   const speakers = found.daemons.filter(({ component }) => component === "speaker")
-  const [{ answers, silent, isForbidden }, { responses }, refusals] = await Promise.all([
+  const [{ answers, silent, isForbidden }, { responses }, refusals, metallbReports] = await Promise.all([
     readSpeakerStatuses(speakers, (daemon) =>
       // Fetch the full list of Services from only the first few speakers.
       // The diagnosis computes what the other speakers announce.
@@ -65,12 +66,15 @@ export async function gatherClusterState(
     ),
     fetchHistories(found.daemons, { subjects: [], sinceMs: Date.now() - flappingWindowMs }),
     readRefusedWrites(cluster, listed.objects),
+    readMetallbReports(cluster, [...listed.objects, ...workloads], installNamespace, service),
   ])
   const hasController = responses.some(({ history }) => history.component === "controller")
   const isControllerSilent =
     !hasController && answers.length > 0 && found.lab === undefined && speakers.length < found.daemons.length
   const unread = [...listed.listErrors].flatMap(([resource, message]): readonly HealthFinding[] =>
-    isRelevant(resource, answers.length > 0) ? [{ kind: "unchecked", result: "unknown", message }] : [],
+    isRelevant(resource, answers.length > 0) && !(metallbReports && ownResources.includes(resource))
+      ? [{ kind: "unchecked", result: "unknown", message }]
+      : [],
   )
   return omitUndefined({
     objects: createObjectSet(listed.objects, installNamespace),
@@ -91,6 +95,7 @@ export async function gatherClusterState(
       ...(isControllerSilent ? ["the controller"] : []),
     ],
     misplaced,
+    metallbReports,
     nowMs: Date.now(),
     client,
     speakers,
@@ -98,6 +103,9 @@ export async function gatherClusterState(
       answers.length > 0 ? undefined : ([...silent.values(), ...found.missing][0] ?? "no speaker is running"),
   })
 }
+
+/** A role that was made for MetalLB does not cover these. */
+const ownResources = ["bgpsessionstates", "silentnodereports"]
 
 /** Returns true if the verdict depends on a resource. Status objects matter only if no speaker has answered. */
 const isRelevant = (resource: string, hasStatuses: boolean): boolean =>

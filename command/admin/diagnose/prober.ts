@@ -3,9 +3,10 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { UserError } from "../../../common/user-error.ts"
 import { countConnections, planConnections, planWatchers } from "../../../diagnosis/connections.ts"
 import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
-import type { ClientTarget, DiagnosisInput, NetworkEvidence } from "../../../diagnosis/input.ts"
+import type { ClientTarget, DiagnosisInput, Neighbor, NetworkEvidence } from "../../../diagnosis/input.ts"
 import type { Observations, ProbeTargets, ProbeName } from "../../../diagnosis/observations.ts"
 import { isAnnounced, planProbes } from "../../../diagnosis/plan.ts"
+import { planSolicited } from "../../../diagnosis/steps/metallb/neighbors.ts"
 import { deduplicate, listServiceAddresses } from "../../../diagnosis/text.ts"
 import type { Daemon } from "../connect/daemons.ts"
 import { RateLimitError, requestProbe } from "../connect/debug-client.ts"
@@ -50,11 +51,15 @@ export class SpeakerProber {
     await this.#queue
     try {
       if (this.#signal.aborted) return { kind: "skipped", reason: timedOut }
+      const before = await this.#readNeighbors(input, [])
       const [probed, { watched, connections }] = await Promise.all([
         this.#run(input, previous?.cause?.startsWith("arp-") === true),
         this.#connect(input, watchers),
       ])
-      return { kind: "probed", observations: [...probed, ...watched], connections }
+      const after = await this.#readNeighbors(input, planSolicited(input, planProbes(input), previous !== undefined))
+      const wasCached = (entry: Neighbor) => before?.some(({ address, mac }) => address === entry.address && mac !== "")
+      const neighbors = after?.map((entry) => ({ ...entry, wasCached: wasCached(entry) === true }))
+      return omitUndefined({ kind: "probed", observations: [...probed, ...watched], connections, neighbors })
     } finally {
       this.#running.delete(finished.promise)
       finished.resolve()
@@ -62,8 +67,9 @@ export class SpeakerProber {
   }
 
   async #admit(input: DiagnosisInput, watchers: readonly string[], finished: Promise<void>): Promise<void> {
-    const { probeNames, leader, resolvers } = planProbes(input)
-    const nodes = deduplicate([...probeNames.keys(), ...watchers])
+    const { probeNames, leader, resolvers, announcers } = planProbes(input)
+    // MetalLB's nodes get no request, but the connections to them are paced too.
+    const nodes = deduplicate([...probeNames.keys(), ...watchers, ...announcers])
     const isBusy = (node: string) =>
       [...this.#running.values()].filter((used) => used.includes(node)).length >= maxServicesPerNode
     while (nodes.some(isBusy)) await Promise.race(this.#running.keys())
@@ -79,6 +85,12 @@ export class SpeakerProber {
 
   #sleep(ms: number): Promise<void> {
     return setTimeout(ms, undefined, { signal: this.#signal }).catch(() => undefined)
+  }
+
+  /** Reads the client's neighbor cache, which stands in for the probes that MetalLB's nodes cannot make. */
+  async #readNeighbors(input: DiagnosisInput, solicited: readonly string[]) {
+    if (!planProbes(input).hasMetallb || planConnections(input).length === 0) return undefined
+    return this.#client?.readNeighbors(listServiceAddresses(input), solicited)
   }
 
   /** Connects to the Service as a client, while the `watchers` watch. */

@@ -28,7 +28,7 @@ export function withObservedLeader(
   service: ParsedService,
   pool: Pool | undefined,
   statuses: readonly SpeakerStatus[],
-  /** The nodes in the Service's ServiceL2Statuses, which count if no speaker responded. */
+  /** The nodes in the Service's ServiceL2Statuses, whose speakers were not asked. */
   written: readonly string[],
 ): ServiceAnnouncers {
   const [address] = listServiceAddresses({ service })
@@ -44,9 +44,7 @@ export function withObservedLeader(
   const claimants = [...statuses.filter(hasTaken), ...statuses.filter(isElected)]
   // If several nodes announce the address, gossip may be partitioned. Choose the node that sees the most live members.
   const node =
-    statuses.length === 0
-      ? written[0]
-      : claimants.toSorted((a, b) => listAliveMembers(b).length - listAliveMembers(a).length)[0]?.node
+    claimants.toSorted((a, b) => listAliveMembers(b).length - listAliveMembers(a).length)[0]?.node ?? written[0]
   if (node === undefined || prediction.layer2 === undefined || node === prediction.layer2.node) return prediction
   const covering = pool?.l2Advertisements.filter(
     ({ nodes, serviceSelectors }) => nodes.has(node) && selectorsAllow(serviceSelectors, service.labels),

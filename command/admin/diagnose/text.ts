@@ -13,9 +13,11 @@ const maxRows = 23
  * Formats one diagnosis: the verdict, the cause, the fix and then the evidence. Unless it is verbose, it leaves out the least
  * important items until it fits a terminal. Commands are never wrapped, so that they can be copied.
  */
-export function describeDiagnosis(diagnosis: Diagnosis, width: number, isVerbose: boolean): string {
-  const { state, line, past } = diagnosis
-  const shown = selectSteps(diagnosis, isVerbose)
+export function describeDiagnosis(diagnosis: Diagnosis, width: number, isVerbose: boolean, isInList = false): string {
+  const { state, line, past, metallb } = diagnosis
+  const shown = selectSteps(diagnosis, isVerbose).map((one) =>
+    one.step === "troupe" && metallb === "all" ? { ...one, step: "daemons" } : one,
+  )
   const column = Math.max(...shown.map(({ step }) => step.length)) + 2
   const format = (items: readonly (Advice | string)[]) =>
     items.map((item) => describeAdvice(typeof item === "string" ? { text: item } : item, width))
@@ -37,7 +39,7 @@ export function describeDiagnosis(diagnosis: Diagnosis, width: number, isVerbose
       formatSection("Warnings", warnings),
       formatSection("Not tested", format(diagnosis.untested)),
       [...(past === undefined ? [] : wrapText(past, width, "", "")), ...last],
-      diagnosis.unreachedFrom === undefined ? [] : wrapText(suggestSkipping(diagnosis.unreachedFrom), width, "", ""),
+      (isInList ? [] : listClosingLines([diagnosis])).flatMap((text) => wrapText(text, width, "", "")),
     ]
       .flatMap((lines) => (lines.length === 0 ? [] : lines.join("\n")))
       .join("\n\n")
@@ -45,13 +47,15 @@ export function describeDiagnosis(diagnosis: Diagnosis, width: number, isVerbose
   if (isVerbose || state === "works") return text
   const isTooTall = () => text.split("\n").reduce((sum, row) => sum + Math.ceil((row.length || 1) / width), 0) > maxRows
   for (const [items, keep] of [
-    [commands, 0],
+    // Beside MetalLB, these commands are the only way to the nodes' end.
+    [commands, metallb === undefined ? 0 : 2],
     [steps, 1],
     [warnings, 1],
     [evidence, 1],
     [candidates, 2],
     [warnings, 0],
     [evidence, 0],
+    [commands, 0],
     [candidates, 1],
     [fix, 1],
   ] as const)
@@ -62,9 +66,20 @@ export function describeDiagnosis(diagnosis: Diagnosis, width: number, isVerbose
   return text
 }
 
-/** This is no fix: it ends the testing. */
-const suggestSkipping = (machine: string): string =>
-  `If ${machine} is not meant to have access, --from nodes skips its test. That repairs nothing.`
+const metallbNotes = {
+  all: "This is MetalLB, whose nodes cannot watch the connections.",
+  some: "Some nodes still run MetalLB, and cannot watch the connections.",
+}
+
+/** Says once that this is MetalLB. Otherwise it may offer `--from nodes`, which is no fix: it ends the testing. */
+function listClosingLines(all: readonly Diagnosis[]): readonly string[] {
+  const share = all.find(({ metallb }) => metallb)?.metallb
+  if (share !== undefined) return [metallbNotes[share]]
+  const machine = all.find(({ unreachedFrom }) => unreachedFrom)?.unreachedFrom
+  return machine === undefined
+    ? []
+    : [`If ${machine} is not meant to have access, --from nodes skips its test. That repairs nothing.`]
+}
 
 /** Unless it is verbose, a diagnosis shows the first check of each step that kept it from passing, failures first. */
 function selectSteps({ state, steps, checks }: Diagnosis, isVerbose: boolean): readonly DiagnosisStep[] {
@@ -112,7 +127,7 @@ export function describeDiagnoses(
   const { works = [], broken = [], unknown = [], unmanaged = [] } = Object.groupBy(diagnoses, ({ state }) => state)
   const unreached = unknown.filter(({ unreachedFrom }) => unreachedFrom !== undefined)
   const details = isVerbose
-    ? diagnoses.map((diagnosis) => `${describeDiagnosis(diagnosis, width, true)}\n`)
+    ? diagnoses.map((diagnosis) => `${describeDiagnosis(diagnosis, width, true, true)}\n`)
     : [
         ...formatFailureLines(diagnoses),
         ...formatByReason(
@@ -132,7 +147,10 @@ export function describeDiagnoses(
       [works, inflect(works, "works", "work")],
       [broken, "broken"],
       [unknown, "not fully tested"],
-      [unmanaged, "not managed by Troupe"],
+      [
+        unmanaged,
+        diagnoses.some(({ metallb }) => metallb === "all") ? "not managed by MetalLB" : "not managed by Troupe",
+      ],
     ] as const
   ).flatMap(([group, state]) => (group.length === 0 ? [] : `${group.length} ${state}`))
   const { untestable } = summarizeChecks(works.flatMap(({ checks }) => checks))
@@ -147,9 +165,13 @@ export function describeDiagnoses(
     : [...broken, ...unknown.filter(({ skippedReason, silent }) => skippedReason === undefined && !silent)]
         .slice(0, 1)
         .map(({ service }) => shell`For details, run: troupe diagnose service ${service}`)
-  const wayOut = unreached.slice(0, 1).map(({ unreachedFrom = "" }) => suggestSkipping(unreachedFrom))
   const wrap = (lines: readonly string[]) => lines.flatMap((line) => wrapText(line, width, "", "  "))
-  return [...(isVerbose ? details : wrap(details)), ...wrap(summary), ...hint, ...wrap(wayOut)].join("\n")
+  return [
+    ...(isVerbose ? details : wrap(details)),
+    ...wrap(summary),
+    ...hint,
+    ...wrap(listClosingLines(diagnoses)),
+  ].join("\n")
 }
 
 const maxUntestable = 4
@@ -168,7 +190,11 @@ function formatWarnings(all: readonly Diagnosis[], shown: readonly HealthFinding
   return warnings.length > maxWarnings ? [...lines, `Use --verbose to see all ${warnings.length} warnings.`] : lines
 }
 
-function describeStep({ step: name, result, text }: DiagnosisStep, column: number, width: number): readonly string[] {
+function describeStep(
+  { step: name, result, text }: Omit<DiagnosisStep, "step"> & { readonly step: string },
+  column: number,
+  width: number,
+): readonly string[] {
   const head = `  ${signs[result].padEnd(6)}${name.padEnd(column)}`
   return wrapText(text, width - head.length, "", "").map(
     (line, i) => `${i === 0 ? head : " ".repeat(head.length)}${line}`,

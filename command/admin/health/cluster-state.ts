@@ -5,6 +5,7 @@ import type { JsonObject } from "../../../common/json.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import type { LeaderState } from "../history.ts"
 import type { ObjectSet } from "../manifests/objects.ts"
+import type { MetallbReports } from "../metallb/read.ts"
 import type { SpeakerAnswers } from "./speakers.ts"
 
 /** The objects of a cluster and the reports of its daemons. */
@@ -27,6 +28,7 @@ export interface ClusterState extends SpeakerAnswers {
   readonly histories?: readonly Pick<History, "name" | "nowMs" | "entries">[]
   readonly missingHistories?: readonly string[]
   readonly misplaced?: DiagnosisInput["misplaced"]
+  readonly metallbReports?: MetallbReports
   readonly nowMs: number
   readonly client?: Ip
 }

@@ -16,7 +16,11 @@ export function assessInstallation(
   listKind: Installation["listKind"],
   sessions: readonly SessionHealth[],
   configurationErrors: readonly string[],
-): Pick<Installation, "running" | "controller"> & { readonly findings: readonly HealthFinding[] } {
+): Pick<Installation, "running" | "controller"> & {
+  readonly findings: readonly HealthFinding[]
+  /** The errors that the daemons report, or else `configurationErrors`. */
+  readonly errors: readonly string[]
+} {
   const { nodes, configuration } = cluster
   const { installNamespace, statuses, hasAllPods = false, leader } = state
   const clocks = collectClocks(state)
@@ -38,7 +42,9 @@ export function assessInstallation(
       ? asString(getObjectAt(object, "status")["errorSummary"]).split("\n").filter(Boolean)
       : []
   })
-  const isExpected = (running?.size ?? 0) > 0 && reported.length + configurationErrors.length === 0
+  const errors = reported.length > 0 ? reported : configurationErrors
+  // MetalLB may report no session at all.
+  const isExpected = (running?.size ?? 0) > 0 && errors.length === 0 && !speakers.some((pod) => pod.isMetallb)
   const unreported = configuration.peers
     .filter(
       ({ name, spec }) => isExpected && !spec.nodeSelectors?.length && !sessions.some(({ peer }) => peer === name),
@@ -63,14 +69,14 @@ export function assessInstallation(
         ? { ...finding, fix: [{ text: "The controller serves the webhook, so repair the controller first" }] }
         : finding,
     ),
-    ...checkConfiguration(reported.length > 0 ? reported : configurationErrors),
+    ...checkConfiguration(errors),
     ...checkValues(installation),
     ...checkSpeakers(state.polled ?? state, down),
     ...checkSessions(sessions.filter(({ node }) => isCurrent(node))),
     ...checkSources(listSources(listKind("AddressSource"), installNamespace), cluster, installNamespace),
     ...unreported,
   ]
-  return { findings, running, controller }
+  return { findings, running, controller, errors }
 }
 
 function assessController(
@@ -81,6 +87,6 @@ function assessController(
   const isReady = own.some((pod) => pod.isReady)
   // A lab's controller has no Pod.
   if (hasController === true && own.length === 0) return "runs"
-  if (isReady) return hasController === false ? "not-known" : "runs"
+  if (isReady) return hasController === false && !own.some((pod) => pod.isMetallb) ? "not-known" : "runs"
   return hasAllPods === true || hasController === false ? "does-not-run" : "not-known"
 }

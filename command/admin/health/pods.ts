@@ -22,7 +22,7 @@ import { getName } from "../../../kubernetes/client/connection/metadata.ts"
 export type DaemonClocks = ReadonlyMap<string, number>
 
 /** What Kubernetes says about a controller or speaker Pod. */
-export interface PodHealth extends Pick<DaemonPod, "name" | "node" | "component"> {
+export interface PodHealth extends Pick<DaemonPod, "name" | "node" | "component" | "isMetallb"> {
   readonly isReady: boolean
   /** True if a container is in a crash loop, even if it runs at the moment. */
   readonly isCrashing: boolean
@@ -47,7 +47,7 @@ export function readPodHealth(
     const isReady = ready === undefined ? asString(status.podIP) !== "" : ready.status === "True"
     if (!isReady && pod.metadata?.deletionTimestamp !== undefined) return []
     const containers = listContainerStatuses(pod)
-    const { name, node, component } = daemon
+    const { name, node, component, isMetallb } = daemon
     const nowMs = clocks.get(name) ?? clocks.get(node)
     // Without the node's clock, only readiness tells whether the crashes are over.
     const isRecent = (endMs: number) => (nowMs === undefined ? !isReady : nowMs - endMs < 60_000)
@@ -55,7 +55,16 @@ export function readPodHealth(
     const reason = crash ?? (isReady ? undefined : (describeWait(pod) ?? findWarning(events, pod)))
     const main = containers.find((container) => container.name === component)
     const startedMs = Date.parse(asString(main?.state?.running?.startedAt)) || undefined
-    return omitUndefined({ name, node, component, isReady, isCrashing: crash !== undefined, startedMs, reason })
+    return omitUndefined({
+      name,
+      node,
+      component,
+      isMetallb,
+      isReady,
+      isCrashing: crash !== undefined,
+      startedMs,
+      reason,
+    })
   })
 }
 

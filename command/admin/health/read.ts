@@ -5,12 +5,15 @@ import type { Advice } from "../../../diagnosis/diagnosis.ts"
 import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
 import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
 import {
+  type Collection,
   defineCollection,
+  podCollection,
   metallbCollection,
   eventCollection,
 } from "../../../kubernetes/client/connection/collections.ts"
 import { type JsonObject, asString } from "../../../common/json.ts"
 import { listCollection } from "../manifests/cluster.ts"
+import { findMetallb } from "../metallb/installation.ts"
 import type { ApiObject, ObjectOf, Service } from "../../../kubernetes/objects.ts"
 import { requestObject } from "../../../kubernetes/client/connection/requests.ts"
 
@@ -43,20 +46,28 @@ export const findRefusedWrites = (events: readonly ObjectOf<"Event">[]): Readonl
   )
 
 /** Reads the objects that explain missing Pods. What the user may not list is left out. */
-export async function readWorkloads(cluster: ApiClient, namespace: string): Promise<readonly JsonObject[]> {
-  const lists = [
+export const readWorkloads = (cluster: ApiClient, namespace: string): Promise<readonly JsonObject[]> =>
+  listAllowed(cluster, [
     defineCollection("apps/v1", "daemonsets", "DaemonSet", namespace),
     defineCollection("apps/v1", "deployments", "Deployment", namespace),
     { ...eventCollection(namespace), fieldSelector: "type=Warning" },
-  ].map((collection) => listCollection(cluster, collection))
-  return (await Promise.all(lists)).flatMap((listed) => ("objects" in listed ? listed.objects : []))
+  ])
+
+async function listAllowed(cluster: Pick<ApiClient, "request">, collections: readonly Collection[]) {
+  const lists = await Promise.all(collections.map((collection) => listCollection(cluster, collection)))
+  return lists.flatMap((listed) => ("objects" in listed ? listed.objects : []))
 }
 
-/** Tests the path from the API server to the webhook, with the dry run of an empty Community. It changes nothing. */
+/**
+ * Tests the path from the API server to the webhook, with the dry run of an empty Community. It changes nothing. Beside MetalLB
+ * it tests nothing, because there the commands only read.
+ */
 export async function checkWebhook(
   cluster: Pick<ApiClient, "request">,
   namespace: string,
 ): Promise<readonly HealthFinding[]> {
+  const daemons = [podCollection(namespace), defineCollection("apps/v1", "daemonsets", "DaemonSet", namespace)]
+  if (findMetallb(await listAllowed(cluster, daemons), namespace) !== undefined) return []
   const communities = metallbCollection(namespace, "communities", "Community")
   const { apiVersion, kind } = communities
   const body: ApiObject = { apiVersion, kind, metadata: { name: `dry-run-${randomUUID()}`, namespace }, spec: {} }

@@ -116,7 +116,7 @@ async function collectAll(
   for (const { file, objects } of redacted) await addObjects(context, file, objects)
   const all = lists.flatMap(({ objects }) => objects)
   if (all.length > 0) await addExplanations(context, all)
-  const pods = selectDaemonPods(lists.find(({ file }) => file === "pods")?.objects ?? [])
+  const pods = selectDaemonPods(lists.find(({ file }) => file === "pods")?.objects ?? [], true)
   if (cluster && lab === undefined) for (const pod of pods) await addLogs(context, cluster, pod)
   if (lab !== undefined) await addLabLogs(context, lab)
   const daemons = [
@@ -127,7 +127,7 @@ async function collectAll(
     ...(lab === undefined ? [] : listLabDaemons(context, lab)),
     ...(options.local ? [{ name: "local", transports: [createTcpTransport("127.0.0.1", 17472)] }] : []),
     ...(cluster && lab === undefined
-      ? pods.filter(({ isRunning }) => isRunning).map(createPodConnector(cluster, namespace))
+      ? pods.filter(({ isRunning, isMetallb }) => isRunning && !isMetallb).map(createPodConnector(cluster, namespace))
       : []),
   ]
   for (const daemon of daemons) await addDaemon(context, daemon)

@@ -129,7 +129,8 @@ async function askStandIns(
 ): Promise<SpeakerAnswers> {
   const speakers = readPodHealth(objects).filter(({ component }) => component === "speaker")
   const ready = speakers.flatMap(({ node, isReady }) => (isReady ? node : []))
-  if (ready.length === speakers.length) return { statuses: [], silent: new Map() }
+  if (ready.length === speakers.length || speakers.every(({ isMetallb }) => isMetallb))
+    return { statuses: [], silent: new Map() }
   const { daemons } = await findDaemons(cluster, await selectCluster(options), {
     troupeNamespace: options.troupeNamespace,
   })

@@ -1,4 +1,6 @@
 import { asObjectArray } from "../../../common/json.ts"
+import { runsMetallb } from "../../admin/connect/pods.ts"
+import { detectBgpBackend } from "../../admin/metallb/installation.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 import { type ApiObject, type Container, listContainers } from "../../../kubernetes/objects.ts"
 
@@ -35,9 +37,9 @@ export function detectInstallation(objects: readonly ApiObject[]): DetectedInsta
   return {
     namespace,
     version: /:([^:@/]+)(?:@|$)/.exec(image)?.[1] ?? "of unknown version",
-    isTroupe: image.includes("troupe"),
+    isTroupe: !runsMetallb(container),
     by: release === undefined ? byOthers : { release },
-    bgp: detectBgpBackend(speaker, container),
+    bgp: detectBgpBackend(speaker),
     loadBalancerClass: findLoadBalancerClass(objects, namespace),
   }
 }
@@ -52,10 +54,4 @@ export const findDaemonContainer = (workload: ApiObject, component: MetallbCompo
 export function isOlderThan({ version }: DetectedInstallation, otherVersion: string): boolean {
   const number = /^v?(\d+\.\d+\.\d+)/.exec(version)?.[1]
   return number !== undefined && number.localeCompare(otherVersion, "en", { numeric: true }) < 0
-}
-
-function detectBgpBackend(speaker: ApiObject, container: Container): DetectedInstallation["bgp"] {
-  const value = container.env?.find(({ name }) => name === "METALLB_BGP_TYPE")?.value ?? ""
-  if (value.startsWith("frr-k8s")) return "frr-k8s"
-  return value === "frr" || listContainers(speaker).some(({ name }) => name === "frr") ? "frr" : "native"
 }

@@ -9,6 +9,7 @@ import { listDesiredSpeakerNodes, readPodHealth } from "../../admin/health/pods.
 import { listCollectionsToRead } from "../../admin/manifests/cluster.ts"
 import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
 import { type ParsedCluster, parseClusterObjects } from "../../admin/manifests/parse-objects.ts"
+import { findMetallb, toMetallbView } from "../../admin/metallb/installation.ts"
 import { createObjectSet, type ObjectSet } from "../../admin/manifests/objects.ts"
 import { type ReportedAnnouncements, readReportedStatus } from "../../admin/manifests/reported-status.ts"
 import { isSessionUp, parseSessionState } from "../../admin/status/session-states.ts"
@@ -64,7 +65,9 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
     ...Object.values(configurationCollections(installNamespace)).map(({ kind }) => kind),
   ]
   const configuration = configurationKinds.flatMap(listKind)
-  const parsedObjects = parseClusterObjects(createObjectSet(configuration, installNamespace), installNamespace)
+  const asWritten = parseClusterObjects(createObjectSet(configuration, installNamespace), installNamespace)
+  const metallb = findMetallb(listKind("Pod"), installNamespace)
+  const parsedObjects = metallb === undefined ? asWritten : toMetallbView(asWritten, metallb)
   const silent = findSilentNodes(
     listKind("SilentNodeReport"),
     readPodHealth(listKind("Pod")),

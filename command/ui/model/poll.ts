@@ -4,6 +4,7 @@ import type { ClusterState } from "../../admin/health/cluster-state.ts"
 import { checkWebhook, readRefusedWrites, readWorkloads } from "../../admin/health/read.ts"
 import { assessLeader, fetchHistories } from "../../admin/history.ts"
 import type { ObjectSet } from "../../admin/manifests/objects.ts"
+import { readMetallbReports } from "../../admin/metallb/read.ts"
 import { readSpeakerStatuses } from "../../admin/status/read.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { UserError } from "../../../common/user-error.ts"
@@ -12,7 +13,7 @@ import type { ApiClient } from "../../../kubernetes/client/connection/api-client
 /** The part of the installation's health that no watch delivers. */
 export type PolledHealth = Pick<
   ClusterState,
-  "polled" | "workloads" | "findings" | "hasController" | "leader" | "histories"
+  "polled" | "workloads" | "findings" | "hasController" | "leader" | "histories" | "metallbReports"
 >
 
 const minIntervalMs = 10_000
@@ -42,11 +43,12 @@ export async function pollHealth(
     )
     const isWebhookDue: boolean = round % webhookRounds === 0 || findings.some(({ result }) => result !== "forbidden")
     findings = isWebhookDue ? await checkWebhook(cluster, installNamespace) : findings
-    const [{ answers, silent, isForbidden }, { responses }, workloads, refusals] = await Promise.all([
+    const [{ answers, silent, isForbidden }, { responses }, workloads, refusals, metallbReports] = await Promise.all([
       readSpeakerStatuses(speakers),
       fetchHistories(controller, { subjects: [], sinceMs: Date.now() }),
       readWorkloads(cluster, installNamespace),
       readRefusedWrites(cluster, objects.values()),
+      readMetallbReports(cluster, [...objects.values()], installNamespace),
     ])
     const polled = { statuses: answers.map(({ status }) => status), silent, isForbidden }
     const hasController = responses.length + answers.length > 0 ? responses.length > 0 : undefined
@@ -59,6 +61,7 @@ export async function pollHealth(
           findings: [...findings, ...refusals.findings],
           hasController,
           histories,
+          metallbReports,
           leader: assessLeader(controller, responses),
         }),
       )

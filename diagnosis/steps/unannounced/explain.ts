@@ -1,6 +1,7 @@
 import { shell } from "../../../common/plain-text.ts"
 import { listServingEndpoints } from "../../../decisions/announcement/endpoints.ts"
 import { describeServiceReason, type ServiceVerdict } from "../../../decisions/announcement/service.ts"
+import { suggestConfigCheck } from "../../checks.ts"
 import type { DiagnosisFinding } from "../../diagnosis.ts"
 import type { DiagnosisInput } from "../../input.ts"
 import { findMisplacedResource } from "../../misplaced.ts"
@@ -58,15 +59,12 @@ export function explainUnannounced(input: DiagnosisInput): Omit<DiagnosisFinding
       }
 }
 
-const explainInvalidConfig = ({
-  configurationErrors,
-  installNamespace,
-}: DiagnosisInput): Omit<DiagnosisFinding, "effect"> => ({
+const explainInvalidConfig = (input: DiagnosisInput): Omit<DiagnosisFinding, "effect"> => ({
   cause: "configuration-not-in-force",
   reason: "the configuration is invalid, and the last valid configuration does not advertise the address",
   measured: "the speakers still use the last valid configuration",
-  evidence: configurationErrors.slice(0, 5),
-  fix: [{ text: "Show the errors", run: shell`troupe config check --troupe-namespace ${installNamespace}` }],
+  evidence: input.configurationErrors.slice(0, 5),
+  fix: [suggestConfigCheck(input)],
 })
 
 function explainForeignAddress(input: DiagnosisInput, stopped: ServiceVerdict): Omit<DiagnosisFinding, "effect"> {

@@ -32,6 +32,8 @@ export async function importMetallbImages(cluster: DevCluster, manifest: string,
   const platform = { os: "linux", architecture: process.arch === "arm64" ? "arm64" : "amd64" } as const
   for (const [name, layers] of Object.entries(images)) {
     const image = new RegExp(`image: (\\S+/${name}:\\S+)`).exec(manifest)?.[1]
+    // The manifest of the native backend has no FRR.
+    if (image === undefined && name.startsWith("frr")) continue
     if (image === undefined) throw new Error(`MetalLB's manifest has no image ${name}`)
     const file = `${cluster.layout.directory}/images/${name}.tar`
     await writeArchive(file, image, [{ platform, layers, entrypoint: [`/${name}`], environment: ["PATH=/usr/bin"] }])

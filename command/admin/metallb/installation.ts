@@ -1,0 +1,98 @@
+/** Finds MetalLB's daemons among a cluster's objects, and applies MetalLB's rules where ours differ. */
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { validateMode } from "../../../config/modes.ts"
+import type { ParsedResource } from "../../../config/objects.ts"
+import type { ValidationError } from "../../../config/validation-error.ts"
+import { getMetallbMode } from "../../../diagnosis/checks.ts"
+import type { MetallbDaemons } from "../../../diagnosis/input.ts"
+import { getName, getNamespace } from "../../../kubernetes/client/connection/metadata.ts"
+import { type ApiObject, getPodTemplate, type KindLister, listContainers } from "../../../kubernetes/objects.ts"
+import { readPodFlag, selectDaemonPods } from "../connect/pods.ts"
+import type { ParsedCluster } from "../manifests/parse-objects.ts"
+
+export interface MetallbInstallation extends Omit<MetallbDaemons, "frrPods"> {
+  /** The namespace of the Pods in which FRR runs. */
+  readonly frrNamespace: string
+}
+
+/** Returns the BGP backend of a speaker's Pod or DaemonSet. */
+export function detectBgpBackend(speaker: ApiObject): MetallbDaemons["backend"] {
+  const value = readVariable(speaker, "METALLB_BGP_TYPE") ?? ""
+  if (value.startsWith("frr-k8s")) return "frr-k8s"
+  return value === "frr" || listContainers(speaker).some(({ name }) => name === "frr") ? "frr" : "native"
+}
+
+const readVariable = (object: ApiObject, wanted: string): string | undefined =>
+  listContainers(object)
+    .flatMap(({ env }) => env ?? [])
+    .find(({ name }) => name === wanted)?.value ?? undefined
+
+/** Looks at the Pods and workloads of one namespace. A workload counts only if its component has no Pod. */
+export function findMetallb(objects: readonly ApiObject[], namespace: string): MetallbInstallation | undefined {
+  const all = objects.flatMap((object) =>
+    selectDaemonPods([getPodTemplate(object)]).map((daemon) => ({ ...daemon, object, isPod: object.kind === "Pod" })),
+  )
+  const pods = all.filter(({ isPod }) => isPod)
+  const found = all.filter(
+    ({ isMetallb, isPod, component }) => isMetallb && (isPod || !pods.some((pod) => pod.component === component)),
+  )
+  if (found.length === 0) return undefined
+  // Of two Pods, the later one wins, so a running Pod comes last.
+  const { speaker: speakers = [], controller: controllers = [] } = Object.groupBy(
+    found.toSorted((a, b) => Number(a.isRunning) - Number(b.isRunning)),
+    ({ component }) => component,
+  )
+  const speaker = speakers[0]?.object ?? {}
+  const controller = controllers.at(-1)?.object
+  const flag = listContainers(speaker).flatMap((container) => readPodFlag(container, "frrk8s-namespace") ?? [])[0]
+  return omitUndefined<MetallbInstallation>({
+    speakers: new Map(speakers.flatMap(({ isPod, node, name }) => (isPod && node !== "" ? [[node, name]] : []))),
+    controller: controller && `${controller.kind?.toLowerCase()}/${getName(controller)}`,
+    isMixed: pods.some(({ component, isMetallb }) => component === "speaker" && !isMetallb),
+    backend: detectBgpBackend(speaker),
+    frrNamespace: flag || readVariable(speaker, "FRRK8S_NAMESPACE") || getNamespace(speaker) || namespace,
+  })
+}
+
+/** Removes what only Troupe heeds: its annotations and conditions, and the state that makes a node yield its addresses. */
+export function toMetallbView(cluster: ParsedCluster, { speakers, isMixed }: MetallbInstallation): ParsedCluster {
+  if (speakers.size === 0 && isMixed) return cluster
+  const strip = <Spec>(all: readonly ParsedResource<Spec>[]) => all.map((one) => ({ ...one, annotations: {} }))
+  const { pools, l2Advertisements, bgpAdvertisements, peers } = cluster.configuration
+  const nodes = cluster.nodes.entries().map(([name, node]) => {
+    const { taints: _, notReady: __, departure: ___, ...plain } = node
+    return [name, speakers.has(name) ? plain : node] as const
+  })
+  const services = cluster.services.entries().map(([key, service]) => {
+    const { conditions: _, ...plain } = service
+    return [key, isMixed ? service : plain] as const
+  })
+  return {
+    ...cluster,
+    nodes: new Map(nodes),
+    services: new Map(services),
+    configuration: {
+      ...cluster.configuration,
+      pools: strip(pools),
+      l2Advertisements: strip(l2Advertisements),
+      bgpAdvertisements: strip(bgpAdvertisements),
+      peers: strip(peers),
+    },
+  }
+}
+
+/**
+ * Returns the errors that MetalLB would find in the configuration: the `common` ones, and those of its BGP backend. A version that
+ * writes ConfigurationStates has the last word itself.
+ */
+export function listMetallbErrors(
+  metallb: MetallbInstallation,
+  { configuration }: ParsedCluster,
+  common: readonly ValidationError[],
+  listKind: KindLister,
+): readonly ValidationError[] {
+  if (metallb.speakers.size === 0) return common
+  return listKind("ConfigurationState").length > 0
+    ? []
+    : [...validateMode(getMetallbMode(metallb), configuration), ...common]
+}

@@ -1,0 +1,150 @@
+/** Reads the reports of MetalLB that are not among the cluster's usual objects. It only lists and gets. */
+import { setTimeout } from "node:timers/promises"
+import { asObjectArray, asString, getObjectAt, type JsonObject, parseJson } from "../../../common/json.ts"
+import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
+import type { MetallbState } from "../../../diagnosis/input.ts"
+import { deduplicate } from "../../../diagnosis/text.ts"
+import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
+import {
+  type Collection,
+  defineCollection,
+  metallbCollection,
+  podCollection,
+} from "../../../kubernetes/client/connection/collections.ts"
+import { statusLabels } from "../../../kubernetes/client/writers/service-status-plan.ts"
+import { type ApiObject, indexByKind, type ObjectOf, type Pod } from "../../../kubernetes/objects.ts"
+import { readLog, selectDaemonPods } from "../connect/pods.ts"
+import { listCollection } from "../manifests/cluster.ts"
+import { findMetallb } from "./installation.ts"
+
+/** A BGP session in MetalLB's own words. */
+export interface MetallbSession {
+  readonly node: string
+  /** The peer's address or interface. frr-k8s writes an IPv6 address with dashes. */
+  readonly neighbor: string
+  readonly vrf: string
+  readonly state: string
+  readonly error?: string
+}
+
+export interface MetallbReports {
+  /** The Warning Events about Services. */
+  readonly events: readonly ObjectOf<"Event">[]
+  readonly sessions: readonly MetallbSession[]
+  /** The Services that had several ServiceL2Statuses within a moment, with the nodes that wrote them. */
+  readonly contested: readonly { readonly service: string; readonly nodes: readonly string[] }[]
+  /** The Pods in the namespace of frr-k8s. Absent if they were not listed. */
+  readonly frrPods?: readonly Pod[]
+  /** What could not be read. */
+  readonly findings: readonly HealthFinding[]
+}
+
+/** The native backend retries at least every two minutes, and logs each failure. */
+const logSeconds = 150
+const maxLogs = 32
+const maxLogBytes = 2 ** 20
+
+/**
+ * Returns undefined if no MetalLB is among `objects`.
+ * @param service Limits the Events to the namespace of this Service.
+ */
+export async function readMetallbReports(
+  cluster: Pick<ApiClient, "request" | "open">,
+  objects: readonly ApiObject[],
+  namespace: string,
+  service?: string,
+): Promise<MetallbReports | undefined> {
+  const metallb = findMetallb(objects, namespace)
+  if (metallb === undefined) return undefined
+  const findings: HealthFinding[] = []
+  const reportGap = (subject: string, failure: string) =>
+    void findings.push({
+      kind: "unchecked",
+      result: /forbidden/i.test(failure) ? "forbidden" : "unknown",
+      message: `MetalLB's ${subject} could not be read: ${failure}`,
+    })
+  async function list<Kind extends string>(collection: Collection<Kind>) {
+    const listed = await listCollection(cluster, collection)
+    return "objects" in listed ? listed.objects : reportGap(`${collection.kind}s`, listed.failure)
+  }
+  const pods = selectDaemonPods(indexByKind(objects)("Pod"))
+  const containers = new Map(pods.map(({ name, containers: names }) => [name, names]))
+  async function readSpeakerLog([node, pod]: readonly [string, string]) {
+    const container = containers.get(pod)?.find((name) => name.endsWith("speaker")) ?? "speaker"
+    const read = await readLog(cluster, pod, container, false, {
+      namespace,
+      sinceSeconds: logSeconds,
+      limitBytes: maxLogBytes,
+    })
+    if ("text" in read) return parseSessionLog(node, read.text)
+    // A Pod that does not run has a finding of its own.
+    if (findings.length === 0 && /forbidden/i.test(read.failure)) reportGap("logs of BGP sessions", read.failure)
+    return []
+  }
+  const { speakers, frrNamespace } = metallb
+  const backend = speakers.size > 0 && objects.some(({ kind }) => kind === "BGPPeer") ? metallb.backend : undefined
+  const [events = [], states = [], frrPods, logged, contested] = await Promise.all([
+    list({
+      ...defineCollection("v1", "events", "Event", service?.split("/")[0]),
+      fieldSelector: "type=Warning,involvedObject.kind=Service",
+    }),
+    backend === "frr-k8s"
+      ? list(defineCollection("frrk8s.metallb.io/v1beta1", "bgpsessionstates", "BGPSessionState", frrNamespace))
+      : [],
+    backend === "frr-k8s" ? list(podCollection(frrNamespace)) : undefined,
+    Promise.all(backend === "native" ? [...speakers].slice(0, maxLogs).map(readSpeakerLog) : []),
+    speakers.size > 0 && objects.some(({ kind }) => kind === "L2Advertisement")
+      ? findContested(cluster, namespace)
+      : [],
+  ])
+  return {
+    events,
+    contested,
+    sessions: [...states.map(parseSessionState), ...logged.flat()],
+    ...(frrPods && { frrPods }),
+    findings,
+  }
+}
+
+/** Speakers that both announce an address keep deleting each other's status, so a single list shows only one of them. */
+async function findContested(cluster: Pick<ApiClient, "request">, namespace: string) {
+  const seen = new Map<unknown, JsonObject>()
+  for (const waitMs of [0, 150, 150, 150]) {
+    await setTimeout(waitMs)
+    const listed = await listCollection(cluster, metallbCollection(namespace, "servicel2statuses", "ServiceL2Status"))
+    for (const object of "objects" in listed ? listed.objects : []) seen.set(object.metadata?.uid, object)
+  }
+  return [...groupByService([...seen.values()])].flatMap(([service, all]) =>
+    all.length < 2 ? [] : { service, nodes: deduplicate(all.flatMap(({ node }) => node || [])).toSorted() },
+  )
+}
+
+/** Reads ServiceL2Statuses by Service. A new one has only its labels. */
+export function groupByService(objects: readonly ApiObject[]): ReadonlyMap<string, MetallbState["layer2"]> {
+  const statuses = objects.map(({ metadata, status }) => ({
+    service: `${metadata?.labels?.[statusLabels.namespace]}/${metadata?.labels?.[statusLabels.name]}`,
+    node: asString(metadata?.labels?.[statusLabels.node]),
+    interfaces: asObjectArray(getObjectAt(status)["interfaces"]).map(({ name }) => asString(name)),
+  }))
+  return Map.groupBy(statuses, ({ service }) => service)
+}
+
+function parseSessionState(object: JsonObject): MetallbSession {
+  const { node, peer, vrf, bgpStatus } = getObjectAt(object, "status")
+  return { node: asString(node), neighbor: asString(peer), vrf: asString(vrf), state: asString(bgpStatus) }
+}
+
+/** Returns the last state of each session that a speaker with the native backend has logged. No object has it. */
+export function parseSessionLog(node: string, log: string): readonly MetallbSession[] {
+  const sessions = new Map<string, MetallbSession>()
+  for (const line of log.split("\n").filter((text) => text.includes('"peer"'))) {
+    const { peer, event, op, error } = getObjectAt(parseJson(line.slice(line.indexOf("{"))))
+    // Older versions add the port.
+    const neighbor = asString(peer).replace(/^([\d.]+):\d+$/, "$1")
+    const session = { node, neighbor, vrf: "" }
+    if (event === "sessionUp") sessions.set(neighbor, { ...session, state: "Established" })
+    else if (event === "sessionDown") sessions.set(neighbor, { ...session, state: "lost" })
+    else if (op === "connect") sessions.set(neighbor, { ...session, state: "cannot connect", error: asString(error) })
+  }
+  return [...sessions.values()]
+}

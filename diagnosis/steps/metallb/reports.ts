@@ -1,0 +1,121 @@
+/** Judges what MetalLB itself reports: its BGP sessions, its layer 2 announcements and its Events. */
+import { isDeepStrictEqual } from "node:util"
+import { shell } from "../../../common/plain-text.ts"
+import { buildFailedCheck } from "../../checks.ts"
+import { listConnections } from "../../connections.ts"
+import type { Advice, DiagnosisFinding, ServiceCheck } from "../../diagnosis.ts"
+import type { DiagnosisInput, MetallbDaemons, NodeSession } from "../../input.ts"
+import { describeSessionDown } from "../../session-error.ts"
+import { describeUnreachable, describeUnreliable, formatList, listServiceAddresses, pluralize } from "../../text.ts"
+import { describeMissingInterface } from "../interfaces.ts"
+
+/** Returns the command that shows the BGP sessions of a node, or the one to `address`. */
+export function suggestSessionCheck(
+  { metallb, installNamespace }: { readonly metallb?: MetallbDaemons; readonly installNamespace: string },
+  node: string,
+  address = "",
+): readonly Advice[] {
+  const [frr, speaker] = [metallb?.frrPods.get(node), metallb?.speakers.get(node)]
+  const query = address === "" ? "show bgp summary" : `show bgp neighbor ${address}`
+  if (frr !== undefined)
+    return [
+      { text: `BGP on ${node}`, run: shell`kubectl -n ${frr.namespace} exec ${frr.name} -c frr -- vtysh -c ${query}` },
+    ]
+  return speaker === undefined
+    ? []
+    : [{ text: `BGP on ${node}`, run: shell`kubectl -n ${installNamespace} logs ${speaker} --tail=20` }]
+}
+
+/** Describes the sessions to the peer of `first` that are down, with their state on each node. */
+export function describeSessionStates(first: NodeSession, sessions: readonly NodeSession[]): string {
+  const down = sessions.filter(({ peer, state }) => peer === first.peer && state !== "established")
+  const states = [...Map.groupBy(down, ({ metallbState = "down" }) => metallbState)].map(
+    ([state, all]) => `${state} on ${formatList(all.map(({ node }) => node))}`,
+  )
+  return `${describeSessionDown(first, { cause: "bgp-session-down", reason: "" })} (${states.join(", ")})`
+}
+
+/** Returns the words to append to a session's state if it may be out of date. */
+export const describeDelay = (metallb: MetallbDaemons | undefined): string =>
+  metallb?.backend === "frr-k8s" ? ", as of up to 2 minutes ago" : ""
+
+/** Returns true if a reply has come by a route, whatever MetalLB has last reported about its sessions. */
+export const hasRoutedReply = (input: DiagnosisInput): boolean =>
+  input.announced.layer2 === undefined &&
+  listConnections(input).some(({ outcome }) => outcome === "accepted" || outcome === "refused")
+
+/** Explains a Service whose sessions are all down. MetalLB gives their state, but no reason as data. */
+export function explainMetallbSessions(input: DiagnosisInput, first: NodeSession): Omit<DiagnosisFinding, "effect"> {
+  const { sessions = [], installNamespace, metallb } = input
+  const { node, peer, address, lastError } = first
+  const hasNoFrr = metallb?.backend === "frr-k8s" && !metallb.frrPods.has(node)
+  return {
+    cause: "bgp-session-down",
+    reason: describeSessionStates(first, sessions),
+    measured: `0 of ${pluralize(sessions.length, "BGP session")} established${describeDelay(metallb)}`,
+    evidence: lastError === undefined ? [] : [`Last error on ${node}: ${lastError}`],
+    ...(hasNoFrr
+      ? {
+          fix: [
+            { text: "Check the Pods of frr-k8s", run: "kubectl get pods -A -l app.kubernetes.io/component=frr-k8s" },
+          ],
+        }
+      : {
+          candidates: [
+            {
+              text: "The address, AS numbers or password of the BGPPeer do not match the router",
+              run: shell`kubectl -n ${installNamespace} edit bgppeer ${peer}`,
+            },
+            { text: "The router lacks the nodes as neighbors, or a firewall blocks the BGP port" },
+          ],
+          fix: [],
+          commands: suggestSessionCheck(input, node, address),
+        }),
+  }
+}
+
+/** Checks the reports about the layer 2 announcement of `leader`, one of MetalLB's nodes. Returns only failures. */
+export function checkLayer2Reports(input: DiagnosisInput, leader: string): readonly ServiceCheck[] {
+  const finding = findRivalReports(input) ?? findMissingInterface(input, leader)
+  return finding === undefined ? [] : [buildFailedCheck({}, finding)]
+}
+
+function findRivalReports(input: DiagnosisInput): DiagnosisFinding | undefined {
+  const { rivals = [] } = input.metallb ?? {}
+  if (rivals.length === 0) return undefined
+  return {
+    cause: "two-nodes-announce",
+    certainty: "probable",
+    isPartial: true,
+    effect: describeUnreliable(input.service.key, listServiceAddresses(input)),
+    reason: "several nodes announce the address",
+    measured: `it has had several ServiceL2Statuses within a second (from ${formatList(rivals)})`,
+    candidates: [{ text: "A firewall blocks TCP or UDP port 7946 between the nodes" }],
+    fix: [],
+  }
+}
+
+/** A speaker that has none of the named interfaces sends an Event, and keeps its earlier announcement until it restarts. */
+function findMissingInterface(input: DiagnosisInput, leader: string): DiagnosisFinding | undefined {
+  const { metallb, announced, service } = input
+  const wanted = announced.layer2?.interfaces ?? "all"
+  const status = metallb?.layer2.find(({ node }) => node === leader)
+  // The Event outlives the fault by an hour.
+  if (wanted === "all" || isDeepStrictEqual(new Set(status?.interfaces), new Set(wanted))) return undefined
+  const event = metallb?.events.find(
+    ({ reason, message }) => reason === "announceFailed" && message.includes(`"${leader}"`),
+  )
+  if (event === undefined && status === undefined) return undefined
+  const addresses = listServiceAddresses(input)
+  return {
+    ...describeMissingInterface(input, leader, wanted),
+    ...(status === undefined
+      ? { effect: describeUnreachable(service.key, addresses), mayBeStale: true }
+      : { effect: `${service.key} keeps ${formatList(addresses)} only until its speaker restarts`, isPartial: true }),
+    measured:
+      event === undefined
+        ? `${leader} still announces on its earlier interfaces`
+        : `Event announceFailed: ${event.message}`,
+    evidence: [],
+  }
+}

@@ -1,0 +1,241 @@
+// Causes the troubles of `docs/guides/troubleshooting.md` on a real cluster of two nodes that runs MetalLB.
+import { buildLayer2Pool, buildService, systemNamespace } from "../../../command/lab/objects.ts"
+import type { Host } from "../../../command/lab/layout.ts"
+import { runProgram } from "../../../command/lab/run.ts"
+import { pollUntil } from "../../../command/lab/wait.ts"
+import { succeeds } from "../../dev-cluster/administrator.ts"
+import type { DevCluster } from "../../dev-cluster/cluster.ts"
+import { runShellOnHost } from "../../dev-cluster/stacked.ts"
+import { buildDemoDeployment } from "../../dev-cluster/troupe.ts"
+import type { Backend, Trouble } from "../../support/metallb/answers.ts"
+
+/** Causes a trouble, waits until it has taken effect, calls `ask`, and ends the trouble. */
+type Cause = (ask: () => Promise<void>) => Promise<unknown>
+
+const [web, routed, dualV6] = ["192.0.2.200", "198.51.100.1", "[2001:db8:1::200]"]
+
+const greeter = `require("node:net").createServer((one) => one.on("error", () => {}).resume().end("SSH-2.0\\n")).listen(80)`
+
+const buildResource = (kind: string, name: string, spec: object) => ({
+  apiVersion: `metallb.io/${kind === "BGPPeer" ? "v1beta2" : "v1beta1"}`,
+  kind,
+  metadata: { name, namespace: systemNamespace },
+  spec,
+})
+
+const buildRoutedPool = (name: string, range: string) => [
+  buildResource("IPAddressPool", name, { addresses: [range], autoAssign: false }),
+  buildResource("BGPAdvertisement", name, { ipAddressPools: [name] }),
+]
+
+/** Both BGP backends accept this. */
+export const configuration = [
+  ...buildLayer2Pool("segment", [`${web}-192.0.2.201`, "2001:db8:1::200/128"]),
+  ...buildRoutedPool("routed", `${routed}/32`),
+  buildResource("BGPPeer", "router", { myASN: 64512, peerASN: 64513, peerAddress: "192.0.2.1" }),
+]
+
+export function defineTroubles(cluster: DevCluster, backend: Backend) {
+  const { client, router, nodes } = cluster.layout
+  const system = (...args: string[]) => cluster.kubectl(["--namespace", systemNamespace, ...args])
+  const waitFor = (what: string, isDone: () => Promise<boolean>) =>
+    pollUntil(`waiting for ${what}`, 150_000, isDone, 300)
+  const forget = () => runShellOnHost(client, "ip neigh flush all")
+  async function isServed(host: string) {
+    await forget()
+    const curl = ["curl", "-sf", "--http0.9", "--max-time", "1", "--noproxy", "*", `http://${host}/`]
+    return (await runProgram("ip", ["netns", "exec", client.namespace, ...curl])).code === 0
+  }
+  /** Requests take several paths, so this wants the same result four times. */
+  const waitForClient = (host: string, isUp: boolean) =>
+    waitFor(`${host} to be ${isUp ? "up" : "down"}`, async () =>
+      (await Promise.all([0, 1, 2, 3].map(() => isServed(host)))).every((result) => result === isUp),
+    )
+  const waitForText = (pattern: RegExp, ...args: string[]) =>
+    waitFor(String(pattern), async () => pattern.test(await cluster.kubectl(["get", ...args])))
+  /** frr-k8s looks at its sessions only every two minutes, or when one of their objects changes. */
+  const waitForSessions = (count: number) =>
+    waitFor(`${count} established sessions`, async () => {
+      if (backend === "native") return true
+      await succeeds(system("annotate", "--overwrite", "bgpsessionstates", "--all", `look=${Date.now()}`))
+      return (await system("get", "bgpsessionstates")).split("Established").length === count + 1
+    })
+  const waitForEvent = (name: string, reason: string) =>
+    waitForText(/\S/, "events", "-oname", `--field-selector=involvedObject.name=${name},reason=${reason}`)
+  const patch = (object: string, spec: object) =>
+    (object.startsWith("service/") ? (...args: string[]) => cluster.kubectl(args) : system)(
+      "patch",
+      object,
+      "--type=merge",
+      `--patch=${JSON.stringify({ spec })}`,
+    )
+  const setPort = (name: string, targetPort: number) =>
+    patch(`service/${name}`, { ports: [{ name: "http", port: 80, targetPort }] })
+  const onAll = (hosts: readonly Host[], script: string) =>
+    Promise.all(hosts.map((host) => runShellOnHost(host, script)))
+
+  /** A trouble that takes `host` down, unless `isUp`. */
+  const during =
+    (host: string, start: () => Promise<unknown>, end: () => Promise<unknown>, isUp = false): Cause =>
+    async (ask) => {
+      await start()
+      if (!isUp) await waitForClient(host, false)
+      await forget()
+      await ask()
+      await end()
+      await waitForClient(host, true)
+    }
+  const dropping = (host: string, hosts: readonly Host[], family: string, rule: string, isUp = false) =>
+    during(
+      host,
+      () =>
+        onAll(
+          hosts,
+          `nft 'table ${family} trouble { chain c { type filter hook forward priority 0; ${rule} drop; }; }'`,
+        ),
+      () => onAll(hosts, `nft delete table ${family} trouble`),
+      isUp,
+    )
+  /** A trouble of the Service `new`, which takes its address from the pool `extra` if there are `resources`. */
+  const withService =
+    (resources: readonly object[], wait: () => Promise<unknown>, spec = {}): Cause =>
+    async (ask) => {
+      const service = buildService("new", resources.length > 0 ? "extra" : undefined)
+      const objects = [...resources, { ...service, spec: { ...(service["spec"] as object), ...spec } }]
+      for (const object of objects) await cluster.apply([object])
+      await wait()
+      await forget()
+      await ask()
+      for (const object of objects.toReversed())
+        await cluster.kubectl(["delete", "--filename=-"], { input: JSON.stringify(object) })
+      await cluster.kubectl(["delete", "events", "--field-selector=involvedObject.name=new"])
+    }
+  const announced = () => waitForEvent("new", "nodeAssigned")
+  const asIs: Cause = (ask) => forget().then(ask)
+  const [label, taint] = [
+    "node.kubernetes.io/exclude-from-external-load-balancers",
+    "troupe.dev/drain:PreferNoSchedule",
+  ]
+  const borrowing = (host: Host | undefined, isUp: boolean) => {
+    const run = (verb: string) => () => onAll(host ? [host] : [], `ip address ${verb} ${web}/32 dev eth0`)
+    return during(web, run("add"), run("delete"), isUp)
+  }
+  const setInterfaces = (interfaces: readonly string[] | null) => patch("l2advertisement/segment", { interfaces })
+
+  const causes: Record<Trouble, Cause> = {
+    healthy: asIs,
+    "healthy-cached": (ask) => isServed(web).then(ask),
+    "healthy-dual-stack": asIs,
+    "healthy-bgp": asIs,
+    "healthy-tainted": during(
+      web,
+      () => system("taint", "nodes", "--all", taint),
+      () => system("taint", "nodes", "--all", `${taint}-`),
+      true,
+    ),
+    "healthy-greeter": withService(
+      [...buildLayer2Pool("extra", ["192.0.2.213/32"]), buildDemoDeployment(2, { name: "ssh", server: greeter })],
+      () => cluster.kubectl(["rollout", "status", "deployment/ssh"]).then(() => waitForClient("192.0.2.213", true)),
+      { selector: { app: "ssh" } },
+    ),
+    "pool-full": withService([], () => waitForEvent("new", "AllocationFailed")),
+    "no-advertisement": during(
+      web,
+      () => patch("l2advertisement/segment", { ipAddressPools: ["other"] }),
+      () => patch("l2advertisement/segment", { ipAddressPools: ["segment"] }),
+    ),
+    "exclude-label": during(
+      web,
+      () => system("label", "nodes", "--all", `${label}=`),
+      () => system("label", "nodes", "--all", `${label}-`),
+    ),
+    "no-endpoints": during(
+      web,
+      () => patch("service/web", { selector: { app: "none" } }),
+      () => patch("service/web", { selector: { app: "hello" } }),
+    ),
+    "wrong-port": during(
+      web,
+      () => setPort("web", 81),
+      () => setPort("web", 80),
+    ),
+    "wrong-port-bgp": during(
+      routed,
+      () => setPort("routed", 81),
+      () => setPort("routed", 80),
+    ),
+    "arp-blocked": dropping(web, [cluster.layout.switch], "bridge", `arp daddr ip ${web}`),
+    "ndp-blocked": dropping(dualV6, [cluster.layout.switch], "bridge", "ip6 daddr ff02::1:ff00:200"),
+    "node-drops": dropping(web, nodes, "inet", `ct original ip daddr ${web}`),
+    "replies-lost": dropping(web, [cluster.layout.switch], "bridge", `ip saddr ${web}`),
+    "one-pod-fails": dropping(web, nodes.slice(0, 1), "inet", "ip daddr 10.244.1.0/24 tcp dport 80", true),
+    "source-ranges": during(
+      web,
+      () => patch("service/web", { loadBalancerSourceRanges: ["203.0.113.0/24"] }),
+      () => patch("service/web", { loadBalancerSourceRanges: null }),
+    ),
+    // A kernel answers before a speaker does.
+    "other-host": borrowing(router, false),
+    "other-node": borrowing(nodes[0], true),
+    "old-interface": during(
+      web,
+      () => setInterfaces(["eth7"]).then(() => waitForEvent("web", "announceFailed")),
+      () => setInterfaces(null),
+      true,
+    ),
+    "mended-interface": during(
+      web,
+      () => setInterfaces(["eth0"]).then(() => waitForText(/eth0.*eth0/s, "servicel2statuses", "-A", "-ojson")),
+      () => setInterfaces(null),
+      true,
+    ),
+    "wrong-interface": withService(
+      [
+        buildResource("IPAddressPool", "extra", { addresses: ["192.0.2.210/32"] }),
+        buildResource("L2Advertisement", "extra", { ipAddressPools: ["extra"], interfaces: ["eth7"] }),
+      ],
+      () => waitForEvent("new", "announceFailed"),
+    ),
+    "pool-outside-subnet": withService(buildLayer2Pool("extra", ["198.51.100.99/32"]), announced),
+    "bgp-pool-in-subnet": withService(buildRoutedPool("extra", "192.0.2.211/32"), announced),
+    "bgp-lacks-ipv6": withService(buildRoutedPool("extra", "2001:db8:2::1/128"), announced, { ipFamilies: ["IPv6"] }),
+    // The webhook admits a peer whose Secret is missing.
+    "invalid-configuration": withService(
+      [
+        buildResource("BGPPeer", "extra", {
+          myASN: 64512,
+          peerASN: 1,
+          peerAddress: "192.0.2.2",
+          passwordSecret: { name: "absent" },
+        }),
+        ...buildLayer2Pool("extra", ["192.0.2.212/32"]),
+      ],
+      () => waitForEvent("new", "IPAllocated").then(() => waitForText(/Invalid/, "configurationstates", "-A")),
+    ),
+    "router-drops": dropping(routed, [router], "inet", `ip daddr ${routed}`),
+    "bgp-down": during(
+      routed,
+      () => patch("bgppeer/router", { peerASN: 64999 }).then(() => waitForSessions(0)),
+      () => patch("bgppeer/router", { peerASN: 64513 }),
+    ),
+    "bgp-mended": asIs,
+    async "gossip-blocked"(ask) {
+      const rule = "meta l4proto { tcp, udp } th dport 7946"
+      const askLater = () =>
+        waitForText(/node-1/, "servicel2statuses", "-A", "-lmetallb.io/service-name=web")
+          .then(forget)
+          .then(ask)
+      await dropping(web, [cluster.layout.switch], "bridge", rule, true)(askLater)
+    },
+    async "no-controller"(ask) {
+      await system("scale", "deployment/controller", "--replicas=0")
+      await system("wait", "--for=delete", "pods", "--selector=component=controller")
+      await withService([], forget)(ask)
+    },
+  }
+  async function waitForAll() {
+    for (const host of [web, routed, dualV6]) await waitForClient(host, true)
+    await waitForSessions(2)
+  }
+  return { causes, waitForAll }
+}

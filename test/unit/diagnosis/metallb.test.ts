@@ -1,0 +1,194 @@
+// Diagnoses recorded runs against MetalLB, and variations of them that the real cluster cannot show.
+import fs from "node:fs"
+import test from "ava"
+import { selectDaemonPods } from "../../../command/admin/connect/pods.ts"
+import { buildDiagnosisIndex } from "../../../command/admin/diagnose/diagnosis-index.ts"
+import { describeDiagnosis } from "../../../command/admin/diagnose/text.ts"
+import { checkWebhook } from "../../../command/admin/health/read.ts"
+import { parseSessionLog } from "../../../command/admin/metallb/read.ts"
+import { buildViewModel } from "../../../command/ui/model/build-view-model.ts"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { ok } from "../../../common/result.ts"
+import { planWatchers } from "../../../diagnosis/connections.ts"
+import { diagnose } from "../../../diagnosis/diagnose.ts"
+import { planProbes } from "../../../diagnosis/plan.ts"
+import { summarizeChecks } from "../../../diagnosis/summary.ts"
+import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
+import {
+  answers,
+  assertAnswer,
+  type Backend,
+  backends,
+  listTroubles,
+  type Trouble,
+} from "../../support/metallb/answers.ts"
+import { type Recording, readRecordings, toClusterState } from "../../support/metallb/recording.ts"
+
+const recordings = { "frr-k8s": readRecordings("frr-k8s"), native: readRecordings("native") }
+
+function load(backend: Backend, trouble: Trouble): Recording {
+  const recording = recordings[backend].get(trouble)
+  if (recording === undefined) throw new Error(`${trouble} is not recorded with ${backend}`)
+  return recording
+}
+
+function replay(backend: Backend, trouble: Trouble, change = (recording: Recording) => recording) {
+  const recording = change(load(backend, trouble))
+  const { getInput, findings } = buildDiagnosisIndex(toClusterState(recording))
+  const known = getInput(`default/${answers[trouble].service}`)
+  if (known === undefined) throw new Error(`${trouble} has no Service`)
+  const input = { ...known, machine: recording.machine, network: recording.network }
+  const found = diagnose(input)
+  return {
+    ...found,
+    input,
+    findings,
+    exitCode: summarizeChecks(found.checks).exitCode,
+    text: describeDiagnosis(found, 80, false),
+  }
+}
+
+const without =
+  (...kinds: readonly string[]) =>
+  (recording: Recording): Recording => ({
+    ...recording,
+    objects: recording.objects.filter(({ kind }) => !kinds.includes(String(kind))),
+  })
+
+const replacing = (from: string, to: string) => (recording: Recording) =>
+  JSON.parse(JSON.stringify(recording).replaceAll(from, to)) as Recording
+
+const blind = (recording: Recording) => ({ ...recording, network: { ...recording.network, neighbors: [] } })
+
+const isHealthy = (trouble: Trouble) => answers[trouble].exitCode === 0
+
+for (const backend of backends) {
+  for (const trouble of listTroubles(backend))
+    test(`${backend}: ${trouble}`, (t) => {
+      const { exitCode, text } = replay(backend, trouble)
+      t.notThrows(() => assertAnswer(trouble, exitCode, text), text)
+    })
+
+  test(`${backend}: a version without status objects gives no alarm, and passes no Service that is down`, (t) => {
+    const toOld = (recording: Recording): Recording => ({
+      ...without("ServiceL2Status", "ServiceBGPStatus", "ConfigurationState")(recording),
+      metallbReports: { events: [], findings: [], ...recording.metallbReports, sessions: [], contested: [] },
+    })
+    for (const trouble of listTroubles(backend).filter((name) => name !== "gossip-blocked")) {
+      const { exitCode, warnings } = replay(backend, trouble, toOld)
+      if (trouble === "old-interface") t.regex(warnings.join(), /announceFailed/)
+      else t.is(exitCode === 0, isHealthy(trouble), trouble)
+    }
+  })
+}
+
+test("the README shows a real answer", (t) => {
+  const readme = fs.readFileSync(new URL("../../../README.md", import.meta.url), "utf8")
+  t.true(readme.includes(`$ troupe diagnose web\n${replay("frr-k8s", "no-advertisement").text}\n`))
+})
+
+test("top and the page find no problem in a healthy cluster", (t) => {
+  for (const backend of backends) {
+    const { objects, metallbReports } = toClusterState(load(backend, "healthy-tainted"))
+    const options = {
+      cluster: "",
+      installNamespace: "metallb-system",
+      loadBalancerClass: "",
+      atMs: 0,
+      isLab: false,
+      answering: new Map(),
+      subnets: new Map(),
+    }
+    const { health, nodes } = buildViewModel(objects, { ...options, health: omitUndefined({ metallbReports }) })
+    t.deepEqual(health.problems, [])
+    t.notRegex(JSON.stringify(nodes), /taint/)
+  }
+})
+
+test("without a neighbor cache, as on macOS, the answer claims less", (t) => {
+  t.regex(replay("native", "healthy", blind).untested.join(), /Nothing confirms that it is a node/)
+  const { exitCode, cause, candidates } = replay("native", "arp-blocked", blind)
+  t.deepEqual([exitCode, cause], [2, "client-cannot-connect"])
+  t.regex(candidates[0]?.text ?? "", /Nobody answers ARP/)
+})
+
+test("a timeout from another subnet gives exit code 1, and the commands", (t) => {
+  const away = (recording: Recording): Recording => ({
+    ...blind(recording),
+    machine: { kind: "host", addresses: ["192.0.2.100/32"] },
+  })
+  const { exitCode, text } = replay("native", "arp-blocked", away)
+  t.is(exitCode, 1)
+  t.regex(text, /arping -c 3 192.0.2.200\n.*On node-2:\n.*tcpdump/)
+})
+
+test("a connection refutes a session state that is out of date", (t) => {
+  const { network } = load("frr-k8s", "healthy-bgp")
+  const { exitCode, warnings } = replay("frr-k8s", "bgp-down", (recording) => ({ ...recording, network }))
+  t.is(exitCode, 0)
+  t.regex(warnings.join(), /BGP session to router .* 2 minutes ago/)
+  const refused = load("frr-k8s", "wrong-port-bgp").network
+  t.is(
+    replay("frr-k8s", "bgp-down", (recording) => ({ ...recording, network: refused })).reason,
+    "TCP port 80 is refused",
+  )
+})
+
+test("a session is down if no Pod of frr-k8s runs", (t) => {
+  const { line, fix } = replay("frr-k8s", "router-drops", (recording) => ({
+    ...recording,
+    metallbReports: { events: [], sessions: [], contested: [], findings: [], frrPods: [] },
+  }))
+  t.regex(line, /no FRR runs on node-1 and node-2/)
+  t.regex(fix[0]?.text ?? "", /frr-k8s/)
+})
+
+test("without ConfigurationStates, the rules of the BGP backend decide", (t) => {
+  const change = (recording: Recording) =>
+    replacing('"peerASN":64513', '"peerASN":64513,"vrf":"red"')(without("ConfigurationState")(recording))
+  t.regex(replay("native", "healthy", change).warnings.join(), /has vrf set on native bgp mode/)
+  t.deepEqual(replay("frr-k8s", "healthy", change).warnings, [])
+})
+
+test("in a mixed fleet, only Troupe's speakers watch", (t) => {
+  const { input } = replay("native", "healthy-bgp")
+  const speakers = new Map([...(input.metallb?.speakers ?? [])].filter(([node]) => node === "node-2"))
+  const mixed = {
+    ...input,
+    speakers: ["node-1"],
+    ...(input.metallb && { metallb: { ...input.metallb, speakers, isMixed: true } }),
+  }
+  t.deepEqual(planWatchers(mixed, planProbes(mixed)), ["node-1"])
+  t.like(diagnose(mixed), { state: "works", metallb: "some" })
+})
+
+test("a renamed image is Troupe's if it has the flag --history-dir", (t) => {
+  const isMetallb = (args: readonly string[]) =>
+    selectDaemonPods([{ spec: { containers: [{ name: "speaker", image: "mirror.example/lb:1", args }] } }])[0]
+      ?.isMetallb
+  t.deepEqual([isMetallb([]), isMetallb(["--history-dir=/x"])], [true, false])
+})
+
+test("the webhook gets no dry run", async (t) => {
+  const items = load("native", "healthy").objects.filter(({ kind }) => kind === "Pod")
+  const verbs = new Set<string>()
+  const request: ApiClient["request"] = async ({ verb, resource }) => {
+    verbs.add(verb)
+    return ok({ metadata: {}, items: resource === "pods" ? items : [] })
+  }
+  t.deepEqual(await checkWebhook({ request }, "metallb-system"), [])
+  t.deepEqual([...verbs], ["list"])
+})
+
+test("the last line about a peer gives its state, whatever else the log has", (t) => {
+  const log = [
+    '2026-01-01T00:00:00Z {"op":"connect","peer":"192.0.2.1:179","error":"refused"}',
+    '2026-01-01T00:00:01Z {"op":"connect","peer":"192.0.2.2","error":"refused"}',
+    '2026-01-01T00:00:02Z {"event":"sessionUp","peer":"192.0.2.1:179"}',
+    '2026-01-01T00:00:03Z {"peer":',
+  ]
+  t.deepEqual(
+    parseSessionLog("n", log.join("\n")).map(({ neighbor, state }) => `${neighbor} ${state}`),
+    ["192.0.2.1 Established", "192.0.2.2 cannot connect"],
+  )
+})
