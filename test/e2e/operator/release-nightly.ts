@@ -29,7 +29,7 @@ function build(): void {
     ".",
   )
   sh(
-    `npm pkg set repository=github:${named.repository}; npm run generate; npm run release -- --output ../files`,
+    `npm pkg set repository=github:${named.repository}; npm run generate; npm run release -- --output ../files --platform linux/amd64`,
     `${work}/copy`,
   )
   // The workflow runs the tests on the same files.
@@ -55,6 +55,7 @@ async function follow(work: string): Promise<void> {
     fs.writeFileSync(`${work}/files/pools.yaml`, pools)
     const [first = "", ...installs] = findAll(`${work}/copy`, /helm install metallb /)
     assert.ok((await sh("troupe migrate check")).includes(named.chart))
+    await sh("kubectl create namespace frr-k8s-system")
     const notes = await sh(first)
     assert.ok(
       (await sh("kubectl -n metallb-system get daemonsets -o wide")).includes(`${named.image}:${named.version}`),
