@@ -1,6 +1,7 @@
 import type { ControllerFlags } from "./flags/daemon.ts"
 import { type ControllerCommand, controllerActor } from "../actors/controller.ts"
 import { deadNodesActor } from "../actors/dead-nodes/dead-nodes.ts"
+import { createLossFinder } from "../decisions/values-loss.ts"
 import { ChartResourceWatcher } from "../kubernetes/client/writers/chart-resources.ts"
 import { systemTime } from "../kubernetes/client/connection/time.ts"
 import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
@@ -72,6 +73,7 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
           secretName,
           hasSources: flags.boolean("address-sources"),
           isLeader: leadership.mayWrite,
+          createLossFinder,
           log,
           time: systemTime,
           onChecked: (error) => {

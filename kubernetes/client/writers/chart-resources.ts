@@ -5,18 +5,19 @@ import { formatTimestamp } from "../../../common/timestamp.ts"
 import { err, ok, type Result } from "../../../common/result.ts"
 import { validateConfiguration } from "../../../config/compile.ts"
 import { sourceLabel } from "../../../config/pools.ts"
-import type { ConfigResources } from "../../../config/objects.ts"
-import { createLossFinder, describeLoss, type ValuesLoss } from "../../../config/values-loss.ts"
+import type { ConfigResources, ParsedService } from "../../../config/objects.ts"
 import { generatedAnnotation, getValuesSecret, itemAnnotation } from "../../../config/values-marks.ts"
 import type { ApiRequest, ApiClient } from "../connection/api-client.ts"
 import {
   addressSourceCollection,
   type Collection,
+  namespaceCollection,
   secretCollection,
   selectByName,
   serviceCollection,
   eventCollection,
 } from "../connection/collections.ts"
+import { parseNamespace } from "../watch/parse/cluster.ts"
 import { configurationCollections } from "../watch/parse/configuration.ts"
 import { parseResource } from "../watch/parse/resource.ts"
 import { parseService } from "../watch/parse/service.ts"
@@ -41,6 +42,11 @@ interface SyncerOptions {
   readonly hasSources?: boolean
   /** Returns true while this controller is the leader. Only the leader writes resources. */
   readonly isLeader: () => boolean | Promise<boolean>
+  /** Returns a function that says what a Service would lose by this change, if anything. */
+  readonly createLossFinder: (
+    before: ConfigResources,
+    after: ConfigResources,
+  ) => (service: ParsedService) => string | undefined
   /** Called after each check, with the reason why the values are not applied, or undefined. */
   readonly onChecked: (error: string | undefined) => void
   readonly log: Log
@@ -161,12 +167,12 @@ export class ChartResourceWatcher {
     if (!this.#isCreatingPools) this.#pools.resolve()
     const { changed, dropped, conflicts } = this.#compare(listed, existing)
     const next = applyChanges(existing, changed, dropped)
-    const errors = this.#validate(next, changed)
+    const errors = this.#validate(existing, changed, dropped)
     if (errors.length > 0)
       return ok({ errors: errors.with(0, `Nothing was changed, because the Helm values are invalid: ${errors[0]}`) })
     const loss = await this.#findLoss(existing, next, signal)
     if (!loss.ok) return loss
-    if (loss.value !== undefined) return ok({ errors: [describeLoss(loss.value)] })
+    if (loss.value !== undefined) return ok({ errors: [loss.value] })
     const rejections = await this.#apply(existing, changed, dropped, signal)
     if (!rejections.ok) return rejections
     return ok({
@@ -226,12 +232,18 @@ export class ChartResourceWatcher {
     existing: Resources,
     next: Resources,
     signal: AbortSignal,
-  ): Promise<Result<ValuesLoss | undefined, ApiFailure>> {
+  ): Promise<Result<string | undefined, ApiFailure>> {
     if (existing.entries().every(([id, resource]) => isDeepStrictEqual(next.get(id), resource))) return ok(undefined)
     // Without its source, nothing renews the leases of a pool.
     const isLost = (id: string) => existing.has(id) && !next.has(id)
     const kept = [...next].filter(([, resource]) => !(hasSource(resource) && isLost(`AddressSource ${resource.name}`)))
-    const findLoss = createLossFinder(this.#toConfig(existing), this.#toConfig(new Map(kept)))
+    const listed = await requestList(this.#options.cluster, namespaceCollection, { signal })
+    if (!listed.ok) return listed
+    const namespaces = listed.value.items.map(parseNamespace)
+    const findLoss = this.#options.createLossFinder(
+      { ...this.#toConfig(existing), namespaces },
+      { ...this.#toConfig(new Map(kept)), namespaces },
+    )
     let token: string | undefined
     do {
       const query = { limit: servicesPerPage, continue: token }
@@ -283,13 +295,19 @@ export class ChartResourceWatcher {
 
   /**
    * Validates the configuration that would result from the Helm values. This happens before any write, so that a typo in the
-   * values cannot delete a working IPAddressPool.
+   * values cannot delete a working IPAddressPool. A reference may precede its target, but must not outlive it.
    */
-  #validate(next: Resources, changed: Resources): readonly string[] {
+  #validate(existing: Resources, changed: Resources, dropped: Resources): readonly string[] {
     const errors: string[] = []
+    const next = applyChanges(existing, changed, dropped)
+    const undropped = validateConfiguration(this.#toConfig(applyChanges(existing, changed, new Map())), {})
     const config = this.#toConfig(next, (id, message) => changed.has(id) && errors.push(`${id}: ${message}`))
     for (const { object, other, text, isTransient } of validateConfiguration(config, {}))
-      if (isTransient !== true && [object.name, other].some((name) => changed.has(`${object.kind} ${name}`)))
+      if (
+        isTransient
+          ? !undropped.some((error) => error.text === text)
+          : [object.name, other].some((name) => changed.has(`${object.kind} ${name}`))
+      )
         errors.push(`${object.kind} ${object.name}: ${text}`)
     return errors
   }

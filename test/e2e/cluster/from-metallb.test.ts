@@ -383,7 +383,7 @@ if (isNightly)
         { name: "tor", spec: { myASN: 4_200_000_000, peerASN: 1, peerAddress: "192.0.2.99", bfdProfile: "fast" } },
       ],
       bfdProfiles: [{ name: "fast" }],
-      bgpAdvertisements: [{ name: "all" }],
+      bgpAdvertisements: [{ name: "old", spec: { ipAddressPools: ["old"] } }],
     })
     await expectNames("from-values mine old tor fast")
     await pollUntil("waiting for the Event", 10_000, async () =>

@@ -1,4 +1,5 @@
 import test, { type ExecutionContext } from "ava"
+import { createLossFinder } from "../../../../decisions/values-loss.ts"
 import { ChartResourceWatcher } from "../../../../kubernetes/client/writers/chart-resources.ts"
 import { getObjectAt, asString, asStringArray } from "../../../../common/json.ts"
 import { pool } from "../../../support/cli/small-cluster.ts"
@@ -19,6 +20,7 @@ async function start(t: ExecutionContext, isLeader = () => true) {
     secretName: "values",
     hasSources: true,
     isLeader,
+    createLossFinder,
     onChecked: () => undefined,
     log: memoryLog(),
     time: accelerated(100),
@@ -108,20 +110,28 @@ const layer2 = (name: string, spec: object = {}) => ({ kind: "L2Advertisement", 
 const bgp = { kind: "BGPAdvertisement", name: "bgp" }
 const peer = { kind: "BGPPeer", name: "tor", spec: { myASN: 1, peerASN: 2, peerAddress: "192.0.2.1" } }
 const used = item("a", "10.0.0.0/24")
+const restrict = (serviceAllocation: object) => ({ ...used, spec: { ...used.spec, serviceAllocation } })
+const forTeam = (team: string) => restrict({ namespaceSelectors: [{ matchLabels: { team } }] })
 
 for (const [slip, before, after, loss] of [
   ["drop the pool", [used, layer2("x")], [item("b", "10.0.1.0/24"), layer2("x")], "IPAddressPool a"],
   ["rename the pool", [used], [item("b", "10.0.0.0/24")], "IPAddressPool a"],
   ["shrink the pool", [used], [item("a", "10.0.0.0/25")], "a range of IPAddressPool a"],
-  ["drop the advertisement", [used, layer2("x")], [used], "the last advertisement of IPAddressPool a"],
-  ["advertise another pool", [used, layer2("x")], [used, layer2("x", { ipAddressPools: ["b"] })], "the last advert"],
-  ["drop the peer", [used, bgp, peer], [used, bgp], "the last BGPPeer of IPAddressPool a"],
-  ["leave only BGP without a peer", [used, layer2("x")], [used, bgp], "the last BGPPeer"],
+  ["drop the advertisement", [used, layer2("x")], [used], "the last L2Advertisement of IPAddressPool a"],
+  ["advertise another pool", [used, layer2("x")], [used, layer2("x", { ipAddressPools: ["b"] })], "the last L2Adv"],
+  ["drop the peer", [used, bgp, peer], [used, bgp], "the last BGPAdvertisement or BGPPeer of IPAddressPool a"],
+  ["drop BGP beside layer 2", [used, layer2("x"), bgp, peer], [used, layer2("x")], "the last BGPAdvertisement"],
+  ["drop the peer beside layer 2", [used, layer2("x"), bgp, peer], [used, layer2("x"), bgp], "the last BGPAdv"],
+  ["drop layer 2 beside BGP", [used, layer2("x"), bgp, peer], [used, bgp, peer], "the last L2Advertisement"],
+  ["reserve the pool for a namespace", [used], [restrict({ namespaces: ["shop"] })], "the access to IPAddressPool a"],
+  ["select other namespaces", [forTeam("default")], [forTeam("shop")], "the access to IPAddressPool a"],
 ] as const)
   test(`values that ${slip} change nothing while a Service needs it`, async (t) => {
     const { objects, show, apply } = await start(t)
     const list = () =>
       ["IPAddressPool", "L2Advertisement", "BGPAdvertisement"].map((kind) => objects.list(apiVersion, kind))
+    for (const name of ["default", "shop"])
+      objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name, labels: { team: name } } })
     await apply(before)
     show("10.0.0.200")
     const applied = list()
@@ -131,14 +141,35 @@ for (const [slip, before, after, loss] of [
     t.regex(await apply(after), /are applied/)
   })
 
+test("values that avoid the address of a Service change nothing", async (t) => {
+  const { show, apply } = await start(t)
+  await apply([used])
+  show("10.0.0.0")
+  t.regex(await apply([{ ...used, spec: { ...used.spec, avoidBuggyIPs: true } }]), /^Nothing was changed/)
+})
+
+test("the values keep what another resource refers to", async (t) => {
+  const { objects, apply } = await start(t)
+  const community = { kind: "Community", name: "c", spec: { communities: [{ name: "local", value: "1:1" }] } }
+  const profile = { kind: "BFDProfile", name: "fast" }
+  const fastPeer = { ...peer, spec: { ...peer.spec, bfdProfile: "fast" } }
+  await apply([used, community, profile, fastPeer])
+  const metadata = { name: "mine", namespace: ours }
+  objects.put({ apiVersion, kind: "BGPAdvertisement", metadata, spec: { communities: ["local"] } })
+  t.regex(await apply([used, profile, fastPeer]), /^Nothing was changed.* BGPAdvertisement mine: .*local/)
+  t.regex(await apply([used, community, fastPeer]), /^Nothing was changed.* BGPPeer tor: .*fast/)
+  t.regex(await apply([used, community]), /are applied/)
+})
+
 test("a used pool can grow, get wholly new ranges, and change its advertisement", async (t) => {
   const { show, apply, pools } = await start(t)
   await apply([used, layer2("x")])
   show("10.0.0.200")
   for (const items of [
     [used, layer2("renamed")],
-    [item("a", "10.0.0.0/23"), bgp, peer],
-    [item("a", "10.7.0.0/24"), bgp, peer],
+    [restrict({ namespaces: ["default"] }), layer2("x")],
+    [item("a", "10.0.0.0/23"), layer2("x"), bgp, peer],
+    [item("a", "10.7.0.0/24"), layer2("x"), bgp, peer],
   ])
     t.regex(await apply(items), /are applied/)
   t.deepEqual(pools(), ["a 10.7.0.0/24"])
@@ -163,7 +194,7 @@ test("a detached pool keeps the advertisement of the values", async (t) => {
   await apply([used, layer2("x")])
   objects.put(pool("a", ["10.0.0.0/24"]))
   show("10.0.0.200")
-  t.regex(await apply([]), /the last advertisement/)
+  t.regex(await apply([]), /the last L2Advertisement/)
 })
 
 test("the values keep the source of a pool that a Service uses", async (t) => {
