@@ -117,7 +117,8 @@ async function listClusterDaemons(
         const forwarded = await cluster.forward({ namespace, pod: pod.name, port: pod.healthPort })
         if (forwarded.ok) return forwarded.value
         const message = `Pod ${pod.name} cannot be reached: ${forwarded.error.message}`
-        throw forwarded.error.kind === "refused" ? new ForbiddenError(message) : new UserError(message)
+        const isForbidden = forwarded.error.kind === "refused" && forwarded.error.status === 403
+        throw isForbidden ? new ForbiddenError(message) : new UserError(message)
       },
     },
   })

@@ -59,9 +59,18 @@ export function createApiClient(login: ClusterLogin, time: Time, maxRetries = 0)
   const loadCredentials = () =>
     login.loadCredentials().then(ok, (thrown: unknown) => err(toUnreachableFailure(login.describeFailure(thrown))))
 
+  /** Repeats a call whose credentials were refused, if there can be new ones. */
+  async function withLogin<T>(call: () => Promise<Result<T, ApiFailure>>): Promise<Result<T, ApiFailure>> {
+    const result = await call()
+    const isUnauthorized = !result.ok && result.error.kind === "refused" && result.error.status === 401
+    if (!isUnauthorized || login.expireCredentials === undefined) return result
+    login.expireCredentials()
+    return call()
+  }
+
   async function send(request: ApiRequest, signal: AbortSignal): Promise<Result<Readable, ApiFailure>> {
     for (let retries = 0; ; retries++) {
-      const result = await sendOnce(request, signal)
+      const result = await withLogin(() => sendOnce(request, signal))
       const waitMs = !result.ok && result.error.kind === "refused" ? result.error.retryAfterMs : undefined
       if (waitMs === undefined || retries === maxRetries) return result
       await sleep(time, waitMs, signal)
@@ -81,7 +90,11 @@ export function createApiClient(login: ClusterLogin, time: Time, maxRetries = 0)
       const body = decompress(response)
       count(String(status))
       if (status < 300) return ok(body)
-      return err(toResponseFailure(status, await readText(body), headers["retry-after"]))
+      const failure = toResponseFailure(status, await readText(body), headers["retry-after"])
+      const target = status < 400 ? URL.parse(headers.location ?? "", server)?.origin : undefined
+      if (target === undefined) return err(failure)
+      // kubectl follows, and so gives the credentials to a server that the kubeconfig does not name.
+      return err({ ...failure, message: `${server} redirects to ${target}. Put the final URL into the kubeconfig` })
     } catch (thrown) {
       count("unreachable")
       return err(toTransportFailure(server, thrown))
@@ -121,12 +134,13 @@ export function createApiClient(login: ClusterLogin, time: Time, maxRetries = 0)
         }
       }),
     open: (request) => withTimeout(request, (signal) => send(request, signal)),
-    async forward(podPort) {
-      const credentials = await loadCredentials()
-      // Only commands forward ports, and that needs the large Kubernetes client library.
-      const { forwardPort } = await import("./port-forward.ts")
-      return credentials.ok ? forwardPort(server, credentials.value, time, podPort) : credentials
-    },
+    forward: (podPort) =>
+      withLogin(async () => {
+        const credentials = await loadCredentials()
+        // Only commands forward ports, and that needs the large Kubernetes client library.
+        const { forwardPort } = await import("./port-forward.ts")
+        return credentials.ok ? forwardPort(server, credentials.value, time, podPort) : credentials
+      }),
     checkConnection: () => connections.check(),
     counters: () => counters.read(),
     close: async () => connections.close(),

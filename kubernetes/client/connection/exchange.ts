@@ -19,7 +19,10 @@ export function toTlsOptions({
 }: ClientTls): tls.ConnectionOptions & Partial<TcpSocketConnectOpts> {
   return {
     ...options,
-    ca: options.ca ?? (options.rejectUnauthorized === false ? [] : listSystemAuthorities()),
+    // Node stops reading a bundle at a damaged certificate.
+    ca:
+      options.ca?.toString().split(/(?=-----BEGIN )/) ??
+      (options.rejectUnauthorized === false ? [] : listSystemAuthorities()),
     // Each certificate of `ca` is trusted, even one that another CA has signed. OpenSSL would demand the root.
     allowPartialTrustChain: true,
     // Node gives up an address after 250 ms if the name has another one. This outlasts one lost SYN.
@@ -27,7 +30,9 @@ export function toTlsOptions({
     ...(servername !== undefined && {
       // SNI does not allow IP addresses (RFC 6066 §3).
       servername: isIP(servername) === 0 ? servername : "",
-      checkServerIdentity: (_, certificate) => tls.checkServerIdentity(servername, certificate),
+      // Go does not take the common name for a host name.
+      checkServerIdentity: (_, certificate) =>
+        tls.checkServerIdentity(servername, { ...certificate, subject: { ...certificate.subject, CN: "" } }),
     }),
   }
 }

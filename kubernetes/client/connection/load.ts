@@ -1,12 +1,9 @@
-import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../../common/result.ts"
 import { type ApiClient, createApiClient } from "./api-client.ts"
 import { getHomeKubeconfigPath, findDefaultKubeconfig, describeKubeconfig, isInPod } from "./default-config.ts"
-import type { Credentials } from "./http.ts"
-import { readKubeconfig } from "./kubeconfig/files.ts"
+import { type Kubeconfig, readKubeconfig } from "./kubeconfig/files.ts"
 import { loadKubeconfigLogin } from "./kubeconfig/login.ts"
 import type { ClusterLogin } from "./login.ts"
-import { findProxyInEnvironment } from "./proxy.ts"
 import { loadServiceAccountLogin } from "./service-account.ts"
 import { systemTime, type Time } from "./time.ts"
 
@@ -53,7 +50,7 @@ function findLogin(options: LoadOptions): Result<FoundLogin, string> {
     return err(
       `No kubeconfig found. None was given, KUBECONFIG is not set, ${getHomeKubeconfigPath()} does not exist, and this process is not in a Pod.`,
     )
-  const config = readKubeconfig(files)
+  const config = isCommand ? readOnce(files) : readKubeconfig(files)
   if (!config.ok) return config
   // In a Pod, kubectl takes from the ServiceAccount what the kubeconfig leaves open.
   const pod = isCommand && isInPod(root) ? findPodLogin({ isCommand, root }) : undefined
@@ -62,6 +59,16 @@ function findLogin(options: LoadOptions): Result<FoundLogin, string> {
   if (!login.ok) return login
   const namespace = login.value.namespace ?? (pod?.ok ? pod.value.login.namespace : undefined)
   return ok({ login: { ...login.value, namespace }, from: describeKubeconfig(files) })
+}
+
+let lastRead: Kubeconfig | undefined
+
+/** A command opens several clients. It must stay with its cluster after `kubectl config use-context`, and a pipe can be read only once. */
+function readOnce(files: readonly string[]): Result<Kubeconfig, string> {
+  if (lastRead?.files.join() === files.join()) return ok(lastRead)
+  const config = readKubeconfig(files)
+  if (config.ok) lastRead = config.value
+  return config
 }
 
 function findFiles({ kubeconfig, isCommand, root }: LoadOptions): ReturnType<typeof findDefaultKubeconfig> {
@@ -78,8 +85,6 @@ function findPodLogin({ context, isCommand, root = "" }: LoadOptions): Result<Fo
   if (context !== undefined) return err(`context "${context}" cannot be selected without a kubeconfig`)
   const from = "cannot use the Pod's service account"
   const login = loadServiceAccountLogin(process.env, root)
-  if (!isCommand) return ok({ login, from })
-  const proxy = findProxyInEnvironment(login.server)
-  const loadCredentials = async () => omitUndefined<Credentials>({ ...(await login.loadCredentials()), proxy })
-  return ok({ login: { ...login, namespace: process.env["POD_NAMESPACE"] || login.namespace, loadCredentials }, from })
+  const namespace = (isCommand && process.env["POD_NAMESPACE"]) || login.namespace
+  return ok({ login: { ...login, namespace }, from })
 }

@@ -8,6 +8,8 @@ export interface ClusterLogin {
   readonly namespace: string | undefined
   /** Called for each request, because tokens and certificates rotate. Rejects if they cannot be loaded. */
   loadCredentials(): Promise<Credentials>
+  /** Makes `loadCredentials` log in again after the status 401. Absent if it cannot. */
+  expireCredentials?(): void
   /** Formats an error of `loadCredentials` without secrets. */
   describeFailure(thrown: unknown): string
 }

@@ -33,15 +33,12 @@ export async function forwardPort(
   const opening = new PortForward(config).portForward(namespace, pod, [port], output, errors, input).then(
     (socket) => ok(typeof socket === "function" ? socket() : socket),
     // The client library rejects with a WebSocket error event. Its message contains the HTTP status, but no credentials.
-    (thrown: unknown) =>
-      getMessage(thrown).endsWith(" 403")
-        ? err({
-            kind: "refused",
-            status: 403,
-            reason: "Forbidden",
-            message: `you may not forward ports to Pods in namespace ${namespace} (missing permission: get and create pods/portforward)`,
-          } as const)
-        : fail(describeFailure(server, thrown)),
+    (thrown: unknown) => {
+      if (getMessage(thrown).endsWith(" 401")) return refuse(401, "Unauthorized", "Unauthorized")
+      if (!getMessage(thrown).endsWith(" 403")) return fail(describeFailure(server, thrown))
+      const message = `you may not forward ports to Pods in namespace ${namespace} (missing permission: get and create pods/portforward)`
+      return refuse(403, "Forbidden", message)
+    },
   )
   const opened = await waitWithTimeout(time, openWithinMs, opening)
   if (opened === undefined) {
@@ -60,6 +57,9 @@ export async function forwardPort(
   stream.once("close", () => socket.close())
   return ok(stream)
 }
+
+const refuse = (status: number, reason: string, message: string) =>
+  err<ApiFailure>({ kind: "refused", status, reason, message })
 
 /** Makes the library connect with the credentials, the trust and the proxy of every other request. */
 function toLibraryConfig(server: string, credentials: Credentials): KubeConfig {

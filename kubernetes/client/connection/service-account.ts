@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs"
 import { isIPv6 } from "node:net"
 import type { ClusterLogin } from "./login.ts"
+import { findProxyInEnvironment } from "./proxy.ts"
 
 const directory = "/var/run/secrets/kubernetes.io/serviceaccount"
 
@@ -11,13 +12,16 @@ const directory = "/var/run/secrets/kubernetes.io/serviceaccount"
 export function loadServiceAccountLogin(environment: NodeJS.ProcessEnv, root: string): ClusterLogin {
   const { KUBERNETES_SERVICE_HOST: host = "", KUBERNETES_SERVICE_PORT: port = "443" } = environment
   const read = (name: string) => readFileSync(`${root}${directory}/${name}`, "utf8")
+  const server = `https://${isIPv6(host) ? `[${host}]` : host}:${port}`
+  const proxy = findProxyInEnvironment(server, environment)
   return {
-    server: `https://${isIPv6(host) ? `[${host}]` : host}:${port}`,
+    server,
     context: "this Pod's cluster",
     namespace: readOptionalFile(`${root}${directory}/namespace`),
     loadCredentials: async () => ({
       headers: { Authorization: `Bearer ${read("token").trim()}` },
       tls: { ca: read("ca.crt") },
+      ...(proxy && { proxy }),
     }),
     describeFailure(thrown) {
       const { code, path } = thrown as { readonly code?: string; readonly path?: string }

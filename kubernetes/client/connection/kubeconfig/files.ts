@@ -56,11 +56,14 @@ const goYaml = {
     tags.filter((tag) => typeof tag === "string" || !(tag.format === "TIME" || tag.tag.endsWith(":timestamp"))),
 } as const
 
+/** Windows PowerShell writes UTF-16 with a byte order mark. */
+const decode = (bytes: Buffer): string => bytes.toString(bytes[0] === 0xff ? "utf16le" : "utf8")
+
 /** An error never quotes the file, because it contains credentials. */
 function readFile(file: string): Result<JsonObject, string> {
   try {
     const lineCounter = new LineCounter()
-    const [document] = parseAllDocuments(readFileSync(file, "utf8"), { ...goYaml, prettyErrors: false, lineCounter })
+    const [document] = parseAllDocuments(decode(readFileSync(file)), { ...goYaml, prettyErrors: false, lineCounter })
     const [syntaxError] = document?.errors ?? []
     if (syntaxError) return err(`is not YAML: line ${lineCounter.linePos(syntaxError.pos[0]).line}`)
     const value: unknown = document?.toJS() ?? {}

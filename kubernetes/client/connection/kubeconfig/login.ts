@@ -1,3 +1,4 @@
+import { unescape } from "node:querystring"
 import { asArray, asString, getObjectAt } from "../../../../common/json.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../../../common/result.ts"
@@ -9,6 +10,7 @@ import { findProxyInEnvironment } from "../proxy.ts"
 import { hasStaticCredentials, normalizeSelection } from "./fields.ts"
 import { type Kubeconfig, type Selection, selectContext } from "./files.ts"
 import { isPlain, readPlainCredentials } from "./plain.ts"
+import { expirePluginCredentials } from "./plugin.ts"
 
 /** Returns the login of a context, by default the current one. An error names the entry and the field. */
 export function loadKubeconfigLogin(
@@ -25,9 +27,11 @@ export function loadKubeconfigLogin(
   const { context, cluster, user } = selection
 
   const written = asString(cluster.fields["server"])
-  const server = (written.includes("://") ? written : `http://${written}`).replace(/\/+$/, "")
-  const protocol = /^https?:\/\//.test(server) ? URL.parse(server)?.protocol : undefined
-  if (protocol === undefined) return err(`${from} has an invalid server URL "${written}" for cluster "${cluster.name}"`)
+  const url = URL.parse(written.includes("://") ? written : `http://${written}`)
+  if (url === null || !/^https?:$/.test(url.protocol))
+    return err(`${from} has an invalid server URL "${written}" for cluster "${cluster.name}"`)
+  const { protocol } = url
+  const server = `${url.origin}${url.pathname}`.replace(/\/+$/, "")
   const canLogIn = hasStaticCredentials(user) || "exec" in user.fields || "auth-provider" in user.fields
   // kubectl would ask for a password here.
   if (needsCredentials && protocol === "https:" && !canLogIn)
@@ -46,8 +50,12 @@ export function loadKubeconfigLogin(
     namespace: asString(context.fields["namespace"]) || undefined,
     async loadCredentials() {
       const { headers, tls } = await readCredentials()
-      return omitUndefined({ headers: { ...headers, ...buildHeaders(selection) }, tls, proxy })
+      // HTTP/2 can drop such a header, and the request is then anonymous.
+      if (/[\r\n]/.test(String(headers["Authorization"])))
+        throw new UserError(`the token of user "${user.name}" contains a line break`)
+      return omitUndefined({ headers: { ...headers, ...buildHeaders(selection, url) }, tls, proxy })
     },
+    ...("exec" in user.fields && { expireCredentials: expirePluginCredentials }),
     describeFailure(thrown) {
       if (thrown instanceof UserError) return thrown.message
       // Other messages could quote a credential.
@@ -59,8 +67,8 @@ export function loadKubeconfigLogin(
   })
 }
 
-/** Returns the headers for impersonation and `disable-compression`. */
-function buildHeaders({ cluster, user: { fields } }: Selection): Credentials["headers"] {
+/** Returns the headers for impersonation, `disable-compression` and a password in the URL, which outranks a token. */
+function buildHeaders({ cluster, user: { fields } }: Selection, { username, password }: URL): Credentials["headers"] {
   const extra = Object.entries(getObjectAt(fields, "as-user-extra")).map(
     ([key, values]) =>
       [`Extra-${encodeURIComponent(key).replaceAll("(", "%28").replaceAll(")", "%29")}`, values] as const,
@@ -70,6 +78,8 @@ function buildHeaders({ cluster, user: { fields } }: Selection): Credentials["he
   for (const [part, value] of parts)
     if (value !== undefined) headers[`Impersonate-${part}`] = asArray([value].flat()).map(toHeaderValue)
   if ("disable-compression" in cluster.fields) headers["Accept-Encoding"] = "identity"
+  if (username !== "")
+    headers["Authorization"] = `Basic ${Buffer.from(unescape(`${username}:${password}`)).toString("base64")}`
   return headers
 }
 

@@ -1,6 +1,7 @@
 // Credential plugins: https://kubernetes.io/docs/reference/access-authn-authz/authentication/#client-go-credential-plugins
 import { spawn } from "node:child_process"
 import { once } from "node:events"
+import { existsSync } from "node:fs"
 import path from "node:path"
 import { isatty } from "node:tty"
 import { asArray, asObjectArray, asString, getObjectAt, type JsonObject, parseJson } from "../../../../common/json.ts"
@@ -12,11 +13,24 @@ import type { Entry, Selection } from "./files.ts"
 
 const group = "client.authentication.k8s.io"
 const maxOutputBytes = 1024 * 1024
-/** How long a failure is remembered, so that a command which connects several times prompts only once. */
-const failureMs = 30_000
+/** The pause after a failure, or after credentials that the server refuses, so that a command prompts only once. */
+const pauseMs = 30_000
+
+interface Run {
+  readonly key: string
+  readonly credentials: Promise<Credentials>
+  /** Infinite while the plugin runs, as is `expiresMs`. */
+  endedMs: number
+  expiresMs: number
+}
 
 /** The latest run in this process. It outlives the API clients, of which a command may open several. */
-let latest: { readonly key: string; readonly credentials: Promise<Credentials>; expiresMs: number } | undefined
+let latest: Run | undefined
+
+/** Discards credentials that the server has refused, unless they are new. */
+export function expirePluginCredentials(): void {
+  if (latest !== undefined && Date.now() >= latest.endedMs + pauseMs) latest.expiresMs = 0
+}
 
 /**
  * Returns the credentials of the user's plugin. It runs again only when they have expired.
@@ -27,16 +41,18 @@ export function getPluginCredentials({ cluster, user }: Selection, ca: ClientTls
   if (latest?.key === key && Date.now() < latest.expiresMs) return latest.credentials
   const credentials = runPlugin(user, describeCluster(cluster.fields, ca)).then(
     (status) => {
+      run.endedMs = Date.now()
       run.expiresMs = Date.parse(asString(status["expirationTimestamp"])) || Infinity
       return toCredentials(status)
     },
     (thrown: Error) => {
-      run.expiresMs = Date.now() + failureMs
+      run.endedMs = Date.now()
+      run.expiresMs = run.endedMs + pauseMs
       const command = asString(getObjectAt(user.fields, "exec")["command"])
       throw new UserError(`the credential plugin "${command}" of user "${user.name}" ${thrown.message}`)
     },
   )
-  const run = { key, credentials, expiresMs: Infinity }
+  const run = { key, credentials, endedMs: Infinity, expiresMs: Infinity }
   latest = run
   return credentials
 }
@@ -82,7 +98,7 @@ async function readOutput(
 ): Promise<string> {
   const command = asString(exec["command"])
   if (command === "") throw new Error("needs a command")
-  const program = command.includes(path.sep) ? path.resolve(directory, command) : command
+  const program = command.includes(path.sep) ? path.resolve(directory, command) : findInPath(command)
   const args = asArray(exec["args"]).map(String)
   const child = spawn(program, args, { env, stdio: [hasInput ? "inherit" : "ignore", "pipe", "inherit"] })
   const stop = () => void child.kill()
@@ -104,6 +120,13 @@ async function readOutput(
   if (child.exitCode !== 0) throw new Error(`failed with ${child.signalCode ?? `exit code ${child.exitCode}`}`)
   return output
 }
+
+/** Node would search the plugin's PATH, which the kubeconfig can set. kubectl searches its own. */
+const findInPath = (command: string): string =>
+  (process.env["PATH"] ?? "")
+    .split(path.delimiter)
+    .map((directory) => path.join(directory, command))
+    .find(existsSync) ?? command
 
 /** Returns what `provideClusterInfo` tells a plugin. */
 function describeCluster({ extensions, ...fields }: JsonObject, ca: ClientTls["ca"]): JsonObject {

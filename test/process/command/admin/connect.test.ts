@@ -30,10 +30,10 @@ const refused = async (run: Promise<unknown>): Promise<string> =>
   )
 
 test.serial("another context is never replaced by the lab whose kubeconfig is in use", async (t) => {
-  const kubeconfig = `${await fakeLab(t, "mine")}/kubeconfig`
-  process.env["KUBECONFIG"] = kubeconfig
   t.teardown(() => delete process.env["KUBECONFIG"])
-  const write = (current: string) => {
+  const write = async (lab: string, current: string) => {
+    const kubeconfig = `${await fakeLab(t, lab)}/kubeconfig`
+    process.env["KUBECONFIG"] = kubeconfig
     const contexts = ["lab", "staging"].map((name) => ({ name, context: { cluster: "c", user: "u" } }))
     const clusters = [{ name: "c", cluster: { server: "http://127.0.0.1:1" } }]
     fs.writeFileSync(
@@ -43,12 +43,12 @@ test.serial("another context is never replaced by the lab whose kubeconfig is in
   }
   const drain = (options: ClusterOptions) =>
     refused(runDrainCommand("node-2", { ...options, output: "text", timeout: "1s" }))
-  write("lab")
+  await write("first", "lab")
   t.regex(await drain({}), /node-2\.debug\.sock/)
   t.regex(await drain({ context: "production" }), /no context "production"/)
   t.regex(await drain({ context: "staging" }), /of staging/)
   t.is(await drain({ context: "" }), "--context needs a value.")
-  write("staging")
+  await write("mine", "staging")
   t.regex(await drain({}), /of staging/)
   t.like(await selectCluster({ lab: "mine" }), { lab: "mine", context: "lab" })
 })

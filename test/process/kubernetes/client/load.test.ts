@@ -1,6 +1,7 @@
 import test from "ava"
-import { mkdirSync, rmSync, writeFileSync } from "node:fs"
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import path from "node:path"
+import { mock } from "node:test"
 import { loadApiClient } from "../../../../kubernetes/client/connection/load.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import {
@@ -24,8 +25,9 @@ const file = (name: string, text: string): string => {
   writeFileSync(at, text)
   return at
 }
+let fileCount = 0
 const errorOf = async (text: string, context?: string): Promise<string> => {
-  const at = file("config", text)
+  const at = file(`config-${fileCount++}`, text)
   const loaded = await loadApiClient(omitUndefined({ kubeconfig: at, context, isCommand: true }))
   return loaded.ok ? "no error" : loaded.error.replaceAll(at, "FILE")
 }
@@ -223,6 +225,55 @@ test.serial("disable-compression is honored", async (t) => {
   const cluster = await connectTo(api, { cluster: { "disable-compression": true } })
   await cluster.request({ verb: "list", path: "/api/v1/services", resource: "services" })
   t.is(api.requests[0]?.headers["accept-encoding"], "identity")
+  await cluster.close()
+  await api.close()
+})
+
+test.serial("a command stays with its cluster when the kubeconfig changes", async (t) => {
+  const load = (server: string) =>
+    loadApiClient({ kubeconfig: file("changing", kubeconfig(server, { user: { token: "a" } })), isCommand: true })
+  await load("https://10.0.0.1")
+  t.like(await load("https://10.0.0.2"), { value: { server: "https://10.0.0.1" } })
+})
+
+test.serial("a daemon in a Pod honors HTTPS_PROXY", async (t) => {
+  Object.assign(process.env, { HTTPS_PROXY: "127.0.0.1:9", NO_PROXY: ".svc" })
+  t.teardown(() => delete process.env["HTTPS_PROXY"])
+  const { cluster } = await inPod("api.invalid", "6443", { token: "pod-token", "ca.crt": "" })
+  const answer = await cluster.request({ verb: "get", path: "/version", resource: "version" })
+  t.regex(answer.ok ? "" : answer.error.message, /through the proxy 127\.0\.0\.1:9/)
+  await cluster.close()
+})
+
+test.serial("a plugin runs again when its token expires or is refused, but not for each request", async (t) => {
+  mock.timers.enable({ apis: ["Date"], now: Date.now() })
+  t.teardown(() => mock.timers.reset())
+  const api = await fakeApi(await certificate())
+  const runs = file("runs", "")
+  const expirationTimestamp = new Date(Date.now() + 3_600_000).toISOString()
+  const script = `echo >>${runs}; echo '${JSON.stringify({ status: { token: "a", expirationTimestamp } })}'`
+  const exec = { apiVersion: "client.authentication.k8s.io/v1beta1", command: "sh", args: ["-c", script] }
+  const cluster = await connectTo(api, { cluster: { "insecure-skip-tls-verify": true }, user: { exec } })
+  const countRuns = () => readFileSync(runs).length
+  const get = async () => [
+    (await cluster.request({ verb: "get", path: "/version", resource: "version" })).ok,
+    countRuns(),
+  ]
+  const refuseOnce = () => api.intercept(() => true, status(401, "Unauthorized", "Unauthorized"))
+
+  refuseOnce()
+  refuseOnce()
+  t.deepEqual(await get(), [false, 1])
+  mock.timers.tick(60_000)
+  t.deepEqual(await get(), [true, 1])
+  refuseOnce()
+  t.deepEqual(await get(), [true, 2])
+  mock.timers.tick(60_000)
+  refuseOnce()
+  await cluster.forward({ namespace: "lb", pod: "speaker", port: 17_472 })
+  t.is(countRuns(), 3)
+  mock.timers.tick(3_600_000)
+  t.deepEqual(await get(), [true, 4])
   await cluster.close()
   await api.close()
 })

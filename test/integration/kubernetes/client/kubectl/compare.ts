@@ -28,10 +28,16 @@ const PATH = [path.dirname(kubectlProgram), process.env["PATH"]].filter((each) =
 const version = execFileSync(kubectlProgram, ["version", "--client", "--output=json"], { encoding: "utf8" })
 const kubectlMinor = Number(/"minor": "(\d+)/.exec(version)?.[1])
 
+let runCount = 0
+
 function prepare([, , build]: Row): void {
   reset()
   for (const name of Object.keys(process.env)) delete process.env[name]
-  Object.assign(process.env, { PATH, HOME: home }, build())
+  // A new path, because this process remembers a kubeconfig.
+  const alias = `${home}-${runCount++}`
+  fs.symlinkSync(home, alias)
+  for (const [name, value] of Object.entries({ PATH, HOME: home, ...build() }))
+    process.env[name] = value.replaceAll(home, alias)
 }
 
 /** Returns the program's output. With `typed`, it runs in a terminal. */

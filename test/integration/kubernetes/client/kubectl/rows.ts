@@ -23,7 +23,9 @@ export const home = `${directory}/home`
 function write(file: string, content: string | object): string {
   const at = path.resolve(home, file)
   fs.mkdirSync(path.dirname(at), { recursive: true })
-  fs.writeFileSync(at, typeof content === "string" ? content : JSON.stringify(content), { mode: 0o700 })
+  fs.writeFileSync(at, typeof content === "string" || Buffer.isBuffer(content) ? content : JSON.stringify(content), {
+    mode: 0o700,
+  })
   return at
 }
 
@@ -103,6 +105,7 @@ current-context: ignored
 // biome-ignore format: a table
 export const rows: readonly Row[] = [
   ["user: token", "alice", () => use()],
+  ["user: token with a newline", "fails", () => useUser({ token: "secret\n" })],
   ["user: certificate", "carol", () => useUser(asClient(carol))],
   ["user: inline certificate and token", "carol+alice", () => useUser({ ...alice, "client-certificate-data": btoa(carol.cert), "client-key-data": btoa(carol.key) })],
   ["user: Ed25519 key", "dave", () => useUser(asClient(issue("dave", { keyType: "ed25519" })))],
@@ -130,6 +133,7 @@ export const rows: readonly Row[] = [
   ["plugin: provideClusterInfo", "alice", () => use({ extensions: [{ name: `${group}/exec`, extension: { audience: "x" } }] }, plugin(needsInfo(server, btoa(authority.cert), '"config":{"audience":"x"}'), { provideClusterInfo: true }))],
   ["plugin: beside a token", "bob", () => useUser({ token: "bob", ...plugin("exit 1") })],
   ["plugin: beside a certificate", "carol", () => useUser({ ...asClient(carol), ...plugin() }), { since: 30 }],
+  ["plugin: its environment has another PATH", "alice", () => useUser(plugin("", { command: "echo", args: [JSON.stringify({ apiVersion: `${group}/v1beta1`, kind: "ExecCredential", status: alice })], env: [{ name: "PATH", value: "/missing" }] }))],
   ["plugin: fails", "fails", () => useUser(plugin("exit 1"))],
   ["plugin: prints no credentials", "fails", () => useUser(plugin("", {}, {}))],
   ["plugin: needs a terminal, and has none", "fails", () => useUser(plugin("", { interactiveMode: "Always" })), { since: 22 }],
@@ -141,6 +145,9 @@ export const rows: readonly Row[] = [
   ["server: HTTP/1.1 only", "alice", () => use({ server: "https://192.0.2.1:8443" })],
   ["server: no TLS", "anonymous", () => use({ server: "http://127.0.0.1:8080" })],
   ["server: no scheme", "anonymous", () => use({ ...noCa, server: "localhost:8080" })],
+  ["server: capital letters, a query", "alice", () => use({ server: "HTTPS://API.test:6443/?a=b" })],
+  ["server: a password in the URL", "bob:word", () => use({ server: "https://bob:word@192.0.2.1:6443" })],
+  ["server: redirects", "alice", () => use({ server: `${server}/moved` })],
   ["server: distant, with an unreachable IPv6 address", "alice", () => use({ server: "https://distant.test:6444" })],
   ["server: busy once", "alice", () => ((state.busyAnswers = 1), use())],
   ["server: tls-server-name", "alice", () => use({ server: "https://127.0.0.1:6443", "tls-server-name": "api.test" })],
@@ -156,6 +163,7 @@ export const rows: readonly Row[] = [
   ["files: another entry is broken", "alice", () => useFiles(buildConfig(), { clusters: [{ name: "broken", cluster: {} }], users: [{ name: "broken", user: { tokenFile: "missing" } }] })],
   ["files: a name twice", "fails", () => useFiles({ ...buildConfig(), users: [...buildConfig().users, ...otherCluster.users] }), { since: 26 }],
   ["files: YAML 1.1, a key twice, two documents", "alice", () => useFiles(yaml)],
+  ["files: UTF-16, as PowerShell writes it", "alice", () => useFiles(Buffer.from(`\ufeff${yaml.replaceAll("\n", "\r\n")}`, "utf16le"))],
   ["files: none", "anonymous", () => ({})],
 
   ["proxy: HTTP", "proxy alice", () => use({ ...proxy, ...hidden })],
@@ -180,6 +188,7 @@ export const rows: readonly Row[] = [
 
   ["CA: the system trusts it", "alice", () => (write("/etc/ssl/certs/ca-certificates.crt", authority.cert), use(noCa)), { typed: "" }],
   ["CA: nobody trusts it", "fails", () => use(noCa)],
+  ["CA: after a damaged one", "alice", () => use({ "certificate-authority": write("junk", `hello\n-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n${authority.cert}`) })],
   ["CA: intermediate", "alice", () => serve(belowIntermediate, intermediate)],
   ["CA: intermediate, by proxy", "proxy alice", () => serve(belowIntermediate, intermediate, proxy)],
   ["CA: sibling of the intermediate", "fails", () => serve({ ...belowIntermediate, cert: belowIntermediate.cert + intermediate.cert }, sibling)],
@@ -187,6 +196,7 @@ export const rows: readonly Row[] = [
   ["CA: signed with SHA-1", "alice", () => serveBelow(createAuthority(directory, "old", { flags: ["-sha1"] }))],
   ["CA: 1024-bit key", "alice", () => serveBelow(createAuthority(directory, "weak", { keyType: "rsa:1024" }))],
   ["certificate: in place of a CA", "alice", () => serve(serverCertificate, serverCertificate)],
+  ["certificate: only a common name", "fails", () => serve(issue("odd", { commonName: "api.test" }), authority, { server: "https://api.test:6443" })],
   ["certificate: 1024-bit key", "alice", () => serve(issue("odd", { hosts, keyType: "rsa:1024" }))],
   ["certificate: the subject of its CA", "alice", () => serve(issue("odd", { hosts, commonName: "ca", extensions: ["authorityKeyIdentifier=none"] }))],
   ["certificate: nsCertType client", "alice", () => serve(issue("odd", { hosts, extensions: ["nsCertType=client"] }))],

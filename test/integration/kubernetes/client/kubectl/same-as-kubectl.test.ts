@@ -14,6 +14,7 @@ const acceptedDifferences: Readonly<Record<string, RegExp>> = {
   "certificate: 1024-bit key": /: its certificate has a weak key\. Reissue it/,
   "certificate: the subject of its CA": /reissue the certificate with another subject than its CA's$/,
   "certificate: nsCertType client": /its certificate is not meant for a server\. Reissue it/,
+  "server: redirects": /redirects to https:\/\/api\.test:6443\. Put the final URL/,
   // kubectl tries http://localhost:8080, where no API server has listened since Kubernetes 1.20.
   "files: none": /^No kubeconfig found/,
 }

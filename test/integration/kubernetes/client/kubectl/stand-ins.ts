@@ -69,6 +69,10 @@ interface Response {
 
 function answer(request: Request, response: Response): void {
   const [, prefix = "", path = ""] = /^(\/clusters\/\w+)?([^?]*)/.exec(request.url ?? "") ?? []
+  if (path.startsWith("/moved/"))
+    return void response
+      .writeHead(307, { location: `https://api.test:6443${request.url?.slice("/moved".length)}` })
+      .end("")
   const isList = path.endsWith("/services")
   if (isList && state.busyAnswers-- > 0) return void response.writeHead(429, { "retry-after": "1" }).end("")
   const place = [request.socket.localPort === 7443 && "other-cluster", state.proxy, prefix]
