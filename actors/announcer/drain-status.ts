@@ -122,7 +122,8 @@ function buildBgpStatus(
   const isWithdrawnByDrain = now.bgp.reasons.some(
     (reason) => reason.rule === "node-ineligible" && isDrainReason(reason.reason),
   )
-  if (!isAnnouncedLocally && !isWithdrawnByDrain) return undefined
+  const hasPeers = bgp.sessions.length > 0 || bgp.sessionsUnknown === true
+  if (!hasPeers || (!isAnnouncedLocally && !isWithdrawnByDrain)) return undefined
   const pool = findServicePool(now.ips, view.snapshot, service)
   const isOnlyCandidate = countOthers(service, cache.endpoints.get(service.key), pool?.name ?? "") === 0
   const state = isAnnouncedLocally ? "announced" : isOnlyCandidate ? "unannounced" : "moved"

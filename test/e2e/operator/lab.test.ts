@@ -91,6 +91,12 @@ test("a drain counts only nodes that announce, or can, and one without NET_RAW i
   for (const object of await lab.kube.list("/apis/metallb.io/v1beta1/namespaces/metallb-system/l2advertisements"))
     await lab.kube.remove(layer2(getName(object)))
   await pollUntil("waiting for a speaker of BGP alone", 60_000, async () => (await readReadiness()) === "ok\n")
+
+  // A BGPAdvertisement without a BGPPeer carries no traffic, so it must not prevent a drain.
+  for (const object of await lab.kube.list("/apis/metallb.io/v1beta2/namespaces/metallb-system/bgppeers"))
+    await lab.kube.remove({ ...object, apiVersion: "metallb.io/v1beta2", kind: "BGPPeer" })
+  await pollUntil("waiting for the peer to go", 30_000, async () => (await getStatus("node-2"))?.sessions.length === 0)
+  t.like(await run("drain", "node-2", "--wait"), { code: 0 })
 })
 
 test("status repeats the error of a speaker whose gossip port is taken, as the only problem", async (t) => {
