@@ -3,6 +3,8 @@ import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
 import { summarizeChecks } from "../../../diagnosis/summary.ts"
 import { formatList, pluralize, toSentence, deduplicate, inflect } from "../../../diagnosis/text.ts"
 import { shell, toSingleLine, wrapText } from "../../../common/plain-text.ts"
+import type { ClusterOptions } from "../connect/cluster.ts"
+import { scopeCommand } from "../connect/scope.ts"
 
 const signs = { passed: "ok", failed: "FAIL", unknown: "?", "not-applicable": "-" } as const
 
@@ -122,6 +124,7 @@ export function describeDiagnoses(
   isVerbose: boolean,
   /** Findings that are printed elsewhere, and so are left out of the warnings. */
   shown: readonly HealthFinding[] = [],
+  cluster: ClusterOptions = {},
 ): string {
   if (diagnoses.length === 0) return "No LoadBalancer Services found. Nothing was tested."
   const { works = [], broken = [], unknown = [], unmanaged = [] } = Object.groupBy(diagnoses, ({ state }) => state)
@@ -164,7 +167,7 @@ export function describeDiagnoses(
     ? []
     : [...broken, ...unknown.filter(({ skippedReason, silent }) => skippedReason === undefined && !silent)]
         .slice(0, 1)
-        .map(({ service }) => shell`For details, run: troupe diagnose service ${service}`)
+        .map(({ service }) => `For details, run: ${scopeCommand(shell`troupe diagnose service ${service}`, cluster)}`)
   const wrap = (lines: readonly string[]) => lines.flatMap((line) => wrapText(line, width, "", "  "))
   return [
     ...(isVerbose ? details : wrap(details)),

@@ -2,9 +2,15 @@ import { shell, toSingleLine, wrapText } from "../../../common/plain-text.ts"
 import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
 import { judgeFindings } from "../../../diagnosis/findings.ts"
 import { toSentence } from "../../../diagnosis/text.ts"
+import type { ClusterOptions } from "../connect/cluster.ts"
+import { scopeCommand } from "../connect/scope.ts"
 
 /** Formats the findings by result, each with its fix. Returns an empty string if there are none. */
-export function describeFindings(findings: readonly HealthFinding[], width: number): string {
+export function describeFindings(
+  findings: readonly HealthFinding[],
+  width: number,
+  cluster: ClusterOptions = {},
+): string {
   const titles = {
     failed: `${judgeFindings(findings).headline} found:`,
     warning: "Warnings:",
@@ -15,15 +21,19 @@ export function describeFindings(findings: readonly HealthFinding[], width: numb
     .flatMap(([result, title]) => {
       const lines = findings
         .filter((finding) => finding.result === result)
-        .flatMap((finding) => describe(finding, width))
+        .flatMap((finding) => describe(finding, width, cluster))
       return lines.length === 0 ? [] : [title, ...lines]
     })
     .join("\n")
 }
 
-function describe({ message, fix = [], services, nodes, result }: HealthFinding, width: number): readonly string[] {
+function describe(
+  { message, fix = [], services, nodes, result }: HealthFinding,
+  width: number,
+  cluster: ClusterOptions,
+): readonly string[] {
   const [service] = result === "failed" && nodes === undefined ? (services ?? []) : []
-  const advice = service === undefined ? fix : [{ run: shell`troupe diagnose ${service}` }]
+  const advice = service === undefined ? fix : [{ run: scopeCommand(shell`troupe diagnose ${service}`, cluster) }]
   // The first line is not wrapped, so that it can be searched for.
   return [
     `  ${toSentence(toSingleLine(message))}`,

@@ -56,13 +56,13 @@ export async function runDiagnoseCommand(name: string | undefined, options: Diag
   )
   const width = getTextWidth()
   const [only] = found
-  const health = describeFindings(findings, width)
+  const health = describeFindings(findings, width, options)
   if (isStructuredOutput(output)) {
     printStructured(output, name === undefined ? found : only)
     if (health !== "") printError(health)
   } else if (name !== undefined && only !== undefined)
     print(`${describeDiagnosis(only, width, verbose)}${only.state === "works" ? `\n\n${pingNote}` : ""}`)
-  else print([health, describeDiagnoses(found, width, verbose, findings)].filter(Boolean).join("\n\n"))
+  else print([health, describeDiagnoses(found, width, verbose, findings, options)].filter(Boolean).join("\n\n"))
   return code
 }
 

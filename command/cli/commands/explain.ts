@@ -13,12 +13,13 @@ import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class
 import { listStatusCollections } from "../../admin/manifests/reported-status.ts"
 import { explainService, type ServiceExplanation } from "../../admin/planning/explain.ts"
 import { collectLiveState } from "../../admin/planning/live-state.ts"
-import { selectCluster, withCluster } from "../../admin/connect/cluster.ts"
+import { type ClusterOptions, selectCluster, withCluster } from "../../admin/connect/cluster.ts"
 import { type ServiceScope, selectServices, getServiceKey } from "../../admin/connect/select-services.ts"
 import { type Daemon, withDaemons } from "../../admin/connect/daemons.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { type CurrentObjects, readCurrentObjects, type SourceOptions } from "./plan.ts"
 import { isStructuredOutput, printStructured } from "../output.ts"
+import { scopeCommand } from "../../admin/connect/scope.ts"
 
 export interface ExplainCommandOptions extends SourceOptions, ServiceScope {
   readonly troupeNamespace: string
@@ -51,7 +52,7 @@ export async function runExplainServiceCommand(
   const all: FullExplanation[] = []
   for (const key of keys) all.push(await explainOne(key, present, options))
   if (isStructuredOutput(output)) printStructured(output, name !== undefined && all.length === 1 ? all[0] : all)
-  else print(all.map(describeExplanation).join("\n\n"))
+  else print(all.map((one) => describeExplanation(one, options)).join("\n\n"))
   return all.every(isServed) ? exitCode.ok : exitCode.failed
 }
 
@@ -163,12 +164,14 @@ type FullExplanation = ServiceExplanation & {
 }
 
 /** Formats the explanation of one Service as text. */
-export function describeExplanation(explanation: FullExplanation): string {
+export function describeExplanation(explanation: FullExplanation, cluster: ClusterOptions = {}): string {
   const { problem, service, addresses, pool, request, allocation, sharesWith, announcements, notes } = explanation
   const { live = [] } = explanation
   const assignment = addresses.length === 0 ? "has no address" : `has ${addresses.join(", ")}`
   const lines = [
-    ...(problem === undefined ? [] : [problem, shell`For the fix, run: troupe diagnose service ${service}`, ""]),
+    ...(problem === undefined
+      ? []
+      : [problem, `For the fix, run: ${scopeCommand(shell`troupe diagnose service ${service}`, cluster)}`, ""]),
     `Service ${service} ${assignment}${pool === undefined ? "" : ` from pool ${quoteName(pool)}`}`,
     "",
     "Request",

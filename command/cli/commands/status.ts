@@ -122,7 +122,7 @@ export async function runStatusCommand(options: StatusOptions): Promise<number> 
   const read = (await selectsAllDaemons(options)) ? readClusterReport : readSpeakerReport
   const { statuses, findings, healthyMessage } = await readUntilHealthy(options, read)
   const { state, exitCode: code } = judgeFindings(findings)
-  const listed = describeFindings(scopeFindings(findings, options), getTextWidth())
+  const listed = describeFindings(scopeFindings(findings, options), getTextWidth(), options)
   const parts = state === "works" ? [healthyMessage, verdictScope, listed] : [listed, verdictScope]
   const summary = parts.filter(Boolean).join("\n")
   if (isStructuredOutput(options.output)) {

@@ -14,6 +14,7 @@ import type { InjectableFault, ViewModel } from "../model/view-model.ts"
 import { startViewModelUpdates } from "./updates.ts"
 import type { DashboardContent } from "./server.ts"
 import type { ServiceScope } from "../../admin/connect/select-services.ts"
+import { SparedPorts } from "../../admin/diagnose/spared-ports.ts"
 
 /** Lists, injects and repairs faults in a lab, such as a killed speaker or a link that is down. */
 export interface FaultInjector {
@@ -60,6 +61,7 @@ export async function startDashboardContent(
   })
   const buildModel = (): ViewModel =>
     experiments === undefined ? followed.model() : { ...followed.model(), experiments: experiments.list() }
+  const spared = new SparedPorts()
   const updates = startViewModelUpdates(buildModel)
   return {
     model: updates.after,
@@ -78,6 +80,7 @@ export async function startDashboardContent(
         troupeNamespace: installNamespace,
         lbClass,
         from: client || undefined,
+        spared,
       }
       return (await diagnoseServices(service, omitUndefined(request))).diagnoses[0]
     },

@@ -545,6 +545,7 @@ test("a cause that breaks many Services is reported once", (t) => {
     "  a/s1, a/s2 and 37 more)",
     "40 Services: 40 broken.",
   ])
+  t.regex(describeDiagnoses(many, 80, false, [], { context: "prod" }), /troupe diagnose service a\/s0 --context prod$/)
 })
 
 test("the fix for one of two Services that share an address changes both, and only if both get it back", (t) => {

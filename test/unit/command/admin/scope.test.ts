@@ -1,5 +1,6 @@
 import test from "ava"
 import { scopeCommand } from "../../../../command/admin/connect/scope.ts"
+import { describeFindings } from "../../../../command/admin/health/text.ts"
 
 test("each kubectl, helm and troupe of a printed command gets the flags of the call", (t) => {
   const scope = (command: string) => scopeCommand(command, { kubeconfig: "/my files/config", context: "prod" })
@@ -13,6 +14,11 @@ test("each kubectl, helm and troupe of a printed command gets the flags of the c
   )
   for (const command of ["ip -br link", "echo 'a; kubectl b'", "ip link  # kubectl would do, too"])
     t.is(scope(command), command)
+})
+
+test("the command that a finding leads to stays in the same cluster", (t) => {
+  const finding = { kind: "values-missing", result: "failed", message: "it fails", services: ["a/b"] } as const
+  t.regex(describeFindings([finding], 80, { context: "prod" }), /troupe diagnose a\/b --context prod$/)
 })
 
 test("a fix for a lab cannot reach the cluster of the current context", (t) => {
