@@ -25,6 +25,8 @@ const stepsPerSeed = 6
 const collections = configurationCollections(namespace)
 const kubectl = `kubectl -n ${namespace}`
 const upgrade = `helm upgrade metallb deploy/chart -n ${namespace}`
+/** Helm refuses objects that `helm template` and kubectl have made. */
+const takeOver = "--take-ownership"
 const [, range = ""] = /addresses=\{(.*?)\}/.exec(install) ?? []
 const services = "/api/v1/namespaces/default/services"
 const secret = selectByName(secretCollection(namespace), "metallb-resources")
@@ -74,7 +76,7 @@ class Operator {
         ),
       () => this.#run(`${kubectl} delete secret metallb-resources`),
       () => this.#run(detach).then(() => this.#run(`${upgrade} ${flag} --set addresses=null`)),
-      () => this.#run(uninstall).then(() => this.#run(install, true)),
+      () => this.#run(uninstall).then(() => this.#run(`${install} ${takeOver}`, true)),
       () => this.#restart(),
       () => this.#grow(`${upgrade} ${flag} --set 'addresses={${range},203.0.113.1/32}'`, "203.0.113.1"),
       () =>
@@ -102,7 +104,7 @@ class Operator {
   /** A controller that refused everything would pass the steps. So values that take nothing away must still be applied. */
   async #finish(): Promise<void> {
     const added = "--set 'addresses={192.0.2.240-192.0.2.250,203.0.113.0/30}' --set communities[0].name=last"
-    await this.#run(`${upgrade} -f pools.yaml ${added}`, true)
+    await this.#run(`${upgrade} -f pools.yaml ${added} ${takeOver}`, true)
     assert.deepEqual((await this.#cluster.list(collections.communities)).map(getName), ["last"])
     await this.#cluster.stopController()
     const kinds =

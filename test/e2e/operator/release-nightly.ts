@@ -63,7 +63,7 @@ async function follow(work: string): Promise<void> {
     // The monitors need the CRDs of Prometheus Operator.
     const upgrades = findAll(`${work}/copy`, /helm upgrade metallb /).filter((one) => !one.includes("Monitor"))
     for (const upgrade of [...findCommands(notes, /helm upgrade metallb /), ...upgrades])
-      await sh(`${upgrade}; helm rollback metallb 1 -n metallb-system`)
+      await sh(`${upgrade}; helm rollback metallb -n metallb-system`)
     for (const install of installs) await sh(`helm uninstall metallb -n metallb-system; ${install}`)
     await sh("helm uninstall metallb -n metallb-system")
     for (const apply of findAll(`${work}/copy`, /kubectl apply -f https:/)) await sh(apply)
