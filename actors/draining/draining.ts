@@ -128,6 +128,8 @@ function onAnnouncers(state: DrainingState, { update }: AnnouncersUpdate, contex
   // Until now, the previous speaker's tables were left alone.
   if (announcers.header === undefined) context.send(context.self, { kind: "probes-due" })
   for (const ip of announcers.apply(update).keys()) tables.onAddress(ip)
+  for (const [, keeper] of tables.listKeepers())
+    if (keeper.isOverdue) keeper.write(context.environment.clock.monotonicMs())
   if (update.header !== undefined) state.isNetworkKnown = false
   wake(state, context)
 }

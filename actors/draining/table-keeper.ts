@@ -68,6 +68,8 @@ export class TableKeeper {
   #isUrgent = false
   /** True if the nodes have changed since the last write. That can concern each address. */
   #hasNewPeers = true
+  /** True if an address has moved while its Pods waited. Their connections would be reset until the next write. */
+  isOverdue = false
   /** Undefined while the kernel has no table of this keeper. */
   #written: PassLink | undefined
   #writtenMs = Number.NEGATIVE_INFINITY
@@ -93,7 +95,9 @@ export class TableKeeper {
   setAddress(ip: Ip, address: DrainingAddress | undefined, recent = this.#addresses.get(ip)?.recent ?? []): void {
     const known = address && { ...address, recent: updateRecent(recent, address.announcers) }
     const before = this.#addresses.get(ip)
-    this.#isUrgent ||= !isDeepStrictEqual(selectUrgent(before), selectUrgent(known))
+    const isUrgent = !isDeepStrictEqual(selectUrgent(before), selectUrgent(known))
+    this.#isUrgent ||= isUrgent
+    this.isOverdue ||= isUrgent && this.#changed.has(ip)
     this.#tally(before, -1)
     this.#tally(known, 1)
     setOrDelete(this.#addresses, ip, known)
@@ -141,7 +145,7 @@ export class TableKeeper {
     this.#failure = result.ok ? undefined : result.error
     this.#writtenMs = nowMs
     this.#changed.clear()
-    this.#hasNewPeers = this.#isUrgent = false
+    this.#hasNewPeers = this.#isUrgent = this.isOverdue = false
   }
 
   #isDirty(): boolean {

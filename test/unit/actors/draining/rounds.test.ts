@@ -39,8 +39,9 @@ async function start() {
   const environment = { ...host, packets, openPassTable: () => table }
   const system = startActorSystem({ name: "test", environment, log: recordingLog() })
   const actor = system.spawn({ id: "draining", actor: drainingActor, config: { nodeName: "n1", tableName: "troupe" } })
-  function moveTo(node: string): void {
-    const address: DrainingAddress = { announcers: { active: [node] }, tcpPorts: [80], endpoints: [], approaches: [] }
+  function moveTo(node: string, ...pods: readonly string[]): void {
+    const endpoints = pods.map((pod) => ip(pod))
+    const address: DrainingAddress = { announcers: { active: [node] }, tcpPorts: [80], endpoints, approaches: [] }
     const entries = new Map([[ip("192.0.2.200"), address]])
     system.send(actor, { kind: "announcers", update: { isFull: false, header, entries } })
   }
@@ -62,6 +63,21 @@ test("a move is written within 0.4 s, however far away the next round was", asyn
     await sim.runFor(phaseMs)
     moveTo("n2")
     await sim.runFor(410)
+    t.is(calls.writes, 1, `${phaseMs}`)
+  }
+})
+
+test("a Pod that waits for its write is written before a move passes its connections here", async (t) => {
+  for (let phaseMs = 10; phaseMs < 1_800; phaseMs += 100) {
+    const { sim, calls, moveTo } = await start()
+    moveTo("n1", "10.1.0.1")
+    await sim.runFor(1_000)
+    calls.writes = 0
+    moveTo("n1", "10.1.0.1", "10.1.0.2")
+    await sim.runFor(phaseMs)
+    t.is(calls.writes, 0, `${phaseMs}`)
+    moveTo("n2", "10.1.0.1", "10.1.0.2")
+    await sim.runFor(1)
     t.is(calls.writes, 1, `${phaseMs}`)
   }
 })
