@@ -106,6 +106,9 @@ test("cleanup lists leftovers, removes them with --yes, and keeps foreign object
   }
   server.objects.put(speakers)
   t.regex((await cleanup("--yes")).error, /speakers are still running in metallb-system/)
+  const renamed = [{ name: "speaker", image: "ghcr.io/some-owner/lb:0.1.0", args: ["--history-dir=/var/lib/troupe"] }]
+  server.objects.put({ ...speakers, spec: { template: { spec: { containers: renamed } } } })
+  t.regex((await cleanup("--yes")).error, /speakers are still running in metallb-system/)
   server.objects.delete("apps/v1", "DaemonSet", "speaker", ours)
 
   const all = [
