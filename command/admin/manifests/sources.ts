@@ -64,7 +64,9 @@ export async function loadManifests(paths: readonly string[], isRecursive: boole
 const isManifest = ({ name, text }: ManifestSource): boolean =>
   /^kustomization\.ya?ml$/.test(path.basename(name)) ||
   (path.basename(name) !== "Chart.yaml" &&
-    /^(?:apiVersion|kind|spec):|[-{,]\s*"?(?:apiVersion|op)"?\s*:|metallb\.io\/v1/m.test(text))
+    (/^(?:apiVersion|kind|spec):|metallb\.io\/v1/m.test(text) ||
+      // Under another key, an object is one of Helm's values.
+      (!/^[\w-]+:/m.test(text) && /[-{,]\s*"?(?:apiVersion|op)"?\s*:/.test(text))))
 
 /**
  * Reads standard input as a stream, because a synchronous read of an empty pipe fails with EAGAIN. Stops soon after

@@ -56,7 +56,7 @@ test("config check reads standard input and directories, prints text or JSON, an
   const directory = temporaryDirectory()
   fs.writeFileSync(path.join(directory, "pool.yaml"), yaml(pool("a", ["10.0.0.0"])))
   fs.writeFileSync(path.join(directory, "README.md"), "not a manifest")
-  fs.writeFileSync(path.join(directory, "values.yaml"), "speaker:\n  logLevel: debug\n")
+  fs.writeFileSync(path.join(directory, "values.yaml"), "extraObjects:\n- apiVersion: v1\n  kind: ConfigMap\n")
   t.regex((await troupe(["config", "check", "-f", path.join(directory, "values.yaml")])).out, /has no kind/)
   const bad = await troupe(["config", "check", "-f", directory])
   t.regex(bad.err, /^Skipped \S+values.yaml, which is no manifest\.\n$/)
