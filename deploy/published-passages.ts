@@ -1,5 +1,8 @@
 import type { Release } from "../common/release.ts"
 
+/** Since version 12, npm refuses a package's URL without this option. */
+export const allowRemote = "--allow-remote=root"
+
 const fence = (language: string, text: string) => `\`\`\`${language}\n${text}\n\`\`\``
 
 /** Returns the text for each passage of the pages that differs once there is a release. It stands between `<!--NAME-->` and `<!--/-->`. */
@@ -10,7 +13,7 @@ export function renderPassages({
   chart,
   files,
 }: Release): Readonly<Record<string, string>> {
-  const command = `${files}troupe-command-${version}.tgz`
+  const command = `${allowRemote} ${files}troupe-command-${version}.tgz`
   const install = (...options: readonly string[]) =>
     [
       `helm install metallb ${chart} --namespace metallb-system --create-namespace --wait`,

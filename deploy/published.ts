@@ -1,7 +1,7 @@
 // Points the pages, the chart and the manifests at the published release. Each rule also matches what it has written, so
 // that a new version or a renamed repository replaces the old.
 import type { Release } from "../common/release.ts"
-import { renderPassages } from "./published-passages.ts"
+import { allowRemote, renderPassages } from "./published-passages.ts"
 
 const semver = String.raw`\d+\.\d+\.\d+(?:-(?:alpha|beta|rc)[.\d]*\d)?`
 const github = String.raw`https://github\.com/[\w-]+/[\w.-]+`
@@ -31,7 +31,8 @@ export function publish(file: string, original: string, release: Release): strin
       "^(\\$ npm ci && npm link\\n)?\\$ troupe (?=diagnose)",
       `$$ npx troupe-command-${version}.tgz `,
     )
-  text = replace(text, `(kubectl apply -f |npx )${anyDownload}(?=troupe-)`, `$1${files}`)
+  text = replace(text, `(kubectl apply -f )${anyDownload}(?=troupe-)`, `$1${files}`)
+  text = replace(text, `npx (?:${allowRemote} )?${anyDownload}(?=troupe-)`, `npx ${allowRemote} ${files}`)
   text = replace(text, `(?<=apply )\\[?\`(troupe-\\S+\\.yaml)\`(?:\\]\\(\\S+?\\))?`, `[\`$1\`](${files}$1)`)
   if (file.endsWith("gitops.md")) text = pointGitops(text, image)
   const passages = renderPassages(release)

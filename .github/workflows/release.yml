@@ -78,6 +78,11 @@ jobs:
           helm push "troupe-${GITHUB_REF_NAME#v}.tgz" "oci://ghcr.io/${GITHUB_REPOSITORY_OWNER,,}/charts"
       - name: Publish the files and their checksums
         run: |
+          # GitHub's form creates the release together with the tag.
+          if gh release view "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY"; then
+            gh release upload "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --clobber troupe-* SHA256SUMS
+            exit
+          fi
           changelog="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/CHANGELOG.md"
           gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --verify-tag \
             --notes "The [changelog]($changelog) says what is new, and what is not tested." troupe-* SHA256SUMS

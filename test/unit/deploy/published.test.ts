@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process"
 import fs from "node:fs"
 import test from "ava"
 import { parse } from "yaml"
@@ -17,8 +18,12 @@ test("with a repository, no guide needs a checkout, or denies that there is a re
   t.regex(read("README.md"), /^helm install metallb oci:\/\/ghcr.io\/some-owner\/charts\/troupe --version 0.1.0 /m)
   t.regex(
     read("README.md"),
-    /^\$ npx https:\/\/github.com\/Some-Owner\/lb\/releases\/download\/v0.1.0\/troupe-command-0.1.0.tgz /m,
+    /^\$ npx --allow-remote=root https:\/\/github.com\/Some-Owner\/lb\/releases\/download\/v0.1.0\/troupe-command-0.1.0.tgz /m,
   )
+})
+
+test("npm is allowed to fetch the command from its URL, which version 12 refuses by default", (t) => {
+  for (const page of [...guides, "README.md"]) t.notRegex(read(page), /(npx|npm install --global) https:/, page)
 })
 
 test("each alert links to its section", (t) => {
@@ -48,4 +53,12 @@ test("a message cites a page only by a link", (t) => {
     [],
   )
   t.throws(() => locateRelease("gitlab:a/b", release.version), { message: /must be github:OWNER\/NAME/ })
+})
+
+test("the workflow attaches the files to a release that exists, and otherwise creates it", (t) => {
+  const { run } = parse(fs.readFileSync(".github/workflows/release.yml", "utf8")).jobs.publish.steps.at(-1)
+  const listCalls = (viewStatus: number) =>
+    execFileSync("sh", ["-ec", `gh() { echo "$2"; [ "$2" != view ] || return ${viewStatus}; }\n${run}`]).toString()
+  t.is(listCalls(0), "view\nupload\n")
+  t.is(listCalls(1), "view\ncreate\n")
 })
