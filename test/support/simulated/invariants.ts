@@ -214,7 +214,8 @@ class AddressCheck {
     }
     for (const group of groups) {
       // A node that is cut off during its hold-down does not answer.
-      if (group.length === 1 && group.every((host) => fleet.heldDown.has(host) && !hosts.includes(host))) continue
+      const isCutOff = group.length === 1 && fleet.hosts.some((host) => fleet.isAlive(host) && !group.includes(host))
+      if (isCutOff && group.every((host) => fleet.heldDown.has(host) && !hosts.includes(host))) continue
       const detail = this.#explainDark(group)
       if (detail !== undefined) for (const finding of this.#findDark(group)) yield { ...finding, detail }
     }
@@ -320,7 +321,7 @@ class AddressCheck {
     )
     for (const host of group.filter((each) => fleet.isAlive(each) && !fleet.condition(each).leaving)) {
       const fromMs = hasHungPeer ? fleet.condition(host).startedMs + bounds.firstReplyMs : 0
-      // In its hold-down, it leaves the address to a node that has missed the news that it is a candidate again.
+      // In its hold-down, it leaves the address to a node that it counts as a candidate, while that node does not.
       const isAwaited = (other: string) =>
         getStanding(fleet, other, address, host) === "eligible" &&
         getStanding(fleet, other, address, other) !== "eligible"
