@@ -1,3 +1,4 @@
+import { release } from "../../../common/release.ts"
 import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
 import { asString, asStringArray, asObjectArray } from "../../../common/json.ts"
 import { readTail, withTruncationNote } from "./log-text.ts"
@@ -55,7 +56,7 @@ export function selectDaemonPods(pods: readonly Pod[], includesFrrK8s = false): 
 /** Tells MetalLB's container from Troupe's. A mirror may rename the image, but only Troupe has the flag `--history-dir`. */
 export const runsMetallb = (container: Container): boolean =>
   Boolean(container.image) &&
-  !container.image?.includes("troupe") &&
+  !["troupe", release.image].some((name) => container.image?.includes(name)) &&
   readPodFlag(container, "history-dir") === undefined
 
 /** Returns the statuses of a Pod's init containers, and then those of the others. */

@@ -1,5 +1,6 @@
 // Tests the removal of Troupe's leftovers after a return to MetalLB.
 import test from "ava"
+import { release } from "../../../../common/release.ts"
 import { execFile } from "node:child_process"
 import { isObject, asArray, getObjectAt } from "../../../../common/json.ts"
 import { kubeconfig, temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
@@ -97,7 +98,7 @@ test("cleanup lists leftovers, removes them with --yes, and keeps foreign object
   const abandoned = lease("controller-1", "2100-01-01T00:00:00.000000Z")
   server.objects.put({ ...abandoned, spec: { ...abandoned.spec, leaseDurationSeconds: 1 } })
 
-  const containers = [{ name: "speaker", image: "troupe.invalid/troupe:0.1.0" }]
+  const containers = [{ name: "speaker", image: `${release.image}:${release.version}` }]
   const speakers = {
     apiVersion: "apps/v1",
     kind: "DaemonSet",
