@@ -14,7 +14,7 @@ import { listCollection, listClusterObjects } from "../manifests/cluster.ts"
 import { findLoadBalancerClass } from "../manifests/load-balancer-class.ts"
 import { getObjectId, createObjectSet } from "../manifests/objects.ts"
 import { listHealthCollections } from "../manifests/reported-status.ts"
-import { readMetallbReports } from "../metallb/read.ts"
+import { readMetallbReports, refuseLegacyPools } from "../metallb/read.ts"
 import { readSpeakerStatuses } from "../status/read.ts"
 import type { ClusterState } from "../health/cluster-state.ts"
 
@@ -42,7 +42,7 @@ export interface GatheredClusterState extends ClusterState {
 
 /**
  * Reads the cluster's objects, the status of every speaker, and the recent history of every daemon.
- * @throws {UserError} if essential objects cannot be listed.
+ * @throws {UserError} if essential objects cannot be listed, or MetalLB has pools of an old kind.
  */
 export async function gatherClusterState(
   cluster: ApiClient,
@@ -57,6 +57,7 @@ export async function gatherClusterState(
     listMisplacedResources(cluster, installNamespace),
     readWorkloads(cluster, installNamespace),
   ])
+  await refuseLegacyPools(cluster, listed.objects, installNamespace)
   const speakers = found.daemons.filter(({ component }) => component === "speaker")
   const [{ answers, silent, isForbidden }, { responses }, refusals, metallbReports] = await Promise.all([
     readSpeakerStatuses(speakers, (daemon) =>

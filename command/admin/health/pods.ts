@@ -53,14 +53,15 @@ export function readPodHealth(
     const isRecent = (endMs: number) => (nowMs === undefined ? !isReady : nowMs - endMs < 60_000)
     const crash = containers.map((container) => describeCrashLoop(container, isRecent)).find(Boolean)
     const reason = crash ?? (isReady ? undefined : (describeWait(pod) ?? findWarning(events, pod)))
-    const main = containers.find((container) => container.name === component)
+    const main = containers.find((container) => [component, `metallb-${component}`].includes(asString(container.name)))
     const startedMs = Date.parse(asString(main?.state?.running?.startedAt)) || undefined
     return omitUndefined({
       name,
       node,
       component,
       isMetallb,
-      isReady,
+      // MetalLB's speaker still answers ARP and NDP while its FRR sidecar crashes.
+      isReady: isReady || (isMetallb && crash !== undefined && main?.ready === true),
       isCrashing: crash !== undefined,
       startedMs,
       reason,

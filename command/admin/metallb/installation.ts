@@ -13,6 +13,19 @@ import type { ParsedCluster } from "../manifests/parse-objects.ts"
 export interface MetallbInstallation extends Omit<MetallbDaemons, "frrPods"> {
   /** The namespace of the Pods in which FRR runs. */
   readonly frrNamespace: string
+  readonly version: string
+}
+
+/** Returns the image's tag of a speaker's Pod or DaemonSet. */
+export function readVersion(speaker: ApiObject): string {
+  const { image } = listContainers(speaker).find(({ name }) => name === "speaker" || name === "metallb-speaker") ?? {}
+  return /:([^:@/]+)(?:@|$)/.exec(image ?? "")?.[1] ?? "of unknown version"
+}
+
+/** Returns true if the installed version is older than `otherVersion`. Returns false if the image tag is not a version. */
+export function isOlderThan({ version }: { readonly version: string }, otherVersion: string): boolean {
+  const number = /^v?(\d+\.\d+\.\d+)/.exec(version)?.[1]
+  return number !== undefined && number.localeCompare(otherVersion, "en", { numeric: true }) < 0
 }
 
 /** Returns the BGP backend of a speaker's Pod or DaemonSet. */
@@ -50,12 +63,14 @@ export function findMetallb(objects: readonly ApiObject[], namespace: string): M
     controller: controller && `${controller.kind?.toLowerCase()}/${getName(controller)}`,
     isMixed: pods.some(({ component, isMetallb }) => component === "speaker" && !isMetallb),
     backend: detectBgpBackend(speaker),
+    version: readVersion(speaker),
     frrNamespace: flag || readVariable(speaker, "FRRK8S_NAMESPACE") || getNamespace(speaker) || namespace,
   })
 }
 
 /** Removes what only Troupe heeds: its annotations and conditions, and the state that makes a node yield its addresses. */
-export function toMetallbView(cluster: ParsedCluster, { speakers, isMixed }: MetallbInstallation): ParsedCluster {
+export function toMetallbView(cluster: ParsedCluster, metallb: MetallbInstallation): ParsedCluster {
+  const { speakers, isMixed } = metallb
   if (speakers.size === 0 && isMixed) return cluster
   const strip = <Spec>(all: readonly ParsedResource<Spec>[]) => all.map((one) => ({ ...one, annotations: {} }))
   const { pools, l2Advertisements, bgpAdvertisements, peers } = cluster.configuration
@@ -69,6 +84,7 @@ export function toMetallbView(cluster: ParsedCluster, { speakers, isMixed }: Met
   })
   return {
     ...cluster,
+    ignoresExcludeLabel: cluster.ignoresExcludeLabel || (!isMixed && isOlderThan(metallb, "0.14.0")),
     nodes: new Map(nodes),
     services: new Map(services),
     configuration: {

@@ -13,7 +13,7 @@ import { parseIp } from "../../../protocols/ip.ts"
 import { listContainerStatuses } from "../connect/pods.ts"
 import type { ParsedCluster } from "../manifests/parse-objects.ts"
 import type { ReportedAnnouncements } from "../manifests/reported-status.ts"
-import type { MetallbInstallation } from "./installation.ts"
+import { isOlderThan, type MetallbInstallation } from "./installation.ts"
 import { groupByService, type MetallbReports } from "./read.ts"
 
 export interface MetallbIndex {
@@ -31,7 +31,7 @@ export function buildMetallbIndex(
   listKind: KindLister,
   installNamespace: string,
 ): MetallbIndex {
-  const { frrNamespace: _, ...rest } = installation
+  const { frrNamespace: _, version: __, ...rest } = installation
   const frrPods = new Map(
     (reports?.frrPods ?? listKind("Pod"))
       .filter(runsFrr)
@@ -56,7 +56,7 @@ export function buildMetallbIndex(
           state: state === "Established" ? "established" : "idle",
           metallbState: state,
           lastError: found?.error,
-          blockedFamilies: listBlockedFamilies(spec),
+          blockedFamilies: isOlderThan(installation, "0.15.0") && !spec.disableMP ? [] : listBlockedFamilies(spec),
         })
       })
   })
@@ -94,7 +94,7 @@ const runsFrr = (pod: Pod): boolean =>
 const isNeighbor = ({ peerAddress, interface: device }: BGPPeerSpec, neighbor: string): boolean =>
   peerAddress ? parseIp(neighbor.replaceAll("-", ":")) === parseIp(peerAddress) : neighbor === device
 
-/** A session carries only the family of its peer's address, unless the BGPPeer asks for both. */
+/** Since 0.15, a session carries only the family of its peer's address, unless the BGPPeer asks for both. */
 const listBlockedFamilies = ({ peerAddress, dualStackAddressFamily }: BGPPeerSpec): NodeSession["blockedFamilies"] =>
   !peerAddress || dualStackAddressFamily
     ? []

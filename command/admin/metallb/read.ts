@@ -1,6 +1,7 @@
 /** Reads the reports of MetalLB that are not among the cluster's usual objects. It only lists and gets. */
 import { setTimeout } from "node:timers/promises"
 import { asObjectArray, asString, getObjectAt, type JsonObject, parseJson } from "../../../common/json.ts"
+import { UserError } from "../../../common/user-error.ts"
 import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
 import type { MetallbState } from "../../../diagnosis/input.ts"
 import { deduplicate } from "../../../diagnosis/text.ts"
@@ -14,8 +15,9 @@ import {
 import { statusLabels } from "../../../kubernetes/client/writers/service-status-plan.ts"
 import { type ApiObject, indexByKind, type ObjectOf, type Pod } from "../../../kubernetes/objects.ts"
 import { readLog, selectDaemonPods } from "../connect/pods.ts"
+import { readPodHealth } from "../health/pods.ts"
 import { listCollection } from "../manifests/cluster.ts"
-import { findMetallb } from "./installation.ts"
+import { findMetallb, isOlderThan } from "./installation.ts"
 
 /** A BGP session in MetalLB's own words. */
 export interface MetallbSession {
@@ -94,7 +96,7 @@ export async function readMetallbReports(
     backend === "frr-k8s" ? list(podCollection(frrNamespace)) : undefined,
     Promise.all(backend === "native" ? [...speakers].slice(0, maxLogs).map(readSpeakerLog) : []),
     speakers.size > 0 && objects.some(({ kind }) => kind === "L2Advertisement")
-      ? findContested(cluster, namespace)
+      ? findContested(cluster, namespace, objects)
       : [],
   ])
   return {
@@ -107,16 +109,40 @@ export async function readMetallbReports(
 }
 
 /** Speakers that both announce an address keep deleting each other's status, so a single list shows only one of them. */
-async function findContested(cluster: Pick<ApiClient, "request">, namespace: string) {
+async function findContested(cluster: Pick<ApiClient, "request">, namespace: string, objects: readonly ApiObject[]) {
+  const speakers = readPodHealth(objects).filter(({ component, isReady }) => component === "speaker" && isReady)
+  const ready = new Set(speakers.map(({ node }) => node))
   const seen = new Map<unknown, JsonObject>()
+  let last: readonly ApiObject[] = []
   for (const waitMs of [0, 150, 150, 150]) {
     await setTimeout(waitMs)
     const listed = await listCollection(cluster, metallbCollection(namespace, "servicel2statuses", "ServiceL2Status"))
-    for (const object of "objects" in listed ? listed.objects : []) seen.set(object.metadata?.uid, object)
+    if ("objects" in listed) last = listed.objects
+    for (const object of last) seen.set(object.metadata?.uid, object)
   }
-  return [...groupByService([...seen.values()])].flatMap(([service, all]) =>
-    all.length < 2 ? [] : { service, nodes: deduplicate(all.flatMap(({ node }) => node || [])).toSorted() },
-  )
+  const remaining = groupByService(last)
+  // Before 0.16, duplicates and the statuses of dead nodes stay.
+  return [...groupByService([...seen.values()])].flatMap(([service, all]) => {
+    const nodes = deduplicate(all.flatMap(({ node }) => (ready.has(node) ? node : []))).toSorted()
+    const isReplaced = all.length > (remaining.get(service)?.length || 1)
+    return nodes.length > 1 || isReplaced ? { service, nodes } : []
+  })
+}
+
+/** @throws {UserError} if MetalLB takes its pools from objects that no command reads, so that each verdict would be a guess. */
+export async function refuseLegacyPools(
+  cluster: Pick<ApiClient, "request">,
+  objects: readonly ApiObject[],
+  namespace: string,
+): Promise<void> {
+  const metallb = findMetallb(objects, namespace)
+  if (metallb === undefined || !isOlderThan(metallb, "0.14.0")) return
+  const listed = await listCollection(cluster, metallbCollection(namespace, "addresspools", "AddressPool"))
+  const hasPools = "objects" in listed && listed.objects.length > 0
+  if (hasPools || isOlderThan(metallb, "0.13.0"))
+    throw new UserError(
+      `MetalLB ${metallb.version} uses ${hasPools ? "AddressPools" : "a ConfigMap"}. This command reads only IPAddressPools.`,
+    )
 }
 
 /** Reads ServiceL2Statuses by Service. A new one has only its labels. */

@@ -29,6 +29,8 @@ import { listCandidates, listLayer2Reasons } from "../../../diagnosis/steps/unan
 import { isSessionUp } from "../status/session-states.ts"
 import type { SourceObject } from "../../../config/address-source/source.ts"
 import { explainSources, listSources } from "../address-sources.ts"
+import { indexByKind } from "../../../kubernetes/objects.ts"
+import { findMetallb, toMetallbView } from "../metallb/installation.ts"
 import { AllocationSimulator } from "./allocation.ts"
 import { predictAnnouncements, type ActiveConfiguration, compileActiveConfig } from "./announcements.ts"
 import { readPodHealth } from "../health/pods.ts"
@@ -98,12 +100,15 @@ export function createExplainer(
   objects: ObjectSet,
   options: ExplainOptions,
 ): (key: ServiceKey) => ServiceExplanation | undefined {
-  const parsed = parseClusterObjects(objects, options.installNamespace)
+  const asWritten = parseClusterObjects(objects, options.installNamespace)
+  const metallb = findMetallb(indexByKind(objects.values())("Pod"), options.installNamespace)
+  const parsed = metallb === undefined ? asWritten : toMetallbView(asWritten, metallb)
   const pods = readPodHealth([...objects.values()]).filter(({ component }) => component === "speaker")
   const ready = new Set(pods.flatMap(({ node, isReady }) => (isReady ? node : [])))
   const parsedObjects = options.hasAllPods === true ? { ...parsed, speakers: ready } : parsed
   const allocation = new AllocationSimulator({ ...options, namespace: options.installNamespace, objects })
-  const errors = allocation.start(parsedObjects.services.values(), parsedObjects.configuration)
+  const allocated = metallb?.controller === undefined ? asWritten : parsed
+  const errors = allocation.start(allocated.services.values(), allocated.configuration)
   const active = compileActiveConfig(parsedObjects, options.installNamespace)
   const reported = readReportedStatus(objects.values())
   const sources = listSources(objects.values(), options.installNamespace)

@@ -1,6 +1,6 @@
 import { asObjectArray } from "../../../common/json.ts"
 import { runsMetallb } from "../../admin/connect/pods.ts"
-import { detectBgpBackend } from "../../admin/metallb/installation.ts"
+import { detectBgpBackend, readVersion } from "../../admin/metallb/installation.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 import { type ApiObject, type Container, listContainers } from "../../../kubernetes/objects.ts"
 
@@ -29,14 +29,13 @@ export function detectInstallation(objects: readonly ApiObject[]): DetectedInsta
   const container = findDaemonContainer(speaker, "speaker") ?? {}
   const metadata = speaker.metadata ?? {}
   const namespace = metadata.namespace ?? ""
-  const image = container.image ?? ""
   const release = metadata.annotations?.["meta.helm.sh/release-name"]
   const owners = asObjectArray(metadata.ownerReferences)
   const isOfChart = metadata.labels?.["helm.sh/chart"] !== undefined
   const byOthers = owners.some(({ kind }) => kind === "MetalLB") ? "operator" : isOfChart ? "chart" : "manifests"
   return {
     namespace,
-    version: /:([^:@/]+)(?:@|$)/.exec(image)?.[1] ?? "of unknown version",
+    version: readVersion(speaker),
     isTroupe: !runsMetallb(container),
     by: release === undefined ? byOthers : { release },
     bgp: detectBgpBackend(speaker),
@@ -49,9 +48,3 @@ export const findDaemonContainer = (workload: ApiObject, component: MetallbCompo
   workload.kind === (component === "speaker" ? "DaemonSet" : "Deployment")
     ? listContainers(workload).find(({ name }) => name === component || name === `metallb-${component}`)
     : undefined
-
-/** Returns true if the installed version is older than `otherVersion`. Returns false if the image tag is not a version. */
-export function isOlderThan({ version }: DetectedInstallation, otherVersion: string): boolean {
-  const number = /^v?(\d+\.\d+\.\d+)/.exec(version)?.[1]
-  return number !== undefined && number.localeCompare(otherVersion, "en", { numeric: true }) < 0
-}

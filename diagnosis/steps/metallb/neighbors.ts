@@ -8,8 +8,15 @@ import type { ProbePlan } from "../../plan.ts"
 import { findSubnet } from "../../subnets.ts"
 import { getNeighborProtocol } from "../../summary-line.ts"
 import { describeUnreachable, describeUnreliable, formatList, listServiceAddresses, usesProtocol } from "../../text.ts"
+import { listCandidates } from "../unannounced/reasons.ts"
 
 const maxSolicited = 64
+
+/** Lists the reported node and the elected one. Before 0.16, a ServiceL2Status may keep naming an earlier node. */
+const listLeaders = ({ announced }: DiagnosisInput, leader: string): readonly string[] => [
+  leader,
+  ...[...announced.verdicts.values()].flatMap(listCandidates).slice(0, 1),
+]
 
 /** Lists the addresses of a node that are in a subnet of the command's machine. */
 export function listNearAddresses({ nodes, machine }: DiagnosisInput, node: string): readonly string[] {
@@ -20,7 +27,7 @@ export function listNearAddresses({ nodes, machine }: DiagnosisInput, node: stri
 /** Lists the node addresses whose MACs are needed: the announcing node's, and in a repeated test also the others'. */
 export function planSolicited(input: DiagnosisInput, { leader }: ProbePlan, isRepeated: boolean): readonly string[] {
   if (leader === undefined) return []
-  const nodes = new Set([leader, ...(isRepeated ? input.nodes.keys() : [])])
+  const nodes = new Set([...listLeaders(input, leader), ...(isRepeated ? input.nodes.keys() : [])])
   return [...nodes].slice(0, maxSolicited).flatMap((node) => listNearAddresses(input, node))
 }
 
@@ -60,11 +67,12 @@ export function checkNeighbors(input: DiagnosisInput, plan: ProbePlan): readonly
     const hasLeaderMac = entry !== undefined && listNodeMacs(input, leader, entry).some(Boolean)
     if (entry === undefined || (owner === undefined && !hasLeaderMac))
       return reportUnconfirmed(`the MAC of ${leader} is not known`)
-    if (owner !== leader) return checkRival(input, leader, owner, entry)
-    const message = `${address} resolves to ${leader}`
+    if (owner === undefined || !listLeaders(input, leader).includes(owner))
+      return checkRival(input, leader, owner, entry)
+    const message = `${address} resolves to ${owner}`
     return entry.wasCached
       ? buildUntestableCheck({ address }, ["cached", protocol], message)
-      : buildPassedCheck({ address, node: leader }, message)
+      : buildPassedCheck({ address, node: owner }, message)
   })
 }
 
@@ -120,6 +128,7 @@ function explainSilence(input: DiagnosisInput, leader: string, entry: Neighbor):
     cause: "arp-unanswered",
     reason: `nobody answers ${protocol}, although ${leader} ${isReported ? "announces" : "should announce"} the address`,
     candidates: [
+      ...(isReported ? [] : [{ text: `The speaker on ${leader} holds it back, as 0.14.9 does on a cordoned node` }]),
       ...(interfaces === "all" ? [] : [{ text: `On ${leader}, ${formatList(interfaces)} is not on this segment` }]),
       ...(macs.length > 0 ? [] : [{ text: `${leader} has no interface on this segment` }]),
       { text: `Anti-spoofing in a switch, hypervisor or cloud drops the ${protocol} packets` },

@@ -5,7 +5,8 @@ import { selectDaemonPods } from "../../../command/admin/connect/pods.ts"
 import { buildDiagnosisIndex } from "../../../command/admin/diagnose/diagnosis-index.ts"
 import { describeDiagnosis } from "../../../command/admin/diagnose/text.ts"
 import { checkWebhook } from "../../../command/admin/health/read.ts"
-import { parseSessionLog } from "../../../command/admin/metallb/read.ts"
+import { parseSessionLog, readMetallbReports, refuseLegacyPools } from "../../../command/admin/metallb/read.ts"
+import { explainService } from "../../../command/admin/planning/explain.ts"
 import { buildViewModel } from "../../../command/ui/model/build-view-model.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { ok } from "../../../common/result.ts"
@@ -191,4 +192,121 @@ test("the last line about a peer gives its state, whatever else the log has", (t
     parseSessionLog("n", log.join("\n")).map(({ neighbor, state }) => `${neighbor} ${state}`),
     ["192.0.2.1 Established", "192.0.2.2 cannot connect"],
   )
+})
+
+const both =
+  (...changes: readonly ((recording: Recording) => Recording)[]) =>
+  (recording: Recording) =>
+    changes.reduce((changed, change) => change(changed), recording)
+
+const connectingAs = (backend: Backend, trouble: Trouble) => (recording: Recording) => ({
+  ...recording,
+  network: load(backend, trouble).network,
+})
+
+test("before 0.14, MetalLB ignores the exclude label", (t) => {
+  const change = both(replacing("v0.16.2", "v0.13.12"), connectingAs("native", "healthy"))
+  t.like(replay("native", "exclude-label", change), { exitCode: 0, warnings: [] })
+})
+
+test("before 0.15, a session carries both families", (t) => {
+  t.not(replay("frr-k8s", "bgp-lacks-ipv6", replacing("v0.16.2", "v0.14.8")).cause, "bgp-family-missing")
+})
+
+test("a ServiceL2Status of an earlier node is no alarm if the elected node answers", (t) => {
+  const toStale = (recording: Recording): Recording => ({
+    ...recording,
+    objects: recording.objects.map((object) =>
+      object["kind"] === "ServiceL2Status" ? JSON.parse(JSON.stringify(object).replaceAll("node-2", "node-1")) : object,
+    ),
+  })
+  const neighbors = ["192.0.2.11", "192.0.2.12", "192.0.2.200"].map((address, i) => ({
+    address,
+    mac: `02:00:00:00:00:0${Math.min(i, 1)}`,
+    device: "eth0",
+  }))
+  const resolving = (recording: Recording) => ({ ...recording, network: { ...recording.network, neighbors } })
+  t.is(replay("native", "healthy", both(toStale, resolving)).exitCode, 0)
+})
+
+test("a ServiceL2Status that is left over is no rival", async (t) => {
+  const { objects } = load("native", "healthy")
+  async function countContested(nodes: readonly string[], isReplaced = false) {
+    let lists = 0
+    const list = (round: number) =>
+      nodes.map((node, i) => ({ metadata: { uid: `${round} ${i}`, labels: { "metallb.io/node": node } } }))
+    const request: ApiClient["request"] = async ({ resource }) =>
+      ok({ metadata: {}, items: resource === "servicel2statuses" ? list(isReplaced ? lists++ : 0) : [] })
+    const layer2 = objects.filter(({ kind }) => kind !== "BGPPeer")
+    return (await readMetallbReports({ request } as ApiClient, layer2, "metallb-system"))?.contested.length
+  }
+  const counts = ["gone", "node-2", "node-1"].map((other) => countContested(["node-2", other]))
+  t.deepEqual(await Promise.all([...counts, countContested(["node-2"], true)]), [0, 0, 1, 1])
+})
+
+test("a speaker still answers ARP while its FRR sidecar crashes", (t) => {
+  const status = {
+    phase: "Running",
+    conditions: [{ type: "Ready", status: "False" }],
+    containerStatuses: [
+      { name: "speaker", ready: true },
+      { name: "frr", ready: false, restartCount: 9, state: { waiting: { reason: "CrashLoopBackOff" } } },
+    ],
+  }
+  const { exitCode, warnings } = replay("native", "healthy", (recording) => ({
+    ...recording,
+    objects: recording.objects.map((object) =>
+      selectDaemonPods([object])[0]?.component === "speaker" ? { ...object, status } : object,
+    ),
+  }))
+  t.is(exitCode, 0)
+  t.regex(warnings.join(), /container frr has ended 9 times/)
+})
+
+test("another program's controller in the same namespace is neither MetalLB's nor Troupe's", (t) => {
+  const metadata = { labels: { "app.kubernetes.io/component": "controller" } }
+  const count = (name: string, image: string) =>
+    selectDaemonPods([{ metadata, spec: { containers: [{ name, image }] } }]).length
+  t.deepEqual(
+    [count("controller", "ingress-nginx/controller:1"), count("manager", "csi:1"), count("metallb-controller", "lb:1")],
+    [0, 0, 1],
+  )
+})
+
+test("explain does not apply Troupe's rules for taints to MetalLB's nodes", (t) => {
+  const { objects } = toClusterState(load("native", "healthy-tainted"))
+  const options = { installNamespace: "metallb-system", loadBalancerClass: "", hasAllPods: true }
+  const explanation = explainService(objects, "default/web", options)
+  t.is(explanation?.announcements.layer2, "node-2")
+  t.notRegex(JSON.stringify(explanation), /taint/)
+})
+
+test("pools of an old kind are refused, and not taken for missing", async (t) => {
+  const refuse = (version: string, items: readonly Recording["objects"][number][]) =>
+    refuseLegacyPools(
+      { request: async () => ok({ metadata: {}, items }) },
+      replacing("v0.16.2", version)(load("native", "healthy")).objects,
+      "metallb-system",
+    )
+  await t.throwsAsync(refuse("v0.13.3", [{}]), { message: /uses AddressPools/ })
+  await t.throwsAsync(refuse("v0.12.1", []), { message: /uses a ConfigMap/ })
+  await t.notThrowsAsync(refuse("v0.13.3", []))
+})
+
+test("if no status confirms the announcement, the speaker is the first suspect", (t) => {
+  const { exitCode, text, candidates } = replay("native", "arp-blocked", without("ServiceL2Status"))
+  t.regex(candidates[0]?.text ?? "", /speaker on node-2 holds it back/)
+  t.notThrows(() => assertAnswer("arp-blocked", exitCode, text.replace("should announce", "announces")), text)
+})
+
+test("the container names and images of another chart change no answer", (t) => {
+  const change = both(
+    replacing('"name":"speaker","image"', '"name":"metallb-speaker","image"'),
+    replacing('"name":"controller","image"', '"name":"metallb-controller","image"'),
+    replacing("quay.io/metallb/", "mirror.example:5000/"),
+    replacing('"component":', '"app.kubernetes.io/component":'),
+  )
+  t.regex(JSON.stringify(change(load("native", "healthy"))), /"metallb-speaker"/)
+  for (const trouble of listTroubles("native"))
+    t.is(replay("native", trouble, change).text, replay("native", trouble).text, trouble)
 })
