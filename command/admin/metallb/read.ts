@@ -62,7 +62,7 @@ export async function readMetallbReports(
   const reportGap = (subject: string, failure: string) =>
     void findings.push({
       kind: "unchecked",
-      result: /forbidden/i.test(failure) ? "forbidden" : "unknown",
+      result: "unknown",
       message: `MetalLB's ${subject} could not be read: ${failure}`,
     })
   async function list<Kind extends string>(collection: Collection<Kind>) {

@@ -310,3 +310,15 @@ test("the container names and images of another chart change no answer", (t) => 
   for (const trouble of listTroubles("native"))
     t.is(replay("native", trouble, change).text, replay("native", trouble).text, trouble)
 })
+
+test("the answer says so if the user may not read the sessions", async (t) => {
+  const { objects } = load("native", "healthy-bgp")
+  const request: ApiClient["request"] = async () => ok({ metadata: {}, items: [] })
+  const open = async () => ({ ok: false, error: { message: "pods/log is forbidden" } })
+  const metallbReports = await readMetallbReports({ request, open } as unknown as ApiClient, objects, "metallb-system")
+  const change = (recording: Recording) => ({ ...recording, ...(metallbReports && { metallbReports }) })
+  t.like(replay("native", "healthy-bgp", change), {
+    exitCode: 0,
+    warnings: ["MetalLB's logs of BGP sessions could not be read: pods/log is forbidden"],
+  })
+})
