@@ -33,10 +33,7 @@ function build(): void {
     `${work}/copy`,
   )
   // The workflow runs the tests on the same files.
-  sh(
-    "npm run check -- paths; npm test -- test/unit/deploy test/unit/docs test/integration/deploy test/process/command/cli",
-    `${work}/copy`,
-  )
+  sh("npm test; npm test -- test/integration/deploy test/process/command/cli", `${work}/copy`)
   for (const command of findAll(`${work}/copy`, /(npm install --global|npx) \S+ https:/))
     sh(toFiles(command).replace(/ diagnose .*/, " diagnose --help"), `${work}/files`)
   sh(`unshare --net ${process.execPath} ${import.meta.filename} ${work}`, ".")

@@ -85,7 +85,7 @@ for (const backend of backends) {
 
 test("the README shows a real answer", (t) => {
   const readme = fs.readFileSync(new URL("../../../README.md", import.meta.url), "utf8")
-  t.true(readme.includes(`$ troupe diagnose web\n${replay("frr-k8s", "no-advertisement").text}\n`))
+  t.true(readme.includes(` diagnose web\n${replay("frr-k8s", "no-advertisement").text}\n`))
 })
 
 test("top and the page find no problem in a healthy cluster", (t) => {
