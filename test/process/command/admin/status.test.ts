@@ -51,7 +51,6 @@ async function setUp(fake: FakePeer) {
   put("metallb.io/v1beta1", "IPAddressPool", "first", { spec: { addresses: ["192.0.2.0/24"] } })
   const communities = ["65000:7"]
   put("metallb.io/v1beta1", "BGPAdvertisement", "all", { spec: { communities } })
-  put("metallb.io/v1beta1", "L2Advertisement", "all", { spec: {} })
   const peer = (name: string, peerPort: number) =>
     put("metallb.io/v1beta2", "BGPPeer", name, {
       spec: { myASN: 64512, peerASN: 64513, peerAddress: address, peerPort, holdTime: "240s" },
@@ -87,6 +86,7 @@ async function setUp(fake: FakePeer) {
   )
   return {
     server,
+    addLayer2: () => put("metallb.io/v1beta1", "L2Advertisement", "all", { spec: {} }),
     end: async () => {
       const ended = new Promise((resolve) => child.once("close", resolve))
       child.stdin.end()
@@ -154,7 +154,7 @@ requires(linux)(
   async (t) => {
     t.timeout(2 * boundMs)
     const fake = await startFakePeer({ address, port: 1790, holdSeconds: 240 })
-    const { server, end } = await setUp(fake)
+    const { server, addLayer2, end } = await setUp(fake)
     t.teardown(async () => {
       fake.close()
       await end()
@@ -171,6 +171,8 @@ requires(linux)(
     await eventually(t, async (t) =>
       t.regex((await get({ socketPath: socket }, "/readyz")).body, /^not ready: waiting .* routes: refusing\n$/),
     )
+    // With this, an ordinary user's speaker is unready for its lack of NET_RAW.
+    addLayer2()
     // Take the session down once with a Shutdown Communication, and let it recover.
     fake.connections[0]?.send(createCease(ceaseSubcode.administrativeShutdown, "back in a minute"))
     fake.connections[0]?.socket.end()
