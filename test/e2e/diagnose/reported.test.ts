@@ -21,10 +21,13 @@ const test = labTest("bird", "birdc", "nft", "dnsmasq")
 const verdictOf = (found: Diagnosis | undefined) =>
   found?.state === "broken" ? `${found.certainty} ${found.cause}` : found?.state
 
+/** Each lab needs a name of its own, because a process reads a kubeconfig only once. */
+let labs = 0
+
 /** Builds the faults in a new lab, and checks their verdicts. Returns the lab and the address of its Service `contested`. */
 async function checkFaults(t: ExecutionContext, listFaults: typeof reportedFaults, minReports: number) {
   t.timeout(240_000)
-  const lab = await startTestLab(createLabLayout(`reported${process.pid}`, 3), { report: () => undefined })
+  const lab = await startTestLab(createLabLayout(`reported${process.pid}-${++labs}`, 3), { report: () => undefined })
   t.teardown(() => lab.stop())
   await actions.applyConfiguration(lab)
   await actions.waitForConvergence(lab)
