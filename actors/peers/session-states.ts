@@ -6,7 +6,8 @@ import type { BfdSessionsByPeer } from "./bfd-paths.ts"
 
 export type SessionStates = DesiredSessionStates["sessions"]
 
-const bgpStatuses = {
+/** The states of a session, as a BGPSessionState spells them. */
+export const bgpStatuses = {
   idle: "Idle",
   connect: "Connect",
   active: "Active",

@@ -28,7 +28,9 @@ export type SessionHealth = NodeSession & { readonly isBfdDown: boolean }
 
 const sessionStates: Readonly<Record<string, NodeSession["state"]>> = {
   Established: "established",
+  OpenConfirm: "open-confirm",
   OpenSent: "open-sent",
+  Active: "active",
   Connect: "connect",
 }
 

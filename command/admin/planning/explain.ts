@@ -1,3 +1,5 @@
+import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
+import { bgpStatuses } from "../../../actors/peers/session-states.ts"
 import { quoteName } from "../../../common/plain-text.ts"
 import { checkPoolAccess, rankPools } from "../../../decisions/allocation/compatibility.ts"
 import {
@@ -22,11 +24,11 @@ import type { Pool } from "../../../config/snapshot.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { type ParsedCluster, parseClusterObjects } from "../manifests/parse-objects.ts"
 import { formatObjectId, type ObjectSet } from "../manifests/objects.ts"
-import { type ReportedStatus, type ReportedSession, readReportedStatus } from "../manifests/reported-status.ts"
+import { type ReportedStatus, readReportedStatus } from "../manifests/reported-status.ts"
 import { toSingleLine } from "../../../common/plain-text.ts"
 import { findAnnotationWarnings } from "../../../diagnosis/annotations.ts"
 import { listCandidates, listLayer2Reasons } from "../../../diagnosis/steps/unannounced/reasons.ts"
-import { isSessionUp } from "../status/session-states.ts"
+import type { NodeSession } from "../../../diagnosis/input.ts"
 import type { SourceObject } from "../../../config/address-source/source.ts"
 import { explainSources, listSources } from "../address-sources.ts"
 import { indexByKind } from "../../../kubernetes/objects.ts"
@@ -34,7 +36,8 @@ import { findMetallb, toMetallbView } from "../metallb/installation.ts"
 import { AllocationSimulator } from "./allocation.ts"
 import { predictAnnouncements, type ActiveConfiguration, compileActiveConfig } from "./announcements.ts"
 import { readPodHealth } from "../health/pods.ts"
-import type { LiveSpeakerState } from "./live-state.ts"
+import { listSessions } from "../health/speakers.ts"
+import { collectLiveState, type LiveSpeakerState } from "./live-state.ts"
 import { listServiceAddresses } from "../../../diagnosis/text.ts"
 
 /** The result of `troupe explain` for one Service. */
@@ -82,8 +85,8 @@ interface ProtocolExplanation {
 export interface ExplainOptions {
   readonly installNamespace: string
   readonly loadBalancerClass: string
-  /** The announcement state that the running speakers reported. Absent if no speaker was queried. */
-  readonly live?: LiveSpeakerState
+  /** The answers of the speakers that were queried. They take precedence over the status objects, which lag. */
+  readonly statuses?: readonly SpeakerStatus[]
   /** True if the objects include all Pods of a live cluster, so that no speaker Pod means no speaker. */
   readonly hasAllPods?: boolean
 }
@@ -112,9 +115,13 @@ export function createExplainer(
   const active = compileActiveConfig(parsedObjects, options.installNamespace)
   const reported = readReportedStatus(objects.values())
   const sources = listSources(objects.values(), options.installNamespace)
+  const { statuses = [] } = options
+  const live = collectLiveState(statuses)
+  const sessions = listSessions(statuses, reported.sessions)
+  const context = { parsedObjects, allocation, errors, active, reported, sources, live, sessions }
   return (key) => {
     const service = parsedObjects.services.get(key)
-    return service && explainOne(service, { parsedObjects, allocation, errors, active, reported, sources }, options)
+    return service && explainOne(service, context, options)
   }
 }
 
@@ -125,13 +132,12 @@ interface ExplainContext {
   readonly active: ActiveConfiguration
   readonly reported: ReportedStatus
   readonly sources: readonly SourceObject[]
+  readonly live: LiveSpeakerState | undefined
+  readonly sessions: readonly NodeSession[]
 }
 
-function explainOne(
-  service: ParsedService,
-  { parsedObjects, allocation, errors, active, reported, sources }: ExplainContext,
-  options: ExplainOptions,
-): ServiceExplanation {
+function explainOne(service: ParsedService, context: ExplainContext, options: ExplainOptions): ServiceExplanation {
+  const { parsedObjects, allocation, errors, active, sources, live } = context
   const { key } = service
   const addresses = listServiceAddresses({ service })
   const pool = service.annotations[poolAnnotation]
@@ -147,7 +153,7 @@ function explainOne(
     sharesWith: [...parsedObjects.services.values()]
       .filter((other) => other.key !== key && other.ingress.some(({ ip }) => addresses.includes(ip)))
       .map((other) => other.key),
-    announcements: explainAnnouncements(service, parsedObjects, active, reported, options),
+    announcements: explainAnnouncements(service, context, options),
     notes: [
       ...explainSources(sources, parsedObjects, service, pool?.split(",") ?? []),
       ...errors.map(
@@ -157,7 +163,7 @@ function explainOne(
       ...parsedObjects.unreadable.map(
         ({ id, text }) => `${formatObjectId(id)} is ignored because it does not match its schema: ${text}`,
       ),
-      ...(active.omitted === undefined || options.live !== undefined
+      ...(active.omitted === undefined || live !== undefined
         ? []
         : [
             `this output ignores these invalid objects: ${active.omitted.join(", ")}. The speakers keep their last valid configuration instead, so the actual announcements may differ`,
@@ -257,10 +263,8 @@ function explainPools(service: ParsedService, pools: ReadonlyMap<string, Pool>, 
 
 function explainAnnouncements(
   service: ParsedService,
-  parsedObjects: ParsedCluster,
-  active: ActiveConfiguration,
-  reported: ReportedStatus,
-  { loadBalancerClass, live }: ExplainOptions,
+  { parsedObjects, active, reported, live, sessions }: ExplainContext,
+  { loadBalancerClass }: ExplainOptions,
 ): ServiceExplanation["announcements"] {
   const { nodes, speakers, endpoints } = parsedObjects
   const { layer2, bgp, verdicts } = predictAnnouncements(
@@ -288,7 +292,7 @@ function explainAnnouncements(
       ...[...verdicts].map(([node, verdict]): NodeExplanation => {
         const isLeader = node === layer2?.node
         const own = bgp.filter((route) => route.node === node)
-        const down = own.length === 0 ? [] : listDownSessions(reported, node, own)
+        const down = own.length === 0 ? [] : listDownSessions(sessions, node, own)
         return {
           node,
           layer2: { announces: isLeader, reasons: describeLayer2Reasons(verdict, isLeader, layer2?.node) },
@@ -318,17 +322,19 @@ function explainAnnouncements(
 
 /** Returns the node's BGP sessions that should advertise these routes but are not established. */
 const listDownSessions = (
-  { sessions }: ReportedStatus,
+  sessions: readonly NodeSession[],
   node: string,
   routes: readonly { readonly peers: readonly string[] }[],
-): readonly ReportedSession[] =>
+): readonly NodeSession[] =>
   sessions.filter(
     (session) =>
-      session.node === node && !isSessionUp(session.state) && routes.some(({ peers }) => peers.includes(session.peer)),
+      session.node === node &&
+      session.state !== "established" &&
+      routes.some(({ peers }) => peers.includes(session.peer)),
   )
 
-const describeDownSession = ({ peer, state, lastError }: ReportedSession): string =>
-  `BGP session to ${peer} is down (state ${state})${lastError === "" ? "" : `: ${lastError}`} (troupe status bgp ${peer})`
+const describeDownSession = ({ peer, state, lastError = "" }: NodeSession): string =>
+  `BGP session to ${peer} is down (state ${bgpStatuses[state]})${lastError === "" ? "" : `: ${lastError}`} (troupe status bgp ${peer})`
 
 /** Explains why a node does or does not announce a Service by layer 2. Omits the details of the election. */
 function describeLayer2Reasons(

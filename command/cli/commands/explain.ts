@@ -12,7 +12,6 @@ import { print } from "../../../common/output.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 import { listStatusCollections } from "../../admin/manifests/reported-status.ts"
 import { explainService, type ServiceExplanation } from "../../admin/planning/explain.ts"
-import { collectLiveState } from "../../admin/planning/live-state.ts"
 import { type ClusterOptions, selectCluster, withCluster } from "../../admin/connect/cluster.ts"
 import { type ServiceScope, selectServices, getServiceKey } from "../../admin/connect/select-services.ts"
 import { type Daemon, withDaemons } from "../../admin/connect/daemons.ts"
@@ -65,12 +64,7 @@ async function explainOne(
   const responses = await querySpeakers(options, key)
   const loadBalancerClass = options.lbClass ?? findLoadBalancerClass(objects.values(), installNamespace)
   const statuses = responses.flatMap((response) => ("status" in response ? [response.status] : []))
-  const live = collectLiveState(statuses)
-  const explanation = explainService(
-    objects,
-    key,
-    omitUndefined({ installNamespace, loadBalancerClass, live, hasAllPods }),
-  )
+  const explanation = explainService(objects, key, { installNamespace, loadBalancerClass, statuses, hasAllPods })
   if (explanation === undefined) throw new UserError(`Service ${key} not found.`)
   const reports = responses.map((response) => ("status" in response ? toSpeakerReport(response.status, key) : response))
   const isPending = explanation.addresses.length === 0 && options.state === undefined

@@ -1,4 +1,5 @@
 import test from "ava"
+import type { SpeakerStatus } from "../../../../actors/announcer/messages.ts"
 import { rankCandidates } from "../../../../decisions/announcement/election.ts"
 import { createExplainer, explainService } from "../../../../command/admin/planning/explain.ts"
 import type { JsonObject } from "../../../../common/json.ts"
@@ -191,22 +192,26 @@ test("with a partly invalid configuration, the active announcements are shown", 
   t.is(changed.announcements.layer2, first)
 })
 
+const sessionState = (node: string, bgpStatus: string, lastError = "") => ({
+  apiVersion: "troupe.dev/v1beta1",
+  kind: "BGPSessionState",
+  metadata: { name: node, namespace: installNamespace },
+  status: { node, peerName: "tor", peer: "192.0.2.1", bgpStatus, lastError },
+})
+const routed = [
+  ...machines,
+  pool("a", ["10.0.0.0/24"]),
+  resource("BGPAdvertisement", "bgp"),
+  peer("tor"),
+  endpoints("web", "n1"),
+  web,
+]
+
 test("a route without an established session is not announced", (t) => {
-  const state = (node: string, bgpStatus: string, lastError = "") => ({
-    apiVersion: "troupe.dev/v1beta1",
-    kind: "BGPSessionState",
-    metadata: { name: node, namespace: installNamespace },
-    status: { node, peerName: "tor", peer: "192.0.2.1", bgpStatus, lastError },
-  })
   const { announcements } = explain(
-    ...machines,
-    pool("a", ["10.0.0.0/24"]),
-    resource("BGPAdvertisement", "bgp"),
-    peer("tor"),
-    endpoints("web", "n1"),
-    web,
-    state("n1", "Established"),
-    state("n2", "Active", "possible cause: a wrong or missing password on either side"),
+    ...routed,
+    sessionState("n1", "Established"),
+    sessionState("n2", "Active", "possible cause: a wrong or missing password on either side"),
   )
   const [n1, n2] = announcements.nodes.map(({ bgp }) => bgp)
   t.deepEqual(n1, { announces: true, reasons: ["10.0.0.1/32 to tor"] })
@@ -214,6 +219,24 @@ test("a route without an established session is not announced", (t) => {
   t.regex(
     n2?.reasons.join("; ") ?? "",
     /BGP session to tor is down \(state Active\): possible cause: a wrong or missing password/,
+  )
+})
+
+test("a speaker's answer outranks its BGPSessionState, which is written later", (t) => {
+  const answer = (node: string, state: string) => {
+    const sessions = [{ name: "tor", address: "192.0.2.1", state, transport: {} }]
+    return { node, sessions, bfd: [], services: [], gossip: "off" } as unknown as SpeakerStatus
+  }
+  const written = [sessionState("n1", "Active"), sessionState("n2", "Established"), sessionState("n3", "OpenConfirm")]
+  const statuses = [answer("n1", "established"), answer("n2", "connect")]
+  const explained = explainService(set(...routed, ...written), "default/web", { ...options, statuses })
+  t.deepEqual(
+    explained?.announcements.nodes.map(({ bgp }) => [bgp.announces, bgp.reasons.at(-1)]),
+    [
+      [true, "10.0.0.1/32 to tor"],
+      [false, "BGP session to tor is down (state Connect) (troupe status bgp tor)"],
+      [false, "BGP session to tor is down (state OpenConfirm) (troupe status bgp tor)"],
+    ],
   )
 })
 
