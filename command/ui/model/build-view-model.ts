@@ -65,7 +65,10 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
     ...Object.values(configurationCollections(installNamespace)).map(({ kind }) => kind),
   ]
   const configuration = configurationKinds.flatMap(listKind)
-  const asWritten = parseClusterObjects(createObjectSet(configuration, installNamespace), installNamespace)
+  const asWritten = parseClusterObjects(
+    createObjectSet([...configuration, ...listKind("Pod")], installNamespace),
+    installNamespace,
+  )
   const metallb = findMetallb(listKind("Pod"), installNamespace)
   const parsedObjects = metallb === undefined ? asWritten : toMetallbView(asWritten, metallb)
   const silent = findSilentNodes(
@@ -220,11 +223,11 @@ function getReadinessByNode(pods: readonly Pod[]): ReadonlyMap<string, boolean> 
 }
 
 function buildNodeModels(
-  { nodes }: ParsedCluster,
+  { nodes, ignoresExcludeLabel }: ParsedCluster,
   getSpeakerState: (node: string) => NodeModel["speaker"],
   subnets: ViewModelOptions["subnets"],
 ): readonly NodeModel[] {
-  const view = { nodes, nodeName: "", ignoreExcludeLoadBalancer: false }
+  const view = { nodes, nodeName: "", ignoreExcludeLoadBalancer: ignoresExcludeLabel }
   return [...nodes.values()]
     .map(({ name, internalIPs }): NodeModel => {
       const ineligibleReason = findIneligibleReason(view, name)

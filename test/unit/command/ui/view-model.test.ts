@@ -190,3 +190,17 @@ test("a node that does not forward has a fault, and the others have none", (t) =
     [undefined, "IP forwarding is off"],
   )
 })
+
+test("a node with the exclude label is marked, unless the speakers ignore that label", (t) => {
+  const labels = { "node.kubernetes.io/exclude-from-external-load-balancers": "" }
+  const findProblem = (...args: string[]) => {
+    const pod = { ...speaker("node-1", true), spec: { nodeName: "node-1", containers: [{ name: "speaker", args }] } }
+    const objects = createObjectSet(
+      [{ ...node("node-1"), metadata: { name: "node-1", labels } }, pod],
+      installNamespace,
+    )
+    return buildViewModel(objects, { ...rules, answering: new Map() }).nodes[0]?.problem
+  }
+  t.regex(findProblem() ?? "", /exclude-from-external-load-balancers/)
+  t.is(findProblem("--ignore-exclude-lb"), undefined)
+})
