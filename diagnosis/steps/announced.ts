@@ -8,7 +8,7 @@ import { listLastResorts } from "../last-resort.ts"
 import type { ProbePlan } from "../plan.ts"
 import { buildFailedCheck, buildPassedCheck, buildUnknownCheck } from "../checks.ts"
 import { listServiceAddresses, formatList, describeUnreachable, deduplicate, usesProtocol } from "../text.ts"
-import { checkLayer2Reports, hasRoutedReply } from "./metallb/reports.ts"
+import { checkLayer2Reports, checkUnreportedBgp, hasRoutedReply } from "./metallb/reports.ts"
 import { explainNoBgp } from "./unannounced/bgp.ts"
 import { explainMissingInterface, explainNoLayer2 } from "./unannounced/layer2.ts"
 import { explainUnannounced } from "./unannounced/explain.ts"
@@ -91,6 +91,8 @@ function checkSessions(input: DiagnosisInput, { nextHops, hasMetallb }: ProbePla
   })
   if (blocked.length > 0) return blocked
   if (input.aggregates.length > 0) return input.aggregates.map((aggregate) => reportAggregate(input, aggregate))
+  const unreported = checkUnreportedBgp(input)
+  if (unreported.length > 0) return unreported
   const up = sessions.filter(({ state }) => state === "established")
   const peers = up.length > 0 ? up.map(({ peer }) => peer) : announced.bgp.flatMap((route) => route.peers)
   return [

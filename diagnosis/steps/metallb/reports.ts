@@ -1,7 +1,7 @@
 /** Judges what MetalLB itself reports: its BGP sessions, its layer 2 announcements and its Events. */
 import { isDeepStrictEqual } from "node:util"
 import { shell } from "../../../common/plain-text.ts"
-import { buildFailedCheck } from "../../checks.ts"
+import { buildFailedCheck, buildUnknownCheck } from "../../checks.ts"
 import { listConnections } from "../../connections.ts"
 import type { Advice, DiagnosisFinding, ServiceCheck } from "../../diagnosis.ts"
 import type { DiagnosisInput, MetallbDaemons, NodeSession } from "../../input.ts"
@@ -43,6 +43,16 @@ export const describeDelay = (metallb: MetallbDaemons | undefined): string =>
 export const hasRoutedReply = (input: DiagnosisInput): boolean =>
   input.announced.layer2 === undefined &&
   listConnections(input).some(({ outcome }) => outcome === "accepted" || outcome === "refused")
+
+/** A reply may have come by layer 2, so it does not show that BGP works too. Only the native backend logs each failure. */
+export function checkUnreportedBgp(input: DiagnosisInput): readonly ServiceCheck[] {
+  const { metallb, announced, sessions } = input
+  if (sessions !== undefined || announced.layer2 === undefined || metallb?.backend === "native") return []
+  const route = announced.bgp.find(({ node }) => metallb?.speakers.has(node))
+  if (route === undefined) return []
+  const message = "MetalLB does not report whether its BGP sessions are up"
+  return [buildUnknownCheck({}, message, { commands: suggestSessionCheck(input, route.node) })]
+}
 
 /** Explains a Service whose sessions are all down. MetalLB gives their state, but no reason as data. */
 export function explainMetallbSessions(input: DiagnosisInput, first: NodeSession): Omit<DiagnosisFinding, "effect"> {

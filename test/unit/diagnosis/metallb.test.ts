@@ -244,6 +244,19 @@ test("a ServiceL2Status that is left over is no rival", async (t) => {
   t.deepEqual(await Promise.all([...counts, countContested(["node-2"], true)]), [0, 0, 1, 1])
 })
 
+test("an answer by layer 2 does not vouch for BGP sessions that nothing reports", (t) => {
+  const toBoth = replacing('"ipAddressPools":["routed"]', '"ipAddressPools":["routed","segment"]')
+  const toSidecar = (recording: Recording): Recording => ({
+    ...replacing('"value":"frr-k8s"', '"value":"frr"')(recording),
+    metallbReports: { events: [], findings: [], contested: [], ...recording.metallbReports, sessions: [] },
+  })
+  const { exitCode, cause, text } = replay("frr-k8s", "healthy", (recording) => toSidecar(toBoth(recording)))
+  t.deepEqual([exitCode, cause], [1, undefined])
+  t.regex(text.replace(/\s+/g, " "), /MetalLB does not report .* vtysh/)
+  for (const trouble of ["healthy", "healthy-bgp"] as const) t.is(replay("frr-k8s", trouble, toSidecar).exitCode, 0)
+  for (const backend of backends) t.is(replay(backend, "healthy", toBoth).exitCode, 0)
+})
+
 test("a speaker still answers ARP while its FRR sidecar crashes", (t) => {
   const status = {
     phase: "Running",
