@@ -11,6 +11,7 @@ import { getKubeconfigPath, createLabLayout } from "../../../command/lab/layout.
 import { buildLabConfiguration } from "../../../command/lab/objects.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
+import { eventually } from "../../support/until.ts"
 
 const test = labTest("bird", "birdc")
 
@@ -46,11 +47,14 @@ test("real speakers and a real router behave as explain and plan predict", async
       explained.live.map(({ node, layer2 }) => [node, layer2]),
       names.map((name) => [name, name === leader]),
     )
-    const routed = await explain("shop")
-    t.deepEqual(
-      routed.announcements.nodes.map(({ bgp }) => bgp.announces),
-      routed.live.map(({ bgp }) => bgp),
-    )
+    // A speaker reports a session a moment after the router has its routes.
+    await eventually(t, async (t) => {
+      const routed = await explain("shop")
+      t.deepEqual(
+        routed.announcements.nodes.map(({ bgp }) => bgp.announces),
+        routed.live.map(({ bgp }) => bgp),
+      )
+    })
 
     // Halve the pool, and stop announcing from two nodes.
     const [gone = "", ...rest] = names

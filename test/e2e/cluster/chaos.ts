@@ -1,8 +1,10 @@
 import fs from "node:fs"
 import type { ExecutionContext } from "ava"
+import { succeeds } from "../../dev-cluster/administrator.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { systemNamespace } from "../../../command/lab/objects.ts"
 import { troupe } from "../../support/lab/support.ts"
+import { until } from "../../support/until.ts"
 
 /** Runs `troupe chaos` against the Services `web` and `shop` as a user who gets the Role troupe-chaos only later. */
 export async function checkChaos(t: ExecutionContext, cluster: DevCluster): Promise<void> {
@@ -34,6 +36,9 @@ export async function checkChaos(t: ExecutionContext, cluster: DevCluster): Prom
   t.is(refused.code, 1, refused.out)
   t.regex(refused.out, /the Role troupe-chaos grants it/)
   await kubectl(`create rolebinding tester --role=troupe-chaos ${subject}`)
+  // The API server authorizes from a cache.
+  const user = `--as=system:serviceaccount:${systemNamespace}:tester`
+  await until(() => succeeds(kubectl(`auth can-i create pods --subresource=portforward ${user}`)))
   const { code, out } = await run()
   t.log(out)
   t.is(code, 0, out)
