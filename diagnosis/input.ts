@@ -94,6 +94,8 @@ export interface MetallbDaemons {
 
 /** MetalLB's daemons, and what they report about one Service. Older versions report less. */
 export interface MetallbState extends MetallbDaemons {
+  /** True if the speakers' logs would show a session that fails. Only the native backend logs each attempt. */
+  readonly hasSessionLogs: boolean
   /** The ServiceL2Statuses. No interfaces means all. */
   readonly layer2: readonly { readonly node: string; readonly interfaces: readonly string[] }[]
   /** The nodes seen to take the ServiceL2Status from another. Empty if only one has existed. */

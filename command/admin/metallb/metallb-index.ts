@@ -79,6 +79,7 @@ export function buildMetallbIndex(
     findings: [...findings, ...(reports?.findings ?? [])],
     getState: ({ key, uid }, running) => ({
       ...daemons,
+      hasSessionLogs: installation.backend === "native" && !reports?.hasLogGap,
       layer2: (statuses.get(key) ?? []).filter(({ node }) => running?.has(node) ?? true),
       rivals: reports?.contested.find(({ service }) => service === key)?.nodes ?? [],
       events: (events.get(uid) ?? [])

@@ -37,6 +37,8 @@ export interface MetallbReports {
   readonly contested: readonly { readonly service: string; readonly nodes: readonly string[] }[]
   /** The Pods in the namespace of frr-k8s. Absent if they were not listed. */
   readonly frrPods?: readonly Pod[]
+  /** True if the log of a running native speaker could not be read. */
+  readonly hasLogGap?: true
   /** What could not be read. */
   readonly findings: readonly HealthFinding[]
 }
@@ -70,9 +72,10 @@ export async function readMetallbReports(
     return "objects" in listed ? listed.objects : reportGap(`${collection.kind}s`, listed.failure)
   }
   const pods = selectDaemonPods(indexByKind(objects)("Pod"))
-  const containers = new Map(pods.map(({ name, containers: names }) => [name, names]))
+  const logFailures: string[] = []
   async function readSpeakerLog([node, pod]: readonly [string, string]) {
-    const container = containers.get(pod)?.find((name) => name.endsWith("speaker")) ?? "speaker"
+    const { containers, isRunning } = pods.find(({ name }) => name === pod) ?? {}
+    const container = containers?.find((name) => name.endsWith("speaker")) ?? "speaker"
     const read = await readLog(cluster, pod, container, false, {
       namespace,
       sinceSeconds: logSeconds,
@@ -80,7 +83,7 @@ export async function readMetallbReports(
     })
     if ("text" in read) return parseSessionLog(node, read.text)
     // A Pod that does not run has a finding of its own.
-    if (findings.length === 0 && /forbidden/i.test(read.failure)) reportGap("logs of BGP sessions", read.failure)
+    if (isRunning) logFailures.push(read.failure)
     return []
   }
   const { speakers, frrNamespace } = metallb
@@ -99,11 +102,14 @@ export async function readMetallbReports(
       ? findContested(cluster, namespace, objects)
       : [],
   ])
+  const [logFailure] = logFailures
+  if (logFailure !== undefined) reportGap("logs of BGP sessions", logFailure)
   return {
     events,
     contested,
     sessions: [...states.map(parseSessionState), ...logged.flat()],
     ...(frrPods && { frrPods }),
+    ...(logFailure !== undefined && { hasLogGap: true }),
     findings,
   }
 }

@@ -44,13 +44,14 @@ export const hasRoutedReply = (input: DiagnosisInput): boolean =>
   input.announced.layer2 === undefined &&
   listConnections(input).some(({ outcome }) => outcome === "accepted" || outcome === "refused")
 
-/** A reply may have come by layer 2, so it does not show that BGP works too. Only the native backend logs each failure. */
+/** A reply may have come by layer 2, so it does not show that BGP works too. */
 export function checkUnreportedBgp(input: DiagnosisInput): readonly ServiceCheck[] {
   const { metallb, announced, sessions } = input
-  if (sessions !== undefined || announced.layer2 === undefined || metallb?.backend === "native") return []
+  if (sessions !== undefined || announced.layer2 === undefined || metallb?.hasSessionLogs) return []
   const route = announced.bgp.find(({ node }) => metallb?.speakers.has(node))
   if (route === undefined) return []
-  const message = "MetalLB does not report whether its BGP sessions are up"
+  const isAnswered = listConnections(input).some(({ outcome }) => outcome === "accepted")
+  const message = `the state of its BGP sessions is unknown${isAnswered ? ", although it answers" : ""}`
   return [buildUnknownCheck({}, message, { commands: suggestSessionCheck(input, route.node) })]
 }
 

@@ -59,6 +59,9 @@ const without =
 const replacing = (from: string, to: string) => (recording: Recording) =>
   JSON.parse(JSON.stringify(recording).replaceAll(from, to)) as Recording
 
+/** Advertises the layer 2 pool by BGP too. */
+const toBoth = replacing('"ipAddressPools":["routed"]', '"ipAddressPools":["routed","segment"]')
+
 const blind = (recording: Recording) => ({ ...recording, network: { ...recording.network, neighbors: [] } })
 
 const isHealthy = (trouble: Trouble) => answers[trouble].exitCode === 0
@@ -245,14 +248,13 @@ test("a ServiceL2Status that is left over is no rival", async (t) => {
 })
 
 test("an answer by layer 2 does not vouch for BGP sessions that nothing reports", (t) => {
-  const toBoth = replacing('"ipAddressPools":["routed"]', '"ipAddressPools":["routed","segment"]')
   const toSidecar = (recording: Recording): Recording => ({
     ...replacing('"value":"frr-k8s"', '"value":"frr"')(recording),
     metallbReports: { events: [], findings: [], contested: [], ...recording.metallbReports, sessions: [] },
   })
   const { exitCode, cause, text } = replay("frr-k8s", "healthy", (recording) => toSidecar(toBoth(recording)))
   t.deepEqual([exitCode, cause], [1, undefined])
-  t.regex(text.replace(/\s+/g, " "), /MetalLB does not report .* vtysh/)
+  t.regex(text.replace(/\s+/g, " "), /BGP sessions is unknown, although it answers .* vtysh/)
   for (const trouble of ["healthy", "healthy-bgp"] as const) t.is(replay("frr-k8s", trouble, toSidecar).exitCode, 0)
   for (const backend of backends) t.is(replay(backend, "healthy", toBoth).exitCode, 0)
 })
@@ -333,5 +335,17 @@ test("the answer says so if the user may not read the sessions", async (t) => {
   t.like(replay("native", "healthy-bgp", change), {
     exitCode: 0,
     warnings: ["MetalLB's logs of BGP sessions could not be read: pods/log is forbidden"],
+  })
+})
+
+test("a native speaker's log that cannot be read does not count as free of failures", async (t) => {
+  const { objects } = load("native", "healthy")
+  const request: ApiClient["request"] = async () => ok({ metadata: {}, items: [] })
+  const open = async () => ({ ok: false, error: { message: "the kubelet is unreachable" } })
+  const metallbReports = await readMetallbReports({ request, open } as unknown as ApiClient, objects, "metallb-system")
+  const change = (recording: Recording) => toBoth({ ...recording, ...(metallbReports && { metallbReports }) })
+  t.like(replay("native", "healthy", change), {
+    exitCode: 1,
+    warnings: ["MetalLB's logs of BGP sessions could not be read: the kubelet is unreachable"],
   })
 })
