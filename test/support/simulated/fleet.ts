@@ -70,6 +70,8 @@ export class Fleet {
   readonly #views = new Map<string, ApiView>()
   /** By host, the members that its gossip lists as alive or suspect. */
   readonly #members = new Map<string, ReadonlySet<string>>()
+  /** By host, the members that have told its gossip that they leave, and have not joined it since. */
+  readonly #departed = new Map<string, Set<string>>()
   /** When a member last joined or left in each host's gossip. */
   readonly membersChangedMs = new Map<string, number>()
   /** The hosts that tell gossip of their hold-down. */
@@ -116,6 +118,9 @@ export class Fleet {
       onMembers: (host, members) => {
         const { lastResort } = members.find(({ name }) => name === host)?.nodeMeta ?? {}
         this.heldDown[lastResort === "hold-down" ? "add" : "delete"](host)
+        const departed = this.#departed.get(host) ?? new Set()
+        for (const { name, state } of members) departed[state === "left" ? "add" : "delete"](name)
+        this.#departed.set(host, departed)
         this.#onMembers(host, new Set(members.filter(isLiveMember).map(({ name }) => name)))
       },
     })
@@ -166,6 +171,11 @@ export class Fleet {
   /** Returns true if the gossip of `host` does not list `other` as dead. */
   isMember(host: string, other: string): boolean {
     return host === other || this.#members.get(host)?.has(other) === true
+  }
+
+  /** Returns true if the last that the gossip of `host` has heard from `other` is its leave. */
+  hasLeft(host: string, other: string): boolean {
+    return this.#departed.get(host)?.has(other) === true
   }
 
   /** Returns true if the speaker runs, is not paused and has a link. */

@@ -184,8 +184,10 @@ class AddressCheck {
   /** A fault of a node's API connection becomes a cause once the node misses news of this address. */
   readonly #missedNews = new Map<TimedFault, Cause>()
   #answering: readonly string[] = []
-  /** The nodes that answered last. A fault of its own takes a node out. */
+  /** The nodes that answered last. A fault of its own takes a node out, and so does a drain without a successor. */
   #lastAnswering: readonly string[] = []
+  /** Since when each node has answered without a break. */
+  #answeringMs = new Map<string, number>()
   #moves = 0
 
   constructor(fleet: Fleet, address: Ip, observed: Observed) {
@@ -205,9 +207,12 @@ class AddressCheck {
     const hosts = fleet.hosts.filter((host) => fleet.answers(host, address))
     if (hosts.join() !== this.#answering.join()) this.#observed.answers.push({ atMs: fleet.nowMs(), address, hosts })
     this.#answering = hosts
+    this.#answeringMs = new Map(hosts.map((host) => [host, this.#answeringMs.get(host) ?? fleet.nowMs()]))
     this.#recordMissedNews()
     this.#recordMissedMoves()
-    this.#lastAnswering = hosts.length > 0 ? hosts : this.#lastAnswering.filter((host) => this.#mayAnswer(host))
+    const mustWait = (host: string) =>
+      this.#mayAnswer(host) && (getStanding(fleet, host, address, host) !== "drained" || this.#hasSuccessor(host))
+    this.#lastAnswering = hosts.length > 0 ? hosts : this.#lastAnswering.filter(mustWait)
     for (const [i, host] of hosts.entries()) {
       for (const other of hosts.slice(i + 1)) yield* this.#findTwo(host, other)
       if (getStanding(fleet, host, address) !== "eligible" || !this.#mayAnswer(host)) yield* this.#findWrong(host)
@@ -229,9 +234,17 @@ class AddressCheck {
       if (named === undefined) continue
       isAnswered = true
       if (!this.#takesTraffic(named, host)) return `${host} answers with the MAC of ${named}`
-      if (!this.#takesTraffic(cached ?? named, host)) return `a client next to ${host} has the MAC of ${cached}`
+      if (!this.#takesTraffic(cached ?? named, host) && !this.#isUnaware(host))
+        return `a client next to ${host} has the MAC of ${cached}`
     }
     return isAnswered ? undefined : "no node answers"
+  }
+
+  /** Returns true if a speaker like MetalLB's lost its clients while it answered, and has had no cause to announce since. */
+  #isUnaware(host: string): boolean {
+    const { scenario, membersChangedMs } = this.#fleet
+    const announcedMs = Math.max(this.#answeringMs.get(host) ?? Infinity, membersChangedMs.get(host) ?? 0)
+    return scenario.plainHosts.includes(host) && (this.#clients.get(host)?.movedMs ?? 0) > announcedMs
   }
 
   /** Returns true if `node` serves a client next to `host`. If it answers although it may not, `#findWrong` judges that. */
@@ -347,7 +360,8 @@ class AddressCheck {
     const hasClients = this.#clients.get(host)?.holder === host
     const isRunning = (other: string) => fleet.condition(other).runs && !fleet.condition(other).leaving
     const isEligible = (other: string) => getStanding(fleet, other, this.#address, host) === "eligible"
-    const isAwaited = (other: string) => hasClients && isRunning(other) && isEligible(other)
+    const isAwaited = (other: string) =>
+      hasClients && isRunning(other) && isEligible(other) && !fleet.hasLeft(host, other)
     const isReached = (other: string) => this.#isAble(other) && fleet.canCommunicate(host, other)
     return !this.#hasMetallb && fleet.hosts.some((other) => isAwaited(other) || isReached(other))
   }
