@@ -56,7 +56,7 @@ export class SpeakerProber {
         this.#run(input, previous?.cause?.startsWith("arp-") === true),
         this.#connect(input, watchers),
       ])
-      const after = await this.#readNeighbors(input, planSolicited(input, planProbes(input), previous !== undefined))
+      const after = await this.#resolveNeighbors(input)
       const wasCached = (entry: Neighbor) => before?.some(({ address, mac }) => address === entry.address && mac !== "")
       const neighbors = after?.map((entry) => ({ ...entry, wasCached: wasCached(entry) === true }))
       return omitUndefined({ kind: "probed", observations: [...probed, ...watched], connections, neighbors })
@@ -91,6 +91,15 @@ export class SpeakerProber {
   async #readNeighbors(input: DiagnosisInput, solicited: readonly string[]) {
     if (!planProbes(input).hasMetallb || planConnections(input).length === 0) return undefined
     return this.#client?.readNeighbors(listServiceAddresses(input), solicited)
+  }
+
+  /** Also resolves the nodes. The Service's entries are read once, because two rivals keep overwriting them. */
+  async #resolveNeighbors(input: DiagnosisInput) {
+    const plan = planProbes(input)
+    const known = await this.#readNeighbors(input, planSolicited(input, plan, []))
+    if (known === undefined) return undefined
+    const others = await this.#client?.readNeighbors([], planSolicited(input, plan, known))
+    return [...known, ...(others ?? [])]
   }
 
   /** Connects to the Service as a client, while the `watchers` watch. */

@@ -24,11 +24,24 @@ export function listNearAddresses({ nodes, machine }: DiagnosisInput, node: stri
   return [...internalIPs, ...externalIPs].filter((ip) => findSubnet(ip, machine?.addresses ?? []) !== undefined)
 }
 
-/** Lists the node addresses whose MACs are needed: the announcing node's, and in a repeated test also the others'. */
-export function planSolicited(input: DiagnosisInput, { leader }: ProbePlan, isRepeated: boolean): readonly string[] {
+/**
+ * Lists the node addresses whose MACs are still needed: the announcing node's, and the others' if another MAC answers.
+ * @param known The entries that have been read.
+ */
+export function planSolicited(
+  input: DiagnosisInput,
+  { leader }: ProbePlan,
+  known: readonly Neighbor[],
+): readonly string[] {
   if (leader === undefined) return []
-  const nodes = new Set([...listLeaders(input, leader), ...(isRepeated ? input.nodes.keys() : [])])
-  return [...nodes].slice(0, maxSolicited).flatMap((node) => listNearAddresses(input, node))
+  const addresses = listServiceAddresses(input)
+  const nodeMacs = known.flatMap(({ address, mac }) => (addresses.includes(address) ? [] : mac))
+  const hasRival = known.some(({ mac }) => mac !== "" && !nodeMacs.includes(mac))
+  const nodes = new Set([...listLeaders(input, leader), ...(hasRival ? input.nodes.keys() : [])])
+  return [...nodes]
+    .slice(0, maxSolicited)
+    .flatMap((node) => listNearAddresses(input, node))
+    .filter((near) => !known.some(({ address }) => address === near))
 }
 
 const listNeighbors = ({ network }: DiagnosisInput): readonly Neighbor[] =>

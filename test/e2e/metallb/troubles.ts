@@ -116,9 +116,23 @@ export function defineTroubles(cluster: DevCluster, backend: Backend) {
     "node.kubernetes.io/exclude-from-external-load-balancers",
     "troupe.dev/drain:PreferNoSchedule",
   ]
+  /** After each change of a Service, MetalLB announces every 1.1 s for a while. That would overwrite a rival's reply. */
+  const waitForQuiet = () =>
+    waitFor("the last gratuitous ARP", async () => {
+      const capture = [
+        "timeout",
+        "2",
+        "tcpdump",
+        "--immediate-mode",
+        "-nc1",
+        "-ieth0",
+        `arp src ${web} and arp dst ${web}`,
+      ]
+      return (await runProgram("ip", ["netns", "exec", client.namespace, ...capture])).code === 124
+    })
   const borrowing = (host: Host | undefined, isUp: boolean) => {
     const run = (verb: string) => () => onAll(host ? [host] : [], `ip address ${verb} ${web}/32 dev eth0`)
-    return during(web, run("add"), run("delete"), isUp)
+    return during(web, () => waitForQuiet().then(run("add")), run("delete"), isUp)
   }
   const setInterfaces = (interfaces: readonly string[] | null) => patch("l2advertisement/segment", { interfaces })
 

@@ -3,6 +3,9 @@ import fs from "node:fs"
 import test from "ava"
 import { selectDaemonPods } from "../../../command/admin/connect/pods.ts"
 import { buildDiagnosisIndex } from "../../../command/admin/diagnose/diagnosis-index.ts"
+import type { TestClient } from "../../../command/admin/diagnose/client.ts"
+import { SpeakerProber } from "../../../command/admin/diagnose/prober.ts"
+import { SparedPorts } from "../../../command/admin/diagnose/spared-ports.ts"
 import { describeDiagnosis } from "../../../command/admin/diagnose/text.ts"
 import { checkWebhook } from "../../../command/admin/health/read.ts"
 import { parseSessionLog, readMetallbReports, refuseLegacyPools } from "../../../command/admin/metallb/read.ts"
@@ -348,4 +351,28 @@ test("a native speaker's log that cannot be read does not count as free of failu
     exitCode: 1,
     warnings: ["MetalLB's logs of BGP sessions could not be read: the kubelet is unreachable"],
   })
+})
+
+test("the first attempt names a rival node, because the cache may have changed by the second", async (t) => {
+  async function probeOnce(trouble: Trouble) {
+    const { machine, network } = load("native", trouble)
+    if (network.kind !== "probed") throw new Error(`${trouble} was not probed`)
+    const solicited = new Set<string>()
+    const client: TestClient = {
+      machine,
+      connect: async () => network.connections,
+      async readNeighbors(addresses, nodes) {
+        for (const address of nodes) solicited.add(address)
+        return network.neighbors?.filter(({ address }) => [...addresses, ...nodes].includes(address))
+      },
+      close() {},
+    }
+    const { input } = replay("native", trouble)
+    const prober = new SpeakerProber([], client, new SparedPorts(), new AbortController().signal)
+    return [diagnose({ ...input, network: await prober.probe(input, undefined) }).cause, solicited.size]
+  }
+  // Each node has two addresses.
+  t.deepEqual(await probeOnce("other-node"), ["two-nodes-announce", 4])
+  t.deepEqual(await probeOnce("other-host"), ["address-used-by-another-host", 4])
+  t.deepEqual(await probeOnce("healthy"), [undefined, 2])
 })
