@@ -79,7 +79,6 @@ function readPool(
     autoAssign: spec.autoAssign ?? true,
     avoidBuggyIPs: spec.avoidBuggyIPs ?? false,
     excluded: readExcluded(annotations[excludeAnnotation] ?? "", addError),
-    probeBeforeAssign: readProbeSetting(annotations[probeAnnotation], addError),
     networks: readNetworks(annotations[hostBitsAnnotation], entries, addError),
     replaced: readReplaced(annotations[replacedAnnotation], addError),
     hasSource: labels[sourceLabel] === name || undefined,
@@ -88,7 +87,6 @@ function readPool(
 }
 
 export const excludeAnnotation = `${apiGroup}/exclude`
-const probeAnnotation = `${apiGroup}/probe-before-assign`
 export const hostBitsAnnotation = `${apiGroup}/keep-host-bits`
 export const replacedAnnotation = `${apiGroup}/replaced-addresses`
 /** The label of a pool that an AddressSource writes. Its value is the source's name. */
@@ -151,17 +149,6 @@ function readReplaced(list: string | undefined, addError: AddError): Pool["repla
       addError("metadata.annotations", `invalid ${replacedAnnotation} entry ${quoteGoString(entry)}: must be OLD=NEW`)
   }
   return replaced
-}
-
-/** Returns true if the pool enables `troupe.dev/probe-before-assign`. */
-export const hasProbeAnnotation = ({ annotations }: PoolResource): boolean =>
-  readProbeSetting(annotations?.[probeAnnotation], () => undefined) ?? false
-
-function readProbeSetting(text: string | undefined, addError: AddError): true | undefined {
-  if (text === "true" || text === "") return true
-  if (text !== undefined && text !== "false")
-    addError("metadata.annotations", `invalid ${probeAnnotation} ${quoteGoString(text)}: must be true or false`)
-  return undefined
 }
 
 /** Parses an entry of `addresses` into CIDR blocks. It is a CIDR, or `start-end` with optional spaces. */

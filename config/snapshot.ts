@@ -21,8 +21,6 @@ export interface Pool {
   readonly avoidBuggyIPs: boolean
   /** The addresses that are never newly assigned, from `troupe.dev/exclude`. Absent if there are none. */
   readonly excluded?: readonly Prefix[]
-  /** Set if a speaker must probe each address before it is assigned, as `troupe.dev/probe-before-assign` requests. */
-  readonly probeBeforeAssign?: true
   /** The network bits that all ranges of a family share, for each family that `troupe.dev/keep-host-bits` names. */
   readonly networks?: Readonly<Partial<Record<IpFamily, Prefix>>>
   /** The successor of each address that a DHCP server has replaced (`troupe.dev/replaced-addresses`). */

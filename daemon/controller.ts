@@ -18,7 +18,6 @@ import { restrictStore, restrictToLeader, createLeadership } from "./leadership.
 import { runUntilStopped, connectToCluster } from "./run.ts"
 import { startWebhooks, readWebhookMode } from "./webhooks.ts"
 import { parseDurationMs } from "../common/duration.ts"
-import { probeConfigMap } from "../config/address-probes.ts"
 import { retentionConfigMap } from "../config/address-records.ts"
 import { openConfigMapStore } from "../kubernetes/client/writers/config-map-store.ts"
 
@@ -97,7 +96,6 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
       durationMs: retentionMs,
       store: restrictStore(openConfigMapStore(cluster, namespace, retentionConfigMap, log), leadership.maySave),
     }
-    const probeStore = restrictStore(openConfigMapStore(cluster, namespace, probeConfigMap, log), leadership.maySave)
     const controller = system.spawn({
       id: "controller",
       actor: controllerActor,
@@ -109,7 +107,6 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
         hasPredecessor: () => allocatorStarts++ > 0 || leadership.term() > 0,
         history: history.ref,
         retention,
-        probeStore,
         loadBalancerClass: flags.text("lb-class") || undefined,
       }),
     })

@@ -122,10 +122,10 @@ rules:
   - apiGroups: [troupe.dev]
     resources: [servicereports, silentnodereports]
     verbs: [list, watch]
-  # Retained addresses, and requests for troupe.dev/probe-before-assign.
+  # Retained addresses.
   - apiGroups: [""]
     resources: [configmaps]
-    resourceNames: [troupe-address-retention, troupe-address-probes]
+    resourceNames: [troupe-address-retention]
     verbs: [list, watch, create, patch]
   # The memberlist Secret and the webhook certificates are created here.
   - apiGroups: [""]
@@ -165,11 +165,6 @@ rules:
   - apiGroups: [troupe.dev]
     resources: [servicereports, silentnodereports]
     verbs: [create, patch]
-  # Results for troupe.dev/probe-before-assign.
-  - apiGroups: [""]
-    resources: [configmaps]
-    resourceNames: [troupe-address-probes]
-    verbs: [patch]
   # The other speakers.
   - apiGroups: [""]
     resources: [pods]

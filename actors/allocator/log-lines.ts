@@ -73,7 +73,6 @@ function toLogLines(reason: AllocationReason): readonly LogLine[] {
     case "family-not-added":
       return [additionalIpLine]
     case "not-assigned": {
-      if (reason.refusal.kind === "probe-pending") return []
       const fields = { op: "allocateIPs", error: describeRefusal(reason.refusal) }
       return [{ level: "error", message: "IP allocation failed", fields }]
     }
@@ -90,8 +89,7 @@ function toLogLines(reason: AllocationReason): readonly LogLine[] {
       const fields = { op: "allocateIPs", ip: reason.to }
       return [{ level: reason.isKept ? "info" : "warn", message: describeAllocationReason(reason), fields }]
     }
-    case "address-in-use":
-    case "not-probed": {
+    case "address-in-use": {
       const fields = { op: "allocateIPs", ip: reason.address }
       return [{ level: "warn", message: describeAllocationReason(reason), fields }]
     }

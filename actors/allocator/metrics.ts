@@ -49,7 +49,6 @@ export function collectAllocatorMetrics(state: AllocatorState): AllocatorMetrics
     addresses,
     reconciles: state.reconciles,
     retention: { addresses: byAddress.size, evictions, errors: state.retentionSync?.errors ?? 0 },
-    probes: { ...state.probes?.counts },
     renumbered: { ...state.renumbered },
     deciding: state.deciding.read(),
     configuring: state.configuring.read(),

@@ -89,7 +89,7 @@ export function openNeighborResolver(
 }
 
 /** Opens a socket that receives the link's ARP replies and announcements, or its Neighbor Advertisements. */
-export function openClaimSocket(
+function openClaimSocket(
   { packets }: Environment,
   link: NetworkInterface,
   family: IpFamily,

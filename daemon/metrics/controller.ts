@@ -40,7 +40,7 @@ export function exportControllerClient(
 /** Exports the allocator's metrics. As in MetalLB, values above 2⁵³ are rounded. */
 export function exportAllocatorMetrics(
   exporter: MetricsExporter,
-  { pools, services, addresses, reconciles, retention, probes, renumbered }: AllocatorMetrics,
+  { pools, services, addresses, reconciles, retention, renumbered }: AllocatorMetrics,
 ): void {
   type Pool = AllocatorMetrics["pools"][number]
   const toPoolSamples = (value: (pool: Pool) => bigint): MetricSamples =>
@@ -99,12 +99,6 @@ export function exportAllocatorMetrics(
     `Addresses that a pool with ${apiGroup}/keep-host-bits replaced, by host_part (kept or changed)`,
     ["host_part"],
     toSamplesByKey(renumbered),
-  )
-  exporter.counter(
-    "troupe_address_probes_total",
-    "Address conflict checks made before assigning an address, by result (free, conflict or timeout)",
-    ["result"],
-    toSamplesByKey(probes),
   )
   exporter.gauge("troupe_services", "Number of Services, by allocation state", ["state"], toSamplesByKey(services))
   exporter.gauge(

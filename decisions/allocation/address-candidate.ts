@@ -11,19 +11,12 @@ export interface AddressRetention {
   readonly peak?: number
 }
 
-/** The result of probing an address on the network. */
-export type ProbeStatus = { readonly kind: "free" } | { readonly kind: "conflict"; readonly mac: string }
-
-/** A Service that keeps others from an address. With `isClaim`, it has never shown the address, but is being renumbered to it. */
-export type Holder = SharingConstraints & { readonly isClaim?: true }
-
 /** The reasons why a pool should avoid assigning an address. An ordinary free address has none. */
 export interface Reservation {
   readonly retentions?: readonly AddressRetention[]
-  /** The Services that have lost the address, but whose status may still show it. */
-  readonly holders?: readonly Holder[]
+  /** The Services that have lost the address, but whose status may still show it, and those that are being renumbered to it. */
+  readonly holders?: readonly SharingConstraints[]
   readonly use?: AddressUse
-  readonly probe?: ProbeStatus
 }
 
 export type PoolReservations = ReadonlyMap<Ip, Reservation>

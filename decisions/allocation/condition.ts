@@ -70,8 +70,6 @@ export function needsConditionWrite(
   wanted: ServiceCondition | undefined,
   isWaitingForFreeAddress: boolean,
 ): boolean {
-  // Checking a new address for conflicts takes only seconds, so do not report the check in the Service's status.
-  if (wanted?.reason === refusalReason["probe-pending"]) return false
   const present = conditions?.[addressConditionType]
   // A missing `AddressAssigned` condition causes a write only if there is a problem to report.
   // Otherwise a migration from MetalLB would update every Service.
@@ -141,8 +139,6 @@ const refusalReason: Readonly<Record<AllocationRefusal["kind"], string>> = {
   "pool-exhausted": "PoolExhausted",
   "address-excluded": "AddressExcluded",
   "address-of-router": "AddressOfRouter",
-  "address-conflict": "AddressConflict",
-  "probe-pending": "ProbePending",
   "pool-unknown": "UnknownPool",
   "none-available": "NoAddressAvailable",
   "request-family": "InvalidRequest",

@@ -15,12 +15,9 @@ import {
   addConflictWarnings,
 } from "./outcome.ts"
 import { type AllocationReason, describeRefusal, type AllocationRefusal } from "./reasons.ts"
-import { needsRenumbering } from "./renumber.ts"
-import { canAddFamily, getRequestedPools, getSharingConstraints, parseCurrentAddresses } from "./request.ts"
+import { canAddFamily, getRequestedPools, getSharingConstraints } from "./request.ts"
 import { type AllocationSteps, type AddressGrant, assignFromPool, withConflictChecks } from "./assign.ts"
 import type { AllocationHints } from "./reservations.ts"
-import { findPool } from "./pool-index.ts"
-import type { Ip } from "../../protocols/ip.ts"
 
 /** An in-memory model of the address pools that answers allocation requests synchronously. */
 type InMemoryPoolAllocator = Pick<AllocationTable, "pools" | "handle">
@@ -88,16 +85,12 @@ function* allocate(context: DecisionContext): AllocationSteps<AllocationResult> 
   if (!chosen.ok) {
     reasons.push({ kind: "not-assigned", refusal: chosen.error })
     const text = `Failed to allocate IP for ${quoteGoString(service.key)}: ${describeRefusal(chosen.error)}`
-    if (chosen.error.kind !== "probe-pending") addWarningEvent(context, "AllocationFailed", text)
-    // The status holds the host part, and the address of the other family must stay up during the probe.
-    const keepsStatus = chosen.error.kind === "probe-pending" && needsRenumbering(service, context.pools)
-    const ingress = keepsStatus ? parseCurrentAddresses(service) : []
-    return { state: "waiting", ingress, isWaitingForRelease: isTransient(chosen.error) }
+    addWarningEvent(context, "AllocationFailed", text)
+    return { state: "waiting", ingress: [], isWaitingForRelease: isTransient(chosen.error) }
   }
   const { addresses, pool } = chosen.value
   reasons.push({ kind: "assigned", ...chosen.value })
   if (chosen.value.method === "requested-addresses") addConflictWarnings(context, addresses)
-  addSkippedProbes(context, addresses)
   addNormalEvent(context, "IPAllocated", `Assigned IP ${quoteGoList(addresses)}`)
   // Add the second IP family in the same reconcile. MetalLB adds it in the next reconcile.
   if (canAddFamily(service, addresses)) return yield* addFamily(context, { addresses, pool })
@@ -115,30 +108,15 @@ function* addFamily(context: DecisionContext, { addresses, pool }: AddressGrant)
   if (!grown.ok) {
     reasons.push({ kind: "family-not-added", refusal: grown.error })
     const text = `cannot assign additional IP in PreferDualStack: ${describeRefusal(grown.error)}`
-    if (grown.error.kind !== "probe-pending") addNormalEvent(context, "AdditionalAssignFailed", text)
+    addNormalEvent(context, "AdditionalAssignFailed", text)
     return { state: "assigned", ingress: addresses, pool, isWaitingForRelease: true }
   }
   const ingress = grown.value.addresses
   reasons.push({ kind: "assigned", ...grown.value, method: "second-ip-family" })
-  addSkippedProbes(context, ingress.slice(1))
   addNormalEvent(context, "IPAllocated", `Assigned additional IP ${quoteGoString(ingress.at(-1) ?? "")}`)
   return { state: "assigned", ingress, pool: grown.value.pool, isWaitingForRelease: false }
 }
 
-function addSkippedProbes({ pools, hints: { probing }, reasons }: DecisionContext, addresses: readonly Ip[]): void {
-  if (probing === "required") return
-  for (const address of addresses)
-    if (findPool(pools, [address])?.probeBeforeAssign)
-      reasons.push({ kind: "not-probed", address, cause: probing ?? "simulated" })
-}
-
 /** Returns true if the allocation could succeed once another Service or host releases an address or port. */
 const isTransient = ({ kind }: AllocationRefusal): boolean =>
-  [
-    "sharing-conflict",
-    "port-in-use",
-    "pool-exhausted",
-    "none-available",
-    "address-conflict",
-    "address-of-router",
-  ].includes(kind)
+  ["sharing-conflict", "port-in-use", "pool-exhausted", "none-available", "address-of-router"].includes(kind)

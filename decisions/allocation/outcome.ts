@@ -121,8 +121,7 @@ function toWarningEvents(reason: AllocationReason): readonly PendingEvent[] {
     return [{ type: "Warning", reason: "AddressInUse", message: describeAllocationReason(reason) }]
   if (reason.kind === "renumbered" && !reason.isKept)
     return [{ type: "Warning", reason: "HostPartChanged", message: describeAllocationReason(reason) }]
-  if (reason.kind !== "not-probed" || reason.cause !== "timed-out") return []
-  return [{ type: "Warning", reason: "AddressNotProbed", message: describeAllocationReason(reason) }]
+  return []
 }
 
 /** MetalLB had four annotations with the old prefix, but a tenant can invent thousands. */

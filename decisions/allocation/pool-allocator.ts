@@ -37,14 +37,12 @@ export interface AssignOptions {
   /** If true, the pool returns the result without changing anything. */
   readonly dryRun?: boolean
   /**
-   * If present, the pool refuses an address that is excluded (`troupe.dev/exclude`), that a router or a probed host uses, or that
+   * If present, the pool refuses an address that is excluded (`troupe.dev/exclude`), that a router uses, or that
    * another Service may still show.
    */
   readonly checkNew?: {
     /** The addresses that the Service already has. They are exempt from the checks for newly assigned addresses. */
     readonly except: readonly Ip[]
-    /** If true, the pool refuses an address until an ARP or NDP probe has shown that it is unused. */
-    readonly requireProbe: boolean
   }
 }
 
@@ -156,8 +154,8 @@ export class PoolAllocator {
     const lowest = this.#findLowest(terms, family)
     if (lowest !== undefined) return { address: lowest }
     let best: AddressCandidate | undefined
-    for (const [address, { retentions = [], use, probe }] of this.#reservations.entries()) {
-      if (getIpFamily(address) !== family || probe?.kind === "conflict" || use?.kind === "router") continue
+    for (const [address, { retentions = [], use }] of this.#reservations.entries()) {
+      if (getIpFamily(address) !== family || use?.kind === "router") continue
       const candidate = omitUndefined<AddressCandidate>({
         address,
         use,
@@ -186,18 +184,14 @@ export class PoolAllocator {
   #checkNew(
     terms: SharingConstraints,
     address: Ip,
-    { except, requireProbe }: NonNullable<AssignOptions["checkNew"]>,
+    { except }: NonNullable<AssignOptions["checkNew"]>,
   ): AllocationRefusal | undefined {
     if (except.includes(address)) return undefined
     if (this.pool.excluded?.some((prefix) => prefixContains(prefix, address)))
       return { kind: "address-excluded", address, pool: this.pool.name }
-    const { use, holders, probe } = this.#reservations.get(address) ?? {}
+    const { use } = this.#reservations.get(address) ?? {}
     if (use?.kind === "router") return { kind: "address-of-router", address, use: use.text }
-    const refusal = this.#checkUsers(terms, address)
-    // Troupe's own speaker would answer a probe for an address that a Service shows.
-    if (refusal || this.#used.has(address) || holders?.some(({ isClaim }) => !isClaim)) return refusal
-    if (probe?.kind === "conflict") return { kind: "address-conflict", address, mac: probe.mac }
-    return requireProbe && probe === undefined ? { kind: "probe-pending", address } : undefined
+    return this.#checkUsers(terms, address)
   }
 
   /**
@@ -207,8 +201,8 @@ export class PoolAllocator {
   #updateFreeSpace(address: Ip): boolean {
     const number = ipToNumber(address)
     const space = this.#findBlock(address, number)?.space
-    const { retentions, holders, use, probe } = this.#reservations.get(address) ?? {}
-    if (this.#used.has(address) || retentions || holders || use || probe?.kind === "conflict") space?.take(number)
+    const { retentions, holders, use } = this.#reservations.get(address) ?? {}
+    if (this.#used.has(address) || retentions || holders || use) space?.take(number)
     else space?.free(number)
     return space !== undefined
   }

@@ -46,8 +46,6 @@ export type AllocationRefusal =
     }
   | { readonly kind: "address-excluded"; readonly address: Ip; readonly pool: string }
   | { readonly kind: "address-of-router"; readonly address: Ip; readonly use: string }
-  | { readonly kind: "address-conflict"; readonly address: Ip; readonly mac: string }
-  | { readonly kind: "probe-pending"; readonly address: Ip }
   | { readonly kind: "pool-unknown"; readonly pool: string }
   | { readonly kind: "none-available" }
   | { readonly kind: "request-family"; readonly addresses: readonly Ip[] }
@@ -105,7 +103,6 @@ export type AllocationReason =
   | { readonly kind: "renumbered"; readonly from: Ip; readonly to: Ip; readonly isKept: boolean }
   | { readonly kind: "address-in-use"; readonly address: Ip; readonly use: AddressUse }
   | { readonly kind: "retention-overridden"; readonly address: Ip; readonly service: ServiceKey }
-  | { readonly kind: "not-probed"; readonly address: Ip; readonly cause: "timed-out" | "simulated" }
   | { readonly kind: "family-not-added"; readonly refusal: AllocationRefusal }
   | { readonly kind: "not-assigned"; readonly refusal: AllocationRefusal }
 
@@ -159,10 +156,6 @@ export function describeRefusal(refusal: AllocationRefusal): string {
       return `${refusal.address} is excluded by the annotation ${apiGroup}/exclude of pool ${refusal.pool}`
     case "address-of-router":
       return describeRouter(refusal.use)
-    case "address-conflict":
-      return `${refusal.address} is in use by the host with MAC ${refusal.mac}`
-    case "probe-pending":
-      return `waiting for a speaker to probe ${refusal.address} for an address conflict`
     case "pool-unknown":
       return `unknown pool ${quoteGoString(refusal.pool)}`
     case "none-available":
@@ -258,10 +251,6 @@ export function describeAllocationReason(reason: AllocationReason): string {
       return reason.use.text
     case "retention-overridden":
       return `${reason.address} is reassigned because no equally good address is free. The address was reserved for Service ${reason.service}, which had it before`
-    case "not-probed":
-      return reason.cause === "timed-out"
-        ? `${reason.address} was assigned without a conflict probe because no speaker returned a result in time`
-        : `before the controller assigns ${reason.address}, it checks by ARP or NDP that no other host uses the address. That check has not run, so the actual address may differ`
     case "family-not-added":
       return `cannot assign additional IP in PreferDualStack: ${describeRefusal(reason.refusal)}`
     case "not-assigned":
@@ -285,16 +274,7 @@ export const describeRetention = (reasons: readonly AllocationReason[]): readonl
   reasons.flatMap((reason) => {
     if (reason.kind === "assigned" && reason.method === "previous-addresses")
       return "the Service's previous address was restored"
-    return ["not-restored", "replaced", "renumbered", "address-in-use", "retention-overridden", "not-probed"].includes(
-      reason.kind,
-    )
+    return ["not-restored", "replaced", "renumbered", "address-in-use", "retention-overridden"].includes(reason.kind)
       ? describeAllocationReason(reason)
       : []
   })
-
-/** Returns the address that must be probed for conflicts by ARP or NDP before it can be assigned, if there is one. */
-export function findPendingProbe(reasons: readonly AllocationReason[]): Ip | undefined {
-  for (const reason of reasons)
-    if ("refusal" in reason && reason.refusal.kind === "probe-pending") return reason.refusal.address
-  return undefined
-}

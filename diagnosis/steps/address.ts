@@ -217,7 +217,6 @@ function explainReason(
     case "renumbered":
     case "address-in-use":
     case "retention-overridden":
-    case "not-probed":
     case "family-not-added":
       return undefined
   }
@@ -304,9 +303,8 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Caus
     case "address-of-router":
       return explainRouterAddress(input)
     case "address-excluded":
-    case "address-conflict":
       return {
-        cause: refusal.kind === "address-conflict" ? "address-taken" : "address-in-no-pool",
+        cause: "address-in-no-pool",
         reason: describeAllocationReason({ kind: "not-assigned", refusal }),
         fix: [{ text: "Request another address", run: edit }],
       }
@@ -334,7 +332,6 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Caus
         ],
       }
     case "none-available":
-    case "probe-pending":
     case "requested-twice":
     case "annotation-unreadable":
     case "spec-ip-unreadable":

@@ -3,7 +3,6 @@ import { orderAdoptions } from "../../../actors/allocator/allocator-state.ts"
 import { needsReconcile } from "../../../actors/allocator/allocator.ts"
 import { readAssignment } from "../../../actors/allocator/service.ts"
 import { parseDurationMs } from "../../../common/duration.ts"
-import { decodeProbeConflicts, probeConfigMap } from "../../../config/address-probes.ts"
 import { parseAddressRecords, retentionConfigMap } from "../../../config/address-records.ts"
 import { compileConfiguration, omitSpeakerConfig } from "../../../config/compile.ts"
 import type { ConfigResources, ParsedService, ServiceKey } from "../../../config/objects.ts"
@@ -61,16 +60,15 @@ export class AllocationSimulator {
 
   constructor(options: SimulationOptions) {
     const { namespace, objects } = options
-    const readConfigMap = (name: string) =>
-      asStringMap(objects?.get(toObjectKey({ kind: "ConfigMap", namespace, name }))?.["data"])
+    const stored = asStringMap(
+      objects?.get(toObjectKey({ kind: "ConfigMap", namespace, name: retentionConfigMap }))?.["data"],
+    )
     // Read the controller's address reservations.
     // `troupe addresses import` stores no retention period, so assume the controller's default of 7 days.
-    const { assignments = "", retention = assignments === "" ? "0" : "168h" } = readConfigMap(retentionConfigMap)
+    const { assignments = "", retention = assignments === "" ? "0" : "168h" } = stored
     this.#options = options
     this.#reservations = new Reservations(parseDurationMs(retention) ?? 0)
     this.#reservations.retention.merge(new Map(), parseAddressRecords(assignments).records, nowMs)
-    for (const [address, mac] of decodeProbeConflicts(readConfigMap(probeConfigMap)))
-      this.#reservations.setProbeStatus(address, { kind: "conflict", mac })
     this.#queue = new ReconcileQueue(this.#reservations.retention)
   }
 

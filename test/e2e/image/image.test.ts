@@ -80,7 +80,6 @@ for (const [architecture, triplet, loader, node] of [
           (name) => `app/${name}.mjs`,
         ),
         ...["index.js", "package.json", `linux_${node}/koffi.node`].map((file) => `${native}/${file}`),
-        "app/address-probe.mjs",
         "app/connect-process.mjs",
         "app/draining.mjs",
         "app/re2.mjs",

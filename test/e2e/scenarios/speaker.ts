@@ -6,16 +6,7 @@ import { type JsonObject, asArray, getObjectAt, asString } from "../../../common
 import { pollUntil } from "../../../command/lab/wait.ts"
 import type { Daemon } from "../../support/controller/daemon.ts"
 import { Wire } from "../../support/io/namespaces.ts"
-import {
-  apps,
-  bgpAdvertisement,
-  bgpPeer,
-  installNamespace,
-  layer2Advertisement,
-  pool,
-  service,
-  dualStack,
-} from "./objects.ts"
+import { apps, bgpAdvertisement, bgpPeer, installNamespace, layer2Advertisement, pool, service } from "./objects.ts"
 import type { Scenario } from "./scenario.ts"
 import { timeoutMs } from "./daemons.ts"
 import type { ScenarioCluster } from "./cluster.ts"
@@ -161,62 +152,6 @@ export const speakerScenarios: readonly Scenario[] = [
       t.deepEqual(cluster.daemons.forbidden(), [])
       await ok(["delete", "secret", "key", "-n", installNamespace])
       await cluster.daemons.end(speaker)
-    },
-  },
-  {
-    name: "a speaker probes addresses before they are assigned, and those that answer ARP or NDP are skipped",
-    needs: "wire",
-    async run(t, cluster) {
-      const { apply, gets, event, events, troupe } = cluster
-      const { wire, start } = await speakerHost(t, cluster, "speaker-1")
-      await wire.onClient("ip", "address", "add", "192.0.2.100/24", "dev", "eth0")
-      await wire.onClient("ip", "address", "add", "2001:db8::100/64", "dev", "eth0", "nodad")
-      const metadata = {
-        name: "p",
-        namespace: installNamespace,
-        annotations: { "troupe.dev/probe-before-assign": "true" },
-      }
-      await apply({ ...pool("p", ["192.0.2.100/30", "2001:db8::100/126"]), metadata })
-      await apply(service("early", { metallbAnnotations: { loadBalancerIPs: "192.0.2.103" } }))
-      await start("speaker-1")
-      await gets("early", ["192.0.2.103"])
-      await pollUntil("waiting for the speaker's first result", timeoutMs, async () => {
-        return (
-          "result-0" in
-          getObjectAt(
-            await cluster.read(`/api/v1/namespaces/${installNamespace}/configmaps/troupe-address-probes`),
-            "data",
-          )
-        )
-      })
-      await apply(service("web", dualStack("RequireDualStack")))
-      await gets("web", ["192.0.2.101", "2001:db8::101"])
-      for (const ip of ["192.0.2.100", "2001:db8::100"])
-        await event(
-          "web",
-          `Warning AddressSkipped: Did not assign ${ip} because the host with MAC ${Wire.clientMac} already uses it`,
-        )
-      t.notRegex((await events("web")).join(), /AddressNotProbed/)
-      const planned = await troupe(
-        "plan",
-        "-f",
-        cluster.file("named.json", service("named", { metallbAnnotations: { loadBalancerIPs: "192.0.2.100" } })),
-      )
-      t.true(planned.out.includes(Wire.clientMac), planned.out)
-
-      // Of a Service with two pools, only the address whose pool has an L2Advertisement is announced.
-      const pair = service("pair", {
-        ...dualStack("RequireDualStack"),
-        metallbAnnotations: { "address-pool": "four,six" },
-      })
-      await apply(pool("four", ["192.0.2.110/32"]), pool("six", ["2001:db8::110/128"]), pair, endpoints("pair"))
-      await apply(layer2Advertisement("l2", { ipAddressPools: ["six"] }))
-      await event("pair", `Normal nodeAssigned: announcing from node "${nodeName}" with protocol "layer2"`)
-      const isAnswered = async () =>
-        (await wire.clientTries("arping", "-c", "1", "-w", "1", "-I", "eth0", "192.0.2.110")).includes(Wire.hostMac)
-      t.false(await isAnswered())
-      await apply(layer2Advertisement("l2", { ipAddressPools: ["four", "six"] }))
-      await pollUntil("waiting for an ARP reply", timeoutMs, isAnswered)
     },
   },
   {

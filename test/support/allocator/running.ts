@@ -24,8 +24,7 @@ export interface RunningController {
   readonly duplicates: string[]
 }
 
-export interface RunOptions
-  extends Pick<ControllerConfig, "retention" | "probeStore" | "hasPredecessor" | "renewLease"> {
+export interface RunOptions extends Pick<ControllerConfig, "retention" | "hasPredecessor" | "renewLease"> {
   readonly loadBalancerClass?: string
   /** Populates the cluster before the controller starts. */
   readonly before?: (api: MemoryClusterApi) => void
@@ -46,7 +45,7 @@ export function startController(pools: PoolSpecs, options: RunOptions = {}): Run
     environment: options.environment ?? createRealEnvironment(),
     log,
   })
-  const { loadBalancerClass, history: files, retention, probeStore, hasPredecessor, renewLease } = options
+  const { loadBalancerClass, history: files, retention, hasPredecessor, renewLease } = options
   if (files !== undefined) system.spawn({ id: "history", actor: historyActor, config: { maxEntries: 10_000, files } })
   system.spawn({
     id: "controller",
@@ -55,7 +54,6 @@ export function startController(pools: PoolSpecs, options: RunOptions = {}): Run
       api,
       loadBalancerClass,
       retention,
-      probeStore,
       hasPredecessor,
       renewLease,
       history: files && historyRef,

@@ -16,7 +16,7 @@ import { createActorRef } from "../../../supervision/system.ts"
  */
 export async function startSimulatedController(t: ExecutionContext, pools: PoolSpecs, durationMs = 3_600_000) {
   const simulator = simulate(1)
-  const [store, probeStore, history] = [new MemoryConfigMap(), new MemoryConfigMap(), disk()]
+  const [store, history] = [new MemoryConfigMap(), disk()]
   const environment = simulator.environment("controller")
   const sleep = (ms: number) =>
     new Promise<undefined>((resolve) => void environment.timers.after(ms, () => resolve(undefined)))
@@ -25,7 +25,6 @@ export async function startSimulatedController(t: ExecutionContext, pools: PoolS
     environment,
     history: history.files,
     retention: { durationMs, store },
-    probeStore,
     renewLease: () => sleep(lease.renewMs),
   })
   const { api, system } = running
@@ -45,7 +44,6 @@ export async function startSimulatedController(t: ExecutionContext, pools: PoolS
     sleep,
     lease,
     store,
-    probeStore,
     history,
     environment,
     advance,

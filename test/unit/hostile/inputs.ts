@@ -12,7 +12,6 @@ import { decodeNodeMeta } from "../../../cluster/node-meta.ts"
 import type { JsonObject } from "../../../common/json.ts"
 import { ok, type Result } from "../../../common/result.ts"
 import { findMismatch } from "../../../common/shape.ts"
-import { decodeProbeConflicts } from "../../../config/address-probes.ts"
 import { compileConfiguration } from "../../../config/compile.ts"
 import { findAnnotationWarnings } from "../../../diagnosis/annotations.ts"
 import { parseNode } from "../../../kubernetes/client/watch/parse/cluster.ts"
@@ -320,10 +319,6 @@ const ofNodes: Record<string, Row> = {
   "a SilentNodeReport": (n) => {
     const silent = names(n / 50).map((node) => ({ node, forMilliseconds: 1 }))
     return () => accepted(parseSilentNodeReport({ spec: { node: "a", renewTime, silent, answered: [] } }))
-  },
-  "address conflicts": (n) => {
-    const conflicts = times(n, (i) => `${ip(i)}=02:00:00:00:00:01`).join(" ")
-    return () => decodeProbeConflicts({ conflicts })
   },
   "a speaker's status": (n) => {
     const statuses = [status(n, "a"), status(n, "b")]

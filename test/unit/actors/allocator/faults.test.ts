@@ -1,13 +1,7 @@
 // The allocator while its actors crash, its writes are late, and its Services change under it. All on virtual time.
-import ava, { type ExecutionContext } from "ava"
+import ava from "ava"
 import { orderAdoptions } from "../../../../actors/allocator/allocator-state.ts"
 import { needsReconcile } from "../../../../actors/allocator/allocator.ts"
-import {
-  type AddressProbeResult,
-  decodeProbeConflicts,
-  decodeProbeRequest,
-  encodeProbeResult,
-} from "../../../../config/address-probes.ts"
 import type { ServiceStatusWrite } from "../../../../config/cluster-api.ts"
 import type { ParsedService } from "../../../../config/objects.ts"
 import { buildFence, fenceConditionType } from "../../../../decisions/allocation/fence.ts"
@@ -17,10 +11,7 @@ import { buildSharingCondition, sharingConditionType } from "../../../../decisio
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { startSimulatedController as start } from "../../../support/allocator/simulated.ts"
 import { ip } from "../../../support/announcer/objects.ts"
-import { l2Named, node } from "../../../support/configuration.ts"
 import { dualStack, holding, service } from "../../../support/service.ts"
-import { ProbeScheduler } from "../../../../actors/allocator/probe-coordinator.ts"
-import { MemoryConfigMap } from "../../../support/memory-config-map.ts"
 import { expectCrashes } from "../../../support/crashes.ts"
 
 expectCrashes(/^test$/)
@@ -460,169 +451,4 @@ test("an idle controller does not touch the ConfigMap, and a failing one backs o
 test("a controller without any valid configuration becomes ready, so that its webhook can accept the fix", async (t) => {
   const { metrics } = await start(t, { p: ["nonsense"] })
   t.true((await metrics()).isReady)
-})
-
-/** Starts a controller whose pools are probed. Each speaker answers after 100 ms, unless `answer` returns undefined. */
-async function startProbing(
-  t: ExecutionContext,
-  answer: (node: string, address: string) => AddressProbeResult | undefined,
-) {
-  const controller = await start(t, { a: ["10.0.0.0/27"], b: ["10.0.1.0/27"] })
-  const { api, probeStore, sleep } = controller
-  const asked = new Map<string, string>()
-  for (const [name, address] of Object.entries({
-    far: "192.0.2.1",
-    n1: "10.0.0.33",
-    n2: "10.0.0.65",
-    n3: "10.0.0.129",
-  }))
-    api.putNode({ ...node(name, { name }), internalIPs: [ip(address)] })
-  probeStore.watch((stored) => {
-    const request = decodeProbeRequest(stored?.data ?? {})
-    if (request === undefined || asked.has(request.id)) return
-    asked.set(request.id, request.nodes.join())
-    for (const name of request.nodes) {
-      const result = answer(name, request.address)
-      if (result) void sleep(100).then(() => probeStore.patch(encodeProbeResult(request, name, result)))
-    }
-  })
-  await controller.annotatePools({ "troupe.dev/probe-before-assign": "true" })
-  return { ...controller, listAsked: () => [...asked.values()] }
-}
-
-test("a free address is probed by the nearest nodes, and no Event says that it was skipped", async (t) => {
-  const { api, create, advance, listAsked } = await startProbing(t, () => ({ kind: "free" }))
-  await create("web")
-  await advance(200)
-  t.deepEqual([listAsked(), api.events.map(({ reason }) => reason)], [["n1,n2,n3"], ["IPAllocated"]])
-})
-
-test("only the nodes that would announce an address probe it", async (t) => {
-  const { api, create, listAsked } = await startProbing(t, () => undefined)
-  api.configure({ l2Advertisements: [l2Named("l2", { nodeSelectors: [{ matchLabels: { name: "far" } }] })] })
-  await create("web")
-  t.deepEqual(listAsked(), ["far"])
-})
-
-test("nodes that could not probe delay nobody, and another node is asked next time", async (t) => {
-  const { api, create, advance, addressOf, listAsked } = await startProbing(t, () => ({ kind: "failed" }))
-  await create("a")
-  await advance(200)
-  t.is(addressOf("a"), "10.0.0.0")
-  api.configure({})
-  await create("b")
-  t.deepEqual(listAsked(), ["n1,n2,n3", "far,n1,n2"])
-})
-
-test("an address on no node's link is assigned without a warning", async (t) => {
-  const { create, advance, addressOf, warnings } = await startProbing(t, () => ({ kind: "off-link" }))
-  await create("web")
-  await advance(200)
-  t.deepEqual([addressOf("web"), warnings()], ["10.0.0.0", []])
-})
-
-test("a timeout in one pool serves all who wait for it, and waives no probe of another", async (t) => {
-  const { create, advance, addressOf, warnings } = await startProbing(t, (_, address) =>
-    address.startsWith("10.0.1.") ? { kind: "free" } : undefined,
-  )
-  const requests = { a: "10.0.0.1", b: "10.0.0.2", c: "10.0.1.1" }
-  for (const [name, loadBalancerIP] of Object.entries(requests)) await create(name, { loadBalancerIP })
-  await advance(2_500)
-  t.deepEqual([Object.keys(requests).map(addressOf), warnings().length], [Object.values(requests), 2])
-})
-
-test("the speakers learn of a conflict, and of its end", async (t) => {
-  const mac = "02:00:00:00:00:01"
-  const { create, advance, probeStore } = await startProbing(t, (_, address) =>
-    address === "10.0.0.0" ? { kind: "conflict", mac } : { kind: "free" },
-  )
-  const listConflicts = () => [...decodeProbeConflicts(probeStore.stored?.data ?? {})].flat()
-  await create("web")
-  await advance(1_000)
-  t.deepEqual(listConflicts(), ["10.0.0.0", mac])
-  await advance(62_000)
-  t.deepEqual(listConflicts(), [])
-})
-
-test("a controller that may not ask for probes says so, and still assigns", async (t) => {
-  const { create, advance, probeStore, addressOf, log } = await startProbing(t, () => undefined)
-  t.notRegex(JSON.stringify(log.lines), /cannot write the ConfigMap/)
-  probeStore.failure = "forbidden"
-  await create("web")
-  await advance(2_500)
-  t.is(addressOf("web"), "10.0.0.0")
-  t.regex(JSON.stringify(log.lines), /cannot write the ConfigMap/)
-})
-
-const conflict = { kind: "conflict", mac: "02:00:00:00:00:01" } as const
-
-/** Makes each request for a probe take `delayMs`. Returns the most requests that were in flight at once. */
-function slowDown({ probeStore, sleep }: Awaited<ReturnType<typeof startProbing>>, delayMs: number): () => number {
-  const apply = probeStore.apply.bind(probeStore)
-  let [inFlight, most] = [0, 0]
-  probeStore.apply = async (data) => {
-    most = Math.max(most, ++inFlight)
-    await sleep(delayMs)
-    inFlight--
-    return apply(data)
-  }
-  return () => most
-}
-
-test("a search that outlasts its first results ends, and probes no address twice", async (t) => {
-  const controller = await startProbing(t, (_, address) => (address === "10.0.0.31" ? { kind: "free" } : conflict))
-  slowDown(controller, 1_500)
-  await controller.create("web", { annotations: { "metallb.io/address-pool": "a" } })
-  await controller.advance(110_000)
-  t.deepEqual([controller.addressOf("web"), controller.listAsked().length], ["10.0.0.31", 32])
-})
-
-test("a request for a probe is not overtaken by an older write", async (t) => {
-  const controller = await startProbing(t, (_, address) => (address === "10.0.0.0" ? conflict : { kind: "free" }))
-  const countMostInFlight = slowDown(controller, 1_000)
-  await controller.create("a", { loadBalancerIP: "10.0.0.0" })
-  await controller.advance(1_200)
-  // The write that reports the conflict is in flight.
-  await controller.create("b", { loadBalancerIP: "10.0.0.1" })
-  await controller.advance(3_000)
-  t.deepEqual([controller.addressOf("b"), countMostInFlight()], ["10.0.0.1", 1])
-})
-
-test("one very slow write adds at most 30 s to the wait for speakers that do not answer", async (t) => {
-  const controller = await startProbing(t, () => undefined)
-  slowDown(controller, 50_000)
-  await controller.create("web")
-  await controller.advance(50_000 + 33_000)
-  t.is(controller.addressOf("web"), "10.0.0.0")
-})
-
-/** A scheduler without an allocator. `known` has the addresses for which it keeps a result. */
-function createScheduler() {
-  const known = new Set<string>()
-  const clock = { nowMs: 0, monotonicMs: () => clock.nowMs }
-  const setProbeStatus = (address: string, status: unknown) => (status ? known.add(address) : known.delete(address))
-  const probes = new ProbeScheduler(
-    new MemoryConfigMap(),
-    { setProbeStatus } as never,
-    { environment: { clock } } as never,
-  )
-  return { probes, known, clock }
-}
-
-test("a tenant that keeps a search going cannot keep an old result in force", (t) => {
-  const { probes, known, clock } = createScheduler()
-  probes.exempt(ip("10.0.0.1"))
-  probes.setWaiting("tenant/web", ip("10.0.0.2"))
-  const countAt = (nowMs: number) => {
-    clock.nowMs = nowMs
-    probes.expire()
-    return known.size
-  }
-  t.deepEqual([countAt(100_000), countAt(110_000)], [1, 0])
-})
-
-test("the results of probes in a huge pool do not fill the memory", (t) => {
-  const { probes, known } = createScheduler()
-  for (let i = 0; i < 5_000; i++) probes.exempt(ip(`10.0.${i >> 8}.${i & 255}`))
-  t.deepEqual([known.size, known.has("10.0.0.0")], [4_096, false])
 })

@@ -2,7 +2,6 @@
 import test from "ava"
 import { describeEntry } from "../../../../actors/history/describe.ts"
 import type { ServiceStatusWrite } from "../../../../config/cluster-api.ts"
-import { parseNode } from "../../../../kubernetes/client/watch/parse/cluster.ts"
 import { startSimulatedController } from "../../../support/allocator/simulated.ts"
 import { poolResourcesOf } from "../../../support/pools.ts"
 import { service } from "../../../support/service.ts"
@@ -87,21 +86,6 @@ test("Events and metrics show an address only once the API server has accepted i
   const accepted = await metrics()
   t.deepEqual([listReasons(), accepted.addresses.length, accepted.services.waiting], [["IPAllocated"], 1, 0])
   t.is(api.writes.filter(({ outcome }) => outcome === "written").length, 1)
-})
-
-test("a probe waits for the speakers while the API server is slow", async (t) => {
-  const { api, create, advance, addressOf, sleep, probeStore, annotatePools } = await startSimulatedController(t, {
-    p: addresses,
-  })
-  api.putNode(parseNode({ metadata: { name: "n1" } }))
-  await annotatePools({ "troupe.dev/probe-before-assign": "true" })
-  const apply = probeStore.apply.bind(probeStore)
-  probeStore.apply = (data) => sleep(5_500).then(() => apply(data))
-  await create("web")
-  await advance(12_000)
-  t.is(addressOf("web"), "")
-  await advance(10_000)
-  t.is(addressOf("web"), "10.0.0.1")
 })
 
 test("a Service that arrives before its Namespace waits for it, and others do not", async (t) => {

@@ -1,5 +1,4 @@
 import ava, { type ExecutionContext } from "ava"
-import { decodeProbeRequest, encodeProbeResult } from "../../../../config/address-probes.ts"
 import type { ParsedService } from "../../../../config/objects.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { startSimulatedController } from "../../../support/allocator/simulated.ts"
@@ -14,9 +13,9 @@ const requesting = (addresses: string, more = {}) => ({
 })
 const lan = (prefix: string, last = "1ff") => ({ lan: ["10.0.0.0/26", `${prefix}::100-${prefix}::${last}`] })
 
-async function start(t: ExecutionContext, specs: PoolSpecs, retentionMs = 3_600_000, more = {}) {
+async function start(t: ExecutionContext, specs: PoolSpecs, retentionMs = 3_600_000) {
   const controller = await startSimulatedController(t, {}, retentionMs)
-  const annotations = { "troupe.dev/keep-host-bits": "ipv6=64,ipv4=8", ...more }
+  const annotations = { "troupe.dev/keep-host-bits": "ipv6=64,ipv4=8" }
   const pools = (next: PoolSpecs) =>
     controller.api.configure({ pools: poolResourcesOf(next).map((pool) => ({ ...pool, annotations })) })
   const renumber = async (next: PoolSpecs) => {
@@ -139,30 +138,6 @@ test("the Services of a deleted pool go to the best pool, not to the one that ha
   t.is(addressOf("web"), "10.0.1.100")
   await renumber({ ...others, private: rank(2, "10.0.2.96/29"), best: rank(1, "10.0.3.0/30") })
   t.is(addressOf("web"), "10.0.2.100", "a Service stays in its own pool")
-})
-
-test("a Service shows its addresses while the new one is probed", async (t) => {
-  const probing = { "troupe.dev/probe-before-assign": "true" }
-  const { api, probeStore, environment, create, pools, advance, addressOf } = await start(t, lan("fc00:a"), 0, probing)
-  const answered = new Set<string>()
-  api.putNode(node("n1"))
-  probeStore.watch((stored) => {
-    const request = decodeProbeRequest(stored?.data ?? {})
-    if (request === undefined || answered.has(request.id)) return
-    answered.add(request.id)
-    environment.timers.after(700, () => void probeStore.patch(encodeProbeResult(request, "n1", { kind: "free" })))
-  })
-  for (const name of ["web", "admin"]) {
-    await create(name, dualStack)
-    await advance(5_000)
-  }
-  const seen = new Set<string>()
-  pools(lan("fc00:b"))
-  for (let step = 0; step < 50; step++) {
-    await advance(100)
-    seen.add(addressOf("web"))
-  }
-  t.deepEqual([...seen], ["10.0.0.0 fc00:a::100", "10.0.0.0 fc00:b::100"])
 })
 
 const twoLans = { a: ["10.0.0.0/24", "fc00:a::/120"], b: ["10.0.1.0/24", "fc00:b::/112"] }

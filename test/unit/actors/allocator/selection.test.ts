@@ -1,9 +1,8 @@
-import ava, { type ExecutionContext } from "ava"
-import { decodeProbeRequest, encodeProbeResult } from "../../../../config/address-probes.ts"
+import ava from "ava"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { startSimulatedController as start } from "../../../support/allocator/simulated.ts"
 import { node, peerNamed } from "../../../support/configuration.ts"
-import { dualStack, holding, service } from "../../../support/service.ts"
+import { dualStack, holding } from "../../../support/service.ts"
 
 const test = ava.serial
 const nodeAt = (name: string, ip: string) => ({ ...node(name), internalIPs: [ip as Ip] })
@@ -90,58 +89,6 @@ for (const annotations of [
     await remove("web")
     t.deepEqual([addressOf("rival"), await inUse()], ["10.0.0.1 fc00::", [1n, 1n]])
   })
-
-/** Starts a controller whose pools ask for probes, and a speaker that finds a host at each address in `hosts`. */
-async function startProbing(t: ExecutionContext, hosts?: ReadonlySet<string>) {
-  const controller = await start(t, { a: ["10.0.0.0/27"], b: ["10.0.1.0/27"] })
-  const { api, probeStore, environment } = controller
-  const probed = new Map<string, string>()
-  api.putNode(nodeAt("n1", "10.0.0.100"))
-  probeStore.watch((stored) => {
-    const request = decodeProbeRequest(stored?.data ?? {})
-    if (hosts === undefined || request === undefined || probed.has(request.id)) return
-    probed.set(request.id, request.address)
-    const kind = hosts.has(request.address) ? "conflict" : "free"
-    environment.timers.after(
-      700,
-      () => void probeStore.patch(encodeProbeResult(request, "n1", { kind, mac: "02:00:00:00:00:01" })),
-    )
-  })
-  await controller.annotatePools({ "troupe.dev/probe-before-assign": "true" })
-  return { ...controller, probed }
-}
-
-test("an address that answers a probe is skipped with an Event, until its host is gone", async (t) => {
-  const hosts = new Set(["10.0.0.0"])
-  const { api, create, remove, advance, addressOf, warnings, probed } = await startProbing(t, hosts)
-  t.deepEqual([await create("x"), await create("y")], ["", ""])
-  await advance(2_200)
-  t.deepEqual(["x", "y"].map(addressOf), ["10.0.0.1", "10.0.0.2"])
-  t.deepEqual(warnings(), [
-    "AddressSkipped: Did not assign 10.0.0.0 because the host with MAC 02:00:00:00:00:01 already uses it",
-  ])
-  t.is(api.writes.length, 2)
-  await advance(20_000)
-  await remove("x")
-  t.is(await create("x"), "10.0.0.1", "our own speaker could still answer for an address that was just released")
-  t.deepEqual([...probed.values()], ["10.0.0.0", "10.0.0.1", "10.0.0.2"])
-  await create("named", { loadBalancerIP: "10.0.0.0" })
-  t.is(api.services.get("ns/named")?.conditions?.["troupe.dev/AddressAssigned"]?.reason, "AddressConflict")
-  hosts.clear()
-  await advance(60_000)
-  t.is(addressOf("named"), "10.0.0.0")
-})
-
-test("without a speaker's result, all waiting Services get addresses after 2 s", async (t) => {
-  const { api, advance, addressOf, warnings } = await startProbing(t)
-  const names = Array.from({ length: 20 }, (_, i) => `s${i}`)
-  for (const name of names) api.putService(service(`ns/${name}`))
-  await advance(1_950)
-  t.is(names.map(addressOf).join(""), "")
-  await advance(100)
-  t.true(names.every((name) => addressOf(name).startsWith("10.0.0.")))
-  t.is(warnings().filter((text) => text.startsWith("AddressNotProbed")).length, 20)
-})
 
 test("a node's gateway is not assigned until it is no gateway any more", async (t) => {
   const { api, create, advance, addressOf, warnings } = await start(t, { p: ["10.0.0.1-10.0.0.2"] })

@@ -1,12 +1,10 @@
 // What one namespace can and cannot do to another. docs/reference/security.md cites these tests.
 import ava, { type ExecutionContext } from "ava"
-import { decodeProbeRequest, encodeProbeResult } from "../../../../config/address-probes.ts"
 import { formatAddressRecords } from "../../../../config/address-records.ts"
 import type { ParsedService } from "../../../../config/objects.ts"
 import { parseService } from "../../../../kubernetes/client/watch/parse/service.ts"
 import { ipFromNumber } from "../../../../protocols/ip.ts"
 import { startSimulatedController } from "../../../support/allocator/simulated.ts"
-import { node } from "../../../support/configuration.ts"
 import type { PoolSpecs } from "../../../support/pools.ts"
 import { service } from "../../../support/service.ts"
 
@@ -234,28 +232,6 @@ test("huge annotations make no huge or countless Events, log lines or history en
   await attack({ loadBalancerIP: "x".repeat(250_000) })
   const { length } = JSON.stringify([api.events, log.lines, history.recorded()])
   t.true(length < 40_000, `${length} bytes`)
-})
-
-test("a Service that keeps asking for other addresses does not hold up the probes of others", async (t) => {
-  const { api, probeStore, environment, annotatePools, attack, advance, create, addressOf } = await start(t, {
-    p: ["10.0.0.0/24"],
-  })
-  const answered = new Set<string>()
-  api.putNode(node("n1"))
-  probeStore.watch((stored) => {
-    const request = decodeProbeRequest(stored?.data ?? {})
-    if (request === undefined || answered.has(request.id)) return
-    answered.add(request.id)
-    environment.timers.after(700, () => void probeStore.patch(encodeProbeResult(request, "n1", { kind: "free" })))
-  })
-  await annotatePools({ "troupe.dev/probe-before-assign": "true" })
-  await attack({ loadBalancerIP: "10.0.0.100" })
-  await create("web")
-  for (let i = 101; i < 112; i++) {
-    await attack({ loadBalancerIP: `10.0.0.${i}` })
-    await advance(200)
-  }
-  t.is(addressOf("web"), "10.0.0.0")
 })
 
 test("a Service that changes all the time does not keep others waiting", async (t) => {

@@ -34,7 +34,6 @@ test("config check reports invalid and ineffective pool annotations", (t) => {
     /^warning: .*192.0.3.1\/32, which is not in this pool$/,
   )
   t.regex(check({ "troupe.dev/exclude": "router" }), /^error: .*pool p: invalid troupe.dev\/exclude entry "router"/)
-  t.regex(check({ "troupe.dev/probe-before-assign": "yes" }), /^error: .*must be true or false$/)
 })
 
 test("config check names the rule that troupe.dev/keep-host-bits breaks", (t) => {

@@ -1,6 +1,5 @@
-// Decisions beside retained addresses, known uses, probes and renumbered pools.
+// Decisions beside retained addresses, known uses and renumbered pools.
 import test from "ava"
-import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { compileConfiguration } from "../../../../config/compile.ts"
 import type { ConfigResources, ParsedService } from "../../../../config/objects.ts"
 import { findConfiguredAddresses, findServiceAddresses } from "../../../../decisions/allocation/addresses-in-use.ts"
@@ -9,7 +8,7 @@ import { decideAllocation } from "../../../../decisions/allocation/decide.ts"
 import { describeAllocationReason, describeRetention } from "../../../../decisions/allocation/reasons.ts"
 import { ReconcileQueue } from "../../../../decisions/allocation/reconcile-queue.ts"
 import { getSharingConstraints } from "../../../../decisions/allocation/request.ts"
-import { type AllocationHints, Reservations } from "../../../../decisions/allocation/reservations.ts"
+import { Reservations } from "../../../../decisions/allocation/reservations.ts"
 import { ip } from "../../../support/announcer/objects.ts"
 import { node, nothing, peerNamed } from "../../../support/configuration.ts"
 import { poolResourcesOf, type PoolSpecs, poolsOf } from "../../../support/pools.ts"
@@ -34,9 +33,6 @@ interface Scene {
   readonly nodes?: string
   readonly routers?: string
   readonly externalIPs?: string
-  /** What has answered a probe. */
-  readonly hosts?: string
-  readonly probing?: AllocationHints["probing"]
 }
 
 const list = (text = "") => text.split(" ").filter(Boolean).map(ip)
@@ -76,9 +72,8 @@ function decide(scene: Scene) {
   reservations.setKnownUses("configuration", findConfiguredAddresses({ ...withNode(scene.nodes), gateways }))
   reservations.setKnownUses("x/y", findServiceAddresses(service("x/y", { externalIPs: list(scene.externalIPs) }), ""))
   reservations.setKnownUses(web.key, findServiceAddresses(web, ""))
-  for (const address of list(scene.hosts)) reservations.setProbeStatus(address, { kind: "conflict", mac: "02:1" })
   table.reserve(reservations.takeChanges(pools))
-  const hints = omitUndefined<AllocationHints>({ ...reservations.getHints(web, pools), probing: scene.probing })
+  const hints = reservations.getHints(web, pools)
   const { decision, reasons } = decideAllocation(web, table, hints)
   return {
     gets: decision.ingress.join(" "),
@@ -95,7 +90,6 @@ const one = { p: ["10.0.0.1/32"] }
 const two = { p: ["10.0.0.1-10.0.0.2"] }
 const both = { p: ["10.0.0.1-10.0.0.2", "fc00::1-fc00::2"] }
 const required = { ...dualStack, ipFamilyPolicy: "RequireDualStack" } as const
-const probed = { marks: { "probe-before-assign": "true" }, probing: "required" } as const
 const renumbered = { marks: { "keep-host-bits": "ipv4=8" }, pools: { p: ["10.1.0.0/24"] } }
 const only = (addresses: string[], namespace: string) => ({ addresses, serviceAllocation: { namespaces: [namespace] } })
 const restored = "the Service's previous address was restored"
@@ -285,48 +279,6 @@ const scenes: Readonly<Record<string, readonly [Scene, Partial<ReturnType<typeof
     { events: "IPAllocated AddressInUse" },
   ],
   "an address that another Service still shows is skipped": [{ pools: two, shown: "10.0.0.1" }, { gets: "10.0.0.2" }],
-  "a pending probe is no failure, and writes nothing": [
-    { ...probed, pools: one },
-    { gets: "", events: "", isWritten: false },
-  ],
-  "a pending probe of the second family is no failure": [
-    { ...probed, pools: both, web: { ...dualStack, ...holding("10.0.0.1") } },
-    { gets: "10.0.0.1", events: "" },
-  ],
-  "a pool without probes waits for none": [{ pools: one, probing: "required" }, { gets: "10.0.0.1" }],
-  "an address that answered a probe does not hide the retained one that is left": [
-    { pools: two, hosts: "10.0.0.1", retained: { "x/a": "10.0.0.2" } },
-    { gets: "10.0.0.2" },
-  ],
-  "a shared address is not probed, because our own speaker would answer": [
-    { ...probed, pools: one, web: sharing(80), shared: "10.0.0.1" },
-    { gets: "10.0.0.1", notes: [] },
-  ],
-  "an address that a sharer still shows is not probed": [
-    { ...probed, pools: one, web: { ...sharing(80), loadBalancerIP: "10.0.0.1" }, shown: "10.0.0.1" },
-    { gets: "10.0.0.1" },
-  ],
-  "a Service that drops a family is not probed off the address that it keeps": [
-    { ...probed, pools: both, web: { ...holding("10.0.0.1", "fc00::1"), loadBalancerIP: "10.0.0.1" } },
-    { gets: "10.0.0.1" },
-  ],
-  "a Service that waits for a probe gives up an address that it may not keep": [
-    { ...probed, pools: one, web: holding("192.0.2.1") },
-    { gets: "" },
-  ],
-  "a preview says that it has not probed, and warns nobody": [
-    { marks: probed.marks, pools: one },
-    {
-      events: "IPAllocated",
-      notes: [
-        "before the controller assigns 10.0.0.1, it checks by ARP or NDP that no other host uses the address. That check has not run, so the actual address may differ",
-      ],
-    },
-  ],
-  "a probe that timed out is reported": [
-    { ...probed, pools: one, probing: "timed-out" },
-    { notes: ["10.0.0.1 was assigned without a conflict probe because no speaker returned a result in time"] },
-  ],
   "a renumbered Service is told that it has kept its host part": [
     { ...renumbered, web: holding("10.0.0.7") },
     { gets: "10.1.0.7", notes: [keptHostPart] },
