@@ -98,6 +98,8 @@ export interface ServiceCheck extends CheckOutcome, CheckSubject {
   readonly isUnrouted?: boolean
   /** True if the check passed because a datagram arrived, although nothing answered. */
   readonly isOneWay?: boolean
+  /** True if the result is `unknown` only because no port has answered. */
+  readonly isSilent?: boolean
 }
 
 export type StepCheck = ServiceCheck & { readonly step: StepName }
@@ -123,6 +125,8 @@ export interface DiagnosisFinding
   readonly suspects?: readonly string[]
   /** For a client's failure, the steps whose failures could cause it. The default is all. */
   readonly explainedBy?: readonly StepName[]
+  /** The BGP sessions that `reason` names as down. No warning repeats them. */
+  readonly sessions?: readonly { readonly node: string; readonly peer: string }[]
 }
 
 /** The cause of a failed diagnostic check, with the evidence and the suggested fix. */
