@@ -1,16 +1,23 @@
 import { isDeepStrictEqual } from "node:util"
 import { computeBackoffMs } from "../../common/backoff.ts"
+import type { Log } from "../../common/log.ts"
 import { type ClusterApi, type WriteOutcome, writeRefusedReason } from "../../config/cluster-api.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-meter.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
+import { getIngressIps, predatesWrite, type DesiredServiceStatus } from "../../decisions/allocation/pending-write.ts"
+import { buildFence } from "../../decisions/allocation/fence.ts"
 import {
-  getIngressIps,
-  predatesWrite,
-  type PendingWrite,
-  type DesiredServiceStatus,
-} from "../../decisions/allocation/pending-write.ts"
-import { buildFence, fenceConditionType, hasFence } from "../../decisions/allocation/fence.ts"
+  createEntry,
+  decideAfterWrite,
+  getLatestPendingWrite,
+  isFenceWrite,
+  listPossibleIngresses,
+  mustFence,
+  updateEntry,
+  withoutNext,
+  type WriteEntry,
+} from "../../decisions/allocation/write-entry.ts"
 import { type DeadlineMessage, FenceDeadline } from "./fence-deadline.ts"
 import type { StatusWriterMessage } from "./messages.ts"
 
@@ -32,27 +39,9 @@ type Message =
   | { readonly kind: "outcome"; readonly key: ServiceKey; readonly outcome: WriteOutcome }
   | { readonly kind: "retry"; readonly key: ServiceKey }
 
-interface Entry extends PendingWrite {
-  /**
-   * The `resourceVersion` that the Service must still have for the write to succeed. It comes from the watch, or from this
-   * actor's last write if that is newer.
-   */
-  readonly resourceVersion: string
-  /** The addresses that the Service shows at `resourceVersion`, and whether it has the fence condition there. */
-  readonly shown: readonly string[]
-  readonly isFenced: boolean
-  /** The phase of the Service's status write. After a failure it is `delayed` until the back-off ends or the Service changes. */
-  readonly phase: "ready" | "in-flight" | "delayed" | "written"
-  /** The newest desired status that arrived while a write was running. It is written next. */
-  readonly next?: { readonly service: ParsedService; readonly desired: DesiredServiceStatus }
-  /** True if the Service needs no further status write after the one that is in flight. */
-  readonly isSettled: boolean
-  readonly failures: number
-}
-
 interface WriterState {
   readonly api: ClusterApi
-  readonly entries: Map<ServiceKey, Entry>
+  readonly entries: Map<ServiceKey, WriteEntry>
   /** The Services whose status is ready to be written, by namespace and in order. */
   readonly ready: Map<string, Set<ServiceKey>>
   readonly inFlight: Map<ServiceKey, Promise<void>>
@@ -159,57 +148,7 @@ function setDesired(state: WriterState, service: ParsedService, desired: Desired
   else makeReady(state, service.key, updateEntry(current, service, desired))
 }
 
-const createEntry = (service: ParsedService, desired: DesiredServiceStatus): Entry => ({
-  uid: service.uid,
-  desired,
-  resourceVersion: service.resourceVersion,
-  basedOn: [service.resourceVersion],
-  shown: getIngressIps(service),
-  isFenced: hasFence(service),
-  baseIngresses: [getIngressIps(service)],
-  isWritten: false,
-  phase: "ready",
-  isSettled: false,
-  failures: 0,
-})
-
-/** Returns the entry that writes `desired`, which was decided on `service`. */
-const updateEntry = (entry: Entry, service: ParsedService, desired: DesiredServiceStatus): Entry =>
-  entry.basedOn.includes(service.resourceVersion) ? continueEntry(entry, desired) : createEntry(service, desired)
-
-/** Returns the entry that writes `desired` on top of this actor's last write, which the watch may not show yet. */
-function continueEntry(entry: Entry, desired: DesiredServiceStatus): Entry {
-  const basedOn = [...new Set([...entry.basedOn, entry.resourceVersion])]
-  const baseIngresses = listPossibleIngresses(entry)
-  return { ...withoutNext(entry), desired, basedOn, baseIngresses, isWritten: false, phase: "ready", isSettled: false }
-}
-
-/** Returns a Service's newest pending status write. That write may still be queued behind an earlier one. */
-function getLatestPendingWrite(entry: Entry | undefined): PendingWrite | undefined {
-  if (entry?.next === undefined) return entry
-  const { service, desired } = entry.next
-  if (service.uid !== entry.uid) return createEntry(service, desired)
-  const basedOn = [...new Set([...entry.basedOn, service.resourceVersion])]
-  return { uid: entry.uid, desired, isWritten: false, basedOn, baseIngresses: listPossibleIngresses(entry) }
-}
-
-/**
- * Lists the possible current values of a Service's `status.loadBalancer.ingress`. Even a write that returned an error
- * may have been applied.
- */
-const listPossibleIngresses = ({ baseIngresses, desired }: Entry) =>
-  baseIngresses.some((base) => isDeepStrictEqual(base, desired.ingress))
-    ? baseIngresses
-    : [...baseIngresses, desired.ingress]
-
-/**
- * Returns true if the fence condition must be written first. That is so before a Service's addresses change. It is also so if a
- * change was taken back, because a write that changes nothing would not void the earlier one.
- */
-const mustFence = ({ shown, isFenced, desired, baseIngresses }: Entry): boolean =>
-  !isFenced && (isDeepStrictEqual(shown, desired.ingress) ? baseIngresses.length > 1 : shown.length > 0)
-
-function makeReady(state: WriterState, key: ServiceKey, entry: Entry): void {
+function makeReady(state: WriterState, key: ServiceKey, entry: WriteEntry): void {
   state.entries.set(key, { ...entry, phase: "ready" })
   const namespace = getNamespace(key)
   state.ready.set(namespace, (state.ready.get(namespace) ?? new Set<ServiceKey>()).add(key))
@@ -243,7 +182,12 @@ function startWrites(state: WriterState, context: ActorContext<Message>): void {
   }
 }
 
-async function write(api: ClusterApi, key: ServiceKey, entry: Entry, context: ActorContext<Message>): Promise<void> {
+async function write(
+  api: ClusterApi,
+  key: ServiceKey,
+  entry: WriteEntry,
+  context: ActorContext<Message>,
+): Promise<void> {
   const { uid, resourceVersion } = entry
   const desired = mustFence(entry) ? buildFence(entry.shown, resourceVersion) : entry.desired
   const outcome = await api
@@ -260,69 +204,80 @@ function onWriteCompleted(
 ): void {
   const entry = state.entries.get(key)
   if (entry === undefined) return
-  const { next } = entry
-  const log = { service: key, ingress: entry.desired.ingress }
-  const wasFence = mustFence(entry) || entry.desired.conditions[fenceConditionType] !== undefined
-  if (outcome.kind === "written") {
-    if (!wasFence) context.log.info("updated service object", { event: "serviceUpdated", ...log })
-  } else if (outcome.kind === "failed")
-    context.log.error("failed to update service", { op: "updateServiceStatus", ...log, error: outcome.message })
-  else
-    context.log.debug("the Service changed or was deleted before its status was written", {
-      op: "updateServiceStatus",
-      ...log,
-      outcome: outcome.kind,
-    })
-
-  if (outcome.kind === "failed" && outcome.isRefusal)
-    state.api.recordEvent({
-      key,
-      uid: entry.uid,
-      type: "Warning",
-      reason: writeRefusedReason,
-      message: `the API server refuses to write the Service's status: ${outcome.message}`,
-      component: "metallb-controller",
-    })
-
-  // The watch may never report this deletion.
-  if (outcome.kind === "gone" && next === undefined) state.fences.giveUp(key)
-  // A mutating webhook can make a write change nothing. No watch event follows it.
-  const isUnchanged = outcome.kind === "written" && outcome.resourceVersion === entry.resourceVersion
-  // The Service has changed, and the allocator must see how. A retry is no progress, because a tenant can time its success.
-  if (outcome.kind !== "failed" && !isUnchanged && next === undefined) state.fences.remove(key, entry.failures === 0)
-  if ((outcome.kind === "gone" || entry.isSettled) && next === undefined) return removeEntry(state, key, context)
-  const after: Entry =
-    outcome.kind === "written"
-      ? {
-          ...entry,
-          phase: "written",
-          isWritten: true,
-          resourceVersion: outcome.resourceVersion,
-          shown: wasFence ? entry.shown : entry.desired.ingress,
-          isFenced: wasFence,
-          failures: 0,
-        }
-      : { ...entry, phase: "delayed", failures: entry.failures + 1 }
-  if (next === undefined && outcome.kind === "written" && mustFence(entry))
-    return makeReady(state, key, continueEntry(after, entry.desired))
-  if (next === undefined) state.entries.set(key, after)
-  else {
-    const isSameObject = next.service.uid === entry.uid
-    const nextEntry = isSameObject
-      ? updateEntry(after, next.service, next.desired)
-      : createEntry(next.service, next.desired)
-    if (outcome.kind === "written" || !nextEntry.basedOn.includes(entry.resourceVersion))
-      return makeReady(state, key, nextEntry)
-    state.entries.set(key, { ...nextEntry, phase: "delayed" })
+  reportOutcome(state.api, key, entry, outcome, context.log)
+  if (entry.next === undefined) settleFence(state.fences, key, entry, outcome)
+  const after = decideAfterWrite(entry, outcome)
+  switch (after.kind) {
+    case "forget":
+      return removeEntry(state, key, context)
+    case "wait":
+      state.entries.set(key, after.entry)
+      return
+    case "write":
+      return makeReady(state, key, after.entry)
+    case "retry":
+      state.entries.set(key, after.entry)
+      return scheduleRetry(state, key, entry.failures, outcome, context)
+    default:
+      return after satisfies never
   }
-  if (outcome.kind === "written") return
-  const backoffMs = computeBackoffMs(backoff, entry.failures, context.environment.random.u32() / 2 ** 32)
-  const delayMs = Math.max(backoffMs, outcome.kind === "failed" ? (outcome.retryAfterMs ?? 0) : 0)
-  if (outcome.kind === "failed" && outcome.isOutage) state.fences.onOutage(key, delayMs)
+}
+
+/** Logs the outcome. A refusal also becomes an Event, because the Service's owner may be able to remove its cause. */
+function reportOutcome(api: ClusterApi, key: ServiceKey, entry: WriteEntry, outcome: WriteOutcome, log: Log): void {
+  const fields = { service: key, ingress: entry.desired.ingress }
+  const op = "updateServiceStatus"
+  switch (outcome.kind) {
+    case "written":
+      if (!isFenceWrite(entry)) log.info("updated service object", { event: "serviceUpdated", ...fields })
+      return
+    case "conflict":
+    case "gone":
+      return log.debug("the Service changed or was deleted before its status was written", {
+        op,
+        ...fields,
+        outcome: outcome.kind,
+      })
+    case "failed":
+      log.error("failed to update service", { op, ...fields, error: outcome.message })
+      if (!outcome.isRefusal) return
+      return api.recordEvent({
+        key,
+        uid: entry.uid,
+        type: "Warning",
+        reason: writeRefusedReason,
+        message: `the API server refuses to write the Service's status: ${outcome.message}`,
+        component: "metallb-controller",
+      })
+    default:
+      return outcome satisfies never
+  }
+}
+
+/** Ends the deadline of a Service's fence if the outcome shows that the Service has changed or is gone. */
+function settleFence(fences: FenceDeadline, key: ServiceKey, entry: WriteEntry, outcome: WriteOutcome): void {
+  if (outcome.kind === "failed") return
+  // The watch may never report this deletion.
+  if (outcome.kind === "gone") return fences.giveUp(key)
+  // A mutating webhook can make a write change nothing. No watch event follows it.
+  if (outcome.kind === "written" && outcome.resourceVersion === entry.resourceVersion) return
+  // The watch will show the change to the allocator. A retry is no progress, because a tenant can time its success.
+  fences.remove(key, entry.failures === 0)
+}
+
+function scheduleRetry(
+  state: WriterState,
+  key: ServiceKey,
+  failures: number,
+  outcome: WriteOutcome,
+  context: ActorContext<Message>,
+): void {
+  const failure = outcome.kind === "failed" ? outcome : undefined
+  const backoffMs = computeBackoffMs(backoff, failures, context.environment.random.u32() / 2 ** 32)
+  const delayMs = Math.max(backoffMs, failure?.retryAfterMs ?? 0)
+  if (failure?.isOutage) state.fences.onOutage(key, delayMs)
   context.timers.set(`retry ${key}`, delayMs, { kind: "retry", key })
 }
 
 /** Returns true if the status was written or the Service no longer exists. */
 const isSuccess = ({ kind }: WriteOutcome) => kind === "written" || kind === "gone"
-
-const withoutNext = ({ next: _next, ...entry }: Entry): Entry => entry
