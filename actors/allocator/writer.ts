@@ -6,19 +6,19 @@ import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-meter.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import { getIngressIps, predatesWrite, type DesiredServiceStatus } from "../../decisions/allocation/pending-write.ts"
-import { buildFence } from "../../decisions/allocation/fence.ts"
+import { buildBarrier } from "../../decisions/allocation/barrier.ts"
 import {
   createEntry,
   decideAfterWrite,
   getLatestPendingWrite,
-  isFenceWrite,
+  isBarrierWrite,
   listPossibleIngresses,
-  mustFence,
+  isBarrierDue,
   updateEntry,
   withoutNext,
   type WriteEntry,
 } from "../../decisions/allocation/write-entry.ts"
-import { type DeadlineMessage, FenceDeadline } from "./fence-deadline.ts"
+import { type DeadlineMessage, BarrierDeadline } from "./barrier-deadline.ts"
 import type { StatusWriterMessage } from "./messages.ts"
 
 /** Maximum number of concurrent status writes. */
@@ -46,7 +46,7 @@ interface WriterState {
   readonly ready: Map<string, Set<ServiceKey>>
   readonly inFlight: Map<ServiceKey, Promise<void>>
   readonly writing: WorkQueueMeter
-  readonly fences: FenceDeadline
+  readonly barriers: BarrierDeadline
 }
 
 /**
@@ -61,7 +61,7 @@ export const statusWriterActor: Actor<StatusWriterConfig, WriterState, Message> 
     ready: new Map(),
     inFlight: new Map(),
     writing: createWorkQueueMeter(() => context.environment.clock.monotonicMs()),
-    fences: new FenceDeadline(context, renewLease),
+    barriers: new BarrierDeadline(context, renewLease),
   }),
   receive(state, message, context) {
     const { entries } = state
@@ -69,14 +69,14 @@ export const statusWriterActor: Actor<StatusWriterConfig, WriterState, Message> 
       case "set-desired-status":
         setDesired(state, message.service, message.desired)
         break
-      case "fence":
-        fence(state, message.service)
+      case "barrier":
+        writeBarrier(state, message.service)
         if (entries.get(message.service.key)?.phase !== "written")
-          state.fences.add(message.service.key, message.allocator)
+          state.barriers.add(message.service.key, message.allocator)
         break
-      case "fence-due":
-      case "fence-renewed":
-        state.fences.receive(message)
+      case "barrier-due":
+      case "barrier-renewed":
+        state.barriers.receive(message)
         break
       case "discard-write": {
         const entry = entries.get(message.key)
@@ -121,13 +121,13 @@ export const statusWriterActor: Actor<StatusWriterConfig, WriterState, Message> 
   },
 }
 
-function fence(state: WriterState, service: ParsedService): void {
+function writeBarrier(state: WriterState, service: ParsedService): void {
   const { key, resourceVersion } = service
   const entry = state.entries.get(key)
   // After a restart of the allocator, a write of this leader may be about to change the Service anyway.
   const isIdle = entry?.isSettled || (entry?.phase === "written" && entry.resourceVersion === resourceVersion)
   if (isIdle || !predatesWrite(getLatestPendingWrite(entry), service))
-    setDesired(state, service, buildFence(getIngressIps(service), resourceVersion))
+    setDesired(state, service, buildBarrier(getIngressIps(service), resourceVersion))
 }
 
 function setDesired(state: WriterState, service: ParsedService, desired: DesiredServiceStatus): void {
@@ -158,7 +158,7 @@ function makeReady(state: WriterState, key: ServiceKey, entry: WriteEntry): void
 function removeEntry(state: WriterState, key: ServiceKey, context: ActorContext<Message>): void {
   state.entries.delete(key)
   state.ready.get(getNamespace(key))?.delete(key)
-  state.fences.remove(key)
+  state.barriers.remove(key)
   state.writing.drop(key)
   context.timers.cancel(`retry ${key}`)
 }
@@ -189,7 +189,7 @@ async function write(
   context: ActorContext<Message>,
 ): Promise<void> {
   const { uid, resourceVersion } = entry
-  const desired = mustFence(entry) ? buildFence(entry.shown, resourceVersion) : entry.desired
+  const desired = isBarrierDue(entry) ? buildBarrier(entry.shown, resourceVersion) : entry.desired
   const outcome = await api
     .writeServiceStatus({ key, uid, resourceVersion, ...desired })
     .catch((error: unknown): WriteOutcome => ({ kind: "failed", message: String(error) }))
@@ -205,7 +205,7 @@ function onWriteCompleted(
   const entry = state.entries.get(key)
   if (entry === undefined) return
   reportOutcome(state.api, key, entry, outcome, context.log)
-  if (entry.next === undefined) settleFence(state.fences, key, entry, outcome)
+  if (entry.next === undefined) settleBarrier(state.barriers, key, entry, outcome)
   const after = decideAfterWrite(entry, outcome)
   switch (after.kind) {
     case "forget":
@@ -229,7 +229,7 @@ function reportOutcome(api: ClusterApi, key: ServiceKey, entry: WriteEntry, outc
   const op = "updateServiceStatus"
   switch (outcome.kind) {
     case "written":
-      if (!isFenceWrite(entry)) log.info("updated service object", { event: "serviceUpdated", ...fields })
+      if (!isBarrierWrite(entry)) log.info("updated service object", { event: "serviceUpdated", ...fields })
       return
     case "conflict":
     case "gone":
@@ -254,15 +254,15 @@ function reportOutcome(api: ClusterApi, key: ServiceKey, entry: WriteEntry, outc
   }
 }
 
-/** Ends the deadline of a Service's fence if the outcome shows that the Service has changed or is gone. */
-function settleFence(fences: FenceDeadline, key: ServiceKey, entry: WriteEntry, outcome: WriteOutcome): void {
+/** Ends the deadline of a Service's barrier if the outcome shows that the Service has changed or is gone. */
+function settleBarrier(barriers: BarrierDeadline, key: ServiceKey, entry: WriteEntry, outcome: WriteOutcome): void {
   if (outcome.kind === "failed") return
   // The watch may never report this deletion.
-  if (outcome.kind === "gone") return fences.giveUp(key)
+  if (outcome.kind === "gone") return barriers.giveUp(key)
   // A mutating webhook can make a write change nothing. No watch event follows it.
   if (outcome.kind === "written" && outcome.resourceVersion === entry.resourceVersion) return
   // The watch will show the change to the allocator. A retry is no progress, because a tenant can time its success.
-  fences.remove(key, entry.failures === 0)
+  barriers.remove(key, entry.failures === 0)
 }
 
 function scheduleRetry(
@@ -275,7 +275,7 @@ function scheduleRetry(
   const failure = outcome.kind === "failed" ? outcome : undefined
   const backoffMs = computeBackoffMs(backoff, failures, context.environment.random.u32() / 2 ** 32)
   const delayMs = Math.max(backoffMs, failure?.retryAfterMs ?? 0)
-  if (failure?.isOutage) state.fences.onOutage(key, delayMs)
+  if (failure?.isOutage) state.barriers.onOutage(key, delayMs)
   context.timers.set(`retry ${key}`, delayMs, { kind: "retry", key })
 }
 

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import type { WriteOutcome } from "../../config/cluster-api.ts"
 import type { ParsedService } from "../../config/objects.ts"
-import { fenceConditionType, hasFence } from "./fence.ts"
+import { barrierConditionType, hasBarrier } from "./barrier.ts"
 import { type DesiredServiceStatus, getIngressIps, type PendingWrite } from "./pending-write.ts"
 
 /** What the status writer knows about one Service, from its first write until the watch shows its last one. */
@@ -11,9 +11,9 @@ export interface WriteEntry extends PendingWrite {
    * writer's last write if that is newer.
    */
   readonly resourceVersion: string
-  /** The addresses that the Service shows at `resourceVersion`, and whether it has the fence condition there. */
+  /** The addresses that the Service shows at `resourceVersion`, and whether it has the barrier condition there. */
   readonly shown: readonly string[]
-  readonly isFenced: boolean
+  readonly showsBarrier: boolean
   /** The phase of the Service's status write. After a failure it is `delayed` until the back-off ends or the Service changes. */
   readonly phase: "ready" | "in-flight" | "delayed" | "written"
   /** The newest desired status that arrived while a write was running. It is written next. */
@@ -46,17 +46,17 @@ export function decideAfterWrite(entry: WriteEntry, outcome: WriteOutcome): Afte
   }
   if (outcome.kind === "gone" || entry.isSettled) return { kind: "forget" }
   if (outcome.kind !== "written") return { kind: "retry", entry: after }
-  // Only the fence has been written so far.
-  if (mustFence(entry)) return { kind: "write", entry: continueEntry(after, entry.desired) }
+  // Only the barrier has been written so far.
+  if (isBarrierDue(entry)) return { kind: "write", entry: continueEntry(after, entry.desired) }
   return { kind: "wait", entry: after }
 }
 
 function recordOutcome(entry: WriteEntry, outcome: WriteOutcome): WriteEntry {
   if (outcome.kind !== "written") return { ...entry, phase: "delayed", failures: entry.failures + 1 }
-  const isFenced = isFenceWrite(entry)
-  const shown = isFenced ? entry.shown : entry.desired.ingress
+  const showsBarrier = isBarrierWrite(entry)
+  const shown = showsBarrier ? entry.shown : entry.desired.ingress
   const { resourceVersion } = outcome
-  return { ...entry, phase: "written", isWritten: true, resourceVersion, shown, isFenced, failures: 0 }
+  return { ...entry, phase: "written", isWritten: true, resourceVersion, shown, showsBarrier, failures: 0 }
 }
 
 export const createEntry = (service: ParsedService, desired: DesiredServiceStatus): WriteEntry => ({
@@ -65,7 +65,7 @@ export const createEntry = (service: ParsedService, desired: DesiredServiceStatu
   resourceVersion: service.resourceVersion,
   basedOn: [service.resourceVersion],
   shown: getIngressIps(service),
-  isFenced: hasFence(service),
+  showsBarrier: hasBarrier(service),
   baseIngresses: [getIngressIps(service)],
   isWritten: false,
   phase: "ready",
@@ -103,14 +103,14 @@ export const listPossibleIngresses = ({ baseIngresses, desired }: WriteEntry) =>
     : [...baseIngresses, desired.ingress]
 
 /**
- * Returns true if the fence condition must be written first. That is so before a Service's addresses change. It is also so if a
+ * Returns true if the barrier condition must be written first. That is so before a Service's addresses change. It is also so if a
  * change was taken back, because a write that changes nothing would not void the earlier one.
  */
-export const mustFence = ({ shown, isFenced, desired, baseIngresses }: WriteEntry): boolean =>
-  !isFenced && (isDeepStrictEqual(shown, desired.ingress) ? baseIngresses.length > 1 : shown.length > 0)
+export const isBarrierDue = ({ shown, showsBarrier, desired, baseIngresses }: WriteEntry): boolean =>
+  !showsBarrier && (isDeepStrictEqual(shown, desired.ingress) ? baseIngresses.length > 1 : shown.length > 0)
 
-/** Returns true if the entry's write sets the fence condition, and leaves the addresses as they are. */
-export const isFenceWrite = (entry: WriteEntry): boolean =>
-  mustFence(entry) || entry.desired.conditions[fenceConditionType] !== undefined
+/** Returns true if the entry's write sets the barrier condition, and leaves the addresses as they are. */
+export const isBarrierWrite = (entry: WriteEntry): boolean =>
+  isBarrierDue(entry) || entry.desired.conditions[barrierConditionType] !== undefined
 
 export const withoutNext = ({ next: _next, ...entry }: WriteEntry): WriteEntry => entry

@@ -78,7 +78,7 @@ export class AddressChecker {
       if (service.type === "LoadBalancer" && isServable && service.ingress.length === 0)
         this.violations.push(`in the end, ${service.key} has no address`)
       if (service.conditions?.["troupe.dev/Assigning"])
-        this.violations.push(`in the end, ${service.key} is still fenced`)
+        this.violations.push(`in the end, ${service.key} still has a barrier`)
     }
   }
 

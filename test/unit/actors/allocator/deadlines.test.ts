@@ -1,4 +1,4 @@
-// What the allocator waits for, and for how long: fences, its own actors, the ConfigMap and probes. All on virtual time.
+// What the allocator waits for, and for how long: barriers, its own actors, the ConfigMap and probes. All on virtual time.
 import ava, { type ExecutionContext } from "ava"
 import { poolActor } from "../../../../actors/allocator/pool.ts"
 import { serviceAllocationActor } from "../../../../actors/allocator/service.ts"
@@ -10,7 +10,7 @@ import { holding, service } from "../../../support/service.ts"
 const test = ava.serial
 const one = { p: ["10.0.0.1/32"] }
 const three = { p: ["10.0.0.1-10.0.0.3"] }
-/** No pool has this address, so the Service stays pending and a new leader must fence it. */
+/** No pool has this address, so the Service stays pending and a new leader must write a barrier to it. */
 const pending = { loadBalancerIP: "192.0.2.1" }
 const refused = { kind: "failed", message: "denied" } as const
 const outage = { ...refused, isOutage: true } as const
@@ -42,7 +42,7 @@ test("a webhook that empties a Service's writes does not stop all assignments af
   t.is(addressOf("new"), "10.0.0.2")
 })
 
-test("a new leader with many Services to fence assigns nothing before the last one", async (t) => {
+test("a new leader with many Services to barrier assigns nothing before the last one", async (t) => {
   const { api, create, restart, advance, sleep, addressOf } = await start(t, three)
   for (let i = 0; i < 40; i++) api.putService(service(`slow/s${i}`, pending))
   await advance()
@@ -56,7 +56,7 @@ test("a new leader with many Services to fence assigns nothing before the last o
   t.is(addressOf("new"), "10.0.0.1")
 })
 
-test("a tenant whose webhook lets one fence pass now and then delays a new leader by 5 s, and no less", async (t) => {
+test("a tenant whose webhook lets one barrier pass now and then delays a new leader by 5 s, and no less", async (t) => {
   const { api, create, restart, advance, environment, addressOf } = await start(t, three)
   for (const name of ["soon", "never"]) await create(name, pending)
   const soonMs = environment.clock.monotonicMs() + 2_000
@@ -70,7 +70,7 @@ test("a tenant whose webhook lets one fence pass now and then delays a new leade
   t.is(addressOf("new"), "10.0.0.1")
 })
 
-test("timeouts of a write that is no fence do not keep new Services waiting", async (t) => {
+test("timeouts of a write that is no barrier do not keep new Services waiting", async (t) => {
   const { api, system, create, advance, addressOf } = await start(t, three)
   await create("old")
   await create("pending", pending)

@@ -4,7 +4,7 @@ import { orderAdoptions } from "../../../../actors/allocator/allocator-state.ts"
 import { needsReconcile } from "../../../../actors/allocator/allocator.ts"
 import type { ServiceStatusWrite } from "../../../../config/cluster-api.ts"
 import type { ParsedService } from "../../../../config/objects.ts"
-import { buildFence, fenceConditionType } from "../../../../decisions/allocation/fence.ts"
+import { buildBarrier, barrierConditionType } from "../../../../decisions/allocation/barrier.ts"
 import { isWritePending, listUnconfirmed, type PendingWrite } from "../../../../decisions/allocation/pending-write.ts"
 import { getSharingConstraints } from "../../../../decisions/allocation/request.ts"
 import { buildSharingCondition, sharingConditionType } from "../../../../decisions/allocation/sharing-condition.ts"
@@ -25,9 +25,9 @@ const sharing = (port: number, key = "k"): Facts => ({
   annotations: { "metallb.io/allow-shared-ip": key },
   ports: [{ protocol: "TCP", port }],
 })
-const fenced = { conditions: buildFence([], "1").conditions }
+const withBarrier = { conditions: buildBarrier([], "1").conditions }
 const describeWrite = ({ ingress, conditions }: ServiceStatusWrite) =>
-  [...(conditions?.[fenceConditionType] ? ["fence"] : []), ...ingress].join(" ")
+  [...(conditions?.[barrierConditionType] ? ["barrier"] : []), ...ingress].join(" ")
 const failed = { kind: "failed", message: "busy" } as const
 
 test("of two Services on one address, it stays with the one whose ports were accepted", (t) => {
@@ -42,7 +42,7 @@ test("of two Services on one address, it stays with the one whose ports were acc
   // The pool knows it with its former ports, so it conflicts with nobody.
   const assignment = { terms: getSharingConstraints(changed), addresses: [ip("10.0.0.1")], byPool: new Map() }
   const order = orderAdoptions([
-    ["ns/a-moving", shows({ conditions: { ...accepted(80).conditions, ...fenced.conditions } })],
+    ["ns/a-moving", shows({ conditions: { ...accepted(80).conditions, ...withBarrier.conditions } })],
     ["ns/b-changed", shows(accepted(81))],
     ["ns/c-from-metallb", shows({})],
     ["ns/e-known", { service: changed, last: { assignment } }],
@@ -70,8 +70,8 @@ test("a write counts until the watch shows it, unless the Service was replaced o
   t.deepEqual(listUnconfirmed(write, web({})), ["10.0.0.1", "10.0.0.2"])
 })
 
-test("a fence does not stay on a Service that is no LoadBalancer any more", (t) =>
-  t.true(needsReconcile(service("ns/web", { type: "ClusterIP", ...fenced }))))
+test("a barrier does not stay on a Service that is no LoadBalancer any more", (t) =>
+  t.true(needsReconcile(service("ns/web", { type: "ClusterIP", ...withBarrier }))))
 
 for (const victim of ["allocator/pools/p", "allocator/services/ns/b", "allocator", "writer"])
   test(`after a crash of ${victim}, no address moves, is given twice or is lost`, async (t) => {
@@ -203,12 +203,12 @@ test("a failed write is repeated with growing pauses, and not before the API ser
   t.is(api.writes.length, 2)
 })
 
-test("a move is fenced first, so that a late write of this leader cannot repeat it", async (t) => {
+test("a move begins with a barrier, so that a late write of this leader cannot repeat it", async (t) => {
   const { api, create, log, metrics } = await start(t, three)
   await create("web")
   api.changeService("ns/web", { loadBalancerIP: "10.0.0.2" })
   await create("plain", { type: "ClusterIP" })
-  t.deepEqual(api.writes.map(describeWrite), ["10.0.0.1", "fence 10.0.0.1", "10.0.0.2"])
+  t.deepEqual(api.writes.map(describeWrite), ["10.0.0.1", "barrier 10.0.0.1", "10.0.0.2"])
   t.is(JSON.stringify(log.lines).match(/updated service object/g)?.length, 2)
   t.is((await metrics()).updateErrors, 0)
 })
@@ -224,7 +224,7 @@ test("a move that is taken back after its write timed out is voided, because tha
   pools({})
   await advance(31_000)
   t.not(api.services.get("ns/web")?.resourceVersion, resourceVersion)
-  t.deepEqual(api.writes.slice(-2).map(describeWrite), ["fence", ""])
+  t.deepEqual(api.writes.slice(-2).map(describeWrite), ["barrier", ""])
   t.regex(JSON.stringify(log.lines), /failed to update service/)
 })
 
@@ -411,7 +411,7 @@ test("a new leader voids the write that was about to move a Service", async (t) 
   const { api, create, restart } = await start(t, three)
   await create("moving")
   api.beforeWrite = () => failed
-  const conditions = { ...api.services.get("ns/moving")?.conditions, ...fenced.conditions }
+  const conditions = { ...api.services.get("ns/moving")?.conditions, ...withBarrier.conditions }
   await restart(() => api.changeService("ns/moving", { conditions }))
   const before = api.writes.length
   await create("new")

@@ -67,7 +67,7 @@ test("a slow API server does not end a new leader's wait for its predecessor's w
   await restart(() => api.putService(service("ns/waiting")))
   await create("new", { loadBalancerIP: "10.0.0.2" })
   await advance(10_000)
-  // The predecessor's write lands just before the fence.
+  // The predecessor's write lands just before the barrier.
   api.changeService("ns/waiting", { ingress: [{ ip: "10.0.0.2" }] })
   await advance(60_000)
   t.deepEqual([addressOf("waiting"), addressOf("new")], ["10.0.0.2", ""])
@@ -118,7 +118,7 @@ test("a new Namespace gets its pool while another pool is invalid", async (t) =>
   t.is(await create("web"), "10.2.0.0")
 })
 
-test("a webhook that removes the fence from a write does not stop a new leader", async (t) => {
+test("a webhook that removes the barrier from a write does not stop a new leader", async (t) => {
   const { api, create, restart, advance, addressOf } = await startSimulatedController(t, { p: addresses })
   await create("pending", { loadBalancerIP: "192.0.2.1" })
   // The API server accepts a write that changes nothing, and sends no watch event.
