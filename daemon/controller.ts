@@ -1,7 +1,7 @@
 import type { ControllerFlags } from "./flags/daemon.ts"
 import { type ControllerCommand, controllerActor } from "../actors/controller.ts"
 import { deadNodesActor } from "../actors/dead-nodes/dead-nodes.ts"
-import { createLossFinder } from "../decisions/values-loss.ts"
+import { needsUsers, planValues } from "../decisions/values.ts"
 import { ChartResourceWatcher } from "../kubernetes/client/writers/chart-resources.ts"
 import { systemTime } from "../kubernetes/client/connection/time.ts"
 import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
@@ -62,7 +62,7 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
   }
   checkConnection()
   const secretName = flags.text("resources-secret")
-  let valuesError: string | undefined
+  let hasBadValues = false
   const chartResources =
     secretName === ""
       ? undefined
@@ -72,11 +72,11 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
           secretName,
           hasSources: flags.boolean("address-sources"),
           isLeader: leadership.mayWrite,
-          createLossFinder,
+          rules: { needsUsers, planValues },
           log,
           time: systemTime,
-          onChecked: (error) => {
-            valuesError = error
+          onChecked: (error, isRefused) => {
+            hasBadValues = isRefused || error !== undefined
             api.reportValuesError(error)
           },
         })
@@ -141,7 +141,7 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
     exportSourceMetrics,
     isSynced: () => isSynced,
     isCreatingPools: () => chartResources?.isCreatingPools === true,
-    hasBadValues: () => valuesError !== undefined,
+    hasBadValues: () => hasBadValues,
   })
   try {
     return await runUntilStopped(daemon, endpoints, async () => {

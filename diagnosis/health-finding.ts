@@ -19,6 +19,7 @@ export const alertsByKind = {
   "webhook-unreachable": [],
   "configuration-invalid": ["MetalLBStaleConfig", "MetalLBConfigNotLoaded"],
   "values-missing": [],
+  "values-refused": ["MetalLBStaleConfig"],
   "frr-not-applied": ["TroupePrefixesNotSent"],
   "session-down": ["MetalLBBGPSessionDown", "TroupeBGPPeerUnresolved"],
   "bfd-down": ["TroupeBFDSessionDown"],

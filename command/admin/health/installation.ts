@@ -70,7 +70,7 @@ export function assessInstallation(
         : finding,
     ),
     ...checkConfiguration(errors),
-    ...checkValues(installation),
+    ...checkValues(installation, errors.length === 0),
     ...checkSpeakers(state.polled ?? state, down),
     ...checkSessions(sessions.filter(({ node }) => isCurrent(node))),
     ...checkSources(listSources(listKind("AddressSource"), installNamespace), cluster, installNamespace),

@@ -21,10 +21,83 @@
 {{- if $items }}{{ toJson $items }}{{ end -}}
 {{- end }}
 
-{{/* Not empty if the controller has made `object` from the values of `root`. */}}
+{{/* The resources of the values as KIND/NAME, with commas between them. */}}
+{{- define "troupe.listed" -}}
+{{- range $at, $item := include "troupe.resources" . | default "[]" | fromJsonArray }}{{ if $at }},{{ end }}{{ .kind }}/{{ .name }}{{ end -}}
+{{- end }}
+
+{{/* Not empty if the controller has made this object from the values of any release. */}}
 {{- define "troupe.isGenerated" -}}
-{{- $mark := printf "%s-resources/%s" (include "troupe.fullName" .root) .object.metadata.name -}}
-{{- if eq $mark (dig "metadata" "annotations" "chart.troupe.dev/generated-as" "" .object) }}true{{ end -}}
+{{- if dig "metadata" "annotations" "chart.troupe.dev/generated-as" "" . | hasSuffix (printf "/%s" .metadata.name) }}true{{ end -}}
+{{- end }}
+
+{{/*
+The notes about each resource that the controller keeps, or whose update it may refuse. Helm prints its notes before the controller
+has decided. The commands are those of decisions/values-advice.ts.
+*/}}
+{{- define "troupe.resourceNotes" -}}
+{{- $items := dict }}
+{{- $ranges := list }}
+{{- range include "troupe.resources" . | default "[]" | fromJsonArray }}
+{{- $_ := set $items (printf "%s/%s" .kind .name) . }}
+{{- $ranges = concat $ranges ((.spec | default dict).addresses | default list) }}
+{{- end }}
+{{- $kept := list }}
+{{- $isRenamed := false }}
+{{- /* A kind comes before those to which it refers, so that the deletions can run in this order. */}}
+{{- range $type := list "metallb.io/v1beta1/L2Advertisement" "metallb.io/v1beta1/BGPAdvertisement" "metallb.io/v1beta2/BGPPeer" "troupe.dev/v1beta1/AddressSource" "metallb.io/v1beta1/IPAddressPool" "metallb.io/v1beta1/BFDProfile" "metallb.io/v1beta1/Community" }}
+{{- if $.Capabilities.APIVersions.Has $type }}
+{{- $kind := base $type }}
+{{- range $object := (lookup (dir $type) $kind $.Release.Namespace "").items }}
+{{- $name := $object.metadata.name }}
+{{- $target := printf "%s.%s/%s" (lower $kind) (dir (dir $type)) $name }}
+{{- $item := get $items (printf "%s/%s" $kind $name) }}
+{{- if not (include "troupe.isGenerated" $object) }}
+{{- else if not $item }}
+{{- $kept = append $kept $target }}
+{{- range dig "spec" "addresses" list $object }}{{ $isRenamed = or $isRenamed (has . $ranges) }}{{ end }}
+
+WARNING: the values no longer list {{ $kind }} {{ $name }}. It stays.
+{{- else if ne (toRawJson $item | sha256sum) (get $object.metadata.annotations "chart.troupe.dev/item-hash") }}
+{{- with include "troupe.riskyPatch" (dict "kind" $kind "old" ($object.spec | default dict) "new" ($item.spec | default dict)) }}
+
+WARNING: the values change {{ $kind }} {{ $name }}.
+The controller refuses the change if a Service would lose its IP address or its
+announcement. If you accept that loss, make the change yourself:
+kubectl -n {{ $.Release.Namespace }} patch {{ $target }} --type=json -p '{{ replace "'" "'\\''" . }}'
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- if $isRenamed }}
+
+The values cannot rename a pool. List its addresses under the old name again.
+{{- else if $kept }}
+
+If you dropped a resource by mistake, put it back into the values. Without
+--reset-then-reuse-values, an upgrade forgets all earlier values.
+Delete a resource only if no Service needs it any more:
+{{- range $kept }}
+kubectl -n {{ $.Release.Namespace }} delete {{ . }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The JSON patch from the spec `old` to `new`. Empty if the change cannot harm a Service. A BGPPeer can hold a password. */}}
+{{- define "troupe.riskyPatch" -}}
+{{- $fields := dict "IPAddressPool" (list "serviceAllocation" "avoidBuggyIPs") "BGPPeer" (list "nodeSelectors") -}}
+{{- $isRisky := false -}}
+{{- range get $fields .kind | default (list "ipAddressPools" "ipAddressPoolSelectors" "nodeSelectors" "serviceSelectors" "peers") -}}
+{{- if and (get $.new .) (ne (get $.new . | toJson) (get $.old . | toJson)) }}{{ $isRisky = true }}{{ end -}}
+{{- end -}}
+{{- range .old.addresses }}{{ if not (has . $.new.addresses) }}{{ $isRisky = true }}{{ end }}{{ end -}}
+{{- if not $isRisky -}}
+{{- else if eq .kind "BGPPeer" -}}
+{{ dict "op" "add" "path" "/spec/nodeSelectors" "value" .new.nodeSelectors | list | toJson }}
+{{- else -}}
+{{ dict "op" "add" "path" "/spec" "value" .new | list | toJson }}
+{{- end -}}
 {{- end }}
 
 {{/* Not empty if the daemons serve AddressSources. That of earlier values counts too, or nobody would renew its leases. */}}
@@ -33,7 +106,7 @@
 true
 {{- else if .Capabilities.APIVersions.Has "troupe.dev/v1beta1/AddressSource" -}}
 {{- with lookup "troupe.dev/v1beta1" "AddressSource" .Release.Namespace "from-values" -}}
-{{- include "troupe.isGenerated" (dict "root" $ "object" .) -}}
+{{- include "troupe.isGenerated" . -}}
 {{- end -}}
 {{- end -}}
 {{- end }}

@@ -355,7 +355,7 @@ test("helm install with addresses gives a working load balancer on a cluster wit
 })
 
 if (isNightly)
-  test("upgrade and rollback change the resources of the values, and leave a user's own", async (t) => {
+  test("upgrade and rollback delete no resource of the values, and leave a user's own", async (t) => {
     const expectNames = (names: string) =>
       pollUntil(
         `waiting for the resources ${names}`,
@@ -395,15 +395,14 @@ if (isNightly)
     await pollUntil("waiting for the error", 60_000, async () =>
       /^Invalid .*Helm values[^]*IPAddressPool old/.test(await getState()),
     )
-    await upgrade({ ipAddressPools: [{ name: "renamed", spec }] })
-    await expectNames("from-values mine renamed")
+    await upgrade({ ipAddressPools: [{ name: "old", spec }] })
     await pollUntil("waiting for the error to go", 60_000, async () => (await getState()).startsWith("Valid"))
     await helm("rollback", "1")
-    await expectNames("from-values mine")
+    await expectNames("from-values mine old tor fast")
     t.is(await addressesOfServices(), addresses)
     await helm("upgrade", chart, "--reset-values")
     await waitForSpeakers(cluster)
-    await expectNames("from-values mine")
+    await expectNames("from-values mine old tor fast")
     t.is(await addressesOfServices(), addresses)
     t.is(await mine(), before)
   })

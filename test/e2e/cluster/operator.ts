@@ -17,7 +17,8 @@ export const userRoleOptions = ["viewer", "debugger"].flatMap((name) => [
 /** Runs the command that ends the notes of the release, in a shell. Returns its output. */
 export async function runNotes(t: ExecutionContext, cluster: DevCluster): Promise<string> {
   const notes = await cluster.helm(["get", "notes", "metallb", "--namespace", systemNamespace])
-  const shell = [`KUBECONFIG=${cluster.kubeconfig}`, "sh", "-ec", notes.slice(notes.indexOf("\nkubectl "))]
+  const [commands = ""] = notes.slice(notes.indexOf("\nkubectl ")).split("\n\n")
+  const shell = [`KUBECONFIG=${cluster.kubeconfig}`, "sh", "-ec", commands]
   const { code, out, error } = await runProgram("env", shell, { timeoutMs: 60_000 })
   t.is(code, 0, notes + out + error)
   return out

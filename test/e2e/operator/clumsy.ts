@@ -1,5 +1,5 @@
 // An operator who slips: seeded sequences of the commands that we print, from the README's installation.
-// No step names a pool or a range to remove. So each Service must keep its first address, and that must stay advertised.
+// No step removes anything with kubectl. So each Service must keep its first address, and that must stay advertised.
 //
 //   unshare --net node test/e2e/operator/clumsy.ts FIRST-LAST
 import assert from "node:assert/strict"
@@ -31,11 +31,23 @@ const [, range = ""] = /addresses=\{(.*?)\}/.exec(install) ?? []
 const services = "/api/v1/namespaces/default/services"
 const secret = selectByName(secretCollection(namespace), "metallb-resources")
 
+/** Each one replaces or shrinks the README's range. */
+const wrongRanges = ["192.0.2.200-192.0.2.220", "192.0.2.240/31", "192.0.2.245-192.0.2.254", "2001:db8::/120"]
+const wrongItems = Object.entries({
+  ipAddressPools: [{ name: "from-values", spec: { addresses: [range], serviceAllocation: { namespaces: ["shop"] } } }],
+  l2Advertisements: [
+    { name: "from-values", spec: { ipAddressPools: ["typo"] } },
+    { name: "renamed", spec: { ipAddressPools: ["typo"] } },
+  ],
+  bgpPeers: [{ name: "second", spec: { myASN: 64512, peerASN: 64513, peerAddress: "192.0.2.2" } }],
+}).flatMap(([key, items]) => items.map((item) => `${key}=${JSON.stringify([item])}`))
+
 class Operator {
   readonly #cluster: ChartCluster
   readonly #pick: <T>(all: readonly T[]) => T
   readonly #addresses = new Map<string, string>()
   readonly #log: string[] = []
+  #peers: readonly string[] = []
   #notes = ""
   #revision = 0
 
@@ -69,6 +81,9 @@ class Operator {
       () => withFlag(this.#pick([...findCommands(this.#notes, upgradeStart), ...upgrades.slice(0, 1)])),
       () => withFlag(this.#pick(upgrades.filter((command) => command.includes("pools.yaml")))),
       () => this.#run(`${upgrade} ${flag} -f renamed.yaml`),
+      () => this.#run(`${upgrade} ${flag} --set 'addresses={${this.#pick(wrongRanges)}}'`),
+      () => this.#run(`${upgrade} ${flag} --set addresses=null --set-json '${this.#pick(wrongItems)}'`),
+      () => this.#run(`${upgrade} ${flag} --set 'addresses={${this.#pick(wrongRanges)}}'`).then(() => this.#recreate()),
       () => this.#run(this.#pick(rollbacks).replace("REVISION", String(this.#pick([1, 2, this.#revision])))),
       () =>
         this.#run(
@@ -94,6 +109,16 @@ class Operator {
     const pools = await this.#cluster.list(collections.pools)
     if (JSON.stringify(pools.map((pool) => getObjectAt(pool, "spec"))).includes(`${ip}/32`))
       await this.#addService(`late-${this.#addresses.size}`, undefined, ip)
+  }
+
+  /** While no Service exists, a new controller judges the values again. */
+  async #recreate(): Promise<void> {
+    const before = new Map(this.#addresses)
+    this.#addresses.clear()
+    await this.#run(`kubectl delete services ${[...before.keys()].join(" ")}`, true)
+    await this.#restart()
+    for (const name of before.keys()) await this.#addService(name)
+    assert.deepEqual(this.#addresses, before)
   }
 
   async #restart(): Promise<void> {
@@ -169,7 +194,10 @@ class Operator {
     const cluster = this.#cluster
     const found = await this.#listServices()
     assert.deepEqual(new Map(found.map(({ name, ip }) => [name, ip])), this.#addresses)
-    const hasPeer = (await cluster.list(collections.peers)).length > 0
+    const peers = (await cluster.list(collections.peers)).map(getName)
+    for (const name of this.#peers) assert.ok(peers.includes(name), `the BGPPeer ${name} is gone`)
+    this.#peers = peers
+    const hasPeer = peers.length > 0
     const pools = (await cluster.list(collections.pools)).map(getName)
     const selections = [
       ...(await cluster.list(collections.l2Advertisements)),

@@ -33,11 +33,8 @@ requires(helmProgram, "kubectl")("the command in the notes creates a pool", asyn
   const server = await cluster(t, [], crds)
   const { text } = await notes(server, { crds: { enabled: false } })
   t.notRegex(text, /Ignored|WARNING/)
-  t.regex(
-    text,
-    /^With externalTrafficPolicy Local, we recommend connection draining: helm upgrade metallb .* --reset-then-reuse-values --set .*\nTroupe /,
-  )
-  const script = `kubectl() { command kubectl --server=${server} --cache-dir=${temporaryDirectory()} "$@"; }\n${text.slice(text.indexOf("kubectl"))}`
+  t.regex(text, /^helm upgrade metallb .* --reset-then-reuse-values --set speaker.connectionDraining.enabled=true$/m)
+  const script = `kubectl() { command kubectl --server=${server} --cache-dir=${temporaryDirectory()} "$@"; }\n${text.slice(text.indexOf("kubectl")).split("\n\n")[0]}`
   const { stdout } = await promisify(execFile)("sh", ["-ec", script])
   t.is(stdout, "ipaddresspool.metallb.io/first created\nl2advertisement.metallb.io/first created\n")
 })
@@ -53,7 +50,7 @@ test("if pools exist, the notes explain how to list announcements", async (t) =>
   t.regex(text, /kubectl -n metallb-system exec daemonset\/metallb-speaker -- \/troupe status/)
 })
 
-test("the notes name what is ignored, and a kube-proxy that answers ARP itself, in at most ten lines", async (t) => {
+test("the notes name what is ignored, and a kube-proxy that answers ARP itself, on one screen", async (t) => {
   const proxy = "kind: KubeProxyConfiguration\nmode: ipvs\nipvs:\n  strictARP: false\n"
   const server = await cluster(t, [configMap("kube-proxy", "kube-system", { "config.conf": proxy })])
   const { text } = await notes(server, {
@@ -63,12 +60,12 @@ test("the notes name what is ignored, and a kube-proxy that answers ARP itself, 
   })
   const lines = text.trim().split("\n")
   t.deepEqual(lines.slice(-4), [
-    "Ignored: frrk8s. The speaker itself speaks BGP, with all that this adds.",
-    "Ignored: speaker.bgpDebounceTimeout. There is no reload to wait for.",
+    "Ignored: frrk8s. The speakers have BGP built in, and do not need frr-k8s.",
+    "Ignored: speaker.bgpDebounceTimeout. It applies only with speaker.frr.enabled.",
     "Ignored: MetalLB's image repository. The image is Troupe's.",
     "WARNING: kube-proxy runs in IPVS mode without ipvs.strictARP: every node answers for every address. Set strictARP: true.",
   ])
-  t.true(lines.length <= 10, text)
+  t.true(lines.length <= 18, text)
 })
 
 test("keys without effect are accepted, and the notes name them", async (t) => {
@@ -120,6 +117,25 @@ test("the notes warn of a pool that the values have forgotten", async (t) => {
   const server = await cluster(t, [pool], crds)
   t.regex((await notes(server, { crds: { enabled: false } })).text, /WARNING: .* from-values. It stays/)
   t.notRegex((await notes(server, { crds: { enabled: false }, addresses: ["192.0.2.0/24"] })).text, /WARNING/)
+})
+
+test("the notes print no password, and advise no deletion of a pool that was renamed", async (t) => {
+  const generated = (name: string) => ({
+    name,
+    namespace,
+    annotations: { "chart.troupe.dev/generated-as": `old/${name}` },
+  })
+  const ranges = { addresses: ["192.0.2.0/24"] }
+  const session = { myASN: 1, peerASN: 2, peerAddress: "192.0.2.1", password: "hunter2" }
+  const pool = { apiVersion: "metallb.io/v1beta1", kind: "IPAddressPool", metadata: generated("a"), spec: ranges }
+  const peer = { apiVersion: "metallb.io/v1beta2", kind: "BGPPeer", metadata: generated("tor"), spec: session }
+  const { text } = await notes(await cluster(t, [pool, peer], crds), {
+    crds: { enabled: false },
+    ipAddressPools: [{ name: "b", spec: ranges }],
+    bgpPeers: [{ name: "tor", spec: { ...session, nodeSelectors: [{ matchLabels: { rack: "1" } }] } }],
+  })
+  t.regex(text, /^kubectl .* patch bgppeer.metallb.io\/tor .*rack[^]*cannot rename a pool/m)
+  t.notRegex(text, /hunter2|delete/)
 })
 
 test("the chart does not replace a parent chart that has pools", async (t) => {

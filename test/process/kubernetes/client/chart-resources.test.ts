@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from "ava"
-import { createLossFinder } from "../../../../decisions/values-loss.ts"
+import { needsUsers, planValues } from "../../../../decisions/values.ts"
 import { ChartResourceWatcher } from "../../../../kubernetes/client/writers/chart-resources.ts"
 import { getObjectAt, asString, asStringArray } from "../../../../common/json.ts"
 import { pool } from "../../../support/cli/small-cluster.ts"
@@ -14,20 +14,23 @@ async function start(t: ExecutionContext, isLeader = () => true) {
   const { server, client } = await embeddedCluster(t)
   const { objects } = server
   const { cluster } = await client()
+  /** For each check so far, whether it has failed. */
+  const checks: boolean[] = []
   const resources = new ChartResourceWatcher({
     cluster,
     namespace: ours,
     secretName: "values",
     hasSources: true,
     isLeader,
-    createLossFinder,
-    onChecked: () => undefined,
+    rules: { needsUsers, planValues },
+    onChecked: (error, isRefused) => void checks.push(isRefused || error !== undefined),
     log: memoryLog(),
     time: accelerated(100),
   })
   t.teardown(() => resources.stop())
   return {
     objects,
+    checks,
     /** Creates a Service that shows this address. No pool's status knows of it. */
     show: (ip: string) => {
       const metadata = { name: "web", namespace: "default" }
@@ -49,14 +52,14 @@ async function start(t: ExecutionContext, isLeader = () => true) {
   }
 }
 
-test("resources are created, updated, deleted and restored", async (t) => {
+test("resources are created, updated and restored, and never deleted", async (t) => {
   const { objects, apply, pools } = await start(t)
   t.regex(await apply([item("a", "10.0.0.0/24"), item("b", "10.0.1.0/24")]), /are applied/)
   t.deepEqual(pools(), ["a 10.0.0.0/24", "b 10.0.1.0/24"])
-  await apply([item("a", "10.0.0.0/23")])
-  t.deepEqual(pools(), ["a 10.0.0.0/23"])
+  await apply([item("a", "10.0.0.0/25")])
+  t.deepEqual(pools(), ["a 10.0.0.0/25", "b 10.0.1.0/24"])
   objects.delete(apiVersion, "IPAddressPool", "a", ours)
-  await until(() => pools().length === 1, "the pool is back")
+  await until(() => pools().length === 2, "the pool is back")
 })
 
 test("a user's object stays, even with a listed name or a copied annotation", async (t) => {
@@ -65,8 +68,7 @@ test("a user's object stays, even with a listed name or a copied annotation", as
   objects.put({ ...pool("mine", ["10.9.0.0/24"]), metadata: { name: "mine", namespace: ours, annotations } })
   t.regex(await apply([item("a", "10.0.0.0/24"), item("mine", "10.0.1.0/24")]), /^IPAddressPool mine already exists/)
   t.deepEqual(pools(), ["a 10.0.0.0/24", "mine 10.9.0.0/24"])
-  await apply([])
-  t.deepEqual(pools(), ["mine 10.9.0.0/24"])
+  t.notRegex(await apply([]), /mine/)
 })
 
 test("a pool that an AddressSource has left stays, until the values list one of its name", async (t) => {
@@ -92,8 +94,6 @@ test("edits of the source and the advertisement of addresses=dhcp stay", async (
   for (const object of list()) objects.put({ ...object, spec: { ...getObjectAt(object, "spec"), nodeSelectors } })
   t.regex(await apply([...items, item("b", "10.0.1.0/24")]), /are applied/)
   t.like(list(), [{ spec: { nodeSelectors } }, { spec: { nodeSelectors } }])
-  await apply([])
-  t.deepEqual(list(), [])
 })
 
 test("invalid values change nothing", async (t) => {
@@ -113,66 +113,110 @@ const used = item("a", "10.0.0.0/24")
 const restrict = (serviceAllocation: object) => ({ ...used, spec: { ...used.spec, serviceAllocation } })
 const forTeam = (team: string) => restrict({ namespaceSelectors: [{ matchLabels: { team } }] })
 
-for (const [slip, before, after, loss] of [
-  ["drop the pool", [used, layer2("x")], [item("b", "10.0.1.0/24"), layer2("x")], "IPAddressPool a"],
-  ["rename the pool", [used], [item("b", "10.0.0.0/24")], "IPAddressPool a"],
-  ["shrink the pool", [used], [item("a", "10.0.0.0/25")], "a range of IPAddressPool a"],
-  ["drop the advertisement", [used, layer2("x")], [used], "the last L2Advertisement of IPAddressPool a"],
-  ["advertise another pool", [used, layer2("x")], [used, layer2("x", { ipAddressPools: ["b"] })], "the last L2Adv"],
-  ["drop the peer", [used, bgp, peer], [used, bgp], "the last BGPAdvertisement or BGPPeer of IPAddressPool a"],
-  ["drop BGP beside layer 2", [used, layer2("x"), bgp, peer], [used, layer2("x")], "the last BGPAdvertisement"],
-  ["drop the peer beside layer 2", [used, layer2("x"), bgp, peer], [used, layer2("x"), bgp], "the last BGPAdv"],
-  ["drop layer 2 beside BGP", [used, layer2("x"), bgp, peer], [used, bgp, peer], "the last L2Advertisement"],
-  ["reserve the pool for a namespace", [used], [restrict({ namespaces: ["shop"] })], "the access to IPAddressPool a"],
-  ["select other namespaces", [forTeam("default")], [forTeam("shop")], "the access to IPAddressPool a"],
+const onRack = (rack: string) => ({ nodeSelectors: [{ matchLabels: { rack } }] })
+const withSpec = <T extends { readonly spec: object }>(one: T, more: object) => ({
+  ...one,
+  spec: { ...one.spec, ...more },
+})
+
+for (const [slip, changed, loss] of [
+  ["replace the range", item("a", "10.7.0.0/24"), "its IP address"],
+  ["shrink the pool", item("a", "10.0.0.128/25"), "its IP address"],
+  ["avoid the address", withSpec(used, { avoidBuggyIPs: true }), "its IP address"],
+  ["reserve the pool for a namespace", restrict({ namespaces: ["shop"] }), "its IP address"],
+  ["select other namespaces", forTeam("shop"), "its IP address"],
+  ["advertise another pool", layer2("x", { ipAddressPools: ["b"] }), "the layer 2 announcement of"],
+  ["advertise from no node", layer2("x", onRack("typo")), "the layer 2 announcement of"],
+  ["advertise to another peer", { ...bgp, spec: { peers: ["typo"] } }, "the BGP route to"],
+  ["peer from no node", withSpec(peer, { ...onRack("typo"), password: "hunter2" }), "the BGP route to"],
 ] as const)
-  test(`values that ${slip} change nothing while a Service needs it`, async (t) => {
-    const { objects, show, apply } = await start(t)
-    const list = () =>
-      ["IPAddressPool", "L2Advertisement", "BGPAdvertisement"].map((kind) => objects.list(apiVersion, kind))
+  test(`values that ${slip} are refused, and the others are applied`, async (t) => {
+    const { objects, show, apply, pools, checks } = await start(t)
+    const version = changed.kind === "BGPPeer" ? "metallb.io/v1beta2" : apiVersion
+    const read = () => objects.list(version, changed.kind)[0]
+    objects.put({ apiVersion: "v1", kind: "Node", metadata: { name: "n1", labels: { rack: "1" } } })
     for (const name of ["default", "shop"])
       objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name, labels: { team: name } } })
+    const before = [forTeam("default"), layer2("x", onRack("1")), bgp, peer]
+    const other = item("b", "10.0.1.0/24")
     await apply(before)
-    show("10.0.0.200")
-    const applied = list()
-    t.regex(await apply(after), new RegExp(`^Nothing was changed, .* drop ${loss}.* default/web needs for 10.0.0.200`))
-    t.deepEqual(list(), applied)
-    objects.delete("v1", "Service", "web", "default")
-    t.regex(await apply(after), /are applied/)
+    show("10.0.0.0")
+    const spec = getObjectAt(read(), "spec")
+    const message = await apply([...before.map((one) => (one.kind === changed.kind ? changed : one)), other])
+    t.regex(message, new RegExp(`^${changed.kind} .* default/web would lose ${loss} 10.0.0.0.* kubectl .* patch `))
+    t.notRegex(message + JSON.stringify(read()), /hunter2/)
+    t.deepEqual([getObjectAt(read(), "spec"), pools().length, checks.at(-1)], [spec, 2, true])
+    t.regex(await apply([...before, other]), /are applied/)
+    t.notRegex(JSON.stringify(read()), /refused/)
   })
 
-test("values that avoid the address of a Service change nothing", async (t) => {
-  const { show, apply } = await start(t)
+test("a refused update does not strike while its Service is recreated, and the next upgrade is judged anew", async (t) => {
+  const { objects, show, apply, pools, checks } = await start(t)
   await apply([used])
-  show("10.0.0.0")
-  t.regex(await apply([{ ...used, spec: { ...used.spec, avoidBuggyIPs: true } }]), /^Nothing was changed/)
+  show("10.0.0.200")
+  await apply([item("a", "10.7.0.0/24")])
+  objects.delete("v1", "Service", "web", "default")
+  const seen = checks.length
+  await until(() => checks.length > seen + 1, "two more checks")
+  t.deepEqual(pools(), ["a 10.0.0.0/24"])
+  t.regex(await apply([item("a", "10.7.0.0/24"), layer2("x")]), /are applied/)
+  t.deepEqual(pools(), ["a 10.7.0.0/24"])
 })
 
-test("the values keep what another resource refers to", async (t) => {
-  const { objects, apply } = await start(t)
-  const community = { kind: "Community", name: "c", spec: { communities: [{ name: "local", value: "1:1" }] } }
-  const profile = { kind: "BFDProfile", name: "fast" }
-  const fastPeer = { ...peer, spec: { ...peer.spec, bfdProfile: "fast" } }
-  await apply([used, community, profile, fastPeer])
-  const metadata = { name: "mine", namespace: ours }
-  objects.put({ apiVersion, kind: "BGPAdvertisement", metadata, spec: { communities: ["local"] } })
-  t.regex(await apply([used, profile, fastPeer]), /^Nothing was changed.* BGPAdvertisement mine: .*local/)
-  t.regex(await apply([used, community, fastPeer]), /^Nothing was changed.* BGPPeer tor: .*fast/)
-  t.regex(await apply([used, community]), /are applied/)
+for (const [slip, before, after, kept] of [
+  ["drop a pool", [used], [item("b", "10.0.1.0/24")], "ipaddresspool.metallb.io/a"],
+  ["switch to BGP", [used, layer2("x")], [used, bgp, peer], "l2advertisement.metallb.io/x"],
+  [
+    "name only a second router",
+    [used, bgp, peer],
+    [used, bgp, { ...withSpec(peer, { peerAddress: "192.0.2.2" }), name: "second" }],
+    "bgppeer.metallb.io/tor",
+  ],
+] as const)
+  test(`values that ${slip} create what is new, and only warn of what they no longer list`, async (t) => {
+    const { objects, show, apply, checks } = await start(t)
+    await apply(before)
+    show("10.0.0.200")
+    t.regex(await apply(after), new RegExp(`^\\w+ \\w+ stays, .* kubectl -n ${ours} delete ${kept}$`))
+    t.false(checks.at(-1))
+    for (const { kind, name } of [...before, ...after]) {
+      const all = objects.list(kind === "BGPPeer" ? "metallb.io/v1beta2" : apiVersion, kind)
+      t.true(
+        all.some(({ metadata }) => metadata.name === name),
+        `${kind} ${name}`,
+      )
+    }
+  })
+
+test("the advice for a renamed pool is to keep its name", async (t) => {
+  const { apply, pools } = await start(t)
+  await apply([used, layer2("x")])
+  const message = await apply([item("b", "10.0.0.0/24"), layer2("y")])
+  t.regex(message, /^Nothing was changed.* list a again under that name$/)
+  t.deepEqual(pools(), ["a 10.0.0.0/24"])
 })
 
-test("a used pool can grow, get wholly new ranges, and change its advertisement", async (t) => {
+test("a release with another name updates the resources of the earlier one", async (t) => {
+  const { objects, apply, pools } = await start(t)
+  const annotations = { "chart.troupe.dev/generated-as": "earlier/a" }
+  objects.put({ ...pool("a", ["10.9.0.0/24"]), metadata: { name: "a", namespace: ours, annotations } })
+  t.regex(await apply([used]), /are applied/)
+  t.deepEqual(pools(), ["a 10.0.0.0/24"])
+})
+
+test("a used pool can grow, give up unused addresses, and move to a new advertisement", async (t) => {
   const { show, apply, pools } = await start(t)
   await apply([used, layer2("x")])
   show("10.0.0.200")
+  const split = [item("b", "10.0.1.0/24"), used]
   for (const items of [
-    [used, layer2("renamed")],
     [restrict({ namespaces: ["default"] }), layer2("x")],
-    [item("a", "10.0.0.0/23"), layer2("x"), bgp, peer],
-    [item("a", "10.7.0.0/24"), layer2("x"), bgp, peer],
+    [item("a", "10.0.0.0/23"), layer2("x")],
+    [...split, layer2("x")],
+    [...split, layer2("x", { ipAddressPools: ["b"] }), layer2("y")],
   ])
     t.regex(await apply(items), /are applied/)
-  t.deepEqual(pools(), ["a 10.7.0.0/24"])
+  t.deepEqual(pools(), ["a 10.0.0.0/24", "b 10.0.1.0/24"])
 })
 
 test("an edit stays until its item changes, and after that while a Service needs it", async (t) => {
@@ -181,31 +225,22 @@ test("an edit stays until its item changes, and after that while a Service needs
   for (const object of objects.list(apiVersion, "IPAddressPool"))
     objects.put({ ...object, spec: { addresses: ["10.0.0.0/24", "10.5.0.0/24"] } })
   t.regex(await apply([used, layer2("x")]), /are applied/)
-  t.deepEqual(pools(), ["a 10.0.0.0/24,10.5.0.0/24"])
   show("10.5.0.1")
-  t.regex(await apply([item("a", "10.0.0.0/23"), layer2("x")]), /drop a range of IPAddressPool a/)
-  objects.delete("v1", "Service", "web", "default")
-  await apply([item("a", "10.0.0.0/23")])
-  t.deepEqual(pools(), ["a 10.0.0.0/23"])
+  t.regex(await apply([item("a", "10.0.0.0/23"), layer2("x")]), /would lose its IP address 10.5.0.1/)
+  t.deepEqual(pools(), ["a 10.0.0.0/24,10.5.0.0/24"])
 })
 
-test("a detached pool keeps the advertisement of the values", async (t) => {
-  const { objects, show, apply } = await start(t)
-  await apply([used, layer2("x")])
-  objects.put(pool("a", ["10.0.0.0/24"]))
-  show("10.0.0.200")
-  t.regex(await apply([]), /the last L2Advertisement/)
-})
-
-test("the values keep the source of a pool that a Service uses", async (t) => {
-  const { objects, show, apply, pools } = await start(t)
-  await apply([{ kind: "AddressSource", name: "a", spec: { dhcp: {} } }, layer2("x")])
+test("a list of addresses replaces the pool of an AddressSource only once the source is deleted", async (t) => {
+  const { objects, apply, pools } = await start(t)
+  await apply([{ kind: "AddressSource", name: "a", spec: { dhcp: {} } }])
   const labels = { "troupe.dev/address-source": "a" }
   objects.put({ ...pool("a", ["10.9.0.7/32"]), metadata: { name: "a", namespace: ours, labels } })
-  show("10.9.0.7")
-  t.regex(await apply([layer2("x")]), /drop IPAddressPool a/)
-  t.regex(await apply([item("a", "10.9.0.0/24"), layer2("x")]), /are applied/)
-  t.deepEqual([pools(), objects.list("troupe.dev/v1beta1", "AddressSource")], [["a 10.9.0.0/24"], []])
+  t.regex(
+    await apply([item("a", "10.9.0.0/24")]),
+    /delete addresssource.troupe.dev\/a\nIPAddressPool a stays unchanged/,
+  )
+  objects.delete("troupe.dev/v1beta1", "AddressSource", "a", ours)
+  await until(() => pools().join() === "a 10.9.0.0/24", "the pool has the range")
 })
 
 test("without the Secret, the resources stay, and an Event says so", async (t) => {

@@ -1,0 +1,66 @@
+import { apiGroup } from "../common/api-group.ts"
+import { asString, getObjectAt, type JsonObject, parseJson } from "../common/json.ts"
+import type { ConfigResources, ParsedService } from "./objects.ts"
+
+/** Marks a resource that the controller made from the Helm values. Its value is `SECRET/NAME`. */
+export const generatedAnnotation = `chart.${apiGroup}/generated-as`
+
+/** The hash of the item of the values from which a resource was last written. */
+export const itemAnnotation = `chart.${apiGroup}/item-hash`
+
+/** Marks a resource whose update was refused. Its value is a `Refusal` in JSON. */
+export const refusalAnnotation = `chart.${apiGroup}/refused`
+
+/** On the controller's Deployment: the resources of the values, as `KIND/NAME` with commas. Viewers may not read the Secret. */
+export const listedAnnotation = `chart.${apiGroup}/listed`
+
+/** A custom resource, either as the values list it or as the cluster has it. */
+export interface ValuesResource {
+  readonly kind: string
+  readonly name: string
+  readonly annotations: Readonly<Record<string, string>>
+  readonly spec: JsonObject
+  /** Changes whenever the values or the spec of the resource change. */
+  readonly version: string
+  /** True for a pool that the AddressSource of its name has written. */
+  readonly hasSource: boolean
+  /** What the resource adds to the configuration. Empty if it has `errors`. */
+  readonly config: Partial<ConfigResources>
+  readonly errors: readonly string[]
+}
+
+/** The objects that show whether an update takes something from a Service. */
+export interface ValuesUsers extends Pick<ConfigResources, "nodes" | "namespaces"> {
+  readonly services: readonly ParsedService[]
+}
+
+/** Why an update was refused. It holds for one `version` of the resource. */
+export interface Refusal {
+  readonly version: string
+  /** A clause, such as "Service default/web would lose its IP address 192.0.2.1". */
+  readonly loss: string
+  /** The JSON patch that makes the change anyway. */
+  readonly patch: string
+}
+
+export interface ValuesPlan {
+  /** The items to create or update. Each one is safe only after those before it. */
+  readonly writes: readonly ValuesResource[]
+  /** The refused updates, by `toId`. */
+  readonly refusals: ReadonlyMap<string, Refusal>
+  /** Sentences about invalid values. */
+  readonly errors: readonly string[]
+  /** Sentences about the resources that are refused, kept or skipped, each with its command. */
+  readonly notes: readonly string[]
+}
+
+export const toId = ({ kind, name }: Pick<ValuesResource, "kind" | "name">): string => `${kind}/${name}`
+
+/** Returns true for a resource from the values of any release. The annotation has the name, so a user's copy does not count. */
+export const isGenerated = ({ name, annotations }: Pick<ValuesResource, "name" | "annotations">): boolean =>
+  annotations[generatedAnnotation]?.split("/")[1] === name
+
+export function readRefusal({ annotations }: Pick<ValuesResource, "annotations">): Refusal | undefined {
+  const { version, loss, patch } = getObjectAt(parseJson(annotations[refusalAnnotation] ?? ""))
+  return typeof version === "string" ? { version, loss: asString(loss), patch: asString(patch) } : undefined
+}

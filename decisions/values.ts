@@ -1,0 +1,159 @@
+import { validateConfiguration } from "../config/compile.ts"
+import type { ConfigResources } from "../config/objects.ts"
+import {
+  isGenerated,
+  itemAnnotation,
+  readRefusal,
+  type Refusal,
+  toId,
+  type ValuesPlan,
+  type ValuesResource,
+  type ValuesUsers,
+} from "../config/values.ts"
+import { describeKept, describeRefused, type ValuesAdvice } from "./values-advice.ts"
+import { createLossFinder } from "./values-loss.ts"
+
+/** Keyed by `toId`. */
+type Resources = ReadonlyMap<string, ValuesResource>
+
+/**
+ * Decides what the Helm values change. They create and update resources, and never delete one. An update that would take an
+ * address or an announcement from a Service is refused. Invalid values change nothing.
+ */
+export function planValues(
+  listed: readonly ValuesResource[],
+  present: readonly ValuesResource[],
+  users: ValuesUsers,
+  namespace: string,
+): ValuesPlan {
+  const existing = withItems(new Map(), present)
+  const changed = listChanged(listed, existing)
+  const kept = present.filter(
+    (resource) => isGenerated(resource) && !listed.some((item) => toId(item) === toId(resource)),
+  )
+  const errors = validate(existing, changed, kept).map(
+    (error) => `Nothing was changed, because the Helm values are invalid: ${error}`,
+  )
+  // What was meant to replace a kept resource does not exist yet, so nothing may advise a deletion.
+  if (errors.length > 0) return { writes: [], refusals: new Map(), errors, notes: [] }
+
+  const { writes, refusals, blocked } = orderWrites(changed, existing, users)
+  const advice = [
+    ...changed.flatMap((item) => {
+      const refusal = refusals.get(toId(item))
+      return refusal === undefined ? [] : describeRefused(item, refusal, namespace)
+    }),
+    ...kept.map((resource) => describeKept(resource, namespace)),
+  ]
+  const skipped = listed.flatMap((item) => explainSkip(item, existing) ?? [])
+  return { writes, refusals, errors: blocked, notes: [...advice.map(toLine), ...skipped] }
+}
+
+/** Returns true if `planValues` would look at its `users`, which are costly to read. */
+export function needsUsers(listed: readonly ValuesResource[], present: readonly ValuesResource[]): boolean {
+  const existing = withItems(new Map(), present)
+  return listChanged(listed, existing).some((item) => {
+    const current = existing.get(toId(item))
+    return current !== undefined && findStandingRefusal(current) === undefined
+  })
+}
+
+/** A resource is written only when its item changes, so that edits stay, as with Helm's own objects. */
+const listChanged = (listed: readonly ValuesResource[], existing: Resources) =>
+  listed.filter(
+    (item) =>
+      explainSkip(item, existing) === undefined &&
+      item.annotations[itemAnnotation] !== existing.get(toId(item))?.annotations[itemAnnotation],
+  )
+
+function explainSkip({ kind, name }: ValuesResource, existing: Resources): string | undefined {
+  const current = existing.get(toId({ kind, name }))
+  if (current === undefined || isGenerated(current)) return undefined
+  if (!current.hasSource)
+    return `${kind} ${name} already exists and was not created from Helm values. It stays unchanged.`
+  if (!existing.has(toId({ kind: "AddressSource", name }))) return undefined
+  return `${kind} ${name} stays unchanged for as long as AddressSource ${name} exists and fills it.`
+}
+
+/** Takes the items one at a time, so that no state in between is invalid or harms a Service. One write can make another safe. */
+function orderWrites(changed: readonly ValuesResource[], existing: Resources, users: ValuesUsers) {
+  const writes: ValuesResource[] = []
+  const hasUpdate = changed.some((item) => existing.has(toId(item)))
+  for (;;) {
+    const refusals = new Map<string, Refusal>()
+    const blocked: string[] = []
+    const before = writes.length
+    for (const item of changed.filter((one) => !writes.includes(one))) {
+      const state = withItems(existing, writes)
+      const [error] = hasUpdate ? validate(state, [item], []) : []
+      const refusal = error === undefined ? judgeUpdate(item, state, users) : undefined
+      if (error !== undefined)
+        blocked.push(`${item.kind} ${item.name} of the Helm values must wait for another change: ${error}`)
+      else if (refusal !== undefined) refusals.set(toId(item), refusal)
+      else writes.push(item)
+    }
+    if (writes.length === before) return { writes, refusals, blocked }
+  }
+}
+
+function judgeUpdate(item: ValuesResource, state: Resources, users: ValuesUsers): Refusal | undefined {
+  const current = state.get(toId(item))
+  if (current === undefined) return undefined
+  const standing = findStandingRefusal(current)
+  if (standing !== undefined) return standing
+  const findLoss = createLossFinder(
+    { ...toConfig(state), ...users },
+    { ...toConfig(withItems(state, [item])), ...users },
+  )
+  const loss = users.services.values().map(findLoss).find(Boolean)
+  if (loss === undefined) return undefined
+  // The rest of a BGPPeer can hold a password.
+  const [path, value] =
+    item.kind === "BGPPeer" ? ["/spec/nodeSelectors", item.spec["nodeSelectors"]] : ["/spec", item.spec]
+  return { version: current.version, loss, patch: JSON.stringify([{ op: "add", path, value }]) }
+}
+
+/** A refusal outlives the Service that caused it. Otherwise the update would strike while that Service is being recreated. */
+function findStandingRefusal(resource: ValuesResource): Refusal | undefined {
+  const refusal = readRefusal(resource)
+  return refusal?.version === resource.version ? refusal : undefined
+}
+
+/** Returns the errors in which `items` have a part. A reference may precede its target. */
+function validate(
+  state: Resources,
+  items: readonly ValuesResource[],
+  kept: readonly ValuesResource[],
+): readonly string[] {
+  const found = items.flatMap(({ kind, name, errors }) => errors.map((error) => `${kind} ${name}: ${error}`))
+  for (const { object, other, text, isTransient } of validateConfiguration(toConfig(withItems(state, items)), {})) {
+    const isInvolved = ({ kind, name }: ValuesResource) => kind === object.kind && [object.name, other].includes(name)
+    if (isTransient || !items.some(isInvolved)) continue
+    const old = kept.find(isInvolved)
+    const hint =
+      old === undefined
+        ? ""
+        : `. The values never delete or rename a resource, so list ${old.name} again under that name`
+    found.push(`${object.kind} ${object.name}: ${text}${hint}`)
+  }
+  return found
+}
+
+const withItems = (state: Resources, items: readonly ValuesResource[]): Resources =>
+  new Map([...state, ...items.map((item) => [toId(item), item] as const)])
+
+function toConfig(resources: Resources): ConfigResources {
+  const all = [...resources.values()].map(({ config }) => config)
+  return {
+    pools: all.flatMap(({ pools = [] }) => pools),
+    l2Advertisements: all.flatMap(({ l2Advertisements = [] }) => l2Advertisements),
+    bgpAdvertisements: all.flatMap(({ bgpAdvertisements = [] }) => bgpAdvertisements),
+    peers: all.flatMap(({ peers = [] }) => peers),
+    communities: all.flatMap(({ communities = [] }) => communities),
+    bfdProfiles: all.flatMap(({ bfdProfiles = [] }) => bfdProfiles),
+    nodes: [],
+    namespaces: [],
+  }
+}
+
+const toLine = ({ message, undo, force }: ValuesAdvice): string => `${message}. ${undo}. ${force.text}: ${force.run}`
