@@ -2,6 +2,7 @@ import type { BfdSettings } from "../../protocols/bfd/state.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getIpFamily, type Ip, parseIp, isIpv6LinkLocal } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
+import { type BfdField, bfdFields } from "../../config/resources/bfd-profile.ts"
 import type { BfdProfile, DesiredBfdSession } from "./messages.ts"
 
 /** The maximum number of BFD sessions per thread. Each session gets an equal share of the UDP source port range. */
@@ -28,25 +29,15 @@ export interface ResolvedBfdSession {
   readonly withoutEcho?: string
 }
 
-const defaults = { receiveInterval: 300, transmitInterval: 300, detectMultiplier: 3, echoInterval: 50, minimumTtl: 254 }
-const bounds = {
-  receiveInterval: [10, 60_000],
-  transmitInterval: [10, 60_000],
-  detectMultiplier: [2, 255],
-  echoInterval: [10, 60_000],
-  minimumTtl: [1, 254],
-} as const
-type Field = keyof typeof bounds
-
-const getProfileValue = (profile: BfdProfile, field: Field): number => profile[field] ?? defaults[field]
+const getProfileValue = (profile: BfdProfile, field: BfdField): number => profile[field] ?? bfdFields[field].fallback
 
 export const getMinimumTtl = (profile: BfdProfile): number => getProfileValue(profile, "minimumTtl")
 
 /** Validates a session, applies the defaults, and converts its intervals to microseconds. */
 export function resolveBfdSession(desired: DesiredBfdSession): Result<ResolvedBfdSession, string> {
   const { profile, multihop } = desired
-  for (const field of Object.keys(bounds) as Field[]) {
-    const [low, high] = bounds[field]
+  for (const field of Object.keys(bfdFields) as BfdField[]) {
+    const { minimum: low, maximum: high } = bfdFields[field]
     const value = getProfileValue(profile, field)
     if (!Number.isInteger(value) || value < low || value > high) {
       return err(`the BFD profile's ${field} must be between ${low} and ${high}, but is ${value}`)

@@ -28,8 +28,7 @@ const dhcp = objectSchema("Leases IPv4 addresses from the network's DHCP server.
   }),
   servers: arraySchema(stringSchema(), {
     maxItems: 8,
-    description:
-      "The addresses of the DHCP servers to listen to. Default: the first that grants a lease, until it is gone.",
+    description: "The addresses of the DHCP servers to listen to. Default: the first server that grants a lease.",
   }),
   identity: stringSchema({
     minLength: 1,
@@ -43,7 +42,7 @@ const dhcp = objectSchema("Leases IPv4 addresses from the network's DHCP server.
 const routerPrefix = objectSchema(
   "Forms IPv6 addresses from the prefix that the router advertises.",
   {
-    hosts: stringSchema("The range of host parts, such as ::100-::1ff."),
+    hosts: stringSchema("The range of address endings to append to the router's prefix, such as ::100-::1ff."),
     prefixLength: integerSchema({
       default: sourceDefaults.prefixLength,
       minimum: 32,
@@ -69,12 +68,16 @@ export const addressSourceSchema = objectSchema(
     within: arraySchema(stringSchema(), {
       maxItems: 64,
       description:
-        "CIDRs outside which new addresses are refused. Default for a family without one: the nodes' network.",
+        "New IP addresses are accepted only inside these CIDRs. If no IPv4 CIDR or no IPv6 CIDR is listed, the nodes' network is used for that kind of address.",
     }),
-    interface: stringSchema("The interface to ask on. Default: that of the default route, or of the node's address."),
-    nodeSelectors: selectorListSchema("Selects the nodes that may ask. Default: all."),
+    interface: stringSchema(
+      "The node's interface that leads to the DHCP server and the router. Default: the interface of the default route, or of the node's IP address.",
+    ),
+    nodeSelectors: selectorListSchema(
+      "Selects the nodes that may talk to the DHCP server and the router. Default: all nodes.",
+    ),
     pool: objectSchema(
-      "The labels, annotations and spec of the pool. Its addresses are kept beside the learned ones.",
+      "The labels, annotations and spec of the pool. Addresses that you list here stay in the pool, next to those from the network.",
       {
         labels: stringMapSchema("Labels of the pool."),
         annotations: stringMapSchema("Annotations of the pool."),

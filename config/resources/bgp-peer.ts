@@ -42,13 +42,17 @@ export const bgpPeerSchema = objectSchema(
         celRule("self == oldSelf", "EnableGracefulRestart cannot be changed after creation"),
       ],
     }),
-    holdTime: stringSchema("BGP hold time to offer (RFC 4271), as a duration such as 90s."),
+    holdTime: stringSchema(
+      "How long either side may be silent before the session ends, such as 90s. If only keepaliveTime is set, it is three times that. The session uses the lower value of the two sides.",
+    ),
     interface: stringSchema("The node's interface for unnumbered BGP (RFC 8950). Use it instead of peerAddress."),
-    keepaliveTime: stringSchema("BGP keepalive interval, as a duration such as 30s."),
+    keepaliveTime: stringSchema("How often the node tells the peer that it is alive, such as 30s."),
     localASN: asnField("Local AS number to present to this peer in place of myASN.", 1),
-    myASN: asnField("Local AS number."),
+    myASN: asnField("AS number of the nodes."),
     nodeSelectors: selectorListSchema("Selects the nodes that connect to this peer. If empty, all nodes do."),
-    password: stringSchema("TCP MD5 password (RFC 2385)."),
+    password: stringSchema(
+      "Password of the session (TCP MD5). Anyone who may read the BGPPeer can see it, so prefer passwordSecret.",
+    ),
     passwordSecret: objectSchema(
       {
         description: "A kubernetes.io/basic-auth Secret. Its password key holds the TCP MD5 password.",
@@ -60,9 +64,9 @@ export const bgpPeerSchema = objectSchema(
       },
     ),
     peerASN: asnField("AS number of the peer."),
-    peerAddress: stringSchema("Address of the peer."),
+    peerAddress: stringSchema("IP address of the peer."),
     peerPort: integerSchema({ minimum: 1, maximum: 16384, default: 179, description: "TCP port of the peer." }),
-    routerID: stringSchema("BGP identifier to send."),
+    routerID: stringSchema("The ID by which the peer knows the node, written like an IPv4 address."),
     sourceAddress: stringSchema("Source IP address of the BGP session."),
     vrf: stringSchema("Name of the Linux VRF in which the BGP session runs."),
   },

@@ -41,6 +41,7 @@ export type Layer2Decision =
   /** Gossip has not reported which speakers are alive yet, so no election is possible. The previous decision stays in effect. */
   | { readonly kind: "undecided" }
 
+/** Decides whether this node answers ARP and NDP for a Service. Every speaker with the same inputs elects the same node. */
 export function decideLayer2(
   service: ParsedService,
   ips: readonly [Ip, ...Ip[]],

@@ -77,7 +77,7 @@ spec:
                     servers:
                       type: array
                       maxItems: 8
-                      description: "The addresses of the DHCP servers to listen to. Default: the first that grants a lease, until it is gone."
+                      description: "The addresses of the DHCP servers to listen to. Default: the first server that grants a lease."
                       items:
                         type: string
                     identity:
@@ -96,7 +96,7 @@ spec:
                   properties:
                     hosts:
                       type: string
-                      description: The range of host parts, such as ::100-::1ff.
+                      description: The range of address endings to append to the router's prefix, such as ::100-::1ff.
                     prefixLength:
                       type: integer
                       default: 64
@@ -106,15 +106,17 @@ spec:
                 within:
                   type: array
                   maxItems: 64
-                  description: "CIDRs outside which new addresses are refused. Default for a family without one: the nodes' network."
+                  description: New IP addresses are accepted only inside these CIDRs. If no IPv4 CIDR or no IPv6 CIDR is listed, the
+                    nodes' network is used for that kind of address.
                   items:
                     type: string
                 interface:
                   type: string
-                  description: "The interface to ask on. Default: that of the default route, or of the node's address."
+                  description: "The node's interface that leads to the DHCP server and the router. Default: the interface of the default
+                    route, or of the node's IP address."
                 nodeSelectors:
                   type: array
-                  description: "Selects the nodes that may ask. Default: all."
+                  description: "Selects the nodes that may talk to the DHCP server and the router. Default: all nodes."
                   items:
                     type: object
                     description: A label selector. All its requirements must match. An empty selector matches everything.
@@ -150,7 +152,8 @@ spec:
                           type: string
                 pool:
                   type: object
-                  description: The labels, annotations and spec of the pool. Its addresses are kept beside the learned ones.
+                  description: The labels, annotations and spec of the pool. Addresses that you list here stay in the pool, next to those
+                    from the network.
                   properties:
                     labels:
                       type: object

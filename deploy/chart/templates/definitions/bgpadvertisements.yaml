@@ -121,7 +121,7 @@ spec:
                 localPref:
                   type: integer
                   format: int32
-                  description: The LOCAL_PREF that is sent to iBGP peers.
+                  description: The local preference of the routes. A router prefers the highest value. It is sent only to peers with the AS number of the nodes (iBGP).
                 nodeSelectors:
                   type: array
                   description: Selects the nodes that announce the routes. If empty, all nodes do.

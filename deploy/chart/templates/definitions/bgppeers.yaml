@@ -66,16 +66,16 @@ spec:
                   description: If true, the eBGP peer may be more than one hop away.
                 holdTime:
                   type: string
-                  description: BGP hold time to offer (RFC 4271), as a duration such as 90s.
+                  description: How long either side may be silent before the session ends, such as 90s. If only keepaliveTime is set, it is three times that. The session uses the lower value of the two sides.
                 keepaliveTime:
                   type: string
-                  description: BGP keepalive interval, as a duration such as 30s.
+                  description: How often the node tells the peer that it is alive, such as 30s.
                 myASN:
                   type: integer
                   format: int64
                   minimum: 0
                   maximum: 4294967295
-                  description: Local AS number.
+                  description: AS number of the nodes.
                 nodeSelectors:
                   type: array
                   description: Selects the nodes that connect to this peer. If empty, all nodes do.
@@ -106,7 +106,7 @@ spec:
                           type: string
                 password:
                   type: string
-                  description: TCP MD5 password (RFC 2385).
+                  description: Password of the session (TCP MD5). Anyone who may read the BGPPeer can see it, so prefer passwordSecret.
                 peerASN:
                   type: integer
                   format: int64
@@ -115,7 +115,7 @@ spec:
                   description: AS number of the peer.
                 peerAddress:
                   type: string
-                  description: Address of the peer.
+                  description: IP address of the peer.
                 peerPort:
                   type: integer
                   minimum: 0
@@ -123,7 +123,7 @@ spec:
                   description: TCP port of the peer.
                 routerID:
                   type: string
-                  description: BGP identifier to send.
+                  description: The ID by which the peer knows the node, written like an IPv4 address.
                 sourceAddress:
                   type: string
                   description: Source IP address of the BGP session.
@@ -203,13 +203,13 @@ spec:
                       rule: self == oldSelf
                 holdTime:
                   type: string
-                  description: BGP hold time to offer (RFC 4271), as a duration such as 90s.
+                  description: How long either side may be silent before the session ends, such as 90s. If only keepaliveTime is set, it is three times that. The session uses the lower value of the two sides.
                 interface:
                   type: string
                   description: The node's interface for unnumbered BGP (RFC 8950). Use it instead of peerAddress.
                 keepaliveTime:
                   type: string
-                  description: BGP keepalive interval, as a duration such as 30s.
+                  description: How often the node tells the peer that it is alive, such as 30s.
                 localASN:
                   type: integer
                   format: int64
@@ -221,7 +221,7 @@ spec:
                   format: int64
                   minimum: 0
                   maximum: 4294967295
-                  description: Local AS number.
+                  description: AS number of the nodes.
                 nodeSelectors:
                   type: array
                   description: Selects the nodes that connect to this peer. If empty, all nodes do.
@@ -260,7 +260,7 @@ spec:
                           type: string
                 password:
                   type: string
-                  description: TCP MD5 password (RFC 2385).
+                  description: Password of the session (TCP MD5). Anyone who may read the BGPPeer can see it, so prefer passwordSecret.
                 passwordSecret:
                   type: object
                   description: A kubernetes.io/basic-auth Secret. Its password key holds the TCP MD5 password.
@@ -280,7 +280,7 @@ spec:
                   description: AS number of the peer.
                 peerAddress:
                   type: string
-                  description: Address of the peer.
+                  description: IP address of the peer.
                 peerPort:
                   type: integer
                   minimum: 1
@@ -289,7 +289,7 @@ spec:
                   description: TCP port of the peer.
                 routerID:
                   type: string
-                  description: BGP identifier to send.
+                  description: The ID by which the peer knows the node, written like an IPv4 address.
                 sourceAddress:
                   type: string
                   description: Source IP address of the BGP session.

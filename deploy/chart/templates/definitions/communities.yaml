@@ -41,12 +41,13 @@ spec:
               properties:
                 communities:
                   type: array
+                  description: The communities that get a name.
                   items:
                     type: object
                     properties:
                       name:
                         type: string
-                        description: The alias.
+                        description: The name that a BGPAdvertisement can use for the community.
                       value:
                         type: string
                         description: "The community: 65000:1, or large:65000:1:2 for a large community (RFC 8092)."
