@@ -1,0 +1,159 @@
+// Follows the everyday guides on one cluster. Each test depends on the state that the previous one left.
+import assert from "node:assert/strict"
+import path from "node:path"
+import ava, { type ExecutionContext } from "ava"
+import { waitForEcmpRoute, waitForHttpResponse, waitForRoute } from "../../../command/lab/actions.ts"
+import { runProgram } from "../../../command/lab/run.ts"
+import { pollUntil } from "../../../command/lab/wait.ts"
+import { type DevCluster, startCluster } from "../../dev-cluster/cluster.ts"
+import { getProgramPath } from "../../dev-cluster/programs/build.ts"
+import { findMissingRequirements } from "../../dev-cluster/requirements.ts"
+import { buildDemoDeployment } from "../../dev-cluster/troupe.ts"
+import { readBlocks } from "../../support/docs.ts"
+import { kubernetesBuild } from "../../support/prerequisites.ts"
+import { requires } from "../../support/requires.ts"
+import { holdConnections } from "./client.ts"
+
+const missing = await findMissingRequirements()
+const withCluster = requires(kubernetesBuild, () => missing)
+const upgrade = "helm upgrade metallb deploy/chart -n metallb-system --reset-then-reuse-values"
+const limitMs = 120_000
+let cluster: DevCluster
+
+function test(title: string, body: (t: ExecutionContext) => Promise<void>): void {
+  withCluster.serial(title, async (t) => {
+    t.timeout(10 * 60_000)
+    await body(t)
+    t.pass()
+  })
+}
+
+ava.after.always("the cluster is taken down", () => cluster?.stop())
+
+/** Runs a script in the reader's shell, whose curl is on the client. */
+async function run(script: string) {
+  const { client, router, directory } = cluster.layout
+  const setup = `export KUBECONFIG=${cluster.kubeconfig} PATH="${path.dirname(await getProgramPath("helm"))}:$PATH"
+troupe() { "${process.execPath}" bin/troupe.mjs "$@"; }
+curl() { ip netns exec ${client.namespace} curl --max-time 3 "$@"; }
+birdc() { command birdc -s ${directory}/bird.ctl "$@"; }
+router() { ip netns exec ${router.namespace} "$@"; }`
+  const { code, out, error } = await runProgram("bash", ["-ec", `${setup}\n${script}`], { timeoutMs: 360_000 })
+  return { code, text: out + error }
+}
+
+async function sh(script: string): Promise<string> {
+  const { code, text } = await run(script)
+  assert.equal(code, 0, `${script}\n${text}`)
+  return text
+}
+
+/** Removes what differs between two runs: line breaks, column widths, ages, and the node in a table. */
+const normalize = (text: string): string =>
+  text
+    .replaceAll(/ {2}node-\d/g, " node")
+    .replaceAll(/\b(\d+[ms])+\b/g, "age")
+    .replaceAll(/\s+/g, " ")
+    .trim()
+
+/** Repeats a command that only looks until its output contains `wanted`, and returns that output. */
+async function expectOutput(script: string, wanted: string): Promise<string> {
+  let text = ""
+  const isShown = async () => normalize((text = (await run(script)).text)).includes(normalize(wanted))
+  await pollUntil("waiting for the output", limitMs, isShown, 500).catch(() =>
+    assert.fail(`${script}\nprints\n${text}\nand not\n${wanted}`),
+  )
+  return text
+}
+
+const apply = (input: string) => cluster.kubectl(["apply", "--filename=-"], { input })
+
+const findBlock = (page: string, part: string): string =>
+  readBlocks(page).find(({ text }) => text.includes(part))?.text ?? assert.fail(`${page} has no block with ${part}`)
+
+const findCommand = (text: string, verb: string): string =>
+  new RegExp(`kubectl -n metallb-system ${verb} .*`).exec(text)?.[0] ?? assert.fail(`no ${verb} in:\n${text}`)
+
+async function expectUndisturbed(t: ExecutionContext, title: string, ip: string, work: () => Promise<unknown>) {
+  t.like(await holdConnections(cluster, title, [ip], work), [{ broken: 0 }])
+  await waitForHttpResponse(cluster, ip, limitMs)
+}
+
+test("a wrong range in the Helm values is corrected with two commands, and Helm prints the second", async (t) => {
+  cluster = await startCluster({ name: `guides${process.pid}`, nodes: 2 })
+  await sh(findBlock("guides/install.md", "helm install"))
+  await cluster.apply([buildDemoDeployment(2, { name: "web" })])
+  await sh("kubectl expose deployment web --name=first --type=LoadBalancer --port=80; troupe status --wait")
+  await waitForHttpResponse(cluster, "192.0.2.240", limitMs)
+  let command = ""
+  await expectUndisturbed(t, "a refused range", "192.0.2.240", async () => {
+    command = findCommand(await sh(findBlock("guides/install.md", "addresses={192.0.2.200")), "patch")
+    t.log(await expectOutput("troupe status", command.replace("kubectl ", "")))
+    await expectOutput("kubectl -n metallb-system events --for secret/metallb-resources", command)
+  })
+  await sh(`${command}; ${command}; troupe status --wait`)
+  await waitForHttpResponse(cluster, "192.0.2.200", limitMs)
+})
+
+test("a pool of the Helm values switches from layer 2 to BGP, and is announced all the time", async (t) => {
+  const [range, ip] = ["198.51.100.8/29", "198.51.100.8"]
+  // The client reaches this range through the router, which asks for it by ARP until it has a BGP route.
+  await sh(`router ip route add ${range} dev eth0`)
+  await sh(findCommand(await sh(`${upgrade} --set 'addresses={${range}}'`), "patch"))
+  await waitForHttpResponse(cluster, ip, limitMs)
+  const node = (await expectOutput("troupe get services first", `Announced ${ip}`)).match(/node-\d/)?.[0] ?? ""
+  // With a second path, the router would move some connections.
+  const nodeSelectors = [{ matchLabels: { "kubernetes.io/hostname": node } }]
+  const values = {
+    addresses: null,
+    ipAddressPools: [{ name: "from-values", spec: { addresses: [range] } }],
+    bgpPeers: [{ name: "router", spec: { myASN: 64512, peerASN: 64513, peerAddress: "192.0.2.1" } }],
+    bgpAdvertisements: [{ name: "all", spec: { nodeSelectors } }],
+  }
+  await expectUndisturbed(t, "from layer 2 to BGP", ip, async () => {
+    const notes = await sh(`echo '${JSON.stringify(values)}' | ${upgrade} -f -`)
+    const command = findCommand(notes, "delete")
+    await waitForRoute(cluster, `${ip}/32`, [node])
+    t.log(notes, await expectOutput("troupe status", command.replace("kubectl ", "")))
+    await sh(`${command}; router ip route delete ${range}; troupe status --wait`)
+  })
+})
+
+test("the commands in Helm's notes delete what the values no longer list", async () => {
+  const notes = await sh(`kubectl delete service first; ${upgrade} --set ipAddressPools=null,bgpAdvertisements=null`)
+  await expectOutput(
+    "kubectl -n metallb-system events --for secret/metallb-resources",
+    "IPAddressPool from-values stays",
+  )
+  await sh([...(notes.match(/^kubectl .* delete .*/gm) ?? []), "troupe status --wait"].join("\n"))
+})
+
+for (const page of ["layer2", "services", "pools"])
+  test(`the examples of ${page}.md work as written, and print what it shows`, async () => {
+    if (page === "pools") await sh("kubectl delete services --field-selector spec.type=LoadBalancer,metadata.name!=web")
+    const blocks = readBlocks(`guides/${page}.md`)
+    for (const [i, { language, text }] of blocks.entries()) {
+      const next = blocks[i + 1]
+      if (language === "yaml") await apply(text)
+      else if (language === "sh" && next?.language === "text") await expectOutput(text, next.text)
+      // The nodes cannot pull nginx, and have another Deployment of this name.
+      else if (language === "sh") await sh(text.replace(/.*--image=nginx\n/, ""))
+    }
+  })
+
+test("the advertisements of bgp.md change the router's routes as it says", async () => {
+  const applyExample = (part: string) => apply(findBlock("guides/bgp.md", part))
+  const [pool, advertisement] = findBlock("guides/bgp.md", "kind: IPAddressPool").split("---\n")
+  await apply(`${pool}---\n${advertisement}`)
+  await sh("kubectl annotate --overwrite service web metallb.io/loadBalancerIPs=198.51.100.1")
+  await waitForEcmpRoute(cluster, "198.51.100.1/32", ["node-1", "node-2"])
+  await applyExample("aggregationLength")
+  await waitForRoute(cluster, "198.51.100.0/24", ["node-1", "node-2"])
+  await sh("kubectl label node node-2 edge-")
+  await applyExample("edge:")
+  await waitForRoute(cluster, "198.51.100.1/32", ["node-1"])
+  await waitForHttpResponse(cluster, "198.51.100.1", limitMs)
+  await applyExample("communities")
+  await sh("kubectl annotate service web metallb.io/loadBalancerIPs- metallb.io/address-pool=public")
+  await expectOutput("birdc show route all", "(64512,100)")
+})
