@@ -45,7 +45,8 @@ function readPeer(
   addError: AddError,
   secrets: readonly ParsedSecret[] | undefined,
 ): Peer | undefined {
-  const { name, spec, annotations } = resource
+  const { name, annotations } = resource
+  const spec = readLikeFrr(resource.spec)
   const { myASN, peerASN = 0, dynamicASN = "", peerAddress = "", interface: device = "", nodeSelectors = [] } = spec
   if (myASN === 0) addError("myASN", "missing local ASN")
   if (peerASN === 0 && dynamicASN === "") addError("peerASN", "missing peer ASN and dynamicASN")
@@ -104,6 +105,17 @@ function readPeer(
     from,
     isPasswordUnread: (password === undefined && Boolean(spec.passwordSecret?.name)) || undefined,
     multihop: spec.ebgpMultiHop || undefined,
+  })
+}
+
+/** MetalLB copies these texts into `frr.conf`. FRR skips the white space around them, and calls the main VRF "default". */
+function readLikeFrr(spec: BGPPeerSpec): BGPPeerSpec {
+  const vrf = spec.vrf?.trim()
+  return omitUndefined({
+    ...spec,
+    password: spec.password?.trim(),
+    interface: spec.interface?.trim(),
+    vrf: vrf === "default" ? undefined : vrf,
   })
 }
 

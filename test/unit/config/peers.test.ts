@@ -34,6 +34,10 @@ for (const [spec, want] of [
   [{ sourceAddress: "192.0.2.2" }, { sourceAddress: "192.0.2.2" }],
   [{ routerID: "1.1.1.1" }, { routerId: "1.1.1.1" }],
   [{ password: "x" }, { password: "x" }],
+  // FRR reads these texts in the same way.
+  [{ password: " x\r\n" }, { password: "x" }],
+  [{ vrf: "red\n" }, { vrf: "red" }],
+  [{ vrf: "default", password: "\n" }, {}],
   [{ dualStackAddressFamily: true }, { families: ["ipv4", "ipv6"] }],
   [{ enableGracefulRestart: true }, { gracefulRestart: { seconds: 120 } }],
   [{ enableGracefulRestart: false, dualStackAddressFamily: false, disableMP: true }, {}],
@@ -101,6 +105,11 @@ test("a Secret with an empty password turns TCP MD5 off", (t) => {
     data: { password: "" },
   })
   t.deepEqual(read({ passwordSecret: { name: "s" } }, [secret]), read({}))
+})
+
+test("the line break that echo adds is not part of a Secret's password", (t) => {
+  const { password } = createSecretParser()({ type: "kubernetes.io/basic-auth", data: { password: btoa("word\n") } })
+  t.is(password?.reveal(), "word")
 })
 
 test("a password from a Secret gives the same opaque object for the same text", (t) => {
