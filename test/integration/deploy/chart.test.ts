@@ -285,7 +285,7 @@ for (const [title, values] of all) {
   })
 }
 
-test("migrate check predicts the flags and variables of the chart and of the manifests", async (t) => {
+test("troupe check predicts the flags and variables of the chart and of the manifests", async (t) => {
   const inputs = [
     {},
     getObjectAt(metallbValues),
@@ -317,3 +317,15 @@ test("migrate check predicts the flags and variables of the chart and of the man
 
 const containersOf = (object: Manifest) =>
   asArray(getObjectAt(object, "spec", "template", "spec")["containers"]).map((container) => getObjectAt(container))
+
+test("the ServiceMonitors give the Prometheus jobs the names that they have with MetalLB", async (t) => {
+  const objects = await render({ values: { prometheus: { serviceMonitor: { enabled: true }, rbacPrometheus: false } } })
+  const jobs = ["controller", "speaker"].map((component) => {
+    const name = `metallb-${component}-monitor`
+    const find = (wanted: string) => objects.find((object) => getObjectAt(object, "metadata")["name"] === wanted)
+    const { jobLabel } = getObjectAt(find(name), "spec")
+    const service = getObjectAt(find(`${name}-service`), "metadata")
+    return getObjectAt(service, "labels")[asString(jobLabel)] ?? service["name"]
+  })
+  t.deepEqual(jobs, ["metallb-controller-monitor-service", "metallb"])
+})
