@@ -31,7 +31,7 @@ async function installMetallb(cluster: DevCluster): Promise<void> {
     cluster.kubectl(["-n", systemNamespace, ...args], { timeoutMs: 400_000 })
   for (const node of cluster.layout.nodes)
     await runShellOnHost(node, "nft insert rule inet firewall input tcp dport 19443 accept")
-  await importMetallbImages(cluster, manifest, options.metallb)
+  await importMetallbImages(cluster, manifest, { programs: options.metallb })
   await cluster.kubectl(["apply", "--filename=-"], { input: manifest })
   await kubectl("rollout", "status", "daemonsets")
   // kubelet would take a minute to mount the new certificates, unless the Pods change.

@@ -13,8 +13,9 @@ import { parseIp } from "../../../protocols/ip.ts"
 import { listContainerStatuses } from "../connect/pods.ts"
 import type { ParsedCluster } from "../manifests/parse-objects.ts"
 import type { ReportedAnnouncements } from "../manifests/reported-status.ts"
-import { isOlderThan, type MetallbInstallation } from "./installation.ts"
+import { type MetallbInstallation } from "./installation.ts"
 import { groupByService, type MetallbReports } from "./read.ts"
+import { hasTrait } from "./versions.ts"
 
 export interface MetallbIndex {
   readonly sessions: readonly NodeSession[]
@@ -56,7 +57,8 @@ export function buildMetallbIndex(
           state: state === "Established" ? "established" : "idle",
           metallbState: state,
           lastError: found?.error,
-          blockedFamilies: isOlderThan(installation, "0.15.0") && !spec.disableMP ? [] : listBlockedFamilies(spec),
+          blockedFamilies:
+            hasTrait(installation, "sendsBothFamilies") && !spec.disableMP ? [] : listBlockedFamilies(spec),
         })
       })
   })

@@ -1,12 +1,14 @@
 import { type JsonObject, asString } from "../../../common/json.ts"
 import { createMigrationFinding, type MigrationFinding } from "../migrate/finding.ts"
 import { detectInstallation } from "../migrate/installed.ts"
-import { checkEnvironment } from "../migrate/environment.ts"
 import { type Pod, indexByKind, listContainers } from "../../../kubernetes/objects.ts"
 import { getName, getNamespace } from "../../../kubernetes/client/connection/metadata.ts"
 
 export interface PreInstallCheckInput {
   readonly objects: readonly JsonObject[]
+  readonly installNamespace: string
+  /** The namespaces in which Troupe or MetalLB is installed. */
+  readonly installations: readonly string[]
   /** The API server's version. */
   readonly version: { readonly major: number; readonly minor: number }
   /** The RBAC permissions that the user lacks to install Troupe, such as `create daemonsets`. */
@@ -14,14 +16,13 @@ export interface PreInstallCheckInput {
 }
 
 const oldestMinor = 25
-/** The namespace in which the manifests and the documented Helm commands install Troupe. */
-const installNamespace = "metallb-system"
 const podSecurity = "pod-security.kubernetes.io/enforce"
 /** The speaker's host ports: gossip, metrics and health. */
 const ports = [7946, 9120, 17472]
 
 /** Checks whether Troupe can be installed in this cluster. Yields each problem or note for the user. */
-export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallCheckInput): Iterable<MigrationFinding> {
+export function* checkBeforeInstall(input: PreInstallCheckInput): Iterable<MigrationFinding> {
+  const { objects, installNamespace, installations, version, forbidden } = input
   const listKind = indexByKind(objects)
   const { major, minor } = version
   if (major === 1 && minor < oldestMinor)
@@ -42,8 +43,7 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallC
     yield createMigrationFinding(
       "first",
       `Namespace ${installNamespace}`,
-      `The Pod Security level ${level} forbids hostNetwork, which the speakers need.`,
-      `kubectl label --overwrite namespace ${installNamespace} ${podSecurity}=privileged`,
+      `The Pod Security level ${level} forbids hostNetwork, which the speakers need. Set the namespace's label ${podSecurity} to privileged.`,
     )
   for (const node of listKind("Node")) {
     const { operatingSystem, architecture } = node.status?.nodeInfo ?? {}
@@ -57,15 +57,15 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallC
       `The speaker does not support ${asString(operatingSystem)} on ${asString(architecture)}.`,
     )
   }
-  const installed = detectInstallation(objects)
-  if (installed !== undefined)
+  if (detectInstallation(objects, installNamespace) !== undefined)
+    return yield* checkHostPorts(listKind("Pod").filter((pod) => getNamespace(pod) !== installNamespace))
+  for (const other of installations)
     yield createMigrationFinding(
-      "different",
-      `Namespace ${installed.namespace}`,
-      "MetalLB or Troupe is already installed in this namespace. Check the migration first:",
-      "troupe migrate check",
+      "first",
+      `Namespace ${other}`,
+      "MetalLB or Troupe is already installed in this namespace. To examine that installation, run:",
+      `troupe check --troupe-namespace ${other}`,
     )
-  yield* checkEnvironment(objects)
   const daemons = listKind("DaemonSet").map(getName)
   const definitions = listKind("CustomResourceDefinition").map(getName)
   const cni = daemons.includes("calico-node")
@@ -81,7 +81,7 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallC
       cni,
       "If this CNI uses BGP, Troupe cannot peer with the same router from the same address. Layer 2 is not affected.",
     )
-  if (installed === undefined) yield* checkHostPorts(listKind("Pod"))
+  yield* checkHostPorts(listKind("Pod"))
 }
 
 function* checkHostPorts(pods: readonly Pod[]): Iterable<MigrationFinding> {

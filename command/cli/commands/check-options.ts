@@ -1,16 +1,18 @@
 import type { TroupeCommand } from "../command.ts"
-import { addClusterOptions, outputOption } from "../connect-options.ts"
+import { addClusterScopedOptions, addInstallationOptions, outputOption } from "../connect-options.ts"
 
-/** Adds `troupe check --pre`. */
+/** Adds `troupe check`. */
 export function addCheckCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  addClusterOptions(program.command("check"))
+  addClusterScopedOptions(addInstallationOptions(program.command("check")))
     .description("Check whether a cluster is ready for Troupe")
-    .requiredOption("--pre", "Run the pre-installation checks. After installing, use troupe status")
     .addOption(outputOption())
     .notes(`
 Checks the versions of Kubernetes and the nodes, your permissions, host ports in use, kube-proxy, other load balancers, and CNIs
-that use BGP. Changes nothing.
+that use BGP. Changes nothing. After installing, use troupe status.
 
-Exit code: 0 ready; 2 action is needed first; 1 the cluster could not be read.`)
+If MetalLB is installed, also shows what changes when Troupe replaces it, and prints the commands that replace it and go back. This
+needs administrator permissions, because Helm keeps its values in a Secret.
+
+Exit code: 0 ready; 2 action is needed first, or something would be lost; 1 the cluster could not be examined.`)
     .action(async (options) => exit(await (await import("./check.ts")).runCheckCommand(options)))
 }

@@ -2,6 +2,7 @@ import type { ApiClient } from "../../../kubernetes/client/connection/api-client
 import {
   type Collection,
   configMapCollection,
+  metallbCollection,
   namespaceCollection,
   nodeCollection,
   defineCollection,
@@ -13,15 +14,27 @@ import { getObjectAt, asString } from "../../../common/json.ts"
 import { checkBeforeInstall } from "../check/before-install.ts"
 import { UserError } from "../../../common/user-error.ts"
 import { exitCode } from "../../../common/exit-code.ts"
-import { listCollection } from "../../admin/manifests/cluster.ts"
-import { type MigrationFinding, formatFindingSection, scopeMigrationFindings } from "../migrate/finding.ts"
+import { listCollection, requireCollection } from "../../admin/manifests/cluster.ts"
+import { type MigrationFinding, createMigrationFinding, scopeMigrationFindings } from "../migrate/finding.ts"
 import { print } from "../../../common/output.ts"
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printStructured } from "../output.ts"
 import { requestObject } from "../../../kubernetes/client/connection/requests.ts"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { release } from "../../../common/release.ts"
+import { getName, getNamespace } from "../../../kubernetes/client/connection/metadata.ts"
+import { type ApiObject, getPodTemplate } from "../../../kubernetes/objects.ts"
+import { selectDaemonPods } from "../../admin/connect/pods.ts"
+import { scopeCommand } from "../../admin/connect/scope.ts"
+import { listInstallNamespaces } from "../../admin/connect/troupe-namespace.ts"
+import { describeCheck } from "../check/text.ts"
+import { listArchivedCollections } from "../collect/collections.ts"
+import { checkMigration, type MigrationCheck } from "../migrate/check.ts"
+import { detectInstallation, listSpeakerSets } from "../migrate/installed.ts"
 
 export interface CheckOptions extends ClusterOptions {
+  readonly troupeNamespace: string
   readonly output: OutputFormat
 }
 
@@ -45,35 +58,82 @@ const created = [
 ] as const
 
 /**
- * Runs `troupe check --pre` and returns the exit code.
+ * Runs `troupe check` and returns the exit code.
  * @throws {UserError} if the cluster cannot be read.
  */
 export function runCheckCommand(options: CheckOptions): Promise<number> {
   return withCluster(options, async (cluster) => {
-    const [version, lists, denied] = await Promise.all([
+    const { troupeNamespace: installNamespace } = options
+    const [version, common, denied, installations] = await Promise.all([
       cluster.request({ verb: "get", path: "/version", resource: "version" }),
-      Promise.all(wanted.map((collection) => listCollection(cluster, collection))),
+      requireAll(cluster, wanted),
       Promise.all(created.map(([group, resource]) => isDenied(cluster, group, resource))),
+      listInstallNamespaces(cluster),
     ])
     if (!version.ok) throw new UserError(version.error.message)
-    const objects = lists.flatMap((list) => {
-      if ("failure" in list) throw new UserError(`cannot list ${list.resource}: ${list.failure}`)
-      return list.objects
-    })
+    refuseUnclear(common, installNamespace)
     const { major, minor } = getObjectAt(version.value)
-    const found = [
-      ...checkBeforeInstall({
-        objects,
-        version: { major: Number.parseInt(asString(major), 10), minor: Number.parseInt(asString(minor), 10) },
-        forbidden: created.flatMap(([, resource], i) => (denied[i] === true ? [`create ${resource}`] : [])),
-      }),
-    ]
-    const findings = scopeMigrationFindings(found, options)
-    const isReady = findings.every(({ impact }) => impact !== "first")
-    if (isStructuredOutput(options.output)) printStructured(options.output, { ready: isReady, findings })
-    else print(describeFindings(findings))
-    return isReady ? exitCode.ok : exitCode.failed
+    const general = checkBeforeInstall({
+      objects: common,
+      installNamespace,
+      installations,
+      version: { major: Number.parseInt(asString(major), 10), minor: Number.parseInt(asString(minor), 10) },
+      forbidden: created.flatMap(([, resource], i) => (denied[i] === true ? [`create ${resource}`] : [])),
+    })
+    const hasMetallb = detectInstallation(common, installNamespace)?.isTroupe === false
+    const { objects = [], gaps = [] } = hasMetallb ? await readMetallb(cluster, installNamespace) : {}
+    // A tenant's Pod must not pass for a speaker. kube-vip may run as a static Pod.
+    const trusted = common.filter(
+      (one) => one.kind !== "Pod" || [installNamespace, "kube-system"].includes(getNamespace(one)),
+    )
+    const found = checkMigration([...trusted, ...objects], installNamespace, release, [...general, ...gaps])
+    const check = omitUndefined<MigrationCheck>({
+      ...found,
+      findings: scopeMigrationFindings(found.findings, options),
+      next: scopeCommand(found.next, options),
+      rollback: found.rollback && scopeCommand(found.rollback, options),
+    })
+    if (isStructuredOutput(options.output)) printStructured(options.output, check)
+    else print(describeCheck(check))
+    return check.ready ? exitCode.ok : exitCode.failed
   })
+}
+
+const requireAll = async (cluster: ApiClient, collections: readonly Collection[]): Promise<readonly ApiObject[]> =>
+  (await Promise.all(collections.map((collection) => requireCollection(cluster, collection)))).flat()
+
+/** @throws {UserError} unless the namespace has one whole installation or none, because the next step would be a guess. */
+function refuseUnclear(objects: readonly ApiObject[], namespace: string): void {
+  const speakers = listSpeakerSets(objects, namespace).map(getName)
+  if (speakers.length > 1)
+    throw new UserError(
+      `Namespace ${namespace} has several speaker DaemonSets: ${speakers.join(", ")}. This command can examine only an installation with one.`,
+    )
+  const deployments = objects.filter((one) => one.kind === "Deployment" && getNamespace(one) === namespace)
+  const [controller] = selectDaemonPods(deployments.map(getPodTemplate))
+  if (speakers.length === 0 && controller !== undefined)
+    throw new UserError(
+      `Namespace ${namespace} has ${controller.isMetallb ? "MetalLB" : "Troupe"}'s controller, but no speaker. This command can examine only an installation with both.`,
+    )
+}
+
+/** Reads what a migration depends on, beyond `wanted`. `gaps` names the optional objects that could not be read. */
+async function readMetallb(cluster: ApiClient, namespace: string) {
+  const needless = ["Event", "Lease", "ValidatingWebhookConfiguration"]
+  const missing = listArchivedCollections(namespace).filter(
+    ({ kind }) => !needless.includes(kind) && !wanted.some((one) => one.kind === kind && !one.fieldSelector),
+  )
+  const objects = [...(await requireAll(cluster, missing))]
+  const gaps: MigrationFinding[] = []
+  for (const optional of [
+    defineCollection("monitoring.coreos.com/v1", "prometheusrules", "PrometheusRule"),
+    metallbCollection(namespace, "addresspools", "AddressPool"),
+  ]) {
+    const found = await listCollection(cluster, optional)
+    if ("objects" in found) objects.push(...found.objects)
+    else gaps.push(createMigrationFinding("unknown", "Cluster", `Cannot list ${found.resource}: ${found.failure}`))
+  }
+  return { objects, gaps }
 }
 
 /** Returns true only if a SelfSubjectAccessReview explicitly denies the user this RBAC permission. */
@@ -88,13 +148,4 @@ async function isDenied(cluster: ApiClient, group: string, resource: string): Pr
     },
   })
   return answer.ok && answer.value.status?.allowed === false
-}
-
-/** Formats the result of `troupe check --pre`. */
-export function describeFindings(findings: readonly MigrationFinding[]): string {
-  const { first = [], others = [] } = Object.groupBy(findings, ({ impact }) => (impact === "first" ? impact : "others"))
-  const verdict =
-    first.length === 0 ? "Troupe would work in this cluster" : "Troupe would not work in this cluster as it is"
-  const sections = [formatFindingSection("DO THIS FIRST", first), formatFindingSection("GOOD TO KNOW", others)]
-  return [verdict, ...sections.flat()].join("\n")
 }

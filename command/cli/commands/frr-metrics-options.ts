@@ -1,9 +1,9 @@
 import type { TroupeCommand } from "../command.ts"
 
-/** Adds `troupe frr-metrics`. */
+/** Adds `troupe frr-metrics`. The help leaves it out, because only a sidecar runs it. */
 export function addFrrMetricsCommand(program: TroupeCommand, exit: (code: number) => void): void {
   program
-    .command("frr-metrics")
+    .command("frr-metrics", { hidden: true })
     .description("Export FRR's metrics under MetalLB's names")
     .option("--metrics-port <port>", "HTTPS port of /metrics and /livez", "9121")
     .option("--metrics-bind-address <address>", "Address to listen on", "0.0.0.0")

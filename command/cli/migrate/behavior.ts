@@ -1,17 +1,17 @@
 import type { ParsedCluster } from "../../admin/manifests/parse-objects.ts"
 import { predictAnnouncements, compileActiveConfig } from "../../admin/planning/announcements.ts"
-import type { BGPPeerSpec } from "../../../config/objects.ts"
 import { excludeLabel } from "../../../decisions/announcement/node-eligibility.ts"
 import type { ServiceAnnouncers } from "../../../diagnosis/input.ts"
 import type { JsonObject } from "../../../common/json.ts"
 import { type MigrationImpact, createMigrationFinding, type MigrationFinding } from "./finding.ts"
-import { isOlderThan } from "../../admin/metallb/installation.ts"
+import { hasTrait } from "../../admin/metallb/versions.ts"
 import type { DetectedInstallation } from "./installed.ts"
 import type { WorkloadSettings } from "./settings.ts"
 import type { MigratedWorkload } from "./workloads.ts"
 import { getName } from "../../../kubernetes/client/connection/metadata.ts"
 import { indexByKind } from "../../../kubernetes/objects.ts"
 import { linkPage } from "../../../common/release.ts"
+import { checkFamilies, checkPasswords, checkSoleRoutes } from "./sessions.ts"
 
 /** The installed MetalLB and the cluster's objects, which `checkBehaviorChanges` examines. */
 export interface BehaviorCheckInput {
@@ -36,22 +36,26 @@ interface BehaviorChange {
 /** Lists how migrating from MetalLB changes behavior for this cluster's objects, and which Services stop being announced. */
 export function* checkBehaviorChanges(input: BehaviorCheckInput): Iterable<MigrationFinding> {
   const { installed, speaker } = input
-  if (!isOlderThan(installed, "0.17.0") || isOlderThan(installed, "0.13.0"))
+  if (!hasTrait(installed, "known"))
     yield createMigrationFinding(
       "unknown",
       `MetalLB ${installed.version}`,
       "Troupe can list behavior changes only for a migration from MetalLB 0.13 to 0.16.",
     )
-  const wasLabelIgnored = isOlderThan(installed, "0.14.0") || ignoresExcludeLabel(speaker.before)
+  const wasLabelIgnored = hasTrait(installed, "ignoresExcludeLabel") || ignoresExcludeLabel(speaker.before)
   const settingsAfter = speaker.after ?? speaker.before
   const before = predictAnnouncedServices(input, speaker.before, wasLabelIgnored)
   const after = predictAnnouncedServices(input, settingsAfter, ignoresExcludeLabel(settingsAfter))
   const startsExcluding = wasLabelIgnored && !ignoresExcludeLabel(settingsAfter)
-  for (const { isApplicable, impact, kind, names, text } of listBehaviorChanges(input, before, startsExcluding))
+  for (const { isApplicable, impact, kind, names, text } of listBehaviorChanges(input, startsExcluding))
     if (isApplicable && names.length > 0) yield createMigrationFinding(impact, `${kind} ${names.join(", ")}`, text)
   for (const service of before.keys())
     if (!after.has(service))
       yield createMigrationFinding("lost", `Service ${service}`, "No node would announce this Service.")
+  yield* checkFamilies(installed, input.objects, input.parsedObjects, before)
+  // frr-k8s has its own handover, and its own check.
+  if (installed.bgp !== "frr-k8s") yield* checkSoleRoutes(before)
+  yield* checkPasswords(installed, input.objects)
 }
 
 const ignoresExcludeLabel = (settings: WorkloadSettings): boolean =>
@@ -85,19 +89,12 @@ function predictAnnouncedServices(
   )
 }
 
-function listBehaviorChanges(
-  input: BehaviorCheckInput,
-  announcedBefore: ReadonlyMap<string, ServiceAnnouncers>,
-  startsExcluding: boolean,
-): readonly BehaviorChange[] {
+function listBehaviorChanges(input: BehaviorCheckInput, startsExcluding: boolean): readonly BehaviorChange[] {
   const { installed, objects, parsedObjects, usesBuiltInBgp } = input
   const { nodes, peers, pools, bgpAdvertisements } = parsedObjects.configuration
   const selectNames = <T extends { readonly name: string }>(all: readonly T[], matches: (item: T) => boolean) =>
     all.filter(matches).map(({ name }) => name)
   const listKind = indexByKind(objects)
-  const routes = [...announcedBefore.values()].flatMap(({ bgp }) => bgp)
-  const getsOtherFamily = (name: string, { peerAddress = "" }: BGPPeerSpec) =>
-    routes.some((route) => route.peers.includes(name) && route.prefix.includes(":") !== peerAddress.includes(":"))
   const wasFrr = installed.bgp !== "native"
   return [
     {
@@ -108,45 +105,42 @@ function listBehaviorChanges(
       text: `Your MetalLB ignores the label ${excludeLabel}, but Troupe does not announce from nodes that have it. Remove the label, or give the speakers --ignore-exclude-lb (Helm value speaker.ignoreExcludeLB=true).`,
     },
     {
-      isApplicable: isOlderThan(installed, "0.13.10"),
+      isApplicable: hasTrait(installed, "ignoresNetworkCondition"),
       impact: "first",
       kind: "Node",
       names: selectNames(nodes, ({ networkUnavailable }) => networkUnavailable),
       text: "A node with the condition NetworkUnavailable stops announcing Services, as in MetalLB 0.13.10 and later.",
     },
     {
-      isApplicable: isOlderThan(installed, "0.13.10"),
+      isApplicable: hasTrait(installed, "usesVirtualInterfaces"),
       impact: "different",
       kind: "L2Advertisement",
       names: listKind("L2Advertisement").map(getName),
       text: "After the migration, the speakers do not announce addresses on certain virtual interfaces, as in MetalLB 0.13.10 and later. The ConfigMap metallb-excludel2 lists the excluded interfaces.",
     },
     {
-      isApplicable: isOlderThan(installed, "0.14.0"),
+      isApplicable: hasTrait(installed, "readsAddressPools"),
       impact: "first",
       kind: "AddressPool",
       names: listKind("AddressPool").map(getName),
       text: "Troupe does not read AddressPools. MetalLB removed this kind in 0.14. Replace it with an IPAddressPool and an advertisement.",
     },
     {
-      isApplicable: isOlderThan(installed, "0.15.0") && !isOlderThan(installed, "0.14.9"),
+      isApplicable: hasTrait(installed, "skipsCordonedNodes"),
       impact: "different",
       kind: "Node",
       names: listKind("Node").flatMap((node) => (node.spec?.unschedulable ? getName(node) : [])),
       text: "Cordoned nodes keep announcing, as in MetalLB 0.15 and later. To stop a node's announcements, use troupe drain.",
     },
     {
-      isApplicable: wasFrr && isOlderThan(installed, "0.15.0"),
-      impact: "lost",
+      isApplicable: installed.bgp === "frr-k8s" && usesBuiltInBgp,
+      impact: "first",
       kind: "BGPPeer",
-      names: selectNames(
-        peers,
-        ({ name, spec }) => !spec.disableMP && !spec.dualStackAddressFamily && getsOtherFamily(name, spec),
-      ),
-      text: "After the migration, an IPv4 BGP peer gets only IPv4 routes and an IPv6 peer only IPv6 routes, as in MetalLB 0.15 and later. To keep advertising both IP families, set dualStackAddressFamily: true on the BGPPeer as soon as the new CRDs are installed.",
+      names: selectNames(peers, ({ spec }) => Boolean(spec.sourceAddress || spec.localASN)),
+      text: "MetalLB with frr-k8s ignores sourceAddress and localASN. Troupe uses them, so the router may refuse the new sessions. Remove both fields from the BGPPeer.",
     },
     {
-      isApplicable: isOlderThan(installed, "0.15.0"),
+      isApplicable: hasTrait(installed, "skipsPriorityPools"),
       impact: "different",
       kind: "IPAddressPool",
       names: selectNames(pools, ({ spec }) => Object.keys(spec.serviceAllocation ?? {}).join() === "priority"),
@@ -167,7 +161,7 @@ function listBehaviorChanges(
       text: "If localPref is not set, Troupe sends LOCAL_PREF 100, like MetalLB's FRR mode. MetalLB's native mode sends 0. An iBGP peer therefore sends all traffic to the first node that runs Troupe, and later prefers these routes to any with a localPref below 100. To keep its choice, set localPref in every BGPAdvertisement before you migrate: 100 if none has one, otherwise less than the others.",
     },
     {
-      isApplicable: wasFrr && usesBuiltInBgp && !isOlderThan(installed, "0.14.9"),
+      isApplicable: wasFrr && usesBuiltInBgp && !hasTrait(installed, "setsHoldTime"),
       impact: "different",
       kind: "BGPPeer",
       names: selectNames(peers, ({ spec }) => (spec.holdTime ?? spec.keepaliveTime) === undefined),

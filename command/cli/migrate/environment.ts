@@ -36,7 +36,6 @@ export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<Migr
       "first",
       "kube-proxy",
       "IPVS mode without strictARP makes every node answer ARP for every address. Set ipvs.strictARP to true in ConfigMap kube-system/kube-proxy, and restart kube-proxy.",
-      "kubectl -n kube-system edit configmap kube-proxy",
     )
 
   const layer2 = listKind("L2Advertisement")

@@ -4,14 +4,14 @@ import type { ClusterOptions } from "../../admin/connect/cluster.ts"
 import { scopeCommand } from "../../admin/connect/scope.ts"
 
 /**
- * The categories of the results of `troupe migrate check`, in output order. `first` means that the user must act before
+ * The categories of the results of `troupe check`, in output order. `first` means that the user must act before
  * migrating. `unknown` means that the effect of the migration could not be determined.
  */
 export const migrationImpacts = ["first", "lost", "ignored", "different", "unknown", "same"] as const
-/** How the migration from MetalLB affects an object or setting. `troupe migrate check` groups its results by this category. */
+/** How the migration from MetalLB affects an object or setting. `troupe check` groups its results by this category. */
 export type MigrationImpact = (typeof migrationImpacts)[number]
 
-/** One result of `troupe migrate check` or `troupe check --pre`. */
+/** One result of `troupe check`. */
 export interface MigrationFinding {
   readonly impact: MigrationImpact
   /** The affected object or setting, such as `ConfigMap metallb-system/bgpextras` or `value speaker.frr.enabled`. */
@@ -34,7 +34,7 @@ export const createMigrationFinding = (
 export function formatFindingSection(title: string, findings: readonly MigrationFinding[]): readonly string[] {
   const lines = findings.flatMap(({ subject, text, command }) => [
     ...wrapText(`${subject}: ${text}`, 80, "  ", "    "),
-    ...(command === undefined ? [] : [`      ${command}`]),
+    ...(command === undefined ? [] : [command.replace(/^/gm, "      ")]),
   ])
   return lines.length === 0 ? [] : ["", title, ...lines]
 }

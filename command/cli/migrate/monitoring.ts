@@ -1,7 +1,7 @@
 import { getObjectId, formatObjectId } from "../../admin/manifests/objects.ts"
 import { type JsonObject, asArray, getObjectAt, asString } from "../../../common/json.ts"
 import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
-import { isOlderThan } from "../../admin/metallb/installation.ts"
+import { hasTrait } from "../../admin/metallb/versions.ts"
 import type { DetectedInstallation } from "./installed.ts"
 import type { HelmRelease } from "./release.ts"
 import { getEffectiveValue } from "./settings.ts"
@@ -16,7 +16,7 @@ export function* checkScraping(
   release: HelmRelease | undefined,
 ): Iterable<MigrationFinding> {
   const { component, live, before, after } = workload
-  const wasHttp = isOlderThan(installed, "0.16.0")
+  const wasHttp = hasTrait(installed, "servesPlainMetrics")
   const oldPort = before.get("--port") ?? (wasHttp ? "7472" : "9120")
   const port = after && getEffectiveValue(component, after, "--port")
   if (wasHttp)

@@ -8,6 +8,8 @@ import type { Secret } from "../../../kubernetes/objects.ts"
 export interface HelmRelease {
   readonly name: string
   readonly revision: number
+  /** True if Helm 4 applies the release on the server. It then refuses to change a field that another program has written. */
+  readonly isServerSide: boolean
   /** Name of the top-level chart. */
   readonly chart: string
   /** The path from the top-level chart to MetalLB's chart, as subchart names or aliases. Empty if they are the same chart. */
@@ -33,7 +35,7 @@ export function findHelmRelease(secrets: readonly Secret[], name: string): HelmR
   const record = decodeRecord(newest?.secret.data?.["release"] ?? "")
   const rendered = parseManifests(
     asString(record["manifest"])
-      .split(/^# Source: /m)
+      .split(/(?<=^---\n)# Source: /m)
       .map((part) => ({ name: part.slice(0, part.indexOf("\n")), text: `#${part}` })),
   ).manifests
   const speaker = rendered.find(({ object }) => findDaemonContainer(object, "speaker") !== undefined)
@@ -50,6 +52,7 @@ export function findHelmRelease(secrets: readonly Secret[], name: string): HelmR
   return {
     name,
     revision: Number(newest?.labels["version"]),
+    isServerSide: record["apply_method"] === "ssa",
     chart,
     subchartPath,
     values: mergeValues(inherited, getObjectAt(record, "config", ...subchartPath)),
@@ -72,7 +75,7 @@ function decodeRecord(data: string): JsonObject {
 function withoutChangedDefaults(values: JsonObject): JsonObject {
   const { metricsPort } = getObjectAt(values, "prometheus")
   // Helm does not record whether the user chose the FRR setting and the metrics port, so assume not.
-  // A wrong guess only makes `troupe migrate` print a needless warning.
+  // A wrong guess only makes `troupe check` print a needless warning.
   return mergeValues(values, {
     speaker: { frr: { enabled: false } },
     prometheus: metricsPort === 7472 ? { metricsPort: null } : {},

@@ -69,13 +69,33 @@ export function readWorkloads(
 /** Matches the flags and environment variables whose change in the migration is harmless or is checked elsewhere. */
 const harmlessSettings =
   // These settings do not affect addresses or announcements, or they have a migration check of their own.
-  /^(--(port|host|log-level|tls-min-version|tls-cipher-suites|health-probe-port|pprof-bind-address|bgp-debounce-timeout)|METALLB_(BGP_TYPE|ML_SECRET_KEY)|FRR_\w+|GO[A-Z]+)$/
+  /^(--(port|host|log-level|tls-min-version|tls-cipher-suites|health-probe-port|pprof-bind-address|bgp-debounce-timeout)|METALLB_(BGP_TYPE|ML_NAMESPACE|ML_SECRET_KEY)|FRR_\w+|GO[A-Z]+)$/
+
+/** Returns true if a gossip setting gets another value that selects the same Pods or the same key. */
+function isEquivalent(setting: string, { component, live, before, after }: MigratedWorkload): boolean {
+  const { metadata, spec } = getPodTemplate(live)
+  if (setting === "--ml-labels") {
+    const labels = Object.entries(metadata?.labels ?? {}).map((label) => label.join("="))
+    return (
+      after
+        ?.get(setting)
+        ?.split(",")
+        .every((label) => labels.includes(label)) === true
+    )
+  }
+  if (setting !== "--ml-secret-key-path") return false
+  const mount = findDaemonContainer(live, component)?.volumeMounts?.find((one) => one.mountPath === before.get(setting))
+  const { secretName, items } = spec?.volumes?.find(({ name }) => name === mount?.name)?.secret ?? {}
+  const isSameSecret = secretName !== undefined && secretName === after?.get("--ml-secret-name")
+  return isSameSecret && (items ?? []).every(({ key, path }) => key === path)
+}
 
 /** Compares each flag and environment variable of MetalLB's running Pods with its value after the migration to Troupe. */
 export function* checkSettings(
-  { component, before, after }: MigratedWorkload,
+  workload: MigratedWorkload,
   release: HelmRelease | undefined,
 ): Iterable<MigrationFinding> {
+  const { component, before, after } = workload
   const subject = `${component} flags and variables`
   if (after === undefined) {
     const flags = [...before.keys()].join(", ")
@@ -103,7 +123,8 @@ export function* checkSettings(
     if (isFlag && findFlag(component, setting) === undefined)
       yield createMigrationFinding("lost", subject, "Troupe has no such flag.")
     else if (next === value) unchanged++
-    else if (harmlessSettings.test(setting)) yield createMigrationFinding("different", subject, change)
+    else if (harmlessSettings.test(setting) || isEquivalent(setting, workload))
+      yield createMigrationFinding("different", subject, change)
     else if (release === undefined)
       yield createMigrationFinding(
         "first",
@@ -163,13 +184,21 @@ export function* checkPodSpec(
     extraContainers: listContainers(applied).filter(({ name }) => !builtIn.test(asString(name))),
   }
   const values = { ...release?.values, ...getObjectAt(release?.values, component) }
-  for (const [field, value] of Object.entries(customized))
-    if (isValueSet(value) && !isValueSet(values[field]))
-      yield createMigrationFinding(
-        "first",
-        `${component} ${field}`,
-        `The upgrade removes your custom ${field} setting. Copy the setting to Troupe's ${release ? "values" : "manifests"}.`,
-      )
+  // Bitnami's chart has presets for both. Neither keeps a Pod from a node.
+  const isPreset = (field: string) =>
+    release !== undefined &&
+    (field === "resources" || (field === "affinity" && !JSON.stringify(affinity).includes("requiredDuring")))
+  for (const [field, value] of Object.entries(customized)) {
+    if (!isValueSet(value) || isValueSet(values[field])) continue
+    const subject = `${component} ${field}`
+    yield isPreset(field)
+      ? createMigrationFinding("different", subject, "Troupe's default replaces the default of the installed chart.")
+      : createMigrationFinding(
+          "first",
+          subject,
+          `The upgrade removes your custom ${field} setting. Copy the setting to Troupe's ${release ? "values" : "manifests"}.`,
+        )
+  }
 }
 
 const unitBytes: Readonly<Record<string, number>> = {
@@ -185,10 +214,13 @@ const unitBytes: Readonly<Record<string, number>> = {
 
 /** Compares the limits of a daemon's container with what Troupe needs for this many Services. */
 export function* checkResourceLimits(
-  { component, live }: MigratedWorkload,
+  { component, live, applied }: MigratedWorkload,
   serviceCount: number,
   release: HelmRelease | undefined,
 ): Iterable<MigrationFinding> {
+  // Limits that only the installed chart sets go away with it.
+  const isOfChart = release !== undefined && isValueSet(findDaemonContainer(applied, component)?.resources?.limits)
+  if (isOfChart && !isValueSet(getObjectAt(release.values, component)["resources"])) return
   const { memory, cpu } = findDaemonContainer(live, component)?.resources?.limits ?? {}
   const [, amount, unit = ""] = /^([\d.]+(?:e\d+)?)(\w*)$/.exec(asString(memory)) ?? []
   const neededMib = estimateMemoryMib(serviceCount)[component]

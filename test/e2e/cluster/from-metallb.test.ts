@@ -104,7 +104,7 @@ async function nothingIsLost(t: ExecutionContext, work: () => Promise<unknown>):
 
 test("a release with MetalLB's names, labels, selectors and definitions is installed", async (t) => {
   cluster = await startCluster({ name: `from${process.pid}`, nodes: 2, onProgress: (line) => t.log(line) })
-  // migrate check distinguishes MetalLB from Troupe by the image name.
+  // troupe check distinguishes MetalLB from Troupe by the image name.
   for (const { name } of cluster.layout.nodes)
     await cluster.inNode(name, "ctr", ["--namespace=k8s.io", "images", "tag", getImageName(), metallbImage])
   cpSync(new URL("installed-metallb", import.meta.url), metallb, { recursive: true })
@@ -149,7 +149,7 @@ async function addPrometheusRule(name: string, ...expressions: readonly string[]
   await cluster.apply([{ apiVersion: `${group}/v1`, kind, metadata: { name, namespace: "default" }, spec: { groups } }])
 }
 
-test("migrate check names what a customized MetalLB 0.13 would lose, and Helm accepts its remedies", async (t) => {
+test("troupe check names what a customized MetalLB 0.13 would lose, and Helm accepts its remedies", async (t) => {
   // With OnDelete the running speakers stay. The check reads the DaemonSet.
   const speaker = {
     updateStrategy: { type: "OnDelete" },
@@ -165,7 +165,7 @@ test("migrate check names what a customized MetalLB 0.13 would lose, and Helm ac
   await addPrometheusRule("sessions", "metallb_bgp_session_up == 0", "frrk8s_bfd_session_up == 0")
   await cluster.kubectl(["label", "nodes", "--all", `${excludeLabel}=`])
 
-  const { code, out } = await runTroupe("migrate", "check")
+  const { code, out } = await runTroupe("check")
   await cluster.kubectl(["label", "nodes", "--all", `${excludeLabel}-`])
   t.is(code, 2, out)
   const sections = out.split("\n\n").map((section) => section.replaceAll(/\s+/g, " "))
@@ -281,7 +281,7 @@ function parentChart(name: string, subchart: string): string {
 const addressesOfServices = () => cluster.kubectl(["get", "services", "--output=jsonpath={..ingress[*].ip}"])
 
 if (isNightly)
-  test("as a subchart: migrate check says to change the dependency, and nothing is lost there and back", async (t) => {
+  test("as a subchart: troupe check says to change the dependency, and nothing is lost there and back", async (t) => {
     const before = { web, objects }
     t.teardown(async () => {
       web = before.web
@@ -295,7 +295,7 @@ if (isNightly)
     objects = await objectsOfTheUser()
     const addresses = await addressesOfServices()
 
-    const { code, out } = await runTroupe("migrate", "check")
+    const { code, out } = await runTroupe("check")
     t.is(code, 2, out)
     t.regex(
       out.replaceAll(/\s+/g, " "),

@@ -1,41 +1,59 @@
 import fs from "node:fs"
+import { resolve } from "node:path"
 import { buildLayerTar, type LayerFile } from "../../../deploy/image/layer.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { buildFrrLayers } from "../../dev-cluster/frr-image.ts"
 import { writeArchive } from "../../../deploy/image/oci.ts"
 
 /**
- * Builds substitutes for the images that MetalLB's `manifest` names, and imports them on each node. `directory` holds the static
- * programs of MetalLB and frr-k8s (CONTRIBUTING.md).
+ * Builds substitutes for the images that MetalLB's `manifest` names, and imports them on each node. `programs` holds the static
+ * programs of MetalLB and frr-k8s (CONTRIBUTING.md). Only the FRR sidecar needs the `source`, for its reloader.
  */
-export async function importMetallbImages(cluster: DevCluster, manifest: string, directory: string): Promise<void> {
-  const copy = (name: string, path = name) => ({
+export async function importMetallbImages(
+  cluster: DevCluster,
+  manifest: string,
+  metallb: { readonly programs: string; readonly source?: string },
+): Promise<void> {
+  const copy = (file: string, path = file) => ({
     path,
-    content: fs.readFileSync(`${directory}/${name}`),
+    content: fs.readFileSync(resolve(metallb.programs, file)),
     isExecutable: true,
   })
   const toLayer = async (...files: LayerFile[]) => ({ description: "MetalLB", tar: await buildLayerTar(files) })
-  const frr = [...(await buildFrrLayers()), await toLayer(...frrAccounts)]
-  const frrK8s = await toLayer(
-    copy("frr-k8s-controller", "frr-k8s"),
+  // The sidecar's start script needs a shell that knows [[.
+  const frr = [...(await buildFrrLayers()), await toLayer(...frrAccounts, copy("/bin/bash", "bin/sh"))]
+  const listSidecarTools = () => [
     copy("metrics", "frr-metrics"),
-    copy("status", "frr-status"),
-    copy("statuscleaner"),
-    copy("frr-reloader.sh"),
-  )
+    copy(`${metallb.source}/frr-tools/reloader/frr-reloader.sh`, "frr-reloader.sh"),
+    ...(manifest.includes("/cp-tool") ? [copy("cp-tool")] : []),
+  ]
   const images = {
-    controller: [await toLayer(copy("controller"))],
-    speaker: [await toLayer(copy("speaker"))],
-    frr,
-    "frr-k8s": [...frr, frrK8s],
+    controller: async () => [await toLayer(copy("controller"))],
+    // Without cp-tool, the Pod copies these tools with a shell. FRR's layers have one.
+    speaker: async () =>
+      manifest.includes("value: frr\n")
+        ? [...frr, await toLayer(copy("speaker"), ...listSidecarTools())]
+        : [await toLayer(copy("speaker"))],
+    frr: async () => frr,
+    "frr-k8s": async () => [
+      ...frr,
+      await toLayer(
+        copy("frr-k8s-controller", "frr-k8s"),
+        copy("metrics", "frr-metrics"),
+        copy("status", "frr-status"),
+        copy("statuscleaner"),
+        copy("frr-reloader.sh"),
+      ),
+    ],
   }
   const platform = { os: "linux", architecture: process.arch === "arm64" ? "arm64" : "amd64" } as const
-  for (const [name, layers] of Object.entries(images)) {
-    const image = new RegExp(`image: (\\S+/${name}:\\S+)`).exec(manifest)?.[1]
+  for (const [name, buildLayers] of Object.entries(images)) {
+    const image = new RegExp(`image: (\\S+[/-]${name}:\\S+)`).exec(manifest)?.[1]
     // The manifest of the native backend has no FRR.
     if (image === undefined && name.startsWith("frr")) continue
     if (image === undefined) throw new Error(`MetalLB's manifest has no image ${name}`)
     const file = `${cluster.layout.directory}/images/${name}.tar`
+    const layers = await buildLayers()
     await writeArchive(file, image, [{ platform, layers, entrypoint: [`/${name}`], environment: ["PATH=/usr/bin"] }])
     await Promise.all(
       cluster.layout.nodes.map(async (node) => {

@@ -13,15 +13,15 @@ export const listRouteLosses = ({ layout }: DevCluster, ip: string): readonly st
     .filter((line) => line.includes(`removed [sole] ${ip}/`))
 
 /** Starts to watch the Pods. `stop` returns the most controllers of MetalLB that ran at one time. */
-export function watchControllers({ kubeconfig }: DevCluster): { stop(): Promise<number> } {
+export function watchControllers({ kubeconfig }: DevCluster, namespace = systemNamespace): { stop(): Promise<number> } {
   const row = '{.type} {.object.metadata.name} {.object.status.phase} {.object.spec.containers[0].image}{"\\n"}'
   const watch = ["get", "pods", "--watch", "--output-watch-events", `--output=jsonpath=${row}`]
-  const kubectl = spawn("kubectl", [`--kubeconfig=${kubeconfig}`, "--namespace", systemNamespace, ...watch])
+  const kubectl = spawn("kubectl", [`--kubeconfig=${kubeconfig}`, "--namespace", namespace, ...watch])
   const running = new Set<string>()
   let most = 0
   createInterface(kubectl.stdout).on("line", (line) => {
     const [event, name = "", phase, image = ""] = line.split(" ")
-    if (event !== "DELETED" && phase === "Running" && image.includes("metallb/controller")) running.add(name)
+    if (event !== "DELETED" && phase === "Running" && /metallb[/-]controller/.test(image)) running.add(name)
     else running.delete(name)
     most = Math.max(most, running.size)
   })

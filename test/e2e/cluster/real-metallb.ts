@@ -1,7 +1,8 @@
-// Replaces MetalLB with frr-k8s while BGP runs, and goes back. It installs MetalLB's own chart and manifest, unchanged. The router
+// Replaces MetalLB while BGP runs, and goes back. It installs MetalLB's own chart and manifest, unchanged. The router
 // has no graceful restart. CONTRIBUTING.md explains the variables.
 //
-//     node bin/with-node.mjs test/e2e/cluster/real-metallb.ts [manifest] [chart]
+//     node bin/with-node.mjs test/e2e/cluster/real-metallb.ts [manifest] [chart]    # 0.16, with frr-k8s
+//     node bin/with-node.mjs test/e2e/cluster/real-metallb.ts [printed]             # an older version
 
 import assert from "node:assert/strict"
 import { readFileSync, writeFileSync } from "node:fs"
@@ -13,28 +14,35 @@ import { type DevCluster, startCluster } from "../../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../../dev-cluster/demo.ts"
 import { startPollingClient } from "../../dev-cluster/polling-client.ts"
 import { runShellOnHost } from "../../dev-cluster/stacked.ts"
-import { addClusterService, buildDemoDeployment, configureCluster } from "../../dev-cluster/troupe.ts"
-import { systemNamespace } from "../../../command/lab/objects.ts"
+import { buildDemoDeployment } from "../../dev-cluster/troupe.ts"
+import { buildLabConfiguration, buildService } from "../../../command/lab/objects.ts"
 import { readKernelNextHops } from "../../../command/lab/router.ts"
 import { runProgram } from "../../../command/lab/run.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { importMetallbImages } from "./metallb-images.ts"
 import { listRouteLosses, watchControllers } from "./migration-watch.ts"
+import { adapt, metallb, namespace, readManifest, releaseName } from "./metallb-source.ts"
+import { hasTrait } from "../../../command/admin/metallb/versions.ts"
+import { describeCheck } from "../../../command/cli/check/text.ts"
+import type { MigrationCheck } from "../../../command/cli/migrate/check.ts"
+import { asStringArray, getObjectAt } from "../../../common/json.ts"
+import { release } from "../../../common/release.ts"
+import { getProgramPath } from "../../dev-cluster/programs/build.ts"
 
-const { TROUPE_TEST_METALLB: speaker, TROUPE_TEST_METALLB_SOURCE: source } = process.env
-assert(speaker && source, "Set TROUPE_TEST_METALLB and TROUPE_TEST_METALLB_SOURCE (CONTRIBUTING.md).")
 const project = path.resolve(import.meta.dirname, "../../..")
-const manifest = readFileSync(`${source}/config/manifests/metallb-frr-k8s.yaml`, "utf8")
 const timeoutMs = 240_000
 
 let cluster: DevCluster
+let manifest: string
 let address: string
+/** With the IPv6 address, whose route goes over the IPv4 session. */
+let addresses: readonly string[]
 
 const say = (line: string) => console.log(`${process.uptime().toFixed(0).padStart(4)} s  ${line}`)
-const kubectl = (...args: string[]) => cluster.kubectl(["--namespace", systemNamespace, ...args], { timeoutMs })
+const kubectl = (...args: string[]) => cluster.kubectl(["--namespace", namespace, ...args], { timeoutMs })
 const apply = (input: string, ...args: string[]) => cluster.kubectl(["apply", "--filename=-", ...args], { input })
 const helm = (command: string, ...args: string[]) =>
-  cluster.helm([command, "metallb", ...args, "--namespace", systemNamespace], { timeoutMs })
+  cluster.helm([command, releaseName, ...args, "--namespace", namespace], { timeoutMs })
 const upgrade = (...args: string[]) => helm("upgrade", `${project}/deploy/chart`, "--reset-then-reuse-values", ...args)
 const waitForRollouts = () => kubectl("rollout", "status", "daemonsets,deployments")
 const listFrrPods = () => kubectl("get", "pods", "--selector=app=frr-k8s", "--output=name")
@@ -47,25 +55,68 @@ const waitForRoutes = (ip: string, count = 2) =>
     500,
   )
 
-async function expectCheck(exitCode: number): Promise<void> {
-  const args = [`${project}/command/cli/main.ts`, "migrate", "check", `--kubeconfig=${cluster.kubeconfig}`]
+async function expectCheck(exitCode: number): Promise<MigrationCheck> {
+  const args = [`${project}/command/cli/main.ts`, "check", "--output=json", `--kubeconfig=${cluster.kubeconfig}`]
   const { code, out, error } = await runProgram(process.execPath, args, { timeoutMs })
-  say(out + error)
-  assert.equal(code, exitCode)
+  assert.equal(code, exitCode, out + error)
+  const check = JSON.parse(out) as MigrationCheck
+  say(describeCheck(check))
+  return check
 }
 
-async function configure(): Promise<void> {
+/** Runs commands that the check has printed. Only the chart's location is replaced. */
+async function paste(commands: string | undefined): Promise<void> {
+  assert(commands)
+  const program = process.env["TROUPE_TEST_HELM"] ?? (await getProgramPath("helm"))
+  const script = `helm() { command ${program} "$@"; }\n${commands.replace(release.chart, `${project}/deploy/chart`)}`
+  const { code, out, error } = await runProgram("bash", ["-ec", script], { timeoutMs })
+  assert.equal(code, 0, out + error)
+}
+
+/** MetalLB's native BGP has no IPv6. */
+const usesFrr = () => /image: \S+\/frr:/.test(manifest)
+
+/** Creates a Service in the routed pool, and returns its addresses. */
+async function addService(name: string, spec = {}): Promise<readonly [string, ...string[]]> {
+  const service = buildService(name, "routed", usesFrr())
+  await cluster.apply(adapt([{ ...service, spec: { ...(service["spec"] as object), ...spec } }]))
+  const read = () => cluster.kubectl(["get", "service", name, "--output=jsonpath={..ingress[*].ip}"])
+  const text = await pollUntil(`waiting for the address of ${name}`, 60_000, async () => (await read()) || false, 500)
+  const [first = "", ...others] = text.split(" ")
+  return [first, ...others]
+}
+
+/** The lab's configuration, as far as an old version accepts it. With FRR, the password ends as `echo` leaves it. */
+function buildOldConfiguration(): readonly object[] {
+  const secret = {
+    apiVersion: "v1",
+    kind: "Secret",
+    type: "kubernetes.io/basic-auth",
+    metadata: { name: "bgp", namespace },
+    stringData: { password: usesFrr() ? "word\n" : "word" },
+  }
+  const objects = buildLabConfiguration(cluster.layout).map((object) => {
+    const spec = { ...getObjectAt(object, "spec") }
+    delete spec["enableGracefulRestart"]
+    if (!usesFrr() || hasTrait(metallb, "sendsBothFamilies")) delete spec["dualStackAddressFamily"]
+    if (object.kind === "BGPPeer") spec["passwordSecret"] = secret.metadata
+    if (object.kind === "IPAddressPool" && !usesFrr()) spec["addresses"] = asStringArray(spec["addresses"]).slice(0, 1)
+    return { ...object, spec }
+  })
+  return adapt([secret, ...objects])
+}
+
+async function configure(
+  objects: readonly object[] = buildLabConfiguration(cluster.layout, true, false),
+): Promise<void> {
   // kubelet would take a minute to mount the new certificates, unless the Pods change.
   await kubectl("rollout", "status", "daemonsets")
   await kubectl("annotate", "pods", "--all", "sync=now")
   await waitForRollouts()
-  await pollUntil(
-    "waiting for the webhook",
-    90_000,
-    () => succeeds(configureCluster(cluster, { gracefulRestart: false })),
-    1_000,
-  )
-  address = (await addClusterService(cluster, "web", "routed")).ipv4
+  await pollUntil("waiting for the webhook", 90_000, () => succeeds(cluster.apply(objects)), 1_000)
+  const all = await addService("web")
+  address = all[0]
+  addresses = all
   await waitForRoutes(address)
   await waitForAllBackends(cluster, address)
 }
@@ -77,13 +128,13 @@ async function paceSpeakers(name: string, minReadySeconds = 30): Promise<void> {
 }
 
 /** FRR offers graceful restart even if the BGPPeer does not ask for it, and stale routes would hide a gap. */
-async function disableGracefulRestart({ layout: { directory } }: DevCluster): Promise<void> {
+async function configureRouter({ layout: { directory } }: DevCluster): Promise<void> {
   const file = `${directory}/bird.conf`
   writeFileSync(
     file,
     readFileSync(file, "utf8").replaceAll(
       "graceful restart aware;",
-      "graceful restart off; long lived graceful restart off;",
+      `graceful restart off; long lived graceful restart off; ${metallb.isOld ? 'password "word";' : ""}`,
     ),
   )
   assert.match((await runProgram("birdc", ["-s", `${directory}/bird.ctl`, "configure"])).out, /Reconfigur/)
@@ -94,23 +145,55 @@ let stepCount = 0
 /** Runs `work` under a polling client. Afterwards a new Service must get a route from `speakers` nodes. */
 async function step(name: string, work: () => Promise<unknown>, speakers = 2): Promise<void> {
   const client = startPollingClient(cluster.layout.client.namespace, address)
-  const controllers = watchControllers(cluster)
+  const controllers = watchControllers(cluster, namespace)
   let mostControllers: number
   try {
     await work()
     if (speakers === 2) await waitForRollouts()
-    await waitForRoutes((await addClusterService(cluster, `new-${++stepCount}`, "routed")).ipv4, speakers)
+    await waitForRoutes((await addService(`new-${++stepCount}`))[0], speakers)
   } finally {
     await client.stop()
     mostControllers = await controllers.stop()
   }
   say(`${name}: ${client.summary()}; controllers of MetalLB: ${mostControllers}`)
-  assert.deepEqual(listRouteLosses(cluster, address), [])
+  assert.deepEqual(
+    addresses.flatMap((ip) => listRouteLosses(cluster, ip)),
+    [],
+  )
   assert.deepEqual(client.failed(), [])
   assert(mostControllers <= 1)
 }
 
 const scenarios: Record<string, () => Promise<void>> = {
+  async printed() {
+    await helm("install", metallb.chart, "--create-namespace")
+    await cluster.apply([buildDemoDeployment(1, { name: "single" })])
+    await configure(buildOldConfiguration())
+    const [sole] = await addService("sole", { externalTrafficPolicy: "Local", selector: { app: "single" } })
+    await waitForRoutes(sole, 1)
+    if (usesFrr() && hasTrait(metallb, "sendsBothFamilies")) {
+      const { findings } = await expectCheck(2)
+      await step("the peer asks for both families", () => paste(findings[0]?.command))
+      assert.deepEqual(listRouteLosses(cluster, sole), [])
+    }
+    const { findings, next, rollback } = await expectCheck(0)
+    assert(findings.some(({ subject }) => subject === "Service default/sole"))
+    await step("helm upgrade", () => paste(next))
+    await waitForRoutes(sole, 1)
+    await step("the standby is added", () => upgrade("--set=frrk8s.enabled=false", "--wait"))
+    await step("back to MetalLB", () => paste(rollback))
+    await waitForRoutes(sole, 1)
+    assert.equal(await kubectl("get", "daemonsets", "--output=jsonpath={..minReadySeconds}"), "")
+    await paste(`${process.execPath} ${project}/command/cli/main.ts cleanup --yes --kubeconfig=${cluster.kubeconfig}`)
+    assert.doesNotMatch(await kubectl("get", "crds"), /troupe/)
+    await pollUntil(
+      "waiting for the webhook",
+      90_000,
+      () => succeeds(kubectl("label", "bgppeers", "--all", "a=b")),
+      1_000,
+    )
+  },
+
   async manifest() {
     await apply(manifest)
     await configure()
@@ -131,12 +214,13 @@ const scenarios: Record<string, () => Promise<void>> = {
     await step("frr-k8s is removed", () => kubectl("delete", "daemonsets,deployments", frrK8s, "--cascade=foreground"))
     await step("frr-k8s is restored", () => apply(manifest, frrK8s))
     await step("back to MetalLB", () => paceSpeakers("speaker").then(() => apply(manifest)))
+    await paceSpeakers("speaker", 0)
   },
 
   async chart() {
-    await helm("install", `${source}/charts/metallb`, "--create-namespace")
+    await helm("install", metallb.chart, "--create-namespace")
     await configure()
-    await expectCheck(0)
+    const { rollback } = await expectCheck(0)
     const frrPods = await listFrrPods()
     await step("an upgrade that stalls", () => upgrade("--set=speaker.image.tag=none,controller.image.tag=none"), 1)
     await assert.rejects(upgrade("--set=frrk8s.enabled=false"), /would stop frr-k8s while it announces/)
@@ -146,19 +230,19 @@ const scenarios: Record<string, () => Promise<void>> = {
     await step("frr-k8s is removed", () => upgrade("--set=frrk8s.enabled=false", "--wait"))
     await pollUntil("waiting for frr-k8s to go", 60_000, async () => (await listFrrPods()) === "", 500)
     await step("frr-k8s is restored", () => helm("rollback", "4", "--wait"))
-    await step("back to MetalLB", () => paceSpeakers("metallb-speaker").then(() => helm("rollback", "1", "--wait")))
+    await step("back to MetalLB", () => paste(rollback))
 
     const spec = { nodeSelectors: [{ matchLabels: { "kubernetes.io/hostname": "node-1" } }] }
     await kubectl("patch", "bgpadvertisement/routed", "--type=merge", `--patch=${JSON.stringify({ spec })}`)
     await waitForRoutes(address, 1)
     await expectCheck(2)
     await assert.rejects(upgrade(), /only node-1 announces/)
-    await paceSpeakers("metallb-speaker", 0)
     await step("frr-k8s keeps the sessions", () => upgrade("--set=frrk8s.external=true").then(waitForRollouts), 1)
   },
 }
 
-for (const name of process.argv.length > 2 ? process.argv.slice(2) : Object.keys(scenarios)) {
+const fitting = metallb.isOld ? ["printed"] : ["manifest", "chart"]
+for (const name of process.argv.length > 2 ? process.argv.slice(2) : fitting) {
   const scenario = scenarios[name]
   assert(scenario, `The scenarios are ${Object.keys(scenarios).join(", ")}.`)
   cluster = await startCluster({ name: "metallb", nodes: 2, onProgress: say })
@@ -166,13 +250,16 @@ for (const name of process.argv.length > 2 ? process.argv.slice(2) : Object.keys
     // The webhook of frr-k8s listens in the host network.
     for (const node of cluster.layout.nodes)
       await runShellOnHost(node, "nft insert rule inet firewall input tcp dport 19443 accept")
-    await disableGracefulRestart(cluster)
-    await importMetallbImages(cluster, manifest, path.dirname(speaker))
+    await configureRouter(cluster)
+    manifest = metallb.isOld ? await helm("template", metallb.chart) : readManifest("frr-k8s")
+    await importMetallbImages(cluster, manifest, metallb)
     await cluster.apply([buildDemoDeployment(2)])
     await scenario()
     // The absence of losses means something only if this one shows.
     await cluster.kubectl(["delete", "service", "web"])
-    await pollUntil("waiting for BIRD to log a loss", 60_000, async () => listRouteLosses(cluster, address).length > 0)
+    await pollUntil("waiting for BIRD to log a loss", 60_000, async () =>
+      addresses.every((ip) => listRouteLosses(cluster, ip).length > 0),
+    )
     say(`${name}: passed`)
   } finally {
     await cluster.stop()

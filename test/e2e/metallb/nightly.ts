@@ -37,11 +37,8 @@ import {
 import { writeRecording } from "../../support/metallb/recording.ts"
 import { importMetallbImages } from "../cluster/metallb-images.ts"
 import { configuration, defineTroubles } from "./troubles.ts"
+import { metallb, readManifest } from "../cluster/metallb-source.ts"
 
-const { TROUPE_TEST_METALLB: speaker, TROUPE_TEST_METALLB_SOURCE: source } = process.env
-assert(speaker && source, "Set TROUPE_TEST_METALLB and TROUPE_TEST_METALLB_SOURCE (CONTRIBUTING.md).")
-const programs = path.dirname(speaker)
-const readManifest = (backend: Backend) => fs.readFileSync(`${source}/config/manifests/metallb-${backend}.yaml`, "utf8")
 const words = process.argv.slice(2)
 const isSelected = (name: string, all: readonly string[]) =>
   words.includes(name) || !words.some((word) => all.includes(word))
@@ -74,7 +71,7 @@ async function install(backend: Backend): Promise<void> {
   // The webhook of frr-k8s listens in the host network.
   for (const node of cluster.layout.nodes)
     await runShellOnHost(node, "nft insert rule inet firewall input tcp dport 19443 accept")
-  await importMetallbImages(cluster, readManifest(backend), programs)
+  await importMetallbImages(cluster, readManifest(backend), metallb)
   await cluster.kubectl(["apply", "--filename=-"], { input: readManifest(backend) })
   await cluster.apply([buildDemoDeployment(2)])
   // kubelet would take a minute to mount the new certificates, unless the Pods change.
@@ -184,7 +181,7 @@ async function checkCommands(): Promise<void> {
   await expectRun(["explain", "web"], 0, /node-2/, "admin")
   await expectRun(["collect", `--out=${directory}/archive.tar.gz`], 0, /before compression $/, "admin")
   for (const args of [["history"], ["status", "bgp"], ["actors"], ["drain", "node-1"], ["capture", "web"], ["version"]])
-    await expectRun(args, 1, /troupe: This needs Troupe's speakers/)
+    await expectRun(args, 1, /troupe: This command needs Troupe/)
   await expectRun(["status"], 0, /^No problems found in 3 Services, 2 speakers/)
   await expectRun(["diagnose"], 0, /^3 Services: 3 work\./)
 }

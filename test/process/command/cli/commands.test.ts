@@ -158,7 +158,7 @@ const withContainers = ({ kind }: JsonObject, spec: JsonObject): JsonObject =>
   kind === "Pod" ? { ...spec, containers: [{ name: "speaker", image: "troupe" }] } : spec
 
 test("the help lists exit codes", async (t) => {
-  for (const command of [["config", "check"], ["plan"], ["explain", "service"], ["migrate", "check"]]) {
+  for (const command of [["config", "check"], ["plan"], ["explain", "service"], ["check"]]) {
     const { code, out } = await troupe([...command, "--help"])
     t.is(code, 0)
     t.regex(out, /Exit code: 0 /)

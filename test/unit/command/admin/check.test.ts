@@ -1,6 +1,6 @@
 import test from "ava"
 import { checkBeforeInstall } from "../../../../command/cli/check/before-install.ts"
-import { describeFindings } from "../../../../command/cli/commands/check.ts"
+import { describeCheck } from "../../../../command/cli/check/text.ts"
 import type { JsonObject } from "../../../../common/json.ts"
 import { installedMetalLB } from "../../../support/cli/installed-metallb.ts"
 
@@ -15,21 +15,26 @@ const named = (kind: string, name: string, more: JsonObject = {}) => ({
   ...more,
 })
 const check = (objects: readonly JsonObject[], minor = 34, forbidden: readonly string[] = []) => [
-  ...checkBeforeInstall({ objects, version: { major: 1, minor }, forbidden }),
+  ...checkBeforeInstall({
+    objects,
+    installNamespace: "metallb-system",
+    installations: [],
+    version: { major: 1, minor },
+    forbidden,
+  }),
 ]
 const findings = (...objects: readonly JsonObject[]) =>
   check(objects).map(({ impact, subject }) => `${impact} ${subject}`)
 
 test("a compatible installation has no blocker", (t) => {
   t.deepEqual(findings(machine("n1"), machine("n2", "linux", "arm64")), [])
-  t.is(describeFindings([]), "Troupe would work in this cluster")
 })
 
 test("blockers are listed", (t) => {
   const pod = named("Pod", "proxy", { spec: { hostNetwork: true, containers: [{ ports: [{ containerPort: 7946 }] }] } })
-  const proxy = named("ConfigMap", "kube-proxy", { data: { "config.conf": "mode: ipvs\n" } })
   t.deepEqual(findings({ ...pod, status: { phase: "Succeeded" } }), [])
-  t.deepEqual(findings(pod, proxy), ["first kube-proxy", "first port 7946"])
+  t.deepEqual(findings(pod), ["first port 7946"])
+  t.deepEqual(findings(pod, ...installedMetalLB()), ["first port 7946"])
   const labels = { "pod-security.kubernetes.io/enforce": "baseline" }
   t.deepEqual(findings({ kind: "Namespace", metadata: { name: "metallb-system", labels } }), [
     "first Namespace metallb-system",
@@ -40,7 +45,7 @@ test("blockers are listed", (t) => {
     ["Kubernetes 1.20", "RBAC permissions"],
   )
   t.regex(
-    describeFindings(old),
+    describeCheck({ findings: old, ready: false, next: "" }),
     /^Troupe would not work.*\n\nDO THIS FIRST\n {2}Kubernetes 1\.20: Troupe needs version 1\.25 or newer\n/,
   )
 })
@@ -49,5 +54,5 @@ test("notes are listed", (t) => {
   t.deepEqual(findings(machine("w1", "windows")), ["different Node w1"])
   t.deepEqual(findings(named("DaemonSet", "calico-node")), ["different Calico"])
   t.deepEqual(findings(named("CustomResourceDefinition", "ciliumbgpclusterconfigs.cilium.io")), ["different Cilium"])
-  t.deepEqual(findings(...installedMetalLB()), ["different Namespace metallb-system"])
+  t.deepEqual(findings(...installedMetalLB()), [])
 })
