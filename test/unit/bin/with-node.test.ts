@@ -10,3 +10,11 @@ test("an old Node on a platform without a packaged one prints which version to i
     stderr: "Troupe needs Node 24.12 or newer, but this is Node 20.1.0. Install it from https://nodejs.org.\n",
   })
 })
+
+test("the command starts on Windows, which cannot replace a process, and passes its exit code on", (t) => {
+  const pretend = encodeURIComponent(`Object.defineProperty(process, "platform", { value: "win32" })`)
+  const run = (...args: readonly string[]) =>
+    spawnSync(process.execPath, ["--import", `data:text/javascript,${pretend}`, ...args], { encoding: "utf8" })
+  t.regex(run("bin/troupe.mjs", "version", "--client").stdout, /^troupe +\d/)
+  t.is(run("bin/with-node.mjs", "--eval", "process.exit(2)").status, 2)
+})
