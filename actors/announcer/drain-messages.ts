@@ -32,7 +32,7 @@ export interface DrainedService {
   readonly service: ServiceKey
   readonly protocol: "layer2" | "bgp"
   readonly ips: readonly string[]
-  /** BGP only: the addresses whose routes an established session of this node carries. */
+  /** BGP only: the addresses whose routes an established session of this node carries, or would without the drain. */
   readonly routed?: readonly string[]
   /** Whether this node still announces the Service, or other nodes have taken over. */
   readonly state:

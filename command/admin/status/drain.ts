@@ -34,7 +34,7 @@ function describeNode({ node, ineligibleReason, done }: DrainStatus): string {
   return done ? `${node} announces nothing: ${reason}` : `${node} is moving its Services to other nodes: ${reason}`
 }
 
-function describe({ state, to, confirmed, isOnlyCandidate }: DrainedService): string {
+function describe({ state, to, confirmed, routed, isOnlyCandidate }: DrainedService): string {
   switch (state) {
     case "announced":
       return isOnlyCandidate ? "only this node can announce the Service" : `would move to ${to ?? "other nodes"}`
@@ -42,6 +42,7 @@ function describe({ state, to, confirmed, isOnlyCandidate }: DrainedService): st
       return `the Service is moving to ${to ?? "another node"}`
     case "moved":
       if (confirmed === undefined) return `this node has stopped${to === undefined ? "" : `, and ${to} is next`}`
+      if (!confirmed && routed?.length === 0) return "this node had no working route for it"
       return confirmed ? `node ${to} announces the Service` : "no other node was seen to announce it"
     case "retained":
       return "this node still announces the Service"

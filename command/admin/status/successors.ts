@@ -39,3 +39,6 @@ export const confirmMoves = (status: DrainStatus, others: readonly DrainStatus[]
     return to === undefined ? { ...drained, confirmed: false } : { ...drained, to, confirmed: true }
   }),
 })
+
+/** Returns true if no other node has taken the Service over yet. A route that the drained node did not carry cannot be lost. */
+export const isAwaited = ({ confirmed, routed }: DrainedService): boolean => confirmed === false && routed?.length !== 0

@@ -10,7 +10,7 @@ import { pollUntil } from "../../../command/lab/wait.ts"
 import { getName } from "../../../kubernetes/client/connection/metadata.ts"
 import { get } from "../../support/cli/get.ts"
 import { labTest, troupe } from "../../support/lab/support.ts"
-import { layer2, pool, service } from "../diagnose/broken-services.ts"
+import { bgp, layer2, peer, pool, service } from "../diagnose/broken-services.ts"
 import { listen } from "../diagnose/fixture.ts"
 import { rule, sh } from "../diagnose/injected-faults.ts"
 
@@ -46,6 +46,7 @@ test("a drain counts only nodes that announce, or can, and one without NET_RAW i
   await actions.waitForHttpResponse(lab, routed)
   t.like(await run("drain", "node-1", "--wait", "--force"), { code: 0 })
   t.regex((await run("drain", "node-1", "--status")).out, /default\/shop .* no other node was seen to announce it/)
+  t.like(await run("drain", "node-1", "--wait", "--timeout=1s"), { code: 2 }, "a second call misses the lost route")
   await run("undrain", "node-1", "--wait")
   await firewall.repair()
   await Promise.all(["node-1", "node-2"].map(waitForPrefix))
@@ -71,9 +72,21 @@ test("a drain counts only nodes that announce, or can, and one without NET_RAW i
 
   await lab.kube.remove(outer)
   await pollUntil("waiting for the deletion", 30_000, async () => (await getStatus("node-1"))?.counts.layer2 === 0)
-  const { code, out } = await run("drain", "node-1", "--wait")
-  t.regex(out, /default\/shop +bgp .* node node-2 announces the Service/)
-  t.is(code, 0)
+  // No node has ever had a session for this route, so no call must wait for it.
+  for (const object of [
+    peer("dead", { peerAddress: "192.0.2.99" }),
+    pool("dead", "198.18.0.1/32"),
+    bgp("dead", { peers: ["dead"] }),
+    service("dead", { annotations: { "address-pool": "dead" } }),
+  ])
+    await lab.kube.apply(object)
+  await pollUntil("waiting for the dead route", 30_000, async () => (await getStatus("node-1"))?.counts.bgp === 2)
+  for (const call of ["first", "second"]) {
+    const { code, out } = await run("drain", "node-1", "--wait")
+    t.regex(out, /default\/dead +bgp .* no working route[^]*default\/shop +bgp .* node node-2 announces the Service/)
+    t.is(code, 0, call)
+  }
+  await lab.kube.remove(peer("dead", {}))
   await actions.waitForRoute(lab, `${routed}/32`, ["node-2"])
 
   const words = fs.readFileSync(`/proc/${lab.processes.pid("node-2")}/cmdline`, "utf8").split("\0")
