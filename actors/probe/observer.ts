@@ -3,6 +3,7 @@ import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import { describeThrown } from "../../supervision/describe.ts"
 import { compileInterfacePattern, type NamePattern } from "../layer2/selection.ts"
 import { failAllProbes, toProbeFailure, listProbeLinks, type ProbeContext } from "./context.ts"
+import { Greeters } from "./greeters.ts"
 import type { ObserverRequest, ObserverProbeName } from "./messages.ts"
 import { probeAddressResolution } from "./probes/answerers.ts"
 import { probeEndpoints } from "./probes/endpoints.ts"
@@ -24,12 +25,13 @@ interface ObserverState {
   readonly exclude: NamePattern | undefined
   readonly budget: ProbeRateLimiter
   readonly watches: HandshakeWatches
+  readonly greeters: Greeters
 }
 
 const probesByName: {
   readonly [Name in ObserverProbeName]: (
     context: ProbeContext,
-    watches: HandshakeWatches,
+    state: ObserverState,
   ) => ProbeResult<ObservationByProbe[Name]> | Promise<ProbeResult<ObservationByProbe[Name]>>
 } = {
   interfaces: probeInterfaces,
@@ -39,9 +41,9 @@ const probesByName: {
   routers: probeRouters,
   sessions: probeSessions,
   returnPath: probeReturnPath,
-  endpoints: probeEndpoints,
-  watch: (context, watches) => watches.start(context),
-  handshakes: (context, watches) => watches.end(context),
+  endpoints: (context, { greeters }) => probeEndpoints(context, greeters),
+  watch: (context, { watches }) => watches.start(context),
+  handshakes: (context, { watches }) => watches.end(context),
 }
 
 /** Runs probes in a thread of its own, so that a slow or crashing probe cannot affect announcements or BGP sessions. */
@@ -53,6 +55,7 @@ export const observerActor: Actor<ObserverConfig, ObserverState, ObserverRequest
       exclude: exclude.ok ? exclude.value : undefined,
       budget: new ProbeRateLimiter(environment.timers),
       watches: new HandshakeWatches(),
+      greeters: new Greeters(environment.timers),
     }
   },
   receive(state, message, context) {
@@ -65,10 +68,11 @@ export const observerActor: Actor<ObserverConfig, ObserverState, ObserverRequest
 }
 
 async function runProbes(
-  { exclude, budget, watches }: ObserverState,
+  state: ObserverState,
   message: ObserverRequest,
   { environment }: ActorContext<ObserverRequest>,
 ): Promise<Observations["answers"]> {
+  const { exclude, budget } = state
   const { host } = environment
   const interfaces = environment.packets.interfaces()
   if (host === undefined)
@@ -76,17 +80,17 @@ async function runProbes(
   if (!interfaces.ok) return failAllProbes(message.probeNames, interfaces.error.message)
   const links = listProbeLinks(interfaces.value, exclude)
   const context: ProbeContext = { environment, host, budget, subject: message.subject, links }
-  const running = message.probeNames.map(async (name) => [name, await runProbe(name, context, watches)] as const)
+  const running = message.probeNames.map(async (name) => [name, await runProbe(name, context, state)] as const)
   return Object.fromEntries(await Promise.all(running))
 }
 
 async function runProbe(
   name: ObserverProbeName,
   context: ProbeContext,
-  watches: HandshakeWatches,
+  state: ObserverState,
 ): Promise<ProbeResult<unknown>> {
   try {
-    return await probesByName[name](context, watches)
+    return await probesByName[name](context, state)
   } catch (error) {
     return toProbeFailure("failed", describeThrown(error))
   }

@@ -1,9 +1,7 @@
 import { isSameTarget } from "../../../diagnosis/connections.ts"
+import { restMs } from "../../../diagnosis/greeting.ts"
 import type { ClientConnection, ClientTarget } from "../../../diagnosis/input.ts"
 import type { Observations, ObservedHandshake } from "../../../diagnosis/observations.ts"
-
-/** The window of `ufw limit`. OpenSSH forgets two idle connections sooner. */
-const restMs = 30_000
 
 /** What both ends saw of the command's connections to one Service. */
 export interface ClientTest {
