@@ -15,6 +15,9 @@ export const toSingleLine = (text: string): string => escapeControlCharacters(te
 /** Quotes a value that a tenant controls, such as an annotation. The result is one line of limited length. */
 export const quoteText = (text: string): string => toSingleLine(JSON.stringify(truncateText(text, 100)))
 
+/** Quotes a message that somebody else has written, such as an Event's, so that nobody takes it for our advice. */
+export const quoteMessage = (text: string): string => toSingleLine(JSON.stringify(truncateText(text, 400)))
+
 /** Quotes a name that a tenant has given, unless it is a plain word. */
 export const quoteName = (name: string): string => (/^[\w.,-]{1,253}$/.test(name) ? name : quoteText(name))
 

@@ -134,3 +134,10 @@ export function buildUnprobedCheck(
 /** Says why no other node could be asked to probe a node. */
 export const explainNoProber = ({ silentSpeakers }: DiagnosisInput): string =>
   silentSpeakers.size > 0 ? "no other speaker on its segment responded" : "no other node is on its segment"
+
+/** Advises to create resources. While the webhook is unreachable, that is what has just failed, so its repair comes first. */
+export function suggestCreation({ findings }: DiagnosisInput, resources: string): readonly Advice[] {
+  const webhook = findings.find(({ kind }) => kind === "webhook-unreachable")
+  if (webhook === undefined) return [{ text: `Create ${resources}` }]
+  return [...(webhook.fix ?? []), { text: `When the API server reaches the webhook, create ${resources}` }]
+}

@@ -8,12 +8,12 @@ import {
 import { getRequestedPool, getSharingConstraints, parseCurrentAddresses } from "../../decisions/allocation/request.ts"
 import { checkSharing } from "../../decisions/allocation/sharing.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
-import { quoteText, shell } from "../../common/plain-text.ts"
+import { quoteMessage, quoteText, shell } from "../../common/plain-text.ts"
 import type { CauseExplanation, DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
 import { findStatusConflict } from "../flapping.ts"
 import { findMisplacedResource } from "../misplaced.ts"
 import { formatPoolEdit } from "../pool-edit.ts"
-import { buildFailedCheck, buildPassedCheck, suggestConfigCheck } from "../checks.ts"
+import { buildFailedCheck, buildPassedCheck, suggestConfigCheck, suggestCreation } from "../checks.ts"
 import type { DiagnosisInput } from "../input.ts"
 import { listServiceAddresses, formatList, deduplicate, inflect } from "../text.ts"
 import { apiGroup } from "../../common/api-group.ts"
@@ -105,6 +105,9 @@ function explainInvalidPools(input: DiagnosisInput, errors: readonly string[]): 
   }
 }
 
+/** The Events in which MetalLB's controller says why it assigns no address. */
+const failureReasons = new Set(["AllocationFailed", "LoadBalancerFailed", "InternalError"])
+
 function explainUnwrittenStatus(
   { service, installNamespace, refusedWrite, metallb }: DiagnosisInput,
   wanted: readonly string[],
@@ -115,24 +118,28 @@ function explainUnwrittenStatus(
     return {
       cause: "status-write-refused",
       effect,
-      reason: refusedWrite,
+      reason: `an Event says ${quoteMessage(refusedWrite)}`,
       measured,
       fix: [
         {
-          text: "Change the Service as the message asks, or let the controller update services/status: check admission policies, webhooks and its role",
+          text: "Check whether an admission policy, a webhook or a missing permission keeps the controller from updating services/status",
         },
       ],
     }
+  const failure = metallb?.events.find(({ reason }) => failureReasons.has(reason))
   return {
     cause: "controller-does-not-write",
     certainty: "probable",
     effect,
-    reason: "the controller has not assigned an address yet",
+    reason: failure
+      ? `the Event ${failure.reason} says ${quoteMessage(failure.message)}`
+      : "the controller has not assigned an address yet",
     measured,
-    evidence: [
-      ...(metallb?.events ?? []).slice(0, 1).map(({ reason, message }) => `Event ${reason}: ${message}`),
-      "Assignment normally takes less than a second. The controller may be stuck or not be the leader, or its write may be refused.",
-    ],
+    evidence: failure
+      ? []
+      : [
+          "Assignment normally takes less than a second. The controller may be stuck or not be the leader, or its write may be refused.",
+        ],
     fix: [
       {
         text: "Check the controller's log",
@@ -165,18 +172,17 @@ function explainReason(
   last: AllocationReason,
   reasons: readonly AllocationReason[],
 ): CauseExplanation | undefined {
-  const { installNamespace, service } = input
+  const { installNamespace } = input
   switch (last.kind) {
     case "no-pools":
       return (
         findMisplacedResource(input, ["IPAddressPool"]) ?? {
           cause: "no-pools",
           reason: "there is no IPAddressPool",
-          fix: [
-            {
-              text: `Create an IPAddressPool in namespace ${installNamespace}, and an L2Advertisement or BGPAdvertisement for it`,
-            },
-          ],
+          fix: suggestCreation(
+            input,
+            `an IPAddressPool in namespace ${installNamespace}, and an L2Advertisement or BGPAdvertisement for it`,
+          ),
         }
       )
     case "no-cluster-ips":
@@ -189,11 +195,7 @@ function explainReason(
       return {
         cause: "cluster-is-single-stack",
         reason: "the Service requires dual stack, but has only one cluster IP",
-        fix: [
-          {
-            run: shell`kubectl -n ${service.namespace} patch service ${service.name} -p '{"spec":{"ipFamilyPolicy":"PreferDualStack"}}'`,
-          },
-        ],
+        fix: [{ text: "If one IP family is enough, set the Service's ipFamilyPolicy to PreferDualStack" }],
       }
     case "request-invalid":
     case "current-family-unknown":
@@ -324,12 +326,7 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Caus
       return {
         cause: "request-invalid",
         reason: `the requested host part ${refusal.address} fits the pools ${formatList(refusal.pools)}`,
-        fix: [
-          {
-            text: "Name one of them, for example",
-            run: shell`kubectl -n ${service.namespace} annotate --overwrite service ${service.name} metallb.io/address-pool=${refusal.pools[0] ?? ""}`,
-          },
-        ],
+        fix: [{ text: "Name one of them in the annotation metallb.io/address-pool", run: edit }],
       }
     case "none-available":
     case "requested-twice":
@@ -425,6 +422,7 @@ function explainNoPool(input: DiagnosisInput, reasons: readonly AllocationReason
       reason: `pool ${formatList(manual)} must be requested by name (autoAssign: false)`,
       fix: [
         {
+          text: `If this Service is meant to be reachable in pool ${manual[0]}, request the pool`,
           run: shell`kubectl -n ${service.namespace} annotate service ${service.name} metallb.io/address-pool=${manual[0] ?? ""}`,
         },
       ],

@@ -86,7 +86,6 @@ export function explainUnserved(
 }
 
 export function explainLostReply(
-  input: DiagnosisInput,
   { node, source, address, interface: arrival }: Sighting,
   departure: string,
 ): CauseExplanation {
@@ -102,14 +101,12 @@ export function explainLostReply(
       ],
       fix: [],
     }
-  const isAttached = findAttachedInterfaces(input, node, source).some(({ name }) => name === arrival)
   return {
     ...common,
     reason: describeAsymmetry(node, arrival, departure),
     fix: [
       {
-        text: `On ${node}, remove the route or rule that sends the replies to ${departure}, or route the client's network through ${arrival}`,
-        run: shell`ip route replace ${source} ${isAttached ? ["dev"] : ["via", "ROUTER", "dev"]} ${arrival}`,
+        text: `On each node, send only the Service's replies through ${arrival}, by policy routing: see docs/guides/second-network.md. The node may need its route through ${departure}`,
       },
     ],
     commands: [{ text: `On ${node}`, run }],
@@ -199,8 +196,8 @@ export function explainSomeFailures(
     nodes.some((node) => node !== host),
   )
   const tunnel = {
-    text: `The way from ${formatList(nodes)} to the Pods on ${formatList(others)} loses forwarded packets. With a tunnel on a virtual card, try this on each node`,
-    run: "ethtool -K TUNNEL-INTERFACE tx-checksum-ip-generic off",
+    text: `The way from ${formatList(nodes)} to the Pods on ${formatList(others)} loses forwarded packets. On a virtual card, the tunnel's checksum offload can cause this`,
+    run: "ethtool --show-offload TUNNEL-INTERFACE",
   }
   return {
     cause: "some-connections-fail",

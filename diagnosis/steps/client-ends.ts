@@ -1,4 +1,4 @@
-/** Classifies the command's connections by what both of their ends saw, as the table in `docs/reference/diagnose.md` does. */
+/** Classifies the command's connections by what both of their ends saw, as the list in `docs/reference/diagnose.md` does. */
 import { getObservation } from "../checks.ts"
 import {
   expectsAnswer,

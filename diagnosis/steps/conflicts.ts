@@ -105,7 +105,7 @@ function explainOtherNode(input: DiagnosisInput, address: string, other: string,
       reason: `${other} also answers for the address, probably because proxy_arp is on`,
       fix: [
         {
-          text: `Turn off proxy_arp on ${other}, for the interface and in net.ipv4.conf.all`,
+          text: `Turn off proxy_arp on ${other}, unless a VPN or a virtual machine there needs it`,
           run: shell`sysctl -w net.ipv4.conf.all.proxy_arp=0 ${formatSysctlName(proxy.name, "proxy_arp")}=0`,
         },
       ],

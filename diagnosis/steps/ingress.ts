@@ -242,7 +242,10 @@ function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): Di
       reason: `${path.name} is NotReady${notReady === "" ? "" : ` (${notReady})`}`,
       fix: [
         { text: "Find out why the node is not Ready", run: shell`kubectl describe node ${path.name}` },
-        { text: "Move its addresses to other nodes meanwhile", run: shell`troupe drain ${path.name}` },
+        {
+          text: "A drain can move its addresses meanwhile. To see where to",
+          run: shell`troupe drain ${path.name} --status`,
+        },
       ],
     }
   const specific =

@@ -3,6 +3,7 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { ParsedSilentNodeReport } from "../../../config/cluster-api.ts"
 import type { ParsedNode } from "../../../config/objects.ts"
 import { describeIneligible, findIneligibleReason } from "../../../decisions/announcement/node-eligibility.ts"
+import type { Advice } from "../../../diagnosis/diagnosis.ts"
 import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
 import type { DiagnosisInput } from "../../../diagnosis/input.ts"
 import { formatList, inflect, pluralize } from "../../../diagnosis/text.ts"
@@ -26,15 +27,40 @@ export interface Installation extends Pick<DiagnosisInput, "installNamespace" | 
 
 const because = (reason: string | undefined): string => (reason === undefined ? "" : ` because ${reason}`)
 
+const suggestPodSecurity = (namespace: string, daemonSet: string): readonly Advice[] => [
+  {
+    text: "Speakers need the node's network. Allow that for all Pods of their namespace",
+    run: shell`kubectl label --overwrite namespace ${namespace} pod-security.kubernetes.io/enforce=privileged`,
+  },
+  {
+    text: "Then make Kubernetes create the Pods now, because its next attempt can be minutes away",
+    run: shell`kubectl -n ${namespace} rollout restart daemonset ${daemonSet}`,
+  },
+]
+
+function suggestCrashLog(pods: readonly PodHealth[], namespace: string): readonly Advice[] {
+  const { name, crashedContainer } = pods.find(({ isCrashing }) => isCrashing) ?? {}
+  if (name === undefined || crashedContainer === undefined) return []
+  const run = shell`kubectl -n ${namespace} logs ${name} -c ${crashedContainer} --previous --tail=20`
+  return [{ text: "Read the log of the run that crashed", run }]
+}
+
 /** Reports each node with a speaker at most once, by its most basic fault. */
 export function checkNodes(installation: Installation): readonly HealthFinding[] {
   const { listKind, nodes, pods, running, clocks, installNamespace } = installation
   const speakers = pods.filter(({ component }) => component === "speaker")
   const [daemonSet] = selectWorkloads(listKind("DaemonSet"), "speaker")
   const whyMissing = daemonSet && explainMissingPods(daemonSet, listKind("Event"))
-  const fix = [{ text: "Check the speaker Pods", run: shell`kubectl -n ${installNamespace} describe daemonsets,pods` }]
+  const check = { text: "Check the speaker Pods", run: shell`kubectl -n ${installNamespace} describe daemonsets,pods` }
+  const suggest = (own: readonly PodHealth[]) => [...suggestCrashLog(own, installNamespace), check]
+  // The API server gives this refusal no reason of its own, so only its text tells.
+  const whenMissing =
+    daemonSet && whyMissing?.includes("violates PodSecurity")
+      ? suggestPodSecurity(installNamespace, getName(daemonSet))
+      : [check]
   if (running?.size === 0) {
     const reason = speakers.length === 0 ? whyMissing : speakers.find((pod) => pod.reason !== undefined)?.reason
+    const fix = speakers.length === 0 ? whenMissing : suggest(speakers)
     return [{ kind: "no-speaker", result: "failed", message: `no speaker is ready${because(reason)}`, fix }]
   }
   const silent = findSilentNodes(listKind("SilentNodeReport"), pods, clocks)
@@ -71,8 +97,14 @@ export function checkNodes(installation: Installation): readonly HealthFinding[]
   const lacking = asNumber(desired) - asNumber(current)
   const missing = `${pluralize(lacking, "speaker Pod")} ${lacking === 1 ? "is" : "are"} missing${because(whyMissing)}`
   return [
-    ...groupByText(faults).map((finding) => (finding.kind === "node-down" ? finding : { ...finding, fix })),
-    ...(lacking > 0 ? [{ kind: "speaker-missing", result: "failed", message: missing, fix } as const] : []),
+    ...groupByText(faults).map((finding) =>
+      finding.kind === "node-down"
+        ? finding
+        : { ...finding, fix: suggest((finding.nodes ?? []).flatMap((node) => podsByNode.get(node) ?? [])) },
+    ),
+    ...(lacking > 0
+      ? [{ kind: "speaker-missing", result: "failed", message: missing, fix: whenMissing } as const]
+      : []),
   ]
 }
 
@@ -98,6 +130,7 @@ export function checkController({
   const own = pods.filter(({ component }) => component === "controller")
   const bad = own.filter(({ isReady, isCrashing }) => !isReady || isCrashing)
   const fix = [
+    ...suggestCrashLog(own, installNamespace),
     { text: "Check the controller Pods", run: shell`kubectl -n ${installNamespace} describe deployments,pods` },
   ]
   const [deployment] = selectWorkloads(listKind("Deployment"), "controller")

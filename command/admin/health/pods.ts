@@ -26,6 +26,7 @@ export interface PodHealth extends Pick<DaemonPod, "name" | "node" | "component"
   readonly isReady: boolean
   /** True if a container is in a crash loop, even if it runs at the moment. */
   readonly isCrashing: boolean
+  readonly crashedContainer?: string
   /** When the daemon's container started, in Unix milliseconds on its node's clock. */
   readonly startedMs?: number
   /** Why the Pod crashes or is not ready, if Kubernetes says. */
@@ -51,7 +52,8 @@ export function readPodHealth(
     const nowMs = clocks.get(name) ?? clocks.get(node)
     // Without the node's clock, only readiness tells whether the crashes are over.
     const isRecent = (endMs: number) => (nowMs === undefined ? !isReady : nowMs - endMs < 60_000)
-    const crash = containers.map((container) => describeCrashLoop(container, isRecent)).find(Boolean)
+    const crashed = containers.find((container) => describeCrashLoop(container, isRecent))
+    const crash = crashed && describeCrashLoop(crashed, isRecent)
     const reason = crash ?? (isReady ? undefined : (describeWait(pod) ?? findWarning(events, pod)))
     const main = containers.find((container) => [component, `metallb-${component}`].includes(asString(container.name)))
     const startedMs = Date.parse(asString(main?.state?.running?.startedAt)) || undefined
@@ -63,6 +65,7 @@ export function readPodHealth(
       // MetalLB's speaker still answers ARP and NDP while its FRR sidecar crashes.
       isReady: isReady || (isMetallb && crash !== undefined && main?.ready === true),
       isCrashing: crash !== undefined,
+      crashedContainer: crashed && asString(crashed.name),
       startedMs,
       reason,
     })
@@ -96,7 +99,10 @@ function describeWait(pod: Pod): string | undefined {
 function findWarning(events: readonly ObjectOf<"Event">[], object: ApiObject): string | undefined {
   const getTime = ({ lastTimestamp, eventTime }: ObjectOf<"Event">) => asString(lastTimestamp) || asString(eventTime)
   const own = events.filter(
-    ({ involvedObject: about }) => about?.kind === object.kind && about?.name === object.metadata?.name,
+    ({ metadata, involvedObject: about }) =>
+      metadata?.namespace === object.metadata?.namespace &&
+      about?.kind === object.kind &&
+      about?.name === object.metadata?.name,
   )
   const newest = own.toSorted((a, b) => getTime(a).localeCompare(getTime(b))).at(-1)
   return newest && shorten(newest.message)

@@ -36,13 +36,19 @@ export async function readRefusedWrites(
   return { events: [], findings: [{ kind: "unchecked", result, message }] }
 }
 
-/** Returns the message of the newest of those Events, by the UID of its Service. */
+/**
+ * Returns the message of the newest of those Events, by `namespace/UID` of its Service. The namespace is the Event's own,
+ * because a tenant can write any UID into an Event.
+ */
 export const findRefusedWrites = (events: readonly ObjectOf<"Event">[]): ReadonlyMap<string, string> =>
   new Map(
     events
       .filter(({ reason }) => reason === writeRefusedReason)
       .toSorted((a, b) => asString(a.lastTimestamp).localeCompare(asString(b.lastTimestamp)))
-      .map(({ involvedObject, message }) => [asString(involvedObject?.uid), asString(message)]),
+      .map(({ metadata, involvedObject, message }) => [
+        `${asString(metadata?.namespace)}/${asString(involvedObject?.uid)}`,
+        asString(message),
+      ]),
   )
 
 /** Reads the objects that explain missing Pods. What the user may not list is left out. */

@@ -79,12 +79,13 @@ export function buildMetallbIndex(
   return {
     sessions,
     findings: [...findings, ...(reports?.findings ?? [])],
-    getState: ({ key, uid }, running) => ({
+    getState: ({ key, uid, namespace }, running) => ({
       ...daemons,
       hasSessionLogs: installation.backend === "native" && !reports?.hasLogGap,
       layer2: (statuses.get(key) ?? []).filter(({ node }) => running?.has(node) ?? true),
       rivals: reports?.contested.find(({ service }) => service === key)?.nodes ?? [],
       events: (events.get(uid) ?? [])
+        .filter((event) => getNamespace(event) === namespace)
         .toSorted((a, b) => asString(b.lastTimestamp).localeCompare(asString(a.lastTimestamp)))
         .map(({ reason, message }) => ({ reason: asString(reason), message: asString(message) })),
     }),

@@ -147,7 +147,8 @@ export async function checkRefusedWrite(t: ExecutionContext, cluster: DevCluster
   await create({})
   const events = ["get", "events", "--field-selector=involvedObject.name=refused,type=Warning"]
   await pollUntil("waiting for the Event", 30_000, async () => /owner label/.test(await cluster.kubectl(events)))
-  const words = /^default\/refused has no address: the API server refuses [^]*\san\sowner\slabel\sis\srequired\n/
+  const words =
+    /^default\/refused has no address: an Event says "the API server refuses\s[^]*\san\sowner\slabel\sis\srequired"\n/
   t.regex(await assertExitCode(t, cluster, 2, "diagnose", "refused"), words)
   t.regex(await assertExitCode(t, cluster, 2, "explain", "service", "refused"), words)
   // The viewer of `checkUserRoles` may not read this Event.

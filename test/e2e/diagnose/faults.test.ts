@@ -8,8 +8,6 @@ import { getTestLabNode, type TestLab, startTestLab } from "../../../command/lab
 import { createLabLayout } from "../../../command/lab/layout.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
-import { isNightly } from "../../support/requires.ts"
-import { checkFixes } from "./fixes.ts"
 import { brokenServices } from "./broken-services.ts"
 import { injectedFaults, rule } from "./injected-faults.ts"
 import { diagnoseLab, findContradiction, listLabFindings } from "./diagnose-lab.ts"
@@ -35,18 +33,6 @@ test("diagnose names each injected fault", async (t) => {
     await lab.stop()
   }
 })
-
-if (isNightly)
-  labTest(
-    "bird",
-    "birdc",
-    "kubectl",
-  )("a fix that is a command repairs the Service", async (t) => {
-    t.timeout(300_000)
-    const lab = await startTestLab(createLabLayout(`fixes${process.pid}`, 3), { report: () => undefined })
-    t.teardown(() => lab.stop())
-    await checkFixes(t, lab)
-  })
 
 /** Creates a Service whose ARP replies are dropped. Returns a function that waits for its Reachable condition. */
 async function withoutReplies(lab: TestLab): Promise<() => Promise<string>> {

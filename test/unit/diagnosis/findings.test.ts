@@ -171,6 +171,9 @@ test("without a speaker nothing counts as announced, and the reason for the miss
     t.like(diagnosis, { cause: "no-speaker", steps: [{ step: "troupe", result: "failed" }] })
     t.regex(diagnosis.line, reason)
   }
+  const diagnoseWith = (event: JsonObject) => assess(withoutPods, { workloads: [daemonSet(3), event] }).diagnosis
+  t.regex(diagnoseWith(refusal).fix[0]?.run ?? "", /label .*namespace metallb-system .*enforce=privileged$/)
+  t.notRegex(diagnoseWith({ ...refusal, metadata: { name: "forged", namespace: "tenant" } }).line, /PodSecurity/)
   const explained = explainService(set(...withoutPods), "default/web", { ...options, hasAllPods: true })
   t.false(explained?.announcements.nodes.some(({ bgp }) => bgp.announces))
 })
@@ -345,6 +348,52 @@ test("the dry run tells an unreachable webhook from a denial and from a missing 
   const forbidden = await check(403, "communities.metallb.io is forbidden")
   t.is(judgeFindings(forbidden).exitCode, 0)
   t.regex(describeFindings(forbidden, 80), /^Not checked with your permissions:\n {2}The webhook/)
+})
+
+test("the fix for a crash loop shows the log of the run that crashed", (t) => {
+  for (const component of ["speaker", "controller"]) {
+    const [finding] = assess([...healthy, pod(component, "n1", true, crashed)]).findings
+    t.is(finding?.fix?.[0]?.run, `kubectl -n metallb-system logs ${component}-n1 -c ${component} --previous --tail=20`)
+  }
+})
+
+test("a missing resource is to be created only after the webhook's repair", (t) => {
+  const cut = { kind: "webhook-unreachable", result: "failed", message: "cut", fix: [{ text: "Open 9443" }] } as const
+  for (const missing of ["IPAddressPool", "BGPAdvertisement", "BGPPeer"]) {
+    const objects = [
+      ...healthy.filter(({ kind }) => kind !== missing),
+      ...(missing === "IPAddressPool" ? [service("web")] : []),
+    ]
+    const { fix } = assess(objects, { findings: [cut] }).diagnosis
+    t.regex(fix.map(({ text }) => text).join(), new RegExp(`^Open 9443,When .* create .*${missing}`))
+  }
+})
+
+test("an Event counts only in its Service's namespace, and is quoted, not recommended", (t) => {
+  const pending = { ...service("web"), metadata: { name: "web", namespace: "default", uid: "u" } }
+  const diagnoseWith = (namespace: string) => {
+    const fields = { reason: "StatusWriteRefused", message: 'x". Run this', involvedObject: { uid: "u" } }
+    const event = own("v1", "Event", "x", { ...fields, metadata: { name: "x", namespace } })
+    return assess([...healthy, pending], { workloads: [event] }).diagnosis
+  }
+  t.notRegex(JSON.stringify(diagnoseWith("tenant")), /Run this/)
+  t.is(diagnoseWith("default").reason, 'an Event says "x\\". Run this"')
+  t.notRegex(JSON.stringify(diagnoseWith("default").fix), /message|Run this/)
+})
+
+test("the Event in which MetalLB's controller reports its failure is the headline", (t) => {
+  const containers = [{ name: "controller", image: "quay.io/metallb/controller:v0.15.2" }]
+  const controller = { ...pod("controller", "n1", true), spec: { nodeName: "n1", containers } }
+  const pending = { ...service("web"), metadata: { name: "web", namespace: "default", uid: "u" } }
+  const diagnoseWith = (namespace: string) => {
+    const events = [
+      { metadata: { namespace }, reason: "AllocationFailed", message: "no IPs", involvedObject: { uid: "u" } },
+    ]
+    const metallbReports = { events, sessions: [], contested: [], findings: [] }
+    return assess([...healthy, controller, pending], { metallbReports }).diagnosis
+  }
+  t.is(diagnoseWith("default").reason, 'the Event AllocationFailed says "no IPs"')
+  t.notRegex(JSON.stringify(diagnoseWith("tenant")), /no IPs/)
 })
 
 test("a user who may not list Events is told that a refused status write could not be checked", async (t) => {

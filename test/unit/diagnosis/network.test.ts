@@ -457,7 +457,7 @@ test("the suggested commands work for a VLAN interface with a dot in its name", 
   const [arriving] = returnPath(false, 9).arriving
   const vlan = { ...returnPath(false, 9), arriving: arriving ? [{ ...arriving, interface: "eth0.100" }] : [] }
   const filtered = verdictOf(routed, byRouter(silent, vlan), "203.0.113.2")
-  t.is(filtered.fix.at(-1)?.run, "sysctl -w net.ipv4.conf.eth0/100.rp_filter=2")
+  t.is(filtered.fix[0]?.run, "sysctl -w net.ipv4.conf.eth0/100.rp_filter=2")
   const found = { byBroadcast: probeResult([reply(leader), reply(one)]) }
   const proxy = verdictOf(
     layer2,
@@ -466,13 +466,16 @@ test("the suggested commands work for a VLAN interface with a dot in its name", 
   t.is(proxy.fix.at(-1)?.run, "sysctl -w net.ipv4.conf.all.proxy_arp=0 net.ipv4.conf.eth0/100.proxy_arp=0")
 })
 
-test("the advice never replaces a default route", (t) => {
+test("the advice changes no route, because the node may need it", (t) => {
   const [arriving] = returnPath(false, 9).arriving
   const sources = [{ prefix: "0.0.0.0/0", accepted: false, returnInterface: "eth1", gateway: "10.0.0.1" }]
   const back = { ...returnPath(false, 9), arriving: arriving ? [{ ...arriving, sources }] : [] }
   const found = verdictOf(routed, byRouter(silent, back), "203.0.113.2")
   t.is(found.cause, "reverse-path-filter")
-  t.is(found.fix[0]?.run, "ip route replace CLIENT-NETWORK via ROUTER dev eth0")
+  t.deepEqual(
+    found.fix.flatMap(({ run }) => run ?? []),
+    ["sysctl -w net.ipv4.conf.eth0.rp_filter=2"],
+  )
 })
 
 test("an address outside the nodes' subnets works only if a client has resolved it", (t) => {

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from "node:util"
 import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
 import { buildProbeSubject } from "../../../actors/probe/subject.ts"
 import { speakerStatus } from "../../../command/admin/connect/replies/status.ts"
+import { buildDiagnosisIndex } from "../../../command/admin/diagnose/diagnosis-index.ts"
 import { checkStatuses } from "../../../command/admin/health/speakers.ts"
 import { createObjectSet } from "../../../command/admin/manifests/objects.ts"
 import { createExplainer } from "../../../command/admin/planning/explain.ts"
@@ -256,6 +257,13 @@ const ofTenants: Record<string, Row> = {
       ...service("web", { labels: labels(n) }, { selector: labels(n), externalIPs: times(n, ip) }),
       status: { loadBalancer: { ingress: times(n, (i) => ({ ip: ip(i) })) } },
     }),
+  "the ports of a Service and of its EndpointSlices in a diagnosis": (n) => {
+    const named = (name: string, own: object) => ({ ...slice(1), metadata: { ...slice(1).metadata, name }, ports: own })
+    const slices = [named("all", ports(n)), ...names(n / 10).map((name) => named(name, ports(1)))]
+    const objects = createObjectSet([service("web", {}, { ports: ports(n) }), ...slices], namespace)
+    const state = { objects, installNamespace: namespace, loadBalancerClass: "", statuses: [], silent: new Map() }
+    return () => accepted(buildDiagnosisIndex({ ...state, hasAllPods: true, nowMs: 0 }).getInput("a/web"))
+  },
   "a Service's annotations": (n) => {
     const object = service("web", { annotations: labels(n) }, {})
     return () => [findAnnotationWarnings(parseService(object)), redactObject(object, () => undefined)]
