@@ -21,7 +21,7 @@ const mayBeEmpty = /^(Problems|Queue latency)/
 /** Applies the roles of docs/guides/monitoring.md, and starts Prometheus with their token. */
 export async function startMonitoring(t: ExecutionContext, cluster: DevCluster): Promise<Prometheus> {
   const page = fs.readFileSync(new URL("../../../docs/guides/monitoring.md", import.meta.url), "utf8")
-  const roles = parseAllDocuments(/^# kubectl apply -f\n([^`]+)/m.exec(page)?.[1] ?? "")
+  const roles = parseAllDocuments(/^# metrics-role\.yaml\n([^`]+)/m.exec(page)?.[1] ?? "")
   const accounts = ["prometheus", "unauthorized"]
   await cluster.apply([
     { apiVersion: "v1", kind: "Namespace", metadata: { name: "monitoring" } },
