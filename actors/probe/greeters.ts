@@ -1,4 +1,4 @@
-import { restMs } from "../../diagnosis/greeting.ts"
+import { restMs } from "../../protocols/greeting.ts"
 import type { ConnectionAttempt } from "../../diagnosis/observations.ts"
 import type { Environment } from "../../supervision/environment.ts"
 import type { EndpointTarget } from "./messages.ts"

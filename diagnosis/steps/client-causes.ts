@@ -106,7 +106,7 @@ export function explainLostReply(
     reason: describeAsymmetry(node, arrival, departure),
     fix: [
       {
-        text: `On each node, send only the Service's replies through ${arrival}, by policy routing: see docs/guides/second-network.md. The node may need its route through ${departure}`,
+        text: `If ${node} routes the client through ${departure} by mistake, as a VPN can, remove the route or rule. If the node needs that route, send only the Service's replies through ${arrival}: see docs/guides/second-network.md`,
       },
     ],
     commands: [{ text: `On ${node}`, run }],

@@ -1,5 +1,5 @@
 import type { NetworkError } from "../../../common/host-network.ts"
-import { isGreeting } from "../../../diagnosis/greeting.ts"
+import { isGreeting } from "../../../protocols/greeting.ts"
 import type {
   ConnectionAttempt,
   ObservedEndpoint,

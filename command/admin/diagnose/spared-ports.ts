@@ -1,5 +1,5 @@
 import { isSameTarget } from "../../../diagnosis/connections.ts"
-import { restMs } from "../../../diagnosis/greeting.ts"
+import { restMs } from "../../../protocols/greeting.ts"
 import type { ClientConnection, ClientTarget } from "../../../diagnosis/input.ts"
 import type { Observations, ObservedHandshake } from "../../../diagnosis/observations.ts"
 

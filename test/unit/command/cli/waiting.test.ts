@@ -1,5 +1,5 @@
 import test from "ava"
-import { restMs } from "../../../../diagnosis/greeting.ts"
+import { restMs } from "../../../../protocols/greeting.ts"
 import { backOff, repeatUntilOk } from "../../../../command/cli/waiting.ts"
 
 const answering = (...answers: readonly string[]) => {
