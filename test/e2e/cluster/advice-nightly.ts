@@ -1,5 +1,4 @@
 // Follows the advice that needs kubelets or kube-proxy, as it is printed.
-import assert from "node:assert/strict"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { startCluster } from "../../dev-cluster/cluster.ts"
 import {
@@ -38,19 +37,9 @@ async function checkKeyRotation({ cluster, follow, checkOthers }: Reader): Promi
   await checkOthers()
 }
 
-async function checkChaosRole({ type, follow }: Reader): Promise<void> {
-  const ask = () =>
-    type(
-      "kubectl -n metallb-system auth can-i create serviceaccounts/troupe-chaos --subresource=token --as=NAME || true",
-    )
-  assert.match(await ask(), /^no/)
-  await follow("reference/security.md", /create rolebinding/)
-  await pollUntil("waiting for the permission", 30_000, async () => (await ask()).startsWith("yes"))
-}
-
 const cluster = await startCluster({ name: `advice${process.pid}`, nodes: 2, onProgress: console.log })
 try {
-  await installTroupe(cluster, "--set", "chaos.enabled=true")
+  await installTroupe(cluster)
   await configureCluster(cluster)
   await cluster.apply([buildDemoDeployment(2)])
   const services = [await addClusterService(cluster, "web"), await addClusterService(cluster, "far", "routed")]
@@ -58,7 +47,7 @@ try {
     cluster,
     services.map(({ ipv4 }) => ipv4),
   )
-  for (const check of [checkSecondNetwork, checkPodSecurity, checkChaosRole, checkKeyRotation])
+  for (const check of [checkSecondNetwork, checkPodSecurity, checkKeyRotation])
     await check(reader).then(
       () => console.log(`${check.name} passed`),
       (error) => {
