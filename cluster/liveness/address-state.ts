@@ -113,7 +113,7 @@ export type AddressEffect =
   /** The ack has not settled the query. */
   | { readonly kind: "ask-again" }
   | { readonly kind: "announce"; readonly mode: AnnounceMode }
-  /** Records that this node has announced last. */
+  /** Records that this node has announced last, and starts the reminders anew. */
   | { readonly kind: "become-announcer" }
   /** Starts the time for which this node listens, or starts it again. */
   | { readonly kind: "keep-listening" }

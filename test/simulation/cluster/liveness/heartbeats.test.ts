@@ -6,6 +6,7 @@ import { defaultDetectionMs } from "../../../../cluster/liveness/settings.ts"
 import { Model } from "../../../support/liveness/model.ts"
 import {
   comparePair,
+  cutClients,
   describeScenario,
   ordinaryWeekOf,
   prolong,
@@ -48,8 +49,15 @@ test("clients leave a node that has handed an address over, although its success
 })
 
 test("clients do not stay with a node that has taken over and failed, once the only other one is back", (t) => {
-  for (const scenario of [103816, 104392, 104844].map((seed) => prolong(scenarioOf(seed))))
+  for (const scenario of [103816, 104392, 104767, 104844].map((seed) => prolong(scenarioOf(seed))))
     t.deepEqual(comparePair(scenario).failures, [], describeScenario(scenario))
+})
+
+test("clients that are cut off while an address moves find its node", (t) => {
+  for (let seed = 3; seed <= 60; seed += 3) {
+    const scenario = cutClients(prolong(scenarioOf(seed)))
+    t.deepEqual(comparePair(scenario).failures, [], describeScenario(scenario))
+  }
 })
 
 test("the events of an ordinary week move nothing, in any order", (t) => {

@@ -1,7 +1,7 @@
 // Compares heartbeats with gossip alone: `node bin/with-node.mjs test/simulation/cluster/liveness/nightly.ts [--seeds 1-3000]`.
 // Overlapping faults can cost one more failover by bad luck. So only `failures` fail a seed, and the rest counts in the totals.
 import { parseArgs } from "node:util"
-import { comparePair, describeScenario, prolong, scenarioOf } from "../../../support/liveness/pairs.ts"
+import { comparePair, cutClients, describeScenario, prolong, scenarioOf } from "../../../support/liveness/pairs.ts"
 import { getSeedRange } from "../../../support/seed.ts"
 
 const { values } = parseArgs({ options: { seeds: { type: "string", default: getSeedRange(3000) } } })
@@ -10,7 +10,7 @@ const total = { outageMs: 0, baselineMs: 0, moves: 0, baselineMoves: 0 }
 const counts = { failed: 0, longer: 0, moved: 0 }
 const worst = { excessMs: 0, lateMs: 0 }
 for (let seed = first; seed <= last; seed++) {
-  const scenario = prolong(scenarioOf(seed))
+  const scenario = cutClients(prolong(scenarioOf(seed)))
   const pair = comparePair(scenario)
   for (const name of ["outageMs", "baselineMs", "moves", "baselineMoves"] as const) total[name] += pair[name]
   if (pair.moves > pair.baselineMoves) counts.moved++
