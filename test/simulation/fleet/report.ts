@@ -1,5 +1,5 @@
 import type { Outcome } from "../../support/simulated/run.ts"
-import { describeFault } from "../../support/simulated/scenario.ts"
+import { describeFault, type Scenario } from "../../support/simulated/scenario.ts"
 
 const linesKept = 40
 const widest = 240
@@ -16,9 +16,12 @@ export function formatFailure({ scenario, violation, logLines }: Outcome): strin
     `  ${hosts} speakers, ${addresses.join(", ")}, ${(loss * 100).toFixed(1)} % lost${plain}${policy ? `, ${policy}` : ""}${local}`,
     ...faults.map((fault) => `  ${describeFault(fault)}`),
     ...near.map((line) => `    ${line.slice(0, widest)}`),
-    `again: node bin/with-node.mjs test/simulation/fleet/nightly.ts --scenario '${JSON.stringify(scenario)}'`,
+    `again: ${formatCommand(scenario)}`,
   ].join("\n")
 }
+
+export const formatCommand = (scenario: Scenario): string =>
+  `node bin/with-node.mjs test/simulation/fleet/nightly.ts --scenario '${JSON.stringify(scenario)}'`
 
 /** Formats durations as `p50 / p95 / max` in whole milliseconds. */
 export function formatPercentiles(times: readonly number[]): string {
