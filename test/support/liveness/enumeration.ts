@@ -58,6 +58,8 @@ export function checkFilter(filter: Filter, victims: readonly number[]): readonl
   const steady = settle("at first")
   for (const victim of victims.map((index) => model.node(index))) {
     const moves = model.moves.get(address)
+    // Two nodes that both answer, and whose ARP is filtered, take the clients with each reminder, also without a pause.
+    const isSplit = !passes("arp") && model.answering(address).length > 1
     const freeze = (isFrozen: boolean) => {
       victim.canSend = victim.canReceive = !isFrozen
       victim.setPaused(isFrozen)
@@ -66,7 +68,7 @@ export function checkFilter(filter: Filter, victims: readonly number[]): readonl
     run(defaultDetectionMs - 2 * stepMs)
     freeze(false)
     run(quietMs)
-    if (model.moves.get(address) !== moves) violations.push(`a pause of ${victim.index} moves the address`)
+    if (!isSplit && model.moves.get(address) !== moves) violations.push(`a pause of ${victim.index} moves the address`)
     setProcess(victim, false)
     run(2000)
     setProcess(victim, true)
