@@ -1,5 +1,5 @@
 # One BGPPeer for all racks: each node peers with its default gateway, and takes its AS number from a label.
-#   kubectl label node NODE example.com/asn=64500
+# Give each node a label such as example.com/asn=64500.
 apiVersion: metallb.io/v1beta1
 kind: IPAddressPool
 metadata:

@@ -1,4 +1,6 @@
-// Follows the advice that needs kubelets or kube-proxy, as it is printed.
+// Follows the advice that needs kubelets or kube-proxy, as it is printed. Arguments select checks by name.
+import assert from "node:assert/strict"
+import fs from "node:fs"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { startCluster } from "../../dev-cluster/cluster.ts"
 import {
@@ -8,7 +10,7 @@ import {
   installTroupe,
   waitForSpeakers,
 } from "../../dev-cluster/troupe.ts"
-import { findChanging } from "../../support/changing-commands.ts"
+import { findChanging, readChanging } from "../../support/changing-commands.ts"
 import { createReader, type Reader } from "./reader.ts"
 import { checkSecondNetwork } from "./second-network.ts"
 
@@ -37,6 +39,69 @@ async function checkKeyRotation({ cluster, follow, checkOthers }: Reader): Promi
   await checkOthers()
 }
 
+async function checkMaintenance({ follow, type, checkOthers }: Reader): Promise<void> {
+  await follow("guides/connection-draining.md", /node-2/)
+  await follow("guides/drain.md", /node-2/, checkOthers)
+  assert.equal(await type("kubectl get node node-2 -o 'jsonpath={.spec.taints}'"), "")
+}
+
+async function checkUpgrades({ cluster, follow, type, succeeds, checkOthers }: Reader): Promise<void> {
+  const label = "kubectl label node --all node.kubernetes.io/exclude-from-external-load-balancers"
+  await type(`${label}=`)
+  const ip = await type("kubectl get service far -o 'jsonpath={..ingress[0].ip}'")
+  await pollUntil("waiting for the outage", 60_000, () => succeeds(cluster.layout.client, `! curl -m 3 ${ip}`), 500)
+  await follow("guides/troubleshooting.md", /^helm/)
+  await follow("guides/networks.md", /^helm/)
+  await waitForSpeakers(cluster)
+  await checkOthers()
+  await type(`${label}-`)
+  await type(
+    readChanging("docs/guides/install.md")
+      .find((one) => one.includes("rollback"))
+      ?.replace("REVISION", "1") ?? "false",
+  )
+  await waitForSpeakers(cluster)
+  await checkOthers()
+}
+
+/** Goes from Helm to the manifests and back. The Services must return with their addresses. */
+async function checkReinstall({ cluster, directory, follow, type, succeeds, checkOthers }: Reader): Promise<void> {
+  const waitForNoPods = () =>
+    pollUntil(
+      "waiting for the Pods to end",
+      120_000,
+      async () => (await cluster.kubectl(["-n", "metallb-system", "get", "pods", "-o", "name"])) === "",
+      1_000,
+    )
+  const expectAnswer = (ip: string) =>
+    pollUntil(`waiting for ${ip}`, 90_000, () => succeeds(cluster.layout.client, `curl -f -m 3 ${ip}`), 500)
+  await follow("guides/install.md", /^helm uninstall/)
+  await waitForNoPods()
+  await follow("guides/install.md", /apply -k/)
+  await type("kubectl -n metallb-system rollout status daemonset/speaker")
+  await checkOthers()
+  await follow("guides/install.md", /^kubectl.* delete (daemonset|validating)/)
+  await waitForNoPods()
+  await installTroupe(cluster, "--take-ownership")
+  await checkOthers()
+
+  // The first pools of a newcomer overlap those of the other checks.
+  await type("kubectl delete services --field-selector spec.type=LoadBalancer")
+  await type("kubectl -n metallb-system delete l2advertisements,bgpadvertisements,ipaddresspools --all")
+  await cluster.apply([buildDemoDeployment(1, { name: "web" })])
+  fs.copyFileSync("examples/layer2.yaml", `${directory}/layer2.yaml`)
+  await follow("../examples/README.md", /apply/)
+  await expectAnswer("192.0.2.240")
+  const notes = await type(
+    "helm install notes deploy/chart -n metallb-system --dry-run=client --take-ownership | sed -n '/^NOTES:/,$p'",
+  )
+  await type(/^kubectl apply [^]*?^END$/m.exec(notes)?.[0] ?? "false")
+  await type("kubectl expose deployment web --type=LoadBalancer --port=80 --load-balancer-ip=192.0.2.50")
+  await expectAnswer("192.0.2.50")
+}
+
+const checks = [checkSecondNetwork, checkPodSecurity, checkMaintenance, checkUpgrades, checkKeyRotation, checkReinstall]
+const selected = process.argv.slice(2)
 const cluster = await startCluster({ name: `advice${process.pid}`, nodes: 2, onProgress: console.log })
 try {
   await installTroupe(cluster)
@@ -47,7 +112,8 @@ try {
     cluster,
     services.map(({ ipv4 }) => ipv4),
   )
-  for (const check of [checkSecondNetwork, checkPodSecurity, checkKeyRotation])
+  await reader.checkOthers()
+  for (const check of checks.filter(({ name }) => selected.length === 0 || selected.includes(name)))
     await check(reader).then(
       () => console.log(`${check.name} passed`),
       (error) => {

@@ -18,7 +18,7 @@ export async function createReader(cluster: DevCluster, bystanders: readonly str
   const { nodes, client, controlPlane } = cluster.layout
   const directory = `${cluster.layout.directory}/reader`
   fs.mkdirSync(directory, { recursive: true })
-  fs.cpSync("deploy/chart", `${directory}/deploy/chart`, { recursive: true })
+  fs.cpSync("deploy", `${directory}/deploy`, { recursive: true })
   const prelude = `cd ${directory}
     export KUBECONFIG=${cluster.kubeconfig} TROUPE_CLIENT_NETNS=${client.namespace}
     PATH=${path.dirname(await getProgramPath("helm"))}:$PATH
@@ -50,10 +50,10 @@ export async function createReader(cluster: DevCluster, bystanders: readonly str
       for (const target of targets) await runShellOnHost(node, `bash -c ': </dev/tcp/${target}'`)
   }
   /** Runs the changing commands of a page that match. `page` is relative to `docs/`. */
-  async function follow(page: string, wanted: RegExp): Promise<void> {
+  async function follow(page: string, wanted: RegExp, afterEach?: () => Promise<void>): Promise<void> {
     const commands = readChanging(`docs/${page}`).filter((command) => wanted.test(command))
     assert.notEqual(commands.length, 0, `${page} has no command like ${wanted}`)
-    for (const command of commands) await type(command)
+    for (const command of commands) await type(command).then(afterEach)
   }
   return { cluster, directory, type, follow, succeeds, checkOthers }
 }

@@ -1,5 +1,7 @@
 // Causes each fault whose fix is a complete command, and runs that command as `troupe diagnose` prints it.
 import assert from "node:assert/strict"
+import { requestDrain } from "../../../command/admin/connect/debug-client.ts"
+import { getDebugSocketPath } from "../../../command/admin/connect/local-labs.ts"
 import { scopeCommand } from "../../../command/admin/connect/scope.ts"
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
 import * as actions from "../../../command/lab/actions.ts"
@@ -8,7 +10,7 @@ import { createLabLayout, gossipPort, type Host } from "../../../command/lab/lay
 import { troupeMain } from "../../../command/lab/processes.ts"
 import { runProgram } from "../../../command/lab/run.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
-import { isChanging } from "../../support/changing-commands.ts"
+import { isChanging, readChanging } from "../../support/changing-commands.ts"
 import { labTest } from "../../support/lab/support.ts"
 import { layer2, pool, service, slice } from "./broken-services.ts"
 import { diagnoseLab } from "./diagnose-lab.ts"
@@ -100,4 +102,19 @@ test("a fix that is a command repairs the Service, and breaks nothing else", asy
       await actions.waitForNodeReply(lab, address, node.name)
     }
   }
+
+  // The guide's drain for a node that has lost the API server.
+  await lab.kube.apply(layer2("web", selectNodes(leader, standby)))
+  const socket = getDebugSocketPath(lab.layout, standby.name)
+  await pollUntil("waiting for a second candidate", limitMs, async () =>
+    (await requestDrain(socket, "status", false)).services.every(({ isOnlyCandidate }) => !isOnlyCandidate),
+  )
+  const [drain, undrain] = readChanging("docs/guides/drain.md")
+    .filter((command) => command.includes("--socket"))
+    .map((command) => command.replace("PATH", socket))
+  await run(drain ?? "false")
+  await actions.waitForNodeReply(lab, address, leader.name)
+  await run(undrain ?? "false")
+  await lab.kube.apply(layer2("web", selectNodes(standby)))
+  await actions.waitForNodeReply(lab, address, standby.name)
 })

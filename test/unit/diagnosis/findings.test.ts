@@ -9,7 +9,7 @@ import { selectServices } from "../../../command/admin/connect/select-services.t
 import { buildDiagnosisIndex } from "../../../command/admin/diagnose/diagnosis-index.ts"
 import { checkWebhook, readRefusedWrites } from "../../../command/admin/health/read.ts"
 import { findServiceFaults, groupServiceFaults } from "../../../command/admin/health/services.ts"
-import { listSessions } from "../../../command/admin/health/speakers.ts"
+import { checkSpeakers, listSessions } from "../../../command/admin/health/speakers.ts"
 import { describeFindings } from "../../../command/admin/health/text.ts"
 import { explainService } from "../../../command/admin/planning/explain.ts"
 import { describeExplanation } from "../../../command/cli/commands/explain.ts"
@@ -355,6 +355,17 @@ test("the fix for a crash loop shows the log of the run that crashed", (t) => {
     const [finding] = assess([...healthy, pod(component, "n1", true, crashed)]).findings
     t.is(finding?.fix?.[0]?.run, `kubectl -n metallb-system logs ${component}-n1 -c ${component} --previous --tail=20`)
   }
+})
+
+test("the fix for IPv6 forwarding first protects the routes that the node has learned", (t) => {
+  const notForwarding = [{ family: "ipv6", interface: "eth0", services: [] }]
+  const status = { node: "n1", synced: true, gossip: "off", conflicts: [], notForwarding }
+  const text = describeFindings(
+    checkSpeakers({ statuses: [status as unknown as SpeakerStatus], silent: new Map() }),
+    400,
+  )
+  t.regex(text, /first change accept_ra from 1 to 2.*Then set .*forwarding/)
+  t.notRegex(text, /sysctl/)
 })
 
 test("a missing resource is to be created only after the webhook's repair", (t) => {
