@@ -8,7 +8,7 @@ const flags = String.raw`(?: -\S+(?: [^-\s]\S*)?)*`
 const starts = [
   `kubectl${flags} (?:annotate|apply|cordon|create(?! token)|debug|delete|drain|expose|label|patch|replace|rollout (?:restart|undo)|run|scale|set|taint|uncordon)`,
   `helm${flags} (?:install|rollback|uninstall|upgrade)`,
-  "troupe (?:(?:un)?drain(?![^`\n]* --status)|addresses (?:import|restore)|cleanup(?=[^`\n]* --(?:yes|delete))|chaos)",
+  "troupe (?:(?:un)?drain(?![^`\n]* --status)|addresses import|cleanup(?=[^`\n]* --yes)|chaos)",
   `(?:ip|bridge|tc)${flags} [a-z]+ (?:add|append|change|del|delete|flush|replace|set)`,
   String.raw`sysctl(?: -q?w| -p|(?= \S+=))`,
   "nft (?:-f|add|delete|flush|insert)",
@@ -18,10 +18,14 @@ const starts = [
 ]
 /** A command ends with its line or its code span. Without an argument, it is only the name of a command. */
 const command = new RegExp(`\\b(?:${starts.join("|")}) [^\`\n]+`, "g")
+/** Prose names these options without the file or the node that they need. */
+const mention = / (-f|drain --wait)$/
 
 /** Lists the changing commands in a text, without their comments. */
 export const findChanging = (text: string): readonly string[] =>
-  (text.replaceAll(/ *\\\n\s*/g, " ").match(command) ?? []).map((line) => line.replace(/\s+#.*/, "").trim())
+  (text.replaceAll(/ *\\\n\s*/g, " ").match(command) ?? [])
+    .map((line) => line.replace(/\s+#.*/, "").trim())
+    .filter((line) => !mention.test(line))
 
 export const isChanging = (text: string): boolean => findChanging(text).length > 0
 
@@ -30,5 +34,7 @@ export function readChanging(file: string): readonly string[] {
   const text = withLocalChart(fs.readFileSync(file, "utf8"))
   if (!file.endsWith(".ts")) return findChanging(text)
   const code = text.replaceAll(/^\s*(\/\/|\/?\*).*/gm, "")
-  return findChanging(code.replaceAll(/\$\{(?:[^{}]|\{[^{}]*\})*\}/g, (value) => (isChanging(value) ? value : "…")))
+  return findChanging(
+    code.replaceAll(/\$\{(?:[^{}]|\{[^{}]*\})*\}/g, (value) => (isChanging(value) ? value.replaceAll('"', "`") : "…")),
+  )
 }

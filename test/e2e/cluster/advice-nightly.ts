@@ -41,6 +41,7 @@ async function checkKeyRotation({ cluster, follow, checkOthers }: Reader): Promi
 
 async function checkMaintenance({ follow, type, checkOthers }: Reader): Promise<void> {
   await follow("guides/connection-draining.md", /node-2/)
+  await follow("guides/dead-nodes.md", /^troupe drain node-2/)
   await follow("guides/drain.md", /node-2/, checkOthers)
   assert.equal(await type("kubectl get node node-2 -o 'jsonpath={.spec.taints}'"), "")
 }
@@ -88,7 +89,11 @@ async function checkReinstall({ cluster, directory, follow, type, succeeds, chec
   // The first pools of a newcomer overlap those of the other checks.
   await type("kubectl delete services --field-selector spec.type=LoadBalancer")
   await type("kubectl -n metallb-system delete l2advertisements,bgpadvertisements,ipaddresspools --all")
-  await cluster.apply([buildDemoDeployment(1, { name: "web" })])
+  await follow("guides/layer2.md", /create deployment/)
+  await type("kubectl delete deployment web")
+  await follow("../examples/README.md", /create deployment/)
+  // The nodes cannot pull nginx.
+  await cluster.kubectl(["replace", "--filename=-"], { input: JSON.stringify(buildDemoDeployment(1, { name: "web" })) })
   fs.copyFileSync("examples/layer2.yaml", `${directory}/layer2.yaml`)
   await follow("../examples/README.md", /apply/)
   await expectAnswer("192.0.2.240")

@@ -1,0 +1,54 @@
+import fs from "node:fs"
+import test from "ava"
+import { parse } from "yaml"
+import { findChanging, readChanging } from "../../support/changing-commands.ts"
+
+const files = fs.globSync(
+  [
+    "{README.md,docs/**/*.md,examples/*}",
+    "deploy/chart/{README.md,templates/*.{txt,tpl},files/alerts.yaml}",
+    "{actors,command/{admin,cli,ui},config,daemon,decisions,diagnosis,kubernetes}/**/*.ts",
+  ],
+  { exclude: ["docs/next.md"] },
+)
+const byTest = parse(fs.readFileSync("test/unit/docs/advice.yaml", "utf8")) as Record<string, readonly string[]>
+
+/** Removes what a release changes in the pages: the version, and the place of its files. */
+const normalize = (command: string): string =>
+  command
+    .replace(/\S*troupe-\d+\.\d+\.\d+/, "troupe-VERSION")
+    .replace(" CHART ", " deploy/chart ")
+    .replace(" --namespace ", " -n ")
+
+test("each command that we print and that changes something is listed under a test that runs it", (t) => {
+  const listed = new Set(Object.values(byTest).flat())
+  const unlisted = files.flatMap((file) =>
+    readChanging(file)
+      .map(normalize)
+      .flatMap((command) => (listed.has(command) ? [] : `${file}: ${command}`)),
+  )
+  t.deepEqual(unlisted, [], 'See "Advice" in CONTRIBUTING.md.')
+  t.deepEqual(
+    Object.keys(byTest).filter((file) => !fs.existsSync(file)),
+    [],
+  )
+})
+
+test("a command that only looks needs no test", (t) => {
+  const changing = [
+    "ip -6 route replace ::/0 dev a",
+    "kubectl --context=b -n a delete pod c",
+    "sysctl a.b=1",
+    "troupe drain a",
+  ]
+  const looking = ["ip route get ::1", "kubectl -n a get pods", "sysctl a.b", "troupe drain a --status"]
+  t.deepEqual(findChanging([...looking, ...changing].join("\n")), changing)
+})
+
+test("no advice deletes kube-proxy's rules, or names a BGPPeer so that kubectl finds Calico's", (t) => {
+  const harmful = /flush ruleset|kubectl [^`\n]*[ ,]bgppeers?(?![\w.])/
+  t.deepEqual(
+    files.filter((file) => harmful.test(fs.readFileSync(file, "utf8"))),
+    [],
+  )
+})
