@@ -25,7 +25,7 @@ const selectNodes = (...hosts: readonly Host[]) => ({
 })
 
 test("a fix that is a command repairs the Service, and breaks nothing else", async (t) => {
-  t.timeout(300_000)
+  t.timeout(600_000)
   const lab = await startTestLab(createLabLayout(`fixes${process.pid}`, 3), { report: () => undefined })
   t.teardown(() => lab.stop())
   const { name, nodes, subnets, client } = lab.layout

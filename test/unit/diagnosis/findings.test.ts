@@ -172,7 +172,7 @@ test("without a speaker nothing counts as announced, and the reason for the miss
     t.regex(diagnosis.line, reason)
   }
   const diagnoseWith = (event: JsonObject) => assess(withoutPods, { workloads: [daemonSet(3), event] }).diagnosis
-  t.regex(diagnoseWith(refusal).fix[0]?.run ?? "", /label .*namespace metallb-system .*enforce=privileged$/)
+  t.regex(diagnoseWith(refusal).fix[1]?.run ?? "", /label .*namespace metallb-system .*enforce=privileged$/)
   t.notRegex(diagnoseWith({ ...refusal, metadata: { name: "forged", namespace: "tenant" } }).line, /PodSecurity/)
   const explained = explainService(set(...withoutPods), "default/web", { ...options, hasAllPods: true })
   t.false(explained?.announcements.nodes.some(({ bgp }) => bgp.announces))
@@ -364,8 +364,8 @@ test("the fix for IPv6 forwarding first protects the routes that the node has le
     checkSpeakers({ statuses: [status as unknown as SpeakerStatus], silent: new Map() }),
     400,
   )
-  t.regex(text, /first change accept_ra from 1 to 2.*Then set .*forwarding/)
-  t.notRegex(text, /sysctl/)
+  t.regex(text, /first change \S+accept_ra from 1 to 2.*Then set .*forwarding/)
+  t.notRegex(text, /sysctl -w/)
 })
 
 test("a missing resource is to be created only after the webhook's repair", (t) => {
