@@ -13,7 +13,7 @@ export interface ValuesAdvice {
 }
 
 /** Returns the name by which kubectl takes a resource, such as `bgppeer.metallb.io/first`. Calico has a BGPPeer too. */
-export const toKubectlName = ({ kind, name }: Named): string =>
+const toKubectlName = ({ kind, name }: Named): string =>
   `${kind.toLowerCase()}.${kind === "AddressSource" ? apiGroup : "metallb.io"}/${name}`
 
 export const describeKept = (resource: Named, namespace: string): ValuesAdvice => ({
