@@ -13,6 +13,7 @@ import { type Collection, metallbCollection } from "../../connection/collections
 import type { Informer } from "../informer.ts"
 import type { ApiObject } from "../../../objects.ts"
 import { parseResource } from "./resource.ts"
+import { getResourceVersion } from "../../connection/metadata.ts"
 
 /** Returns the API collections of MetalLB's configuration resources. The keys match the fields of `ConfigResources`. */
 export const configurationCollections = (namespace: string) =>
@@ -37,9 +38,17 @@ export type ResourceInformers = { readonly [K in keyof Resources]: Informer<Pars
  * the errors and returns the last valid version.
  */
 export function createResourceParser({ kind }: Collection<ConfigurationKind>, log: Log) {
+  const versions = new WeakMap<ParsedResource, string>()
   return (object: ApiObject, previous: ParsedResource | undefined): ParsedResource | undefined => {
+    // A rollback to an older MetalLB restores its CRD first, which hides newer fields of a peer that nobody has changed.
+    // Following that would restart the sessions of all remaining speakers at once, and drop an IP family.
+    const version = getResourceVersion(object)
+    if (kind === "BGPPeer" && version !== "" && previous && versions.get(previous) === version) return previous
     const parsed = parseResource(object, kind)
-    if (parsed.ok) return parsed.value
+    if (parsed.ok) {
+      versions.set(parsed.value, version)
+      return parsed.value
+    }
     for (const { message } of parsed.error.slice(0, 10))
       log.error(
         previous

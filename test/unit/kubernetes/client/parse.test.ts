@@ -6,6 +6,11 @@ import { parseResource } from "../../../../kubernetes/client/watch/parse/resourc
 import { parseService } from "../../../../kubernetes/client/watch/parse/service.ts"
 import { isObject } from "../../../../common/json.ts"
 import { isNightly } from "../../../support/requires.ts"
+import { noLog } from "../../../../common/log.ts"
+import {
+  configurationCollections,
+  createResourceParser,
+} from "../../../../kubernetes/client/watch/parse/configuration.ts"
 
 test("a Service is converted to facts", (t) => {
   const facts = parseService({
@@ -146,4 +151,15 @@ test("malformed objects never throw", (t) => {
     { numRuns: isNightly ? 2000 : 300 },
   )
   t.pass()
+})
+
+test("a BGPPeer keeps a field that an older CRD hides, until somebody changes the peer", (t) => {
+  const parse = createResourceParser(configurationCollections("lb").peers, noLog)
+  const peer = (resourceVersion: string, more = {}) => ({
+    metadata: { name: "router", resourceVersion },
+    spec: { myASN: 1, peerASN: 2, peerAddress: "192.0.2.1", ...more },
+  })
+  const first = parse(peer("7", { dualStackAddressFamily: true }), undefined)
+  t.like(parse(peer("7"), first), { spec: { dualStackAddressFamily: true } })
+  t.notDeepEqual(parse(peer("8"), first), first)
 })
