@@ -24,6 +24,7 @@ const ports = [7946, 9120, 17472]
 export function* checkBeforeInstall(input: PreInstallCheckInput): Iterable<MigrationFinding> {
   const { objects, installNamespace, installations, version, forbidden } = input
   const listKind = indexByKind(objects)
+  const isInstalled = detectInstallation(objects, installNamespace) !== undefined
   const { major, minor } = version
   if (major === 1 && minor < oldestMinor)
     yield createMigrationFinding(
@@ -49,16 +50,16 @@ export function* checkBeforeInstall(input: PreInstallCheckInput): Iterable<Migra
     const { operatingSystem, architecture } = node.status?.nodeInfo ?? {}
     const name = `Node ${getName(node)}`
     // Some API servers do not report nodeInfo.
-    if (operatingSystem === undefined) continue
+    if (!operatingSystem) continue
     if (operatingSystem === "linux" && (architecture === "amd64" || architecture === "arm64")) continue
     yield createMigrationFinding(
-      "different",
+      // MetalLB runs on more architectures, so a migration would take the speaker from this node.
+      isInstalled && operatingSystem === "linux" ? "lost" : "different",
       name,
       `The speaker does not support ${asString(operatingSystem)} on ${asString(architecture)}.`,
     )
   }
-  if (detectInstallation(objects, installNamespace) !== undefined)
-    return yield* checkHostPorts(listKind("Pod").filter((pod) => getNamespace(pod) !== installNamespace))
+  if (isInstalled) return yield* checkHostPorts(listKind("Pod").filter((pod) => getNamespace(pod) !== installNamespace))
   for (const other of installations)
     yield createMigrationFinding(
       "first",

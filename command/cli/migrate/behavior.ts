@@ -52,7 +52,7 @@ export function* checkBehaviorChanges(input: BehaviorCheckInput): Iterable<Migra
   for (const service of before.keys())
     if (!after.has(service))
       yield createMigrationFinding("lost", `Service ${service}`, "No node would announce this Service.")
-  yield* checkFamilies(installed, input.objects, input.parsedObjects, before)
+  yield* checkFamilies(installed, input.objects, input.parsedObjects)
   // frr-k8s has its own handover, and its own check.
   if (installed.bgp !== "frr-k8s") yield* checkSoleRoutes(before)
   yield* checkPasswords(installed, input.objects)

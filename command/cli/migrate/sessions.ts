@@ -9,9 +9,7 @@ import type { ParsedCluster } from "../../admin/manifests/parse-objects.ts"
 import { hasTrait } from "../../admin/metallb/versions.ts"
 import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import type { DetectedInstallation } from "./installed.ts"
-
-/** The announcers of each Service before the migration. */
-type Announced = ReadonlyMap<string, ServiceAnnouncers>
+import { compileActiveConfig } from "../../admin/planning/announcements.ts"
 
 const peerResource = "bgppeers.metallb.io"
 const familyField = "dualStackAddressFamily"
@@ -23,17 +21,21 @@ const familyField = "dualStackAddressFamily"
 export function* checkFamilies(
   installed: DetectedInstallation,
   objects: readonly JsonObject[],
-  { configuration }: ParsedCluster,
-  announced: Announced,
+  cluster: ParsedCluster,
 ): Iterable<MigrationFinding> {
   const addField = formatCrdPatch(objects)
   // The CRD gives an old version away even if the image's tag does not.
   if (installed.bgp === "native" || !(hasTrait(installed, "sendsBothFamilies") || addField.length > 0)) return
-  const routes = [...announced.values()].flatMap(({ bgp }) => bgp)
-  const names = configuration.peers
+  // The pools decide, not today's routes: a Service without Pods has none.
+  const pools = [...(compileActiveConfig(cluster, installed.namespace).clusterWide?.pools.values() ?? [])]
+  const names = cluster.configuration.peers
     .filter(({ spec }) => !spec.disableMP && !spec.dualStackAddressFamily)
     .filter(({ name, spec: { peerAddress = "" } }) =>
-      routes.some(({ peers, prefix }) => peers.includes(name) && prefix.includes(":") !== peerAddress.includes(":")),
+      pools.some(
+        ({ blocks, bgpAdvertisements }) =>
+          blocks.some(({ family }) => (family === "ipv6") !== peerAddress.includes(":")) &&
+          bgpAdvertisements.some(({ peers }) => peers.length === 0 || peers.includes(name)),
+      ),
     )
     .map(({ name }) => name)
   if (names.length === 0) return
@@ -65,7 +67,7 @@ function formatCrdPatch(objects: readonly JsonObject[]): readonly string[] {
 }
 
 /** Names the Services whose routes have no second node. */
-export function* checkSoleRoutes(announced: Announced): Iterable<MigrationFinding> {
+export function* checkSoleRoutes(announced: ReadonlyMap<string, ServiceAnnouncers>): Iterable<MigrationFinding> {
   const names = [...announced].flatMap(([key, { bgp }]) => (new Set(bgp.map(({ node }) => node)).size === 1 ? key : []))
   if (names.length > 0)
     yield createMigrationFinding(

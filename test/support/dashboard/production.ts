@@ -48,6 +48,13 @@ export function* productionObjects(): Iterable<JsonObject> {
   const labels = { component: "speaker" }
   const template = { metadata: { labels }, spec: { containers: [{ name: "speaker", image: "troupe" }] } }
   yield resource("apps/v1", "DaemonSet", "speaker", { spec: { selector: { matchLabels: labels }, template } })
+  yield {
+    apiVersion: "rbac.authorization.k8s.io/v1",
+    kind: "ClusterRoleBinding",
+    metadata: { name: "speaker" },
+    roleRef: { apiGroup: "rbac.authorization.k8s.io", kind: "ClusterRole", name: "speaker" },
+    subjects: [{ kind: "ServiceAccount", name: "default", namespace: installNamespace }],
+  }
   yield pod("controller", "worker-01")
   yield metallb("IPAddressPool", "office", {
     spec: { addresses: ["192.0.2.100-192.0.2.163", "192.0.2.164-192.0.2.202"] },

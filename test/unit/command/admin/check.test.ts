@@ -35,6 +35,7 @@ test("blockers are listed", (t) => {
   t.deepEqual(findings({ ...pod, status: { phase: "Succeeded" } }), [])
   t.deepEqual(findings(pod), ["first port 7946"])
   t.deepEqual(findings(pod, ...installedMetalLB()), ["first port 7946"])
+  t.deepEqual(findings(machine("pi", "linux", "arm"), ...installedMetalLB()), ["lost Node pi"])
   const labels = { "pod-security.kubernetes.io/enforce": "baseline" }
   t.deepEqual(findings({ kind: "Namespace", metadata: { name: "metallb-system", labels } }), [
     "first Namespace metallb-system",
