@@ -14,7 +14,10 @@ export const hasAddressRequest = ({ annotations }: ParsedService): boolean =>
   Object.keys(annotations).some((key) => supported.has(key))
 
 /** Returns warnings for a Service's misspelled MetalLB annotations, and for annotations that were mistakenly set as labels. */
-export function findAnnotationWarnings({ annotations, labels }: ParsedService): readonly string[] {
+export function findAnnotationWarnings(
+  { annotations, labels }: ParsedService,
+  prefix = "metallb.io",
+): readonly string[] {
   const misspelt = Object.keys(annotations).filter(
     (key) =>
       !supported.has(key) && (names.includes(key) || measureSimilarity(key.split(/[./]/)[0] ?? "", "metallb") > 0.6),
@@ -27,15 +30,15 @@ export function findAnnotationWarnings({ annotations, labels }: ParsedService): 
       : []),
     ...misspelt
       .slice(0, 5)
-      .map((key) => `the annotation ${quoteText(key)} is unknown and has no effect${suggestAnnotation(key)}`),
+      .map((key) => `the annotation ${quoteText(key)} is unknown and has no effect${suggestAnnotation(key, prefix)}`),
     ...misplaced.map((key) => `the label ${quoteText(key)} has no effect. It must be an annotation`),
   ]
 }
 
-function suggestAnnotation(key: string): string {
+function suggestAnnotation(key: string, prefix: string): string {
   const name = key.slice(key.indexOf("/") + 1)
   const [nearest = ""] = names.toSorted((a, b) => measureSimilarity(b, name) - measureSimilarity(a, name))
-  return measureSimilarity(nearest, name) < 0.3 ? "" : `. Did you mean "metallb.io/${nearest}"?`
+  return measureSimilarity(nearest, name) < 0.3 ? "" : `. Did you mean "${prefix}/${nearest}"?`
 }
 
 /** Returns the Jaccard index of the letter pairs of two words, from 0 to 1. */

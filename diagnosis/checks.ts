@@ -106,7 +106,13 @@ export const suggestClientTest = (address: string, port: number): Advice => ({
 })
 
 /** Returns the advice for an invalid configuration. MetalLB's rules depend on its BGP backend. */
-export function suggestConfigCheck({ installNamespace, metallb }: DiagnosisInput): Advice {
+export function suggestConfigCheck({
+  installNamespace,
+  metallb,
+}: {
+  readonly installNamespace: string
+  readonly metallb?: Pick<MetallbDaemons, "backend">
+}): Advice {
   const mode = metallb === undefined ? "" : shell` --mode ${getMetallbMode(metallb)}`
   return { text: "Show the errors", run: shell`troupe config check --troupe-namespace ${installNamespace}` + mode }
 }

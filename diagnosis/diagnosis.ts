@@ -155,6 +155,7 @@ export const diagnosisCauses = [
   "port-in-use",
   "shared-address-other-pods",
   "request-invalid",
+  "request-ignored",
   "cluster-is-single-stack",
   "no-cluster-ip",
   "controller-does-not-run",

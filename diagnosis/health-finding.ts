@@ -2,6 +2,8 @@ import type { Advice } from "./diagnosis.ts"
 
 /** Each kind of finding, with the alerts that report the same fault. An empty list means that no metric shows it. */
 export const alertsByKind = {
+  "not-installed": [],
+  "controller-only": [],
   "no-speaker": ["TroupeNoSpeakers"],
   "speaker-missing": [],
   "speaker-down": ["TroupeSpeakerDown"],

@@ -87,6 +87,8 @@ export interface MetallbDaemons {
   readonly controller?: string
   /** True if other nodes run Troupe's speakers. */
   readonly isMixed: boolean
+  /** The image's tag. */
+  readonly version: string
   readonly backend: "native" | "frr" | "frr-k8s"
   /** The Pod in which FRR runs, by node. */
   readonly frrPods: ReadonlyMap<string, { readonly namespace: string; readonly name: string }>
@@ -94,11 +96,23 @@ export interface MetallbDaemons {
 
 /** MetalLB's daemons, and what they report about one Service. Older versions report less. */
 export interface MetallbState extends MetallbDaemons {
+  /** The prefix of the Service annotations that the controller reads. */
+  readonly annotationPrefix: string
+  /** The Service's requests with another prefix. `DiagnosisInput.service` lacks them. */
+  readonly ignoredAnnotations: ParsedService["annotations"]
+  /** True if the ServiceLB of k3s manages the Service too. */
+  readonly hasServiceLb: boolean
+  /** True if the speakers may have rejected the configuration, although no object says so. */
+  readonly mayBeStale: boolean
+  /** The cordoned nodes, if this version announces nothing from them. */
+  readonly cordoned: readonly string[]
+  /** True if this version's metrics would tell more, and could not be read. */
+  readonly lacksMetrics: boolean
   /** True if the speakers' logs would show a session that fails. Only the native backend logs each attempt. */
   readonly hasSessionLogs: boolean
   /** The ServiceL2Statuses. No interfaces means all. */
   readonly layer2: readonly { readonly node: string; readonly interfaces: readonly string[] }[]
-  /** The nodes seen to take the ServiceL2Status from another. Empty if only one has existed. */
+  /** The nodes that compete for the layer 2 announcement. Empty if one node has it to itself. */
   readonly rivals: readonly string[]
   /** The Warning Events, the newest first. */
   readonly events: readonly { readonly reason: string; readonly message: string }[]

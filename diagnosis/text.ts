@@ -75,4 +75,8 @@ export const deduplicate = <T>(items: readonly T[]): readonly T[] => [...new Set
 export const getProductName = ({ metallb }: Pick<DiagnosisInput, "metallb">): string =>
   metallb === undefined || metallb.isMixed ? "Troupe" : "MetalLB"
 
+/** Returns the prefix for a Service annotation that a fix names. An old MetalLB reads only its former one. */
+export const getAnnotationPrefix = ({ metallb }: Pick<DiagnosisInput, "metallb">): string =>
+  metallb?.annotationPrefix ?? "metallb.io"
+
 export const getFamilyName = (address: string): string => (address.includes(":") ? "IPv6" : "IPv4")

@@ -15,8 +15,9 @@ import { findMisplacedResource } from "../misplaced.ts"
 import { formatPoolEdit } from "../pool-edit.ts"
 import { buildFailedCheck, buildPassedCheck, suggestConfigCheck, suggestCreation } from "../checks.ts"
 import type { DiagnosisInput } from "../input.ts"
-import { listServiceAddresses, formatList, deduplicate, inflect } from "../text.ts"
+import { getAnnotationPrefix, listServiceAddresses, formatList, deduplicate, inflect } from "../text.ts"
 import { apiGroup } from "../../common/api-group.ts"
+import { checkRequest } from "./metallb/requests.ts"
 
 /** Checks that the Service has usable addresses, and explains why the controller assigns none. */
 export function checkAddress(input: DiagnosisInput): readonly ServiceCheck[] {
@@ -28,6 +29,7 @@ export function checkAddress(input: DiagnosisInput): readonly ServiceCheck[] {
   if (addresses.length > 0 || allocation.kind === "other-class")
     return [
       ...overwritten,
+      ...checkRequest(input),
       ...addresses.map((address) => checkRouterAddress(input, address) ?? checkNodeAddress(input, address)),
     ]
   if (allocation.kind === "no-valid-pools") return [buildFailedCheck({}, explainInvalidPools(input, allocation.errors))]
@@ -244,7 +246,7 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Caus
           reason: `the requested pool ${quoteText(refusal.pool)} does not exist in namespace ${installNamespace}`,
           fix: [
             {
-              text: "Set the annotation metallb.io/address-pool to an existing pool. To list the pools, run",
+              text: `Set the annotation ${getAnnotationPrefix(input)}/address-pool to an existing pool. To list the pools, run`,
               run: shell`kubectl -n ${installNamespace} get ipaddresspools`,
             },
           ],
@@ -292,7 +294,7 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Caus
         reason: `the requested address is in use by ${formatList(refusal.others)}`,
         fix: [
           {
-            text: "Request another address, or give both Services the same metallb.io/allow-shared-ip annotation and different ports",
+            text: `Request another address, or give both Services the same ${getAnnotationPrefix(input)}/allow-shared-ip annotation and different ports`,
           },
         ],
       }
@@ -326,7 +328,7 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Caus
       return {
         cause: "request-invalid",
         reason: `the requested host part ${refusal.address} fits the pools ${formatList(refusal.pools)}`,
-        fix: [{ text: "Name one of them in the annotation metallb.io/address-pool", run: edit }],
+        fix: [{ text: `Name one of them in the annotation ${getAnnotationPrefix(input)}/address-pool`, run: edit }],
       }
     case "none-available":
     case "requested-twice":
@@ -356,7 +358,11 @@ function explainUnshared(input: DiagnosisInput, names: readonly string[], full: 
   return {
     ...full,
     reason: `${full.reason}, and no Service there has the sharing key ${quoteText(terms.sharing)}`,
-    fix: [{ text: "To share an address, give the Service that has it the same metallb.io/allow-shared-ip annotation" }],
+    fix: [
+      {
+        text: `To share an address, give the Service that has it the same ${getAnnotationPrefix(input)}/allow-shared-ip annotation`,
+      },
+    ],
   }
 }
 
@@ -423,7 +429,7 @@ function explainNoPool(input: DiagnosisInput, reasons: readonly AllocationReason
       fix: [
         {
           text: `If this Service is meant to be reachable in pool ${manual[0]}, request the pool`,
-          run: shell`kubectl -n ${service.namespace} annotate service ${service.name} metallb.io/address-pool=${manual[0] ?? ""}`,
+          run: shell`kubectl -n ${service.namespace} annotate service ${service.name} ${getAnnotationPrefix(input)}/address-pool=${manual[0] ?? ""}`,
         },
       ],
     }

@@ -5,9 +5,17 @@ import type { ProbePlan } from "../plan.ts"
 import { buildFailedCheck, buildPassedCheck, buildUnknownCheck } from "../checks.ts"
 import { describeUnreachable, formatList, listServiceAddresses, pluralize } from "../text.ts"
 
+/** Returns the finding that the part which the Service needs now is not installed. Another program may do that work. */
+export const findAbsence = (input: DiagnosisInput): HealthFinding | undefined =>
+  input.findings.find(
+    ({ kind }) => kind === "not-installed" || (kind === "controller-only" && listServiceAddresses(input).length > 0),
+  )
+
 /** Checks the parts of Troupe that the Service needs now: a controller until it has an address, and then speakers. */
 export function checkTroupe(input: DiagnosisInput, { announcers, leader }: ProbePlan): readonly ServiceCheck[] {
   const { service, findings, runningSpeakers, controller } = input
+  const absence = findAbsence(input)
+  if (absence !== undefined) return [buildUnknownCheck({}, absence.message, { fix: absence.fix ?? [] })]
   const addresses = listServiceAddresses(input)
   const fail = ({ message, fix = [] }: HealthFinding, cause: DiagnosisCause, effect: string) => [
     buildFailedCheck(

@@ -69,8 +69,8 @@ export function describeDiagnosis(diagnosis: Diagnosis, width: number, isVerbose
 }
 
 const metallbNotes = {
-  all: "This is MetalLB, whose nodes cannot watch the connections.",
-  some: "Some nodes still run MetalLB, and cannot watch the connections.",
+  all: "This cluster runs MetalLB, so no test was run on the nodes themselves.",
+  some: "Some nodes still run MetalLB, so no test was run on those nodes.",
 }
 
 /** Says once that this is MetalLB. Otherwise it may offer `--from nodes`, which is no fix: it ends the testing. */

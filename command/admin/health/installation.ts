@@ -5,9 +5,11 @@ import { collectClocks } from "./clocks.ts"
 import type { ClusterState } from "./cluster-state.ts"
 import type { ParsedCluster } from "../manifests/parse-objects.ts"
 import { checkConfiguration, checkController, checkNodes, type Installation } from "./components.ts"
-import { type PodHealth, readPodHealth } from "./pods.ts"
+import { type PodHealth, readPodHealth, selectWorkloads } from "./pods.ts"
 import { checkSessions, checkSpeakers, type SessionHealth } from "./speakers.ts"
 import { checkValues } from "./values.ts"
+import { suggestConfigCheck } from "../../../diagnosis/checks.ts"
+import { findMetallb } from "../metallb/installation.ts"
 
 /** Lists the findings about Troupe itself, its nodes and its sessions, causes before their effects. */
 export function assessInstallation(
@@ -30,7 +32,9 @@ export function assessInstallation(
   const running = hasAllPods || speakers.length + seen.size > 0 ? seen : undefined
   const controller = assessController(state, pods)
   const installation = { installNamespace, clocks, leader, listKind, nodes, pods, running, controller }
-  const byNodes = checkNodes(installation)
+  const absence = checkPresence(state, installation)
+  if (absence?.kind === "not-installed") return { findings: [absence], running, controller, errors: [] }
+  const byNodes = absence === undefined ? checkNodes(installation) : [absence]
   const noSpeaker = running?.size === 0
   const down = new Set(noSpeaker ? nodes.keys() : byNodes.flatMap((finding) => finding.nodes ?? []))
   // The BGPSessionStates and ConfigurationStates of a speaker that is down are stale.
@@ -61,6 +65,7 @@ export function assessInstallation(
   const hasReason = (node: string) =>
     statuses.some((one) => one.node === node && (one.gossipError !== undefined || (one.lacksNetRaw && one.layer2Duty)))
   const isExplained = ({ kind, nodes: names = [] }: HealthFinding) => kind === "speaker-down" && names.every(hasReason)
+  const metallb = findMetallb(listKind("Pod"), installNamespace)
   const findings = [
     ...checkController(installation),
     ...byNodes.filter((finding) => !isExplained(finding)),
@@ -69,7 +74,12 @@ export function assessInstallation(
         ? { ...finding, fix: [{ text: "The controller serves the webhook, so repair the controller first" }] }
         : finding,
     ),
-    ...checkConfiguration(errors),
+    ...checkConfiguration(errors).map((finding) =>
+      // An old MetalLB has no ConfigurationStates to show.
+      metallb !== undefined && reported.length === 0
+        ? { ...finding, fix: [suggestConfigCheck({ installNamespace, metallb })] }
+        : finding,
+    ),
     ...checkValues(installation, errors.length === 0),
     ...checkSpeakers(state.polled ?? state, down),
     ...checkSessions(sessions.filter(({ node }) => isCurrent(node))),
@@ -77,6 +87,30 @@ export function assessInstallation(
     ...unreported,
   ]
   return { findings, running, controller, errors }
+}
+
+/** Without any speaker, another program may announce the addresses. That is no failure, and nothing more can be said. */
+function checkPresence(
+  state: ClusterState,
+  { listKind, pods, running, installNamespace }: Installation,
+): HealthFinding | undefined {
+  const has = (component: PodHealth["component"], kind: "DaemonSet" | "Deployment") =>
+    pods.some((pod) => pod.component === component) || selectWorkloads(listKind(kind), component).length > 0
+  if (state.workloads === undefined || running?.size !== 0 || state.silent.size > 0 || has("speaker", "DaemonSet"))
+    return undefined
+  return state.hasController === true || has("controller", "Deployment")
+    ? {
+        kind: "controller-only",
+        result: "unknown",
+        message: `a controller was found in namespace ${installNamespace}, but no speaker`,
+        fix: [{ text: "Install the speakers, unless another program, such as your CNI, announces the addresses" }],
+      }
+    : {
+        kind: "not-installed",
+        result: "unknown",
+        message: `the command found neither Troupe nor MetalLB in namespace ${installNamespace}`,
+        fix: [{ text: "Check the context of your kubeconfig, or name another namespace with --troupe-namespace" }],
+      }
 }
 
 function assessController(

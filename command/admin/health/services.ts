@@ -4,6 +4,9 @@ import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
 import { findIgnoredRequests } from "../../../diagnosis/ignored.ts"
 import { formatList, listServiceAddresses } from "../../../diagnosis/text.ts"
 import type { DiagnosisIndex } from "../diagnose/diagnosis-index.ts"
+import type { DiagnosisInput } from "../../../diagnosis/input.ts"
+import { hasUnknownSessions } from "../../../diagnosis/steps/metallb/reports.ts"
+import { findAbsence } from "../../../diagnosis/steps/troupe.ts"
 
 /** What is wrong with one Service. `line` names it, and `reason` does not. */
 export interface ServiceFault extends Pick<HealthFinding, "kind" | "result" | "fix"> {
@@ -16,7 +19,7 @@ export interface ServiceFault extends Pick<HealthFinding, "kind" | "result" | "f
 export function findServiceFaults({ getInput }: DiagnosisIndex, keys: readonly ServiceKey[]): readonly ServiceFault[] {
   return keys.flatMap((service): readonly ServiceFault[] => {
     const input = getInput(service)
-    if (input === undefined) return []
+    if (input === undefined || findAbsence(input) !== undefined) return []
     const { state, line, reason = "", cause, fix } = diagnose(input)
     const ignored = findIgnoredRequests(input).flatMap((request): readonly ServiceFault[] =>
       request.isForTroupe
@@ -38,10 +41,19 @@ export function findServiceFaults({ getInput }: DiagnosisIndex, keys: readonly S
       const kind = listServiceAddresses(input).length === 0 ? "service-waiting" : "service-broken"
       return [{ kind, result: "failed", service, line, reason, fix }, ...ignored]
     }
-    if (state !== "unknown" || input.isConfirmed) return ignored
-    const doubt = "no speaker confirms the announcement"
-    return [{ kind: "unchecked", result: "unknown", service, line: `${service}: ${doubt}`, reason: doubt }, ...ignored]
+    return state === "unknown" ? [...findDoubts(input), ...ignored] : ignored
   })
+}
+
+/** Reports a Service whose announcement is only computed, or whose BGP sessions are unknown. */
+function findDoubts(input: DiagnosisInput): readonly ServiceFault[] {
+  if (input.isConfirmed && !hasUnknownSessions(input)) return []
+  const service = input.service.key
+  const reason = input.isConfirmed ? "the state of the BGP sessions is unknown" : "no speaker confirms the announcement"
+  const text =
+    "This version of MetalLB reports more in its metrics. To read them, you need the permission to get pods/proxy, and the API server must reach the speakers' metrics ports (7472 and 7473 by default)"
+  const fix = input.metallb?.lacksMetrics ? [{ text }] : []
+  return [{ kind: "unchecked", result: "unknown", service, line: `${service}: ${reason}`, reason, fix }]
 }
 
 /** A Service without any endpoint is only a warning, because its workload may be scaled to zero on purpose. */

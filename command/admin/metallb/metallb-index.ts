@@ -4,23 +4,34 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { BGPPeerSpec, ParsedService } from "../../../config/objects.ts"
 import { selectorsAllow } from "../../../config/selector.ts"
 import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
-import type { MetallbState, NodeSession, ServiceAnnouncers } from "../../../diagnosis/input.ts"
-import { describeDelay, describeSessionStates, suggestSessionCheck } from "../../../diagnosis/steps/metallb/reports.ts"
-import { listServiceAddresses } from "../../../diagnosis/text.ts"
+import type { MetallbDaemons, MetallbState, NodeSession, ServiceAnnouncers } from "../../../diagnosis/input.ts"
+import {
+  describeDelay,
+  describeSessionStates,
+  suggestSessionCheck,
+  suggestSpeakerLog,
+} from "../../../diagnosis/steps/metallb/reports.ts"
+import { formatList, listServiceAddresses } from "../../../diagnosis/text.ts"
 import { getName, getNamespace } from "../../../kubernetes/client/connection/metadata.ts"
 import { type KindLister, type Pod } from "../../../kubernetes/objects.ts"
 import { parseIp } from "../../../protocols/ip.ts"
 import { listContainerStatuses } from "../connect/pods.ts"
 import type { ParsedCluster } from "../manifests/parse-objects.ts"
 import type { ReportedAnnouncements } from "../manifests/reported-status.ts"
-import { type MetallbInstallation } from "./installation.ts"
+import { type MetallbInstallation, selectIgnoredAnnotations } from "./installation.ts"
 import { groupByService, type MetallbReports } from "./read.ts"
 import { hasTrait } from "./versions.ts"
+import { legacyAnnotationPrefix } from "../../../decisions/allocation/request.ts"
+import type { SpeakerMetrics } from "./metrics.ts"
 
 export interface MetallbIndex {
   readonly sessions: readonly NodeSession[]
   readonly findings: readonly HealthFinding[]
-  /** @param running The nodes whose reports are current. Absent if unknown. */
+  /** Says that speakers have rejected the configuration, if only their metrics show it. */
+  readonly staleMessage: string | undefined
+  /** Returns who announces a Service according to the metrics, or undefined if they were not read. */
+  readonly getAnnouncers: (service: string) => ReportedAnnouncements | undefined
+  /** `service` is as written. `running` has the nodes whose reports are current. Absent if unknown. */
   readonly getState: (service: ParsedService, running: ReadonlySet<string> | undefined) => MetallbState
 }
 
@@ -32,7 +43,7 @@ export function buildMetallbIndex(
   listKind: KindLister,
   installNamespace: string,
 ): MetallbIndex {
-  const { frrNamespace: _, version: __, ...rest } = installation
+  const { frrNamespace: _, ...rest } = installation
   const frrPods = new Map(
     (reports?.frrPods ?? listKind("Pod"))
       .filter(runsFrr)
@@ -76,20 +87,69 @@ export function buildMetallbIndex(
       }),
     ),
   )
+  const hasStates = listKind("ConfigurationState").length > 0
+  const stale = hasStates ? [] : checkStale(reports?.metrics ?? [], daemons, installNamespace)
+  const metrics = reports?.metrics?.map(({ node, layer2, bgp }) => ({
+    node,
+    layer2: new Set(layer2),
+    bgp: new Set(bgp),
+  }))
+  const listAnnouncers = (service: string, protocol: "layer2" | "bgp") =>
+    (metrics ?? []).flatMap((one) => (one[protocol].has(service) ? one.node : [])).toSorted()
+  const isOwnController = installation.controller !== undefined
+  const common = {
+    ...daemons,
+    annotationPrefix:
+      isOwnController && hasTrait(installation, "ignoresNewPrefix") ? legacyAnnotationPrefix : "metallb.io",
+    mayBeStale: !hasStates && (metrics === undefined || stale.length > 0),
+    cordoned: hasTrait(installation, "skipsCordonedNodes")
+      ? listKind("Node").flatMap((node) => (node.spec?.unschedulable ? getName(node) : []))
+      : [],
+    lacksMetrics:
+      hasTrait(installation, "servesPlainMetrics") &&
+      (metrics === undefined || (daemons.backend === "frr" && sessions.length === 0)),
+  }
   return {
     sessions,
-    findings: [...findings, ...(reports?.findings ?? [])],
-    getState: ({ key, uid, namespace }, running) => ({
-      ...daemons,
+    findings: [...stale, ...findings, ...(reports?.findings ?? [])],
+    staleMessage: stale[0]?.message,
+    getAnnouncers: (service) =>
+      metrics && {
+        layer2: listAnnouncers(service, "layer2"),
+        // The metric names no peer.
+        bgp: listAnnouncers(service, "bgp").map((node) => ({ node, peers: [] })),
+      },
+    getState: (service, running) => ({
+      ...common,
+      ignoredAnnotations: isOwnController ? selectIgnoredAnnotations(installation, service) : {},
+      hasServiceLb: reports?.serviceLb?.includes(service.key) === true,
       hasSessionLogs: installation.backend === "native" && !reports?.hasLogGap,
-      layer2: (statuses.get(key) ?? []).filter(({ node }) => running?.has(node) ?? true),
-      rivals: reports?.contested.find(({ service }) => service === key)?.nodes ?? [],
-      events: (events.get(uid) ?? [])
-        .filter((event) => getNamespace(event) === namespace)
+      layer2: (statuses.get(service.key) ?? []).filter(({ node }) => running?.has(node) ?? true),
+      rivals: reports?.contested.find((one) => one.service === service.key)?.nodes ?? [],
+      events: (events.get(service.uid) ?? [])
+        .filter((event) => getNamespace(event) === service.namespace)
         .toSorted((a, b) => asString(b.lastTimestamp).localeCompare(asString(a.lastTimestamp)))
         .map(({ reason, message }) => ({ reason: asString(reason), message: asString(message) })),
     }),
   }
+}
+
+/** This is only a warning, because the metric can outlast the fault. A Service that it affects fails by itself. */
+function checkStale(
+  metrics: readonly SpeakerMetrics[],
+  metallb: MetallbDaemons,
+  installNamespace: string,
+): readonly HealthFinding[] {
+  const nodes = metrics.flatMap(({ node, isStale }) => (isStale ? node : [])).toSorted()
+  return nodes.slice(0, 1).map((node) => ({
+    kind: "configuration-invalid",
+    result: "warning",
+    message: `MetalLB on ${formatList(nodes)} has rejected a change, and reports a stale configuration`,
+    fix: [
+      ...suggestSpeakerLog({ metallb, installNamespace }, node),
+      { text: "If you have undone the change, MetalLB keeps this report until the next valid change" },
+    ],
+  }))
 }
 
 const runsFrr = (pod: Pod): boolean =>

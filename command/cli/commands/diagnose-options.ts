@@ -31,7 +31,7 @@ It also opens several connections to each TCP port while the nodes watch. UDP po
 Permissions: list services, endpointslices, nodes, namespaces, pods and the resources of metallb.io; get and create
 pods/portforward; create serviceaccounts/token. The output names missing permissions.
 
-With MetalLB, it only gets and lists, and tests from this machine alone.
+In a cluster that runs MetalLB, the command only reads, and connects only from this machine.
 
 Exit code: 0 all checks passed; 2 a check failed; 1 a check could not be completed, this machine does not reach
 the Service, or no port of a named Service has answered.`)

@@ -32,6 +32,7 @@ import type { OutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printStructured } from "../output.ts"
 import { resourceListings } from "./get-tables.ts"
 import { expandPeers } from "../../admin/manifests/resolved-peers.ts"
+import { findMetallb, listUnwrittenKinds } from "../../admin/metallb/installation.ts"
 
 export interface GetOptions extends ClusterOptions, ServiceScope {
   readonly troupeNamespace: string
@@ -64,6 +65,7 @@ export function runGetCommand(words: readonly string[], options: GetOptions): Pr
       ? options
       : { ...options, namespace: options.namespace ?? cluster.namespace ?? "default" }
     const { objects, readErrors } = await read(cluster, type, name, scope)
+    const unwritten = listUnwrittenKinds(findMetallb(objects, installNamespace))
     const loadBalancerClass = options.lbClass ?? findLoadBalancerClass(objects, installNamespace)
     const context = {
       cluster: "",
@@ -84,10 +86,10 @@ export function runGetCommand(words: readonly string[], options: GetOptions): Pr
     }
     const rows = resourceListings[type](
       model,
-      (...kinds) => !kinds.some((kind) => readErrors.has(kind)),
+      (...kinds) => !kinds.some((kind) => readErrors.has(kind) || unwritten.includes(kind)),
       objects,
     ).filter(({ item }) => type === "service" || name === undefined || item.name === name)
-    for (const error of readErrors.values()) printError(`Warning: ${error}`)
+    for (const error of new Set(readErrors.values())) printError(`Warning: ${error}`)
     if (name !== undefined && rows.length === 0)
       throw new UserError(
         type === "service" ? `Troupe does not manage the Service ${name}.` : `No ${type} is named ${name}.`,
@@ -184,5 +186,15 @@ async function read(cluster: ApiClient, type: ResourceType, name: string | undef
             { pool: pools, source: addressSourceCollection(installNamespace), peer: peers, node: nodeCollection }[type],
           )
         ).filter(createScopeFilter({ selector }))
-  return { objects: [...listed, ...(await Promise.all(related.map(listOne))).flat()], readErrors }
+  const objects = [...listed, ...(await Promise.all(related.map(listOne))).flat()]
+  const daemons = readPodHealth(objects)
+  const hasPods = statuses.every((one) => related.includes(one)) && !readErrors.has("Pod")
+  // Without a speaker, another program may announce the addresses, and no status object shows that.
+  if (hasPods && !daemons.some(({ component }) => component === "speaker"))
+    for (const { kind } of listStatusCollections(installNamespace))
+      readErrors.set(
+        kind,
+        `found ${daemons.length > 0 ? "a controller, but no speaker," : "neither Troupe nor MetalLB"} in namespace ${installNamespace}`,
+      )
+  return { objects, readErrors }
 }

@@ -3,16 +3,14 @@ import { type JsonObject, asArray, getObjectAt, asString, asObjectArray } from "
 import { formatObjectId, getObjectId } from "../../admin/manifests/objects.ts"
 import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import { type Container, indexByKind, listContainers } from "../../../kubernetes/objects.ts"
+import { findServiceLbTarget } from "../../admin/metallb/service-lb.ts"
 
 /** Finds competing load balancers, and environments in which layer 2 mode cannot work. */
 export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<MigrationFinding> {
   const listKind = indexByKind(objects)
   const formatName = (object: JsonObject) => formatObjectId(getObjectId(object, ""))
 
-  const klipper = listKind("DaemonSet").find(
-    ({ metadata }) => metadata?.labels?.["svccontroller.k3s.cattle.io/svcname"] !== undefined,
-  )
-  if (klipper !== undefined)
+  if (listKind("DaemonSet").some(findServiceLbTarget))
     yield createMigrationFinding(
       "first",
       "k3s ServiceLB",

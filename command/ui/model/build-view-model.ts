@@ -1,5 +1,5 @@
 import { addressConditionType } from "../../../decisions/allocation/condition.ts"
-import { poolAnnotation } from "../../../decisions/allocation/request.ts"
+import { legacyAnnotationPrefix, poolAnnotation } from "../../../decisions/allocation/request.ts"
 import { describeIneligible, findIneligibleReason } from "../../../decisions/announcement/node-eligibility.ts"
 import { selectDaemonPods } from "../../admin/connect/pods.ts"
 import { collectClocks } from "../../admin/health/clocks.ts"
@@ -9,7 +9,7 @@ import { listDesiredSpeakerNodes, readPodHealth } from "../../admin/health/pods.
 import { listCollectionsToRead } from "../../admin/manifests/cluster.ts"
 import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
 import { type ParsedCluster, parseClusterObjects } from "../../admin/manifests/parse-objects.ts"
-import { findMetallb, toMetallbView } from "../../admin/metallb/installation.ts"
+import { findMetallb, listUnwrittenKinds, toMetallbView } from "../../admin/metallb/installation.ts"
 import { createObjectSet, type ObjectSet } from "../../admin/manifests/objects.ts"
 import { type ReportedAnnouncements, readReportedStatus } from "../../admin/manifests/reported-status.ts"
 import { isSessionUp, parseSessionState } from "../../admin/status/session-states.ts"
@@ -96,8 +96,11 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
   )
   const { announced } = readReportedStatus([...listKind("ServiceL2Status"), ...listKind("ServiceBGPStatus")])
   const down = new Set(sessions.flatMap((session) => (session.up ? [] : [getSessionKey(session)])))
-  const hasStatuses = !isMissing("ServiceL2Status") && !isMissing("ServiceBGPStatus")
-  const cacheKey = JSON.stringify([[...speakers], [...silent], [...down], [...readErrors.keys()]])
+  const unwritten = listUnwrittenKinds(metallb)
+  const hasStatuses = ["ServiceL2Status", "ServiceBGPStatus"].every(
+    (kind) => !isMissing(kind) && !unwritten.includes(kind),
+  )
+  const cacheKey = JSON.stringify([[...speakers], [...silent], [...down], [...readErrors.keys()], hasStatuses])
   const standIns = new Map(
     options.health?.polled?.statuses.flatMap(
       ({ node, liveness }) => liveness?.report?.standingIn?.map((ip) => [ip, node] as const) ?? [],
@@ -268,7 +271,7 @@ interface ServiceFields {
 const readServiceFields = memoize((object: Service): ServiceFields => {
   const { annotations, creationTimestamp } = object.metadata ?? {}
   const { type, loadBalancerClass, ports } = object.spec ?? {}
-  const pool = annotations?.[poolAnnotation] ?? ""
+  const pool = annotations?.[poolAnnotation] ?? annotations?.[`${legacyAnnotationPrefix}/ip-allocated-from-pool`] ?? ""
   return omitUndefined({
     isLoadBalancer: type === "LoadBalancer",
     loadBalancerClass: loadBalancerClass ?? "",
@@ -287,7 +290,7 @@ interface ServiceContext {
   readonly standIns: ReadonlyMap<string, string>
   /** Returns false if the node's speaker is known to be down. */
   readonly mayRun: (node: string) => boolean
-  /** False if the ServiceL2Status or ServiceBGPStatus objects cannot be read. */
+  /** False if the ServiceL2Status or ServiceBGPStatus objects cannot be read, or the speakers write none. */
   readonly hasStatuses: boolean
   /** The BGP sessions that are down, as keys from `getSessionKey`. */
   readonly down: ReadonlySet<string>
@@ -360,7 +363,7 @@ function findAnnouncementProblem(
   connected: number,
   { mayRun, hasStatuses }: ServiceContext,
 ): string | undefined {
-  if (!hasStatuses || connected > 0 || layer2.some(mayRun)) return undefined
+  if ((!hasStatuses && layer2.length === 0) || connected > 0 || layer2.some(mayRun)) return undefined
   const [node] = layer2
   if (node !== undefined) return `last announced by ${node}, whose speaker is not ready`
   return bgp > 0 ? "all BGP sessions of the announcing nodes are down" : "not announced by any node"

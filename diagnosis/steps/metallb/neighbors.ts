@@ -9,6 +9,7 @@ import { findSubnet } from "../../subnets.ts"
 import { getNeighborProtocol } from "../../summary-line.ts"
 import { describeUnreachable, describeUnreliable, formatList, listServiceAddresses, usesProtocol } from "../../text.ts"
 import { listCandidates } from "../unannounced/reasons.ts"
+import { listSpeakerSuspicions } from "./reports.ts"
 
 const maxSolicited = 64
 
@@ -135,13 +136,12 @@ function explainSilence(input: DiagnosisInput, leader: string, entry: Neighbor):
       ],
     }
   const { interfaces = "all" } = input.announced.layer2 ?? {}
-  const isReported = input.metallb?.layer2.some(({ node }) => node === leader)
   return {
     ...common,
     cause: "arp-unanswered",
-    reason: `nobody answers ${protocol}, although ${leader} ${isReported ? "announces" : "should announce"} the address`,
+    reason: `nobody answers ${protocol}, although ${leader} ${input.isConfirmed ? "announces" : "should announce"} the address`,
     candidates: [
-      ...(isReported ? [] : [{ text: `The speaker on ${leader} holds it back, as 0.14.9 does on a cordoned node` }]),
+      ...listSpeakerSuspicions(input, [leader]),
       ...(interfaces === "all" ? [] : [{ text: `On ${leader}, ${formatList(interfaces)} is not on this segment` }]),
       ...(macs.length > 0 ? [] : [{ text: `${leader} has no interface on this segment` }]),
       { text: `Anti-spoofing in a switch, hypervisor or cloud drops the ${protocol} packets` },

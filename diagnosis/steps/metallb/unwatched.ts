@@ -7,7 +7,7 @@ import type { ProbePlan } from "../../plan.ts"
 import { formatList, formatPorts } from "../../text.ts"
 import { explainUnbackedPort } from "../ingress.ts"
 import { findNeighbor, findResolvedNode, listNearAddresses, suggestArping } from "./neighbors.ts"
-import { suggestSessionCheck } from "./reports.ts"
+import { listSpeakerSuspicions, suggestSessionCheck } from "./reports.ts"
 
 /** Returns true if the failure is not just one of this machine's own network, although a router lies between. */
 export const isTelling = (input: DiagnosisInput, plan: ProbePlan, made: ClientConnection): boolean =>
@@ -81,14 +81,21 @@ export function explainUnwatched(
       fix: [{ text: "Use addresses from the nodes' subnet, or announce the pool by BGP" }],
     }
   const [route] = input.announced.bgp
+  // The reports of frr-k8s can be out of date.
+  const isEachUp = input.metallb?.backend === "frr" && input.sessions?.every(({ state }) => state === "established")
   const byRouter =
     route === undefined
       ? "The router gets no ARP or NDP reply, or the pool is outside the nodes' subnet"
-      : "The router has no route, because it rejects it or a session is down"
+      : "The router has no route, because it rejects it" + (isEachUp ? "" : " or a session is down")
   return {
     cause: "client-cannot-connect",
     reason: symptom,
-    candidates: [{ text: byRouter }, ...byNodes, { text: "This machine has no way to that network" }],
+    candidates: [
+      ...listSpeakerSuspicions(input, plan.announcers),
+      { text: byRouter },
+      ...byNodes,
+      { text: "This machine has no way to that network" },
+    ],
     fix: [],
     commands: [...(route === undefined ? [suggestArping(address)] : suggestSessionCheck(input, route.node)), capture],
   }

@@ -1,5 +1,6 @@
-// Runs `troupe diagnose` against MetalLB's own programs and manifests, with frr-k8s and with its native BGP. CONTRIBUTING.md
-// explains the variables. Names select backends and steps. `--record` renews the recordings of the quick tests.
+// Runs `troupe diagnose` against MetalLB's own programs and manifests, with frr-k8s and with its native BGP. A version before
+// 0.16 comes from its chart, with the FRR sidecar. CONTRIBUTING.md explains the variables.
+// Names select backends and steps. `--record` renews the recordings of the quick tests.
 //
 //     node bin/with-node.mjs test/e2e/metallb/nightly.ts [--record] [frr-k8s] [native] [TROUBLE…] [commands] [mixed]
 
@@ -15,7 +16,7 @@ import { gatherClusterState } from "../../../command/admin/diagnose/gather.ts"
 import { SpeakerProber } from "../../../command/admin/diagnose/prober.ts"
 import { SparedPorts } from "../../../command/admin/diagnose/spared-ports.ts"
 import type { Host } from "../../../command/lab/layout.ts"
-import { buildService, systemNamespace } from "../../../command/lab/objects.ts"
+import { buildService } from "../../../command/lab/objects.ts"
 import { buildTroupeCommand } from "../../../command/lab/processes.ts"
 import { runProgram } from "../../../command/lab/run.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
@@ -37,7 +38,8 @@ import {
 import { writeRecording } from "../../support/metallb/recording.ts"
 import { importMetallbImages } from "../cluster/metallb-images.ts"
 import { configuration, defineTroubles } from "./troubles.ts"
-import { metallb, readManifest } from "../cluster/metallb-source.ts"
+import { adapt, metallb, namespace, readManifest, releaseName } from "../cluster/metallb-source.ts"
+import { hasTrait } from "../../../command/admin/metallb/versions.ts"
 
 const words = process.argv.slice(2)
 const isSelected = (name: string, all: readonly string[]) =>
@@ -49,8 +51,7 @@ const failures: string[] = []
 let cluster: DevCluster
 
 const say = (line: string) => console.log(`${process.uptime().toFixed(0).padStart(4)} s  ${line}`)
-const kubectl = (...args: string[]) =>
-  cluster.kubectl(["--namespace", systemNamespace, ...args], { timeoutMs: 240_000 })
+const kubectl = (...args: string[]) => cluster.kubectl(["--namespace", namespace, ...args], { timeoutMs: 240_000 })
 
 /** A failure does not end the run. */
 async function check(name: string, work: () => Promise<unknown>): Promise<void> {
@@ -68,11 +69,16 @@ async function install(backend: Backend): Promise<void> {
     fs.readFileSync(`${bird}.conf`, "utf8").replaceAll("passive on;", "passive on; error wait time 1, 1;"),
   )
   await runProgram("birdc", ["-s", `${bird}.ctl`, "configure"])
-  // The webhook of frr-k8s listens in the host network.
+  // The webhook of frr-k8s listens in the host network, and so do the metrics.
   for (const node of cluster.layout.nodes)
-    await runShellOnHost(node, "nft insert rule inet firewall input tcp dport 19443 accept")
-  await importMetallbImages(cluster, readManifest(backend), metallb)
-  await cluster.kubectl(["apply", "--filename=-"], { input: readManifest(backend) })
+    await runShellOnHost(node, "nft insert rule inet firewall input tcp dport '{ 7472, 7473, 19443 }' accept")
+  const helm = (command: string) =>
+    cluster.helm([command, releaseName, metallb.chart, "--namespace", namespace, "--create-namespace"], {
+      timeoutMs: 240_000,
+    })
+  const manifest = backend === "frr" ? await helm("template") : readManifest(backend)
+  await importMetallbImages(cluster, manifest, metallb)
+  await (backend === "frr" ? helm("install") : cluster.kubectl(["apply", "--filename=-"], { input: manifest }))
   await cluster.apply([buildDemoDeployment(2)])
   // kubelet would take a minute to mount the new certificates, unless the Pods change.
   await kubectl("rollout", "status", "daemonsets")
@@ -81,7 +87,7 @@ async function install(backend: Backend): Promise<void> {
   await pollUntil("waiting for the webhook", 90_000, () => succeeds(cluster.apply(configuration)), 1_000)
   await cluster.apply([buildService("web")])
   await cluster.kubectl(["wait", "service/web", "--for=jsonpath={.status.loadBalancer.ingress}"])
-  await cluster.apply([buildService("dual", undefined, true), buildService("routed", "routed")])
+  await cluster.apply(adapt([buildService("dual", undefined, true), buildService("routed", "routed")]))
 }
 
 /** Writes the kubeconfigs of an administrator and of a user who may only get and list. They work on the cluster's hosts. */
@@ -146,7 +152,7 @@ async function record(backend: Backend, trouble: Trouble): Promise<void> {
     await openTestClient({ kubeconfig: `${directory}/reader` }),
     `default/${answers[trouble].service}`,
   ]
-  const options = { installNamespace: systemNamespace, service }
+  const options = { installNamespace: namespace, service }
   const state = await withCluster({ kubeconfig: cluster.kubeconfig }, (api) => gatherClusterState(api, {}, options))
   const input = buildDiagnosisIndex(state).getInput(service)
   assert(client && input && state.metallbReports)
@@ -165,10 +171,11 @@ async function ask(backend: Backend, trouble: Trouble): Promise<void> {
   if (trouble !== "healthy-cached") await runShellOnHost(cluster.layout.client, "ip neigh flush all")
   const { code, text } = await run(["diagnose", answers[trouble].service])
   assertAnswer(trouble, code, text)
+  if (trouble === "bgp-down") await expectRun(["status"], 2, /BGP session to router/)
 }
 
 async function checkCommands(): Promise<void> {
-  await expectRun(["diagnose", "web", "dual", "routed"], 0, /^3 Services: 3 work\..* This is MetalLB/)
+  await expectRun(["diagnose", "web", "dual", "routed"], 0, /^3 Services: 3 work\..* This cluster runs MetalLB/)
   await expectRun(
     ["diagnose", "web"],
     1,
@@ -177,7 +184,12 @@ async function checkCommands(): Promise<void> {
     cluster.layout.nodes[0],
   )
   await expectRun(["diagnose", "--from=nodes"], 1, /3 not fully tested/)
-  await expectRun(["get", "services"], 0, /web .*node-2/, "admin")
+  await expectRun(
+    ["get", "services"],
+    0,
+    hasTrait(metallb, "writesLayer2Status") ? /^(?!.*Unannounced).* web .*node-2/ : /web Unknown/,
+    "admin",
+  )
   await expectRun(["explain", "web"], 0, /node-2/, "admin")
   await expectRun(["collect", `--out=${directory}/archive.tar.gz`], 0, /before compression $/, "admin")
   for (const args of [["history"], ["status", "bgp"], ["actors"], ["drain", "node-1"], ["capture", "web"], ["version"]])
@@ -196,7 +208,7 @@ function checkAudit(): void {
     events.map((event) => [event["verb"], getObjectAt(event, "objectRef")["subresource"]].join(" ").trim()),
   )
   say(`the audit log has ${events.length} requests: ${[...calls].join(", ")}`)
-  assert.deepEqual([...calls.difference(new Set(["get", "list", "get log"]))], [])
+  assert.deepEqual([...calls.difference(new Set(["get", "list", "get log", "get proxy"]))], [])
 }
 
 /** Replaces the controller and the speaker of node-1 with Troupe's. node-2 goes on announcing `web`. */
@@ -232,7 +244,14 @@ const policy = {
 fs.writeFileSync(`${directory}/policy.json`, JSON.stringify(policy))
 const serverArguments = [`--audit-policy-file=${directory}/policy.json`, `--audit-log-path=${directory}/audit.log`]
 
-for (const backend of backends.filter((name) => isSelected(name, backends))) {
+/** The troubles that this version does not have, or whose setup waits for a status object that it does not write. */
+const foreign: readonly Trouble[] = [
+  ...(hasTrait(metallb, "skipsCordonedNodes") ? [] : (["cordoned"] as const)),
+  ...(hasTrait(metallb, "ignoresExcludeLabel") ? (["exclude-label"] as const) : []),
+  ...(hasTrait(metallb, "writesLayer2Status") ? [] : (["old-interface", "mended-interface"] as const)),
+]
+
+for (const backend of backends.filter((name) => (name === "frr") === metallb.isOld && isSelected(name, backends))) {
   cluster = await startCluster({ name: "triage", nodes: 2, serverArguments, onProgress: say })
   try {
     await install(backend)
@@ -241,8 +260,8 @@ for (const backend of backends.filter((name) => isSelected(name, backends))) {
     await waitForAll()
     for (const trouble of listTroubles(backend)) {
       // The troubles from here on leave traces in the whole cluster's health.
-      if (trouble === "bgp-down" && isSelected("commands", steps)) await waitForAll().then(checkCommands)
-      if (!isSelected(trouble, steps)) continue
+      if (trouble === "invalid-configuration" && isSelected("commands", steps)) await waitForAll().then(checkCommands)
+      if (!isSelected(trouble, steps) || foreign.includes(trouble)) continue
       const name = `${backend}: ${trouble}`
       say(`== ${name}`)
       await check(name, () => causes[trouble](() => check(name, () => ask(backend, trouble))))

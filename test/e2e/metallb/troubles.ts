@@ -1,5 +1,5 @@
 // Causes the troubles of `docs/guides/troubleshooting.md` on a real cluster of two nodes that runs MetalLB.
-import { buildLayer2Pool, buildService, systemNamespace } from "../../../command/lab/objects.ts"
+import { buildLayer2Pool, buildService } from "../../../command/lab/objects.ts"
 import type { Host } from "../../../command/lab/layout.ts"
 import { runProgram } from "../../../command/lab/run.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
@@ -8,6 +8,7 @@ import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { runShellOnHost } from "../../dev-cluster/stacked.ts"
 import { buildDemoDeployment } from "../../dev-cluster/troupe.ts"
 import type { Backend, Trouble } from "../../support/metallb/answers.ts"
+import { adapt, metallb, namespace } from "../cluster/metallb-source.ts"
 
 /** Causes a trouble, waits until it has taken effect, calls `ask`, and ends the trouble. */
 type Cause = (ask: () => Promise<void>) => Promise<unknown>
@@ -19,7 +20,7 @@ const greeter = `require("node:net").createServer((one) => one.on("error", () =>
 const buildResource = (kind: string, name: string, spec: object) => ({
   apiVersion: `metallb.io/${kind === "BGPPeer" ? "v1beta2" : "v1beta1"}`,
   kind,
-  metadata: { name, namespace: systemNamespace },
+  metadata: { name, namespace },
   spec,
 })
 
@@ -28,16 +29,37 @@ const buildRoutedPool = (name: string, range: string) => [
   buildResource("BGPAdvertisement", name, { ipAddressPools: [name] }),
 ]
 
-/** Both BGP backends accept this. */
-export const configuration = [
+const selectPods = (component: string) =>
+  `--selector=${metallb.isOld ? "app.kubernetes.io/" : ""}component=${component}`
+
+/** The DaemonSet that the ServiceLB of k3s would create for `web`. It selects no node. */
+const serviceLb = {
+  apiVersion: "apps/v1",
+  kind: "DaemonSet",
+  metadata: {
+    name: "svclb-web",
+    namespace: "kube-system",
+    labels: { "svccontroller.k3s.cattle.io/svcname": "web", "svccontroller.k3s.cattle.io/svcnamespace": "default" },
+  },
+  spec: {
+    selector: { matchLabels: { app: "svclb" } },
+    template: {
+      metadata: { labels: { app: "svclb" } },
+      spec: { nodeSelector: { no: "node" }, containers: [{ name: "lb", image: "klipper-lb" }] },
+    },
+  },
+}
+
+/** All BGP backends accept this. */
+export const configuration = adapt([
   ...buildLayer2Pool("segment", [`${web}-192.0.2.201`, "2001:db8:1::200/128"]),
   ...buildRoutedPool("routed", `${routed}/32`),
   buildResource("BGPPeer", "router", { myASN: 64512, peerASN: 64513, peerAddress: "192.0.2.1" }),
-]
+])
 
 export function defineTroubles(cluster: DevCluster, backend: Backend) {
   const { client, router, nodes } = cluster.layout
-  const system = (...args: string[]) => cluster.kubectl(["--namespace", systemNamespace, ...args])
+  const system = (...args: string[]) => cluster.kubectl(["--namespace", namespace, ...args])
   const waitFor = (what: string, isDone: () => Promise<boolean>) =>
     pollUntil(`waiting for ${what}`, 150_000, isDone, 300)
   const forget = () => runShellOnHost(client, "ip neigh flush all")
@@ -55,10 +77,20 @@ export function defineTroubles(cluster: DevCluster, backend: Backend) {
     waitFor(String(pattern), async () => pattern.test(await cluster.kubectl(["get", ...args])))
   /** frr-k8s looks at its sessions only every two minutes, or when one of their objects changes. */
   const waitForSessions = (count: number) =>
-    waitFor(`${count} established sessions`, async () => {
-      if (backend === "native") return true
-      await succeeds(system("annotate", "--overwrite", "bgpsessionstates", "--all", `look=${Date.now()}`))
-      return (await system("get", "bgpsessionstates")).split("Established").length === count + 1
+    backend === "frr"
+      ? waitForMetrics(count > 0 ? /session_up{.*} 1/ : /session_up{.*} 0/, 7473)
+      : waitFor(`${count} established sessions`, async () => {
+          if (backend === "native") return true
+          await succeeds(system("annotate", "--overwrite", "bgpsessionstates", "--all", `look=${Date.now()}`))
+          return (await system("get", "bgpsessionstates")).split("Established").length === count + 1
+        })
+  /** Waits until the metrics of each of an old version's speakers match. */
+  const waitForMetrics = (pattern: RegExp, port = 7472) =>
+    waitFor(String(pattern), async () => {
+      const pods = await system("get", "pods", selectPods("speaker"), "--output=jsonpath={.items[*].metadata.name}")
+      const read = (pod: string) =>
+        system("get", `--raw=/api/v1/namespaces/${namespace}/pods/${pod}:${port}/proxy/metrics`)
+      return (await Promise.all(pods.split(" ").map(read))).every((text) => pattern.test(text))
     })
   const waitForEvent = (name: string, reason: string) =>
     waitForText(/\S/, "events", "-oname", `--field-selector=involvedObject.name=${name},reason=${reason}`)
@@ -101,7 +133,7 @@ export function defineTroubles(cluster: DevCluster, backend: Backend) {
     (resources: readonly object[], wait: () => Promise<unknown>, spec = {}): Cause =>
     async (ask) => {
       const service = buildService("new", resources.length > 0 ? "extra" : undefined)
-      const objects = [...resources, { ...service, spec: { ...(service["spec"] as object), ...spec } }]
+      const objects = adapt([...resources, { ...service, spec: { ...(service["spec"] as object), ...spec } }])
       for (const object of objects) await cluster.apply([object])
       await wait()
       await forget()
@@ -151,6 +183,17 @@ export function defineTroubles(cluster: DevCluster, backend: Backend) {
       [...buildLayer2Pool("extra", ["192.0.2.213/32"]), buildDemoDeployment(2, { name: "ssh", server: greeter })],
       () => cluster.kubectl(["rollout", "status", "deployment/ssh"]).then(() => waitForClient("192.0.2.213", true)),
       { selector: { app: "ssh" } },
+    ),
+    servicelb: during(
+      web,
+      () => cluster.apply([serviceLb]),
+      () => cluster.kubectl(["delete", "--namespace=kube-system", "daemonset/svclb-web"]),
+      true,
+    ),
+    cordoned: during(
+      web,
+      () => system("cordon", "node-1", "node-2"),
+      () => system("uncordon", "node-1", "node-2"),
     ),
     "pool-full": withService([], () => waitForEvent("new", "AllocationFailed")),
     "no-advertisement": during(
@@ -224,7 +267,10 @@ export function defineTroubles(cluster: DevCluster, backend: Backend) {
         }),
         ...buildLayer2Pool("extra", ["192.0.2.212/32"]),
       ],
-      () => waitForEvent("new", "IPAllocated").then(() => waitForText(/Invalid/, "configurationstates", "-A")),
+      () =>
+        waitForEvent("new", "IPAllocated").then(() =>
+          metallb.isOld ? waitForMetrics(/stale_bool 1/) : waitForText(/Invalid/, "configurationstates", "-A"),
+        ),
     ),
     "router-drops": dropping(routed, [router], "inet", `ip daddr ${routed}`),
     "bgp-down": during(
@@ -236,14 +282,17 @@ export function defineTroubles(cluster: DevCluster, backend: Backend) {
     async "gossip-blocked"(ask) {
       const rule = "meta l4proto { tcp, udp } th dport 7946"
       const askLater = () =>
-        waitForText(/node-1/, "servicel2statuses", "-A", "-lmetallb.io/service-name=web")
+        (metallb.isOld
+          ? waitForMetrics(/"layer2",service="default\/web"/)
+          : waitForText(/node-1/, "servicel2statuses", "-A", "-lmetallb.io/service-name=web")
+        )
           .then(forget)
           .then(ask)
       await dropping(web, [cluster.layout.switch], "bridge", rule, true)(askLater)
     },
     async "no-controller"(ask) {
-      await system("scale", "deployment/controller", "--replicas=0")
-      await system("wait", "--for=delete", "pods", "--selector=component=controller")
+      await system("scale", `deployment/${metallb.isOld ? "lb-metallb-" : ""}controller`, "--replicas=0")
+      await system("wait", "--for=delete", "pods", selectPods("controller"))
       await withService([], forget)(ask)
     },
   }

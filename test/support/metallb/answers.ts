@@ -1,7 +1,8 @@
 // What `troupe diagnose` must answer for each trouble of a cluster that runs MetalLB. `test/e2e/metallb/` causes the troubles.
 import assert from "node:assert/strict"
 
-export const backends = ["frr-k8s", "native"] as const
+/** `frr` is the sidecar, which is run with a version before 0.16. */
+export const backends = ["frr-k8s", "native", "frr"] as const
 export type Backend = (typeof backends)[number]
 
 interface Answer {
@@ -26,6 +27,8 @@ export const answers = {
   "healthy-bgp": answer("routed", 0, /answers at 198.51.100.1 from this machine ok /),
   "healthy-tainted": answer("web", 0, /from this machine ok /),
   "healthy-greeter": answer("new", 0, /connects twice to TCP port 80.* speaks first/),
+  servicelb: answer("web", 2, /can lose its address at any time: the ServiceLB of k3s .* --disable=servicelb/, "frr"),
+  cordoned: answer("web", 2, /Possible causes: - MetalLB \S+ announces nothing from a cordoned node/, "frr"),
   "pool-full": answer("new", 2, /has no address: pool segment has no free address/),
   "no-advertisement": answer("web", 2, /: no advertisement selects pool segment/),
   "exclude-label": answer("web", 2, /: node-1 and node-2 have the label exclude-from-external-load-balancers/),
@@ -63,7 +66,11 @@ export const answers = {
     /no BGP session carries IPv6, because BGPPeer router does not enable it/,
     "frr-k8s",
   ),
-  "invalid-configuration": answer("new", 2, /: the configuration is invalid, .* peer extra/),
+  "invalid-configuration": answer(
+    "new",
+    2,
+    /: the configuration is invalid, .* (peer extra|logs lb-metallb-speaker.* stale configuration)/,
+  ),
   "router-drops": answer(
     "routed",
     1,
@@ -79,7 +86,7 @@ export const answers = {
   "no-controller": answer(
     "new",
     2,
-    /has no address: no controller is running because Deployment controller is scaled to 0/,
+    /has no address: no controller is running because Deployment (lb-metallb-)?controller is scaled to 0/,
   ),
 } satisfies Record<string, Answer>
 
@@ -95,6 +102,6 @@ export function assertAnswer(trouble: Trouble, exitCode: number | null, text: st
   assert.match(joined, answers[trouble].text)
   assert.equal(exitCode, answers[trouble].exitCode)
   assert(rows.reduce((sum, row) => sum + Math.ceil((row.length || 1) / 80), 0) < 24, "it does not fit the terminal")
-  assert.equal(joined.split("This is MetalLB").length, 2)
+  assert.equal(joined.split("This cluster runs MetalLB").length, 2)
   assert.doesNotMatch(joined, /\b404\b|Troupe|troupe\.dev|troupe (?!config check)|--from nodes/)
 }

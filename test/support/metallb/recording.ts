@@ -5,6 +5,7 @@ import { createObjectSet } from "../../../command/admin/manifests/objects.ts"
 import { asArray, type JsonObject } from "../../../common/json.ts"
 import type { ClientMachine, NetworkEvidence } from "../../../diagnosis/input.ts"
 import type { Backend, Trouble } from "./answers.ts"
+import { getNamespace } from "../../../kubernetes/client/connection/metadata.ts"
 
 export interface Recording extends Pick<ClusterState, "metallbReports"> {
   readonly objects: readonly JsonObject[]
@@ -56,7 +57,9 @@ export function writeRecording(backend: Backend, trouble: Trouble, recording: Re
 export const toClusterState = ({ objects, metallbReports }: Recording): ClusterState => ({
   objects: createObjectSet(objects, "metallb-system"),
   hasAllPods: true,
-  installNamespace: "metallb-system",
+  // They are among the objects.
+  workloads: [],
+  installNamespace: getNamespace(objects.find(({ kind }) => kind === "IPAddressPool") ?? {}),
   loadBalancerClass: "",
   statuses: [],
   silent: new Map(),

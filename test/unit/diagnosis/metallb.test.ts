@@ -27,8 +27,16 @@ import {
   type Trouble,
 } from "../../support/metallb/answers.ts"
 import { type Recording, readRecordings, toClusterState } from "../../support/metallb/recording.ts"
+import { Readable } from "node:stream"
+import { findServiceFaults } from "../../../command/admin/health/services.ts"
+import { getServiceStatus } from "../../../command/ui/terminal/service-text.ts"
+import { judgeFindings } from "../../../diagnosis/findings.ts"
 
-const recordings = { "frr-k8s": readRecordings("frr-k8s"), native: readRecordings("native") }
+const recordings = {
+  "frr-k8s": readRecordings("frr-k8s"),
+  native: readRecordings("native"),
+  frr: readRecordings("frr"),
+}
 
 function load(backend: Backend, trouble: Trouble): Recording {
   const recording = recordings[backend].get(trouble)
@@ -96,18 +104,22 @@ test("the README shows a real answer", (t) => {
 
 test("top and the page find no problem in a healthy cluster", (t) => {
   for (const backend of backends) {
-    const { objects, metallbReports } = toClusterState(load(backend, "healthy-tainted"))
+    const { objects, metallbReports, installNamespace } = toClusterState(load(backend, "healthy-tainted"))
     const options = {
       cluster: "",
-      installNamespace: "metallb-system",
+      installNamespace,
       loadBalancerClass: "",
       atMs: 0,
       isLab: false,
       answering: new Map(),
       subnets: new Map(),
     }
-    const { health, nodes } = buildViewModel(objects, { ...options, health: omitUndefined({ metallbReports }) })
+    const { health, nodes, services } = buildViewModel(objects, {
+      ...options,
+      health: omitUndefined({ metallbReports }),
+    })
     t.deepEqual(health.problems, [])
+    t.deepEqual(services.map(getServiceStatus), ["Announced", backend === "frr" ? "Unknown" : "Announced", "Announced"])
     t.notRegex(JSON.stringify(nodes), /taint/)
   }
 })
@@ -313,7 +325,7 @@ test("pools of an old kind are refused, and not taken for missing", async (t) =>
 
 test("if no status confirms the announcement, the speaker is the first suspect", (t) => {
   const { exitCode, text, candidates } = replay("native", "arp-blocked", without("ServiceL2Status"))
-  t.regex(candidates[0]?.text ?? "", /speaker on node-2 holds it back/)
+  t.regex(candidates[0]?.text ?? "", /speaker does not report this announcement/)
   t.notThrows(() => assertAnswer("arp-blocked", exitCode, text.replace("should announce", "announces")), text)
 })
 
@@ -375,4 +387,117 @@ test("the first attempt names a rival node, because the cache may have changed b
   t.deepEqual(await probeOnce("other-node"), ["two-nodes-announce", 4])
   t.deepEqual(await probeOnce("other-host"), ["address-used-by-another-host", 4])
   t.deepEqual(await probeOnce("healthy"), [undefined, 2])
+})
+
+const withoutMetrics = (recording: Recording): Recording => ({
+  ...recording,
+  metallbReports: { events: [], findings: [], contested: [], sessions: [] },
+})
+
+/** Returns the exit code of `troupe status`. */
+function judge(recording: Recording): number {
+  const index = buildDiagnosisIndex(toClusterState(recording))
+  const faults = findServiceFaults(index, index.services).map((fault) => ({ ...fault, message: fault.line }))
+  return judgeFindings([...index.findings, ...faults]).exitCode
+}
+
+test("with the sidecar, status follows the metrics, and calls the sessions unknown without them", (t) => {
+  const recorded = [load("frr", "healthy"), load("frr", "bgp-down")]
+  t.deepEqual(recorded.map(judge), [0, 2])
+  t.deepEqual(recorded.map(without("ServiceL2Status")).map(judge), [0, 2])
+  t.deepEqual(recorded.map(withoutMetrics).map(judge), [1, 1])
+  // A ServiceBGPStatus says nothing about the session.
+  t.is(judge(withoutMetrics(load("frr-k8s", "bgp-down"))), 1)
+})
+
+const listNothing: ApiClient["request"] = async () => ok({ metadata: {}, items: [] })
+
+test("the metrics give the sessions, the announcements and the rivals", async (t) => {
+  const pages = {
+    speaker: `metallb_k8s_client_config_stale_bool 1
+metallb_speaker_announced{ip="192.0.2.201",node="n",protocol="layer2",service="default/dual"} 1
+metallb_speaker_announced{ip="2001:db8:1::200",node="n",protocol="layer2",service="default/dual"} 1`,
+    sidecar: `metallb_bgp_session_up{peer="192.0.2.1:179",vrf="default"} 1
+metallb_bgp_session_up{peer="2001:db8::1:179"} 0`,
+  }
+  const open: ApiClient["open"] = async ({ path }) =>
+    ok(Readable.from([Buffer.from(path.includes(":7473/") ? pages.sidecar : pages.speaker)]))
+  t.like(await readMetallbReports({ request: listNothing, open }, load("frr", "healthy").objects, "networking"), {
+    metrics: [{ isStale: true, layer2: ["default/dual"] }],
+    contested: [{ service: "default/dual", nodes: ["node-1", "node-2"] }],
+    sessions: [
+      { neighbor: "192.0.2.1", vrf: "", state: "Established" },
+      { neighbor: "2001:db8::1", vrf: "", state: "not established" },
+    ],
+  })
+})
+
+test("a refused metrics port is asked once, however many speakers and attempts there are", async (t) => {
+  const ports: unknown[] = []
+  async function open({ path }: { readonly path: string }) {
+    ports.push(/:(\d+)/.exec(path)?.[1])
+    return { ok: false, error: { message: "pods/proxy is forbidden" } }
+  }
+  const cluster = { request: listNothing, open } as unknown as ApiClient
+  const read = () => readMetallbReports(cluster, load("frr", "healthy").objects, "networking")
+  for (const reports of [await read(), await read()])
+    t.deepEqual([reports?.metrics, reports?.sessions, reports?.findings], [undefined, [], []])
+  t.deepEqual(ports, ["7473", "7472"])
+})
+
+test("without metrics, a stale configuration is the first suspect, and a cordon only if there is one", (t) => {
+  const { text, candidates } = replay("frr", "invalid-configuration", (recording) => {
+    const { network } = replacing("192.0.2.200", "192.0.2.212")(load("frr", "arp-blocked"))
+    return { ...withoutMetrics(recording), network }
+  })
+  t.regex(JSON.stringify(candidates[0]), /stale .* logs lb-metallb-speaker/)
+  t.notRegex(text, /cordon/)
+  t.notRegex(replay("frr", "cordoned", replacing("v0.14.9", "v0.14.8")).text, /cordon/)
+})
+
+const toOldPrefix = replacing("v0.14.9", "v0.14.8")
+
+test("a request that MetalLB has not followed is the cause, although the Service answers", (t) => {
+  const requesting = (ip: string) =>
+    replacing('"metallb.io/ip-allocated-from-pool":"segment"', `"metallb.io/loadBalancerIPs":"${ip}"`)
+  const old = replay("frr", "healthy", both(requesting("192.0.2.209"), toOldPrefix))
+  t.like(old, { exitCode: 2, cause: "request-ignored" })
+  t.regex(old.line, /does not have 192.0.2.209: MetalLB v0.14.8 ignores/)
+  t.regex(old.fix[0]?.text ?? "", /metallb.universe.tf/)
+  t.regex(replay("frr", "healthy", requesting("192.0.2.209")).line, /192.0.2.209: the controller has not followed/)
+  const lucky = replay("frr", "healthy", both(requesting("192.0.2.200"), toOldPrefix))
+  t.is(lucky.exitCode, 0)
+  t.regex(lucky.warnings.join(), /ignores the annotation metallb.io\/loadBalancerIPs/)
+})
+
+test("a fix names the annotation that the installed version reads", (t) => {
+  const manual = replacing('"autoAssign":true', '"autoAssign":false')
+  t.regex(JSON.stringify(replay("frr", "pool-full", manual).fix), /metallb.io\/address-pool/)
+  t.regex(
+    JSON.stringify(replay("frr", "pool-full", both(manual, toOldPrefix)).fix),
+    /metallb.universe.tf\/address-pool/,
+  )
+})
+
+test("ServiceLB is the cause, whatever the client sees", (t) => {
+  for (const trouble of ["healthy", "node-drops"] as const)
+    t.is(replay("frr", "servicelb", connectingAs("frr", trouble)).cause, "other-load-balancer")
+})
+
+test("without speakers, the commands say what is installed, and nothing about the Service", (t) => {
+  const withoutSpeakers = (recording: Recording): Recording => ({
+    ...recording,
+    objects: without("DaemonSet")(recording).objects.filter(
+      (one) => selectDaemonPods([one])[0]?.component !== "speaker",
+    ),
+  })
+  for (const [change, pattern] of [
+    [withoutSpeakers, /not fully tested because a controller was found .* but no speaker$/],
+    [without("Pod", "DaemonSet", "Deployment"), /not fully tested because .* neither Troupe nor MetalLB/],
+  ] as const) {
+    const { exitCode, line } = replay("native", "healthy", change)
+    t.regex(line, pattern)
+    t.deepEqual([exitCode, judge(change(load("native", "healthy")))], [1, 1])
+  }
+  t.is(replay("native", "pool-full", withoutSpeakers).cause, "pool-full")
 })
