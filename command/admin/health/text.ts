@@ -37,8 +37,12 @@ function describe(
   // The first line is not wrapped, so that it can be searched for.
   return [
     `  ${toSentence(toSingleLine(message))}`,
-    ...advice.flatMap(({ text, run }) =>
-      run === undefined ? wrapText(toSentence(text ?? ""), width, "    - ", "      ") : [`      ${run}`],
-    ),
+    // The text may say when not to run its command.
+    ...advice.flatMap(({ text, run }) => [
+      ...(text === undefined
+        ? []
+        : wrapText(run === undefined ? toSentence(text) : `${text}:`, width, "    - ", "      ")),
+      ...(run === undefined ? [] : [`      ${run}`]),
+    ]),
   ]
 }

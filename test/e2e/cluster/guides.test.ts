@@ -83,12 +83,12 @@ test("a wrong range in the Helm values is corrected with two commands, and Helm 
   cluster = await startCluster({ name: `guides${process.pid}`, nodes: 2 })
   await sh(findBlock("guides/install.md", "helm install"))
   await cluster.apply([buildDemoDeployment(2, { name: "web" })])
-  await sh("kubectl expose deployment web --name=first --type=LoadBalancer --port=80; troupe status --wait")
+  await sh("kubectl expose deployment web --type=LoadBalancer --port=80; troupe status --wait")
   await waitForHttpResponse(cluster, "192.0.2.240", limitMs)
   let command = ""
   await expectUndisturbed(t, "a refused range", "192.0.2.240", async () => {
     command = findCommand(await sh(findBlock("guides/install.md", "addresses={192.0.2.200")), "patch")
-    t.log(await expectOutput("troupe status", command.replace("kubectl ", "")))
+    await expectOutput("troupe status", command)
     await expectOutput("kubectl -n metallb-system events --for secret/metallb-resources", command)
   })
   await sh(`${command}; ${command}; troupe status --wait`)
@@ -101,7 +101,7 @@ test("a pool of the Helm values switches from layer 2 to BGP, and is announced a
   await sh(`router ip route add ${range} dev eth0`)
   await sh(findCommand(await sh(`${upgrade} --set 'addresses={${range}}'`), "patch"))
   await waitForHttpResponse(cluster, ip, limitMs)
-  const node = (await expectOutput("troupe get services first", `Announced ${ip}`)).match(/node-\d/)?.[0] ?? ""
+  const node = (await expectOutput("troupe get services web", `Announced ${ip}`)).match(/node-\d/)?.[0] ?? ""
   // With a second path, the router would move some connections.
   const nodeSelectors = [{ matchLabels: { "kubernetes.io/hostname": node } }]
   const values = {
@@ -114,13 +114,13 @@ test("a pool of the Helm values switches from layer 2 to BGP, and is announced a
     const notes = await sh(`echo '${JSON.stringify(values)}' | ${upgrade} -f -`)
     const command = findCommand(notes, "delete")
     await waitForRoute(cluster, `${ip}/32`, [node])
-    t.log(notes, await expectOutput("troupe status", command.replace("kubectl ", "")))
+    await expectOutput("troupe status", command)
     await sh(`${command}; router ip route delete ${range}; troupe status --wait`)
   })
 })
 
 test("the commands in Helm's notes delete what the values no longer list", async () => {
-  const notes = await sh(`kubectl delete service first; ${upgrade} --set ipAddressPools=null,bgpAdvertisements=null`)
+  const notes = await sh(`kubectl delete service web; ${upgrade} --set ipAddressPools=null,bgpAdvertisements=null`)
   await expectOutput(
     "kubectl -n metallb-system events --for secret/metallb-resources",
     "IPAddressPool from-values stays",

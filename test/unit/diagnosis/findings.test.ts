@@ -541,7 +541,10 @@ test("a pool that the Helm values no longer list is a warning", (t) => {
   t.deepEqual(assessValues("IPAddressPool/routed"), [])
   const findings = assessValues("IPAddressPool/other")
   t.like(findings, [{ kind: "values-missing", result: "warning" }])
-  t.regex(describeFindings(findings, 80), /delete ipaddresspool.metallb.io\/routed$/)
+  t.regex(
+    describeFindings(findings, 80),
+    /only if no Service needs it any more:\n.* delete ipaddresspool.metallb.io\/routed$/,
+  )
 })
 
 test("a refused update is a problem, for as long as the Helm values list the resource", (t) => {
