@@ -23,7 +23,8 @@ export const bgpPeerSchema = objectSchema(
       ],
     }),
     disableMP: booleanSchema({
-      description: "This field is deprecated and has no effect. See dualStackAddressFamily.",
+      description:
+        "This field is deprecated and has no effect, except with the backend frr-k8s. See dualStackAddressFamily.",
       default: false,
     }),
     dualStackAddressFamily: booleanSchema({
@@ -37,13 +38,14 @@ export const bgpPeerSchema = objectSchema(
     }),
     ebgpMultiHop: booleanSchema("If true, the eBGP peer may be more than one hop away."),
     enableGracefulRestart: booleanSchema({
-      description: "If true, the peer keeps the node's routes during a restart (RFC 4724). This field is immutable.",
+      description:
+        "If true, the peer keeps the node's routes during a restart (RFC 4724). You can add or remove this field, but not change its value.",
       "x-kubernetes-validations": [
         celRule("self == oldSelf", "EnableGracefulRestart cannot be changed after creation"),
       ],
     }),
     holdTime: stringSchema(
-      "How long either side may be silent before the session ends, such as 90s. If only keepaliveTime is set, it is three times that. The session uses the lower value of the two sides.",
+      "How long either side may be silent before the session ends, such as 90s. If only keepaliveTime is set, holdTime is three times keepaliveTime. The session uses the lower value of the two sides.",
     ),
     interface: stringSchema("The node's interface for unnumbered BGP (RFC 8950). Use it instead of peerAddress."),
     keepaliveTime: stringSchema("How often the node tells the peer that it is alive, such as 30s."),

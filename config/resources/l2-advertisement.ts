@@ -7,7 +7,7 @@ export const l2AdvertisementSchema = objectSchema(
   {
     interfaces: arraySchema(
       stringSchema(),
-      "The interfaces on which to answer ARP and NDP. If empty, all interfaces are used.",
+      "The interfaces on which to answer ARP and NDP. If empty, all interfaces are used, except those of containers and virtual machines.",
     ),
     ...poolSelectorSchemas,
     nodeSelectors: selectorListSchema("Selects the nodes that may announce the pools. If empty, all nodes may."),

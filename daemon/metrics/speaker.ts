@@ -43,7 +43,7 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
   exporter.gauge("troupe_speaker_info", "Always 1. Names the node of this speaker", ["node"], [[[node], 1]])
   exporter.gauge(
     "troupe_member_up",
-    "0 for each node whose speaker has a Pod but does not answer in gossip. 1 for up to three other speakers that answer",
+    "1 if the speaker of the named node answers in gossip, 0 if it does not. Each speaker lists all speakers that do not answer, but at most three that do",
     ["member"],
     members.map(({ name, isUp }) => [[name], Number(isUp)]),
   )

@@ -102,7 +102,8 @@ spec:
                       default: 64
                       minimum: 32
                       maximum: 120
-                      description: The number of bits to take from the router's prefix. With fewer than 64, hosts includes a subnet ID.
+                      description: The number of bits to take from the router's prefix. For example, with 56 and the prefix
+                        2001:db8:0:1200::/64, the host ::5:0:0:0:1 becomes 2001:db8:0:1205::1.
                 within:
                   type: array
                   maxItems: 64

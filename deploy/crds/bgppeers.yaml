@@ -62,8 +62,8 @@ spec:
                   description: If true, the eBGP peer may be more than one hop away.
                 holdTime:
                   type: string
-                  description: How long either side may be silent before the session ends, such as 90s. If only keepaliveTime is set, it
-                    is three times that. The session uses the lower value of the two sides.
+                  description: How long either side may be silent before the session ends, such as 90s. If only keepaliveTime is set,
+                    holdTime is three times keepaliveTime. The session uses the lower value of the two sides.
                 keepaliveTime:
                   type: string
                   description: How often the node tells the peer that it is alive, such as 30s.
@@ -177,7 +177,7 @@ spec:
                       rule: duration(self).getMilliseconds() % 1000 == 0
                 disableMP:
                   type: boolean
-                  description: This field is deprecated and has no effect. See dualStackAddressFamily.
+                  description: This field is deprecated and has no effect, except with the backend frr-k8s. See dualStackAddressFamily.
                   default: false
                 dualStackAddressFamily:
                   type: boolean
@@ -195,14 +195,15 @@ spec:
                   description: If true, the eBGP peer may be more than one hop away.
                 enableGracefulRestart:
                   type: boolean
-                  description: If true, the peer keeps the node's routes during a restart (RFC 4724). This field is immutable.
+                  description: If true, the peer keeps the node's routes during a restart (RFC 4724). You can add or remove this field,
+                    but not change its value.
                   x-kubernetes-validations:
                     - message: EnableGracefulRestart cannot be changed after creation
                       rule: self == oldSelf
                 holdTime:
                   type: string
-                  description: How long either side may be silent before the session ends, such as 90s. If only keepaliveTime is set, it
-                    is three times that. The session uses the lower value of the two sides.
+                  description: How long either side may be silent before the session ends, such as 90s. If only keepaliveTime is set,
+                    holdTime is three times keepaliveTime. The session uses the lower value of the two sides.
                 interface:
                   type: string
                   description: The node's interface for unnumbered BGP (RFC 8950). Use it instead of peerAddress.

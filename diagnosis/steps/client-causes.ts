@@ -1,4 +1,5 @@
 /** Explains why a connection of the command failed. `client-ends.ts` decides which explanation applies. */
+import { linkPage } from "../../common/release.ts"
 import { formatElapsed } from "../../common/elapsed.ts"
 import { shell } from "../../common/plain-text.ts"
 import { describeMachine, getNeighborMac, isOnLink, type Sighting } from "../connections.ts"
@@ -106,7 +107,7 @@ export function explainLostReply(
     reason: describeAsymmetry(node, arrival, departure),
     fix: [
       {
-        text: `If ${node} routes the client through ${departure} by mistake, as a VPN can, remove the route or rule. If the node needs that route, send only the Service's replies through ${arrival}: see docs/guides/second-network.md`,
+        text: `If ${node} routes the client through ${departure} by mistake, as a VPN can, remove the route or rule. If the node needs that route, send only the Service's replies through ${arrival}: see ${linkPage("docs/guides/second-network.md")}`,
       },
     ],
     commands: [{ text: `On ${node}`, run }],

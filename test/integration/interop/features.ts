@@ -31,7 +31,7 @@ const routes: readonly Feature[] = [
     check: (session) => arrives(session, "ipv6", ({ nextHop }) => nextHop.includes(session.neighbor.ourAddress)),
   },
   {
-    title: "both families over IPv4",
+    title: "IPv4 and IPv6 routes over IPv4",
     source: "RFC 4760",
     variant: "dual",
     async check(session) {
@@ -40,7 +40,7 @@ const routes: readonly Feature[] = [
     },
   },
   {
-    title: "both families over IPv6",
+    title: "IPv4 and IPv6 routes over IPv6",
     source: "RFC 4760",
     variant: "dualSix",
     async check(session) {
@@ -87,7 +87,7 @@ const routes: readonly Feature[] = [
     check: (session) => arrives(session, "ipv4", ({ extended }) => extended.join() === "rt:65000:7"),
   },
   {
-    title: "LOCAL_PREF to internal peers alone",
+    title: "LOCAL_PREF to internal peers only",
     source: "RFC 4271 §5.1.5",
     variant: "plain",
     check: (session) =>
@@ -100,7 +100,7 @@ const routes: readonly Feature[] = [
     check: (session) => arrives(session, "ipv4", ({ med }) => med === 17, "go"),
   },
   {
-    title: "AS path prepended, to external peers alone",
+    title: "AS path prepended, to external peers only",
     source: "RFC 4271 §5.1.2",
     variant: "plain",
     check: (session) =>
@@ -121,7 +121,7 @@ const routes: readonly Feature[] = [
     },
   },
   {
-    title: "a peer without them",
+    title: "a router that has only AS numbers of 2 octets",
     source: "RFC 6793",
     variant: "twoOctet",
     async check(session) {

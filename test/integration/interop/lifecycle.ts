@@ -16,13 +16,13 @@ async function once(session: Session): Promise<Outcome> {
 
 const dialled: readonly Feature[] = [
   {
-    title: "a peer that also connects, without a listener",
+    title: "the router also tries to connect, but the node does not listen",
     source: "",
     variant: "dials",
     check: once,
   },
   {
-    title: "passive: the peer dials",
+    title: "passive: only the router connects",
     source: "RFC 4271 §8.1.1",
     variant: "passive",
     check: (session) => arrives(session, "ipv4", () => true),
@@ -34,7 +34,7 @@ const dialled: readonly Feature[] = [
     check: (session) => arrives(session, "ipv4", () => true),
   },
   {
-    title: "both dial: one connection stays",
+    title: "both sides connect, and one connection is kept",
     source: "RFC 4271 §6.8",
     variant: "collision",
     check: (session) => arrives(session, "ipv4", () => true),
@@ -153,7 +153,7 @@ async function gracefulShutdownRoutes(session: Session, testbed: Testbed): Promi
 
 async function ownShutdownMessage(session: Session): Promise<Outcome> {
   const { router, neighbor } = session
-  if (router.name === "GoBGP") return { lacks: "peer has no command that shows them" }
+  if (router.name === "GoBGP") return { lacks: "peer has no command that shows the text message" }
   await session.until("the speaker's shutdown message", () =>
     router.describe(neighbor).includes("speaker is shutting down"),
   )
@@ -168,27 +168,42 @@ async function hardReset(session: Session, testbed: Testbed): Promise<Outcome> {
   await session.until("gone", () => stay.every((prefix) => session.route(prefix) === undefined), 15_000)
   return notifications === true
     ? works
-    : { lacks: "peer has no N flag in its graceful restart: every NOTIFICATION ends it, and the routes went at once" }
+    : { lacks: "peer lacks RFC 8538, and drops the routes whenever the speaker ends the session with a NOTIFICATION" }
 }
 
 export const lifecycleFeatures: readonly Feature[] = [
   ...dialled,
   { title: "equal routes of two nodes, both used (ECMP)", source: "", variant: "first", check: multipath },
   { title: "BFD: a path that is lost ends the session", source: "RFC 5880, RFC 9384", variant: "bfd", check: bfd },
-  { title: "hold time: the smaller one, enforced", source: "RFC 4271 §6.5", variant: "hold", check: hold },
-  { title: "the peer's shutdown, with a message", source: "RFC 8203", variant: "words", check: peerShutdownMessage },
   {
-    title: "graceful restart: routes stay, those withdrawn go",
+    title: "the session uses the lower hold time of the two sides",
+    source: "RFC 4271 §6.5",
+    variant: "hold",
+    check: hold,
+  },
+  {
+    title: "the router ends the session with a text message",
+    source: "RFC 8203",
+    variant: "words",
+    check: peerShutdownMessage,
+  },
+  {
+    title: "graceful restart: routes survive a restart of the speaker",
     source: "RFC 4724",
     variant: "restart",
     check: restart,
   },
   {
-    title: "our shutdown: other routes are preferred first",
+    title: "a stopping speaker first makes the router prefer other nodes",
     source: "RFC 8326",
     variant: "plain",
     check: gracefulShutdownRoutes,
   },
-  { title: "our shutdown, with a message", source: "RFC 8203", variant: "plain", check: ownShutdownMessage },
+  {
+    title: "the speaker ends the session with a text message",
+    source: "RFC 8203",
+    variant: "plain",
+    check: ownShutdownMessage,
+  },
   { title: "removing the BGPPeer ends graceful restart", source: "RFC 8538", variant: "restart", check: hardReset },
 ]

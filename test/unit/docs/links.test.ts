@@ -50,6 +50,17 @@ test("the index leads to every page, and to every symptom", (t) => {
   )
 })
 
+test("prose is wrapped at 120 columns, so that a change can be reviewed", (t) => {
+  const long = ["README.md", ...pages.filter((page) => page.startsWith("docs/"))].flatMap((page) =>
+    readProse(page)
+      .split("\n")
+      // Tables, code and URLs cannot be wrapped.
+      .filter((line) => !/^(\||!| {4})/.test(line) && line.replaceAll(/\S*(:\/\/|ghcr\.io)\S+/g, "").length > 120)
+      .map((line) => `${page}: ${line}`),
+  )
+  t.deepEqual(long, [])
+})
+
 test("every page that a message or a comment names exists", (t) => {
   const missing = fs
     .globSync("**/*.{ts,yaml,txt}", { exclude })

@@ -55,7 +55,7 @@ spec:
               properties:
                 interfaces:
                   type: array
-                  description: The interfaces on which to answer ARP and NDP. If empty, all interfaces are used.
+                  description: The interfaces on which to answer ARP and NDP. If empty, all interfaces are used, except those of containers and virtual machines.
                   items:
                     type: string
                 ipAddressPoolSelectors:
