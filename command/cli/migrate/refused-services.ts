@@ -3,7 +3,12 @@ import type { ClusterOptions } from "../../admin/connect/cluster.ts"
 import { scopeCommand } from "../../admin/connect/scope.ts"
 import type { ParsedCluster } from "../../admin/manifests/parse-objects.ts"
 import { isHostPart, resolveRequest } from "../../../decisions/allocation/renumber.ts"
-import { getRequestedIps, getRequestedPools, poolAnnotation } from "../../../decisions/allocation/request.ts"
+import {
+  getRequestedIps,
+  getRequestedPools,
+  legacyAnnotationPrefix,
+  poolAnnotation,
+} from "../../../decisions/allocation/request.ts"
 
 /** Lists the Services from which MetalLB takes the addresses, and what to do about each. Returns lines of text. */
 export function listRefusedServices(
@@ -23,9 +28,13 @@ export function listRefusedServices(
     if (!compiled.ok || !getRequestedIps(service).some(isHostPart)) continue
     const addresses = resolveRequest(service, compiled.value.pools)
     if (!addresses.ok || addresses.value.some(isHostPart)) continue
+    // Before 0.14.9, MetalLB reads only the old prefix.
+    const requests = ["metallb.io/loadBalancerIPs", `${legacyAnnotationPrefix}/loadBalancerIPs`]
+      .filter((annotation) => annotation in annotations)
+      .map((annotation) => `${annotation}=${addresses.value.join()}`)
     const change =
       loadBalancerIP === undefined
-        ? `annotate --overwrite service ${name} metallb.io/loadBalancerIPs=${addresses.value.join()}`
+        ? `annotate --overwrite service ${name} ${requests.join(" ")}`
         : `patch service ${name} -p '{"spec":{"loadBalancerIP":"${addresses.value.join()}"}}'`
     commands.push(scopeCommand(`  kubectl -n ${namespace} ${change}`, options))
   }

@@ -1,0 +1,13 @@
+import test from "ava"
+import { createObjectSet } from "../../../../command/admin/manifests/objects.ts"
+import { parseClusterObjects } from "../../../../command/admin/manifests/parse-objects.ts"
+import { listRefusedServices } from "../../../../command/cli/migrate/refused-services.ts"
+import { installNamespace, pool, service } from "../../../support/cli/small-cluster.ts"
+
+test("a host part is replaced under the old prefix too, because an old MetalLB reads no other", (t) => {
+  const annotations = { "metallb.universe.tf/loadBalancerIPs": "::53" }
+  const metadata = { name: "a", namespace: installNamespace, annotations: { "troupe.dev/keep-host-bits": "ipv6=64" } }
+  const objects = [{ ...pool("a", ["fc00::/64"]), metadata }, service("dns", { ip: "fc00::53", annotations })]
+  const cluster = parseClusterObjects(createObjectSet(objects, installNamespace), installNamespace)
+  t.regex(listRefusedServices(cluster).join("\n"), /service dns metallb.universe.tf\/loadBalancerIPs=fc00::53$/m)
+})
