@@ -27,6 +27,11 @@ test("a tenant's speaker is no installation, even if it is the only one", async 
   t.deepEqual(await find({ clusterrolebindings, daemonsets: [workload("acme")] }), [])
 })
 
+test("a role for the users of the load balancer does not make a tenant's speaker an installation", async (t) => {
+  for (const role of ["metallb:viewer", "metallb:aggregate-to-view", "metallb-metrics-reader"])
+    t.deepEqual(await find({ clusterrolebindings: [binding("acme", role)], daemonsets: [workload("acme")] }), [], role)
+})
+
 test("the context does not choose between two installations", async (t) => {
   const daemonsets = [workload("acme"), workload("metallb-system")]
   t.deepEqual(await find({ daemonsets, clusterrolebindings: [binding("acme")] }), ["acme", "metallb-system"])
