@@ -120,4 +120,4 @@ export function* checkPrometheusRules(
  * selector contains "metallb".
  */
 const findMetricNames = (expression: string): readonly string[] =>
-  expression.match(/(?<![\w:"])((metallb|frrk8s)_[\w:]+|(go|certwatcher)_\w+(?=\s*\{[^}]*metallb))/g) ?? []
+  expression.match(/(?<![\w:"])((metallb|frrk8s)_[\w:]+|(go|certwatcher)_\w+(?=\s*\{[^{}]*metallb))/g) ?? []

@@ -2,6 +2,7 @@
 import test from "ava"
 import { redactText } from "../../../../command/cli/collect/redact.ts"
 import { SecretScrubber } from "../../../../command/cli/collect/scrub.ts"
+import { checkPrometheusRules } from "../../../../command/cli/migrate/monitoring.ts"
 import { parseDurationMs } from "../../../../common/duration.ts"
 import { validateLabelKey, validateLabelValue } from "../../../../config/name-syntax.ts"
 
@@ -12,11 +13,16 @@ const scrub = (text: string): void => {
   scrubber.clean(text)
 }
 
+const checkRule = (expr: string) => [
+  ...checkPrometheusRules([{ kind: "PrometheusRule", spec: { groups: [{ rules: [{ expr }] }] } }], undefined, false),
+]
+
 const manySecrets = (length: number): string =>
   Array.from({ length: length / 20 }, (_, i) => `token=AAAAAAA${String(i).padStart(6, "0")}`).join(" ")
 
 const attacks: readonly (readonly [string, (text: string) => unknown, (length: number) => string])[] = [
   ["beginnings of tokens in one run", redact, (n) => "eyJaaaaaaaaaaaa-".repeat(n / 16)],
+  ["label selectors that never end", checkRule, (n) => "go_a{".repeat(n / 5)],
   ["tokens without a second part", redact, (n) => "eyJaaaaaaaaaaaa.".repeat(n / 16)],
   ["an indented block of blanks", redact, (n) => `token:>\n\t${"\t".repeat(n)}\r`],
   ["secrets that are never closed", redact, (n) => 'token="\\'.repeat(n / 8)],
