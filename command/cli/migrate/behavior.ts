@@ -44,7 +44,8 @@ export function* checkBehaviorChanges(input: BehaviorCheckInput): Iterable<Migra
     )
   const wasLabelIgnored = hasTrait(installed, "ignoresExcludeLabel") || ignoresExcludeLabel(speaker.before)
   const settingsAfter = speaker.after ?? speaker.before
-  const before = predictAnnouncedServices(input, speaker.before, wasLabelIgnored)
+  // An image of unknown version may be one that ignores the label.
+  const before = predictAnnouncedServices(input, speaker.before, wasLabelIgnored || !hasTrait(installed, "known"))
   const after = predictAnnouncedServices(input, settingsAfter, ignoresExcludeLabel(settingsAfter))
   const startsExcluding = wasLabelIgnored && !ignoresExcludeLabel(settingsAfter)
   for (const { isApplicable, impact, kind, names, text } of listBehaviorChanges(input, startsExcluding))
