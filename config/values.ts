@@ -18,9 +18,10 @@ export const listedAnnotation = `chart.${apiGroup}/listed`
 export interface ValuesResource {
   readonly kind: string
   readonly name: string
+  readonly labels: Readonly<Record<string, string>>
   readonly annotations: Readonly<Record<string, string>>
   readonly spec: JsonObject
-  /** Changes whenever the values or the spec of the resource change. */
+  /** Changes whenever the values change, or the spec or the labels of the resource. */
   readonly version: string
   /** True for a pool that the AddressSource of its name has written. */
   readonly hasSource: boolean

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util"
 import { validateConfiguration } from "../config/compile.ts"
 import type { ConfigResources } from "../config/objects.ts"
 import {
@@ -107,10 +108,16 @@ function judgeUpdate(item: ValuesResource, state: Resources, users: ValuesUsers)
   )
   const loss = users.services.values().map(findLoss).find(Boolean)
   if (loss === undefined) return undefined
+  return { version: current.version, loss, patch: JSON.stringify(buildPatch(current, item)) }
+}
+
+function buildPatch(current: ValuesResource, { kind, labels, spec }: ValuesResource) {
+  const set = (path: string, value: unknown) => ({ op: "add", path, value })
   // The rest of a BGPPeer can hold a password.
-  const [path, value] =
-    item.kind === "BGPPeer" ? ["/spec/nodeSelectors", item.spec["nodeSelectors"]] : ["/spec", item.spec]
-  return { version: current.version, loss, patch: JSON.stringify([{ op: "add", path, value }]) }
+  if (kind === "BGPPeer") return [set("/spec/nodeSelectors", spec["nodeSelectors"])]
+  // Advertisements select pools by their labels. Without its label, the pool of an AddressSource would count as a user's.
+  const isRelabeled = kind === "IPAddressPool" && !current.hasSource && !isDeepStrictEqual(current.labels, labels)
+  return [set("/spec", spec), ...(isRelabeled ? [set("/metadata/labels", labels)] : [])]
 }
 
 /** A refusal outlives the Service that caused it. Otherwise the update would strike while that Service is being recreated. */

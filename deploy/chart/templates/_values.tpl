@@ -59,7 +59,7 @@ has decided. The commands are those of decisions/values-advice.ts.
 
 WARNING: the values no longer list {{ $kind }} {{ $name }}. It stays.
 {{- else if ne (toRawJson $item | sha256sum) (get $object.metadata.annotations "chart.troupe.dev/item-hash") }}
-{{- with include "troupe.riskyPatch" (dict "kind" $kind "old" ($object.spec | default dict) "new" ($item.spec | default dict)) }}
+{{- with include "troupe.riskyPatch" (dict "kind" $kind "old" ($object.spec | default dict) "new" ($item.spec | default dict) "oldLabels" ($object.metadata.labels | default dict) "newLabels" ($item.labels | default dict)) }}
 
 WARNING: the values change {{ $kind }} {{ $name }}.
 The controller refuses the change if a Service would lose its IP address or its
@@ -87,14 +87,19 @@ kubectl -n {{ $.Release.Namespace }} delete {{ . }}
 {{/* The JSON patch from the spec `old` to `new`. Empty if the change cannot harm a Service. A BGPPeer can hold a password. */}}
 {{- define "troupe.riskyPatch" -}}
 {{- $fields := dict "IPAddressPool" (list "serviceAllocation" "avoidBuggyIPs") "BGPPeer" (list "nodeSelectors") -}}
-{{- $isRisky := false -}}
+{{- $isRelabeled := and (eq .kind "IPAddressPool") (ne (toJson .oldLabels) (toJson .newLabels)) -}}
+{{- $isRisky := $isRelabeled -}}
 {{- range get $fields .kind | default (list "ipAddressPools" "ipAddressPoolSelectors" "nodeSelectors" "serviceSelectors" "peers") -}}
-{{- if and (get $.new .) (ne (get $.new . | toJson) (get $.old . | toJson)) }}{{ $isRisky = true }}{{ end -}}
+{{- /* An empty field selects everything, but the two fields for pools do so only together. */ -}}
+{{- $isLimit := or (get $.new .) (and (hasPrefix "ipAddressPool" .) (or $.new.ipAddressPools $.new.ipAddressPoolSelectors)) -}}
+{{- if and $isLimit (ne (get $.new . | toJson) (get $.old . | toJson)) }}{{ $isRisky = true }}{{ end -}}
 {{- end -}}
 {{- range .old.addresses }}{{ if not (has . $.new.addresses) }}{{ $isRisky = true }}{{ end }}{{ end -}}
 {{- if not $isRisky -}}
 {{- else if eq .kind "BGPPeer" -}}
 {{ dict "op" "add" "path" "/spec/nodeSelectors" "value" .new.nodeSelectors | list | toJson }}
+{{- else if $isRelabeled -}}
+{{ list (dict "op" "add" "path" "/spec" "value" .new) (dict "op" "add" "path" "/metadata/labels" "value" .newLabels) | toJson }}
 {{- else -}}
 {{ dict "op" "add" "path" "/spec" "value" .new | list | toJson }}
 {{- end -}}

@@ -138,6 +138,27 @@ test("the notes print no password, and advise no deletion of a pool that was ren
   t.notRegex(text, /hunter2|delete/)
 })
 
+test("the notes warn of a pool's new labels, and of an advertisement that keeps only its selectors", async (t) => {
+  const annotations = { "chart.troupe.dev/generated-as": "old/a" }
+  const common = {
+    apiVersion: "metallb.io/v1beta1",
+    metadata: { name: "a", namespace, annotations, labels: { zone: "lan" } },
+  }
+  const ranges = { addresses: ["192.0.2.0/24"] }
+  const selectors = { ipAddressPoolSelectors: [{ matchLabels: { zone: "lan" } }] }
+  const seeds = [
+    { ...common, kind: "IPAddressPool", spec: ranges },
+    { ...common, kind: "L2Advertisement", spec: { ...selectors, ipAddressPools: ["b"] } },
+  ]
+  const { text } = await notes(await cluster(t, seeds, crds), {
+    crds: { enabled: false },
+    ipAddressPools: [{ name: "a", labels: { zone: "dmz" }, spec: ranges }],
+    l2Advertisements: [{ name: "a", spec: selectors }],
+  })
+  t.regex(text, /patch ipaddresspool.metallb.io\/a .*"\/metadata\/labels","value":\{"zone":"dmz"\}/)
+  t.regex(text, /patch l2advertisement.metallb.io\/a /)
+})
+
 test("the chart does not replace a parent chart that has pools", async (t) => {
   const annotations = { "meta.helm.sh/release-name": "metallb", "meta.helm.sh/release-namespace": namespace }
   const metadata = { name: "parent", namespace, annotations }

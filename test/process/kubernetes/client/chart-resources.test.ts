@@ -150,6 +150,18 @@ for (const [slip, changed, loss] of [
     t.notRegex(JSON.stringify(read()), /refused/)
   })
 
+test("the printed patch ends the refusal of a pool's new labels", async (t) => {
+  const { objects, show, apply, checks } = await start(t)
+  const advertisement = layer2("x", { ipAddressPoolSelectors: [{ matchLabels: { zone: "lan" } }] })
+  await apply([{ ...used, labels: { zone: "lan" } }, advertisement])
+  show("10.0.0.200")
+  const labels = { zone: "dmz" }
+  t.regex(await apply([{ ...used, labels }, advertisement]), /"path":"\/metadata\/labels","value":\{"zone":"dmz"\}/)
+  for (const object of objects.list(apiVersion, "IPAddressPool"))
+    objects.put({ ...object, metadata: { ...object.metadata, labels } })
+  await until(() => checks.at(-1) === false, "the refusal has ended")
+})
+
 test("a refused update does not strike while its Service is recreated, and the next upgrade is judged anew", async (t) => {
   const { objects, show, apply, pools, checks } = await start(t)
   await apply([used])
