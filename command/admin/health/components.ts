@@ -28,7 +28,6 @@ export interface Installation extends Pick<DiagnosisInput, "installNamespace" | 
 const because = (reason: string | undefined): string => (reason === undefined ? "" : ` because ${reason}`)
 
 const suggestPodSecurity = (namespace: string, daemonSet: string): readonly Advice[] => [
-  // `troupe status` prints only the command of an advice that has one, so this caution stands alone.
   { text: "Speakers need the node's network. The label below allows privileged Pods in their whole namespace" },
   {
     run: shell`kubectl label --overwrite namespace ${namespace} pod-security.kubernetes.io/enforce=privileged`,
