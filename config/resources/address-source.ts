@@ -18,13 +18,13 @@ const dhcp = objectSchema("Leases IPv4 addresses from the network's DHCP server.
     default: sourceDefaults.spare,
     minimum: 0,
     maximum: maxLeases,
-    description: "The number of leases to hold in stock, so that a new Service does not wait.",
+    description: "The number of unused DHCP leases to keep ready, so that a new Service does not wait.",
   }),
   maximum: integerSchema({
     default: sourceDefaults.maximum,
     minimum: 1,
     maximum: maxLeases,
-    description: "The largest number of leases.",
+    description: "The largest number of leases that Troupe takes from the DHCP server.",
   }),
   servers: arraySchema(stringSchema(), {
     maxItems: 8,
@@ -35,7 +35,7 @@ const dhcp = objectSchema("Leases IPv4 addresses from the network's DHCP server.
     description: "The MACs of the leases are derived from this text. Default: the UID of the namespace kube-system.",
   }),
   sendFromSlotMac: booleanSchema(
-    "If true, packets are sent from the lease's MAC, as DHCP snooping may require. Port security may then disable the port.",
+    "If true, DHCP packets are sent from the MAC address that Troupe invented for the lease. A switch with DHCP snooping may require this. But a switch with port security may then disable the node's port.",
   ),
 })
 

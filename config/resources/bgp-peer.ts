@@ -36,7 +36,9 @@ export const bgpPeerSchema = objectSchema(
       description:
         "Use instead of peerASN. With internal, the peer's AS number must equal myASN. With external, it must differ.",
     }),
-    ebgpMultiHop: booleanSchema("If true, the eBGP peer may be more than one hop away."),
+    ebgpMultiHop: booleanSchema(
+      "If true, there may be other routers between the node and a peer with another AS number (eBGP).",
+    ),
     enableGracefulRestart: booleanSchema({
       description:
         "If true, the peer keeps the node's routes during a restart (RFC 4724). You can add or remove this field, but not change its value.",
@@ -47,7 +49,9 @@ export const bgpPeerSchema = objectSchema(
     holdTime: stringSchema(
       "How long either side may be silent before the session ends, such as 90s. If only keepaliveTime is set, holdTime is three times keepaliveTime. The session uses the lower value of the two sides.",
     ),
-    interface: stringSchema("The node's interface for unnumbered BGP (RFC 8950). Use it instead of peerAddress."),
+    interface: stringSchema(
+      "The node's interface that has a direct link to the router (unnumbered BGP, RFC 8950). Use it instead of peerAddress.",
+    ),
     keepaliveTime: stringSchema("How often the node tells the peer that it is alive, such as 30s."),
     localASN: asnField("Local AS number to present to this peer in place of myASN.", 1),
     myASN: asnField("AS number of the nodes."),

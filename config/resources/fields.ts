@@ -36,7 +36,7 @@ export const selectorListSchema = (description: string) =>
 /** The fields by which an advertisement selects pools. */
 export const poolSelectorSchemas = {
   ipAddressPoolSelectors: selectorListSchema(
-    "Label selectors for the IPAddressPools to announce. If this and ipAddressPools are empty, all pools are announced.",
+    "Label selectors for the IPAddressPools to announce. If both ipAddressPoolSelectors and ipAddressPools are empty, all pools are announced.",
   ),
   ipAddressPools: arraySchema(
     stringSchema(),

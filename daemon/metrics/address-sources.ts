@@ -19,7 +19,7 @@ export function exportSourceMetrics(exporter: MetricsExporter, sources: readonly
   )
   exporter.gauge(
     "troupe_address_source_unleased",
-    "Further DHCP leases that the maximum of the AddressSource allows",
+    "Number of DHCP leases that the AddressSource can still take before it reaches its maximum",
     ["pool"],
     sources.flatMap(({ name, unleased }) => (unleased === undefined ? [] : [[[name], unleased] as const])),
   )

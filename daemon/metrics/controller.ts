@@ -107,7 +107,12 @@ export function exportAllocatorMetrics(
     ["service", "ip"],
     addresses.map(({ service, ip }) => [[service, ip], 1]),
   )
-  exporter.counter("troupe_allocator_reconciles_total", "Number of Service reconciles", [], toSingleSample(reconciles))
+  exporter.counter(
+    "troupe_allocator_reconciles_total",
+    "Times that the controller processed (reconciled) a Service",
+    [],
+    toSingleSample(reconciles),
+  )
 }
 
 /** Exports the gauge `troupe_leader`. If leader election is on, also exports client-go's `leader_election_master_status`. */

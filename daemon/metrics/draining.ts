@@ -24,7 +24,7 @@ export function exportDrainingMetrics(exporter: MetricsExporter, status: Drainin
   )
   exporter.counter(
     "troupe_connection_draining_limited_packets_total",
-    "Packets of unknown connections that this node has not passed, because their address was flooded",
+    "Packets of unknown connections that this node did not pass to other nodes, because too many such packets arrived for their IP address",
     labels,
     listCounts("limited"),
   )

@@ -55,7 +55,7 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
   )
   exporter.gauge(
     "troupe_blocked_announcement",
-    "1 for each series of metallb_speaker_announced that reaches nobody. The reason is no-peer, no-interface or no-net-raw",
+    "1 for each announcement that metallb_speaker_announced lists, but that this node cannot send to the network. The reason is no-peer, no-interface or no-net-raw",
     ["service", "protocol", "node", "ip", "reason"],
     announced
       .values()
@@ -106,7 +106,7 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
   )
   exporter.gauge(
     "troupe_kube_proxy_up",
-    "0 once kube-proxy on this node has failed its health check for a minute, otherwise 1. Absent if it has never passed it",
+    "0 once kube-proxy on this node has failed its health check for a minute, otherwise 1. Absent if kube-proxy has never passed the health check",
     [],
     metrics.isKubeProxyUp === undefined ? [] : [[[], Number(metrics.isKubeProxyUp)]],
   )

@@ -59,7 +59,7 @@ spec:
                   description: Name of the BFDProfile that monitors the session. If empty, BFD is off.
                 ebgpMultiHop:
                   type: boolean
-                  description: If true, the eBGP peer may be more than one hop away.
+                  description: If true, there may be other routers between the node and a peer with another AS number (eBGP).
                 holdTime:
                   type: string
                   description: How long either side may be silent before the session ends, such as 90s. If only keepaliveTime is set,
@@ -192,7 +192,7 @@ spec:
                   type: string
                 ebgpMultiHop:
                   type: boolean
-                  description: If true, the eBGP peer may be more than one hop away.
+                  description: If true, there may be other routers between the node and a peer with another AS number (eBGP).
                 enableGracefulRestart:
                   type: boolean
                   description: If true, the peer keeps the node's routes during a restart (RFC 4724). You can add or remove this field,
@@ -206,7 +206,8 @@ spec:
                     holdTime is three times keepaliveTime. The session uses the lower value of the two sides.
                 interface:
                   type: string
-                  description: The node's interface for unnumbered BGP (RFC 8950). Use it instead of peerAddress.
+                  description: The node's interface that has a direct link to the router (unnumbered BGP, RFC 8950). Use it instead of
+                    peerAddress.
                 keepaliveTime:
                   type: string
                   description: How often the node tells the peer that it is alive, such as 30s.

@@ -73,7 +73,8 @@ spec:
                   description: The node whose speaker runs this BGP session.
                 peer:
                   type: string
-                  description: Address of the peer, or the interface of an unnumbered peer.
+                  description: IP address of the router. If the BGPPeer names an interface instead of an address, the name of that
+                    interface.
                 vrf:
                   type: string
                   description: The VRF in which the session runs, if any.
@@ -113,15 +114,15 @@ spec:
                   description: Why the BGP session is not established, or why it last went down.
                 failure:
                   type: string
-                  description: "How the latest attempt ended: notification, refused, closed, no-source-address, unresolved, other. Absent
-                    while the session is established."
+                  description: "How the latest attempt to connect to the peer ended: notification, refused, closed, no-source-address,
+                    unresolved, other. Absent while the session is established."
                 notification:
                   type: object
-                  description: The latest NOTIFICATION since the session was established or its settings changed.
+                  description: The latest BGP error message (NOTIFICATION) since the session was established or its settings changed.
                   properties:
                     direction:
                       type: string
-                      description: sent or received.
+                      description: "Whether the node sent or received the NOTIFICATION: sent or received."
                     code:
                       type: integer
                       description: The error code (RFC 4271).
@@ -131,7 +132,7 @@ spec:
                 notificationTime:
                   type: string
                   format: date-time
-                  description: The time of that NOTIFICATION.
+                  description: The time of the message in status.notification.
                 blockedFamilies:
                   type: array
                   description: The IP families whose routes the established session cannot carry.

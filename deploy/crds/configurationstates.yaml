@@ -103,7 +103,7 @@ spec:
                     - Valid
                     - Invalid
                     - Unknown
-                  description: The verdict.
+                  description: Whether the controller or the speaker found the configuration valid.
                   type: string
       served: true
       storage: true

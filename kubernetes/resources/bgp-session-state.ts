@@ -11,7 +11,9 @@ const status = objectSchema("The state of the BGP session.", {
     "State of the BFD session with the peer: up, down, init or adminDown. N/A if BFD is not used.",
   ),
   node: stringSchema("The node whose speaker runs this BGP session."),
-  peer: stringSchema("Address of the peer, or the interface of an unnumbered peer."),
+  peer: stringSchema(
+    "IP address of the router. If the BGPPeer names an interface instead of an address, the name of that interface.",
+  ),
   vrf: stringSchema("The VRF in which the session runs, if any."),
   peerName: stringSchema("Name of the BGPPeer."),
   resolved: objectSchema("This node's values for the fields that the BGPPeer's annotations replace.", {
@@ -28,14 +30,20 @@ const status = objectSchema("The state of the BGP session.", {
   }),
   lastError: stringSchema("Why the BGP session is not established, or why it last went down."),
   failure: stringSchema(
-    `How the latest attempt ended: ${failureKinds.join(", ")}. Absent while the session is established.`,
+    `How the latest attempt to connect to the peer ended: ${failureKinds.join(", ")}. Absent while the session is established.`,
   ),
-  notification: objectSchema("The latest NOTIFICATION since the session was established or its settings changed.", {
-    direction: stringSchema("sent or received."),
-    code: integerSchema("The error code (RFC 4271)."),
-    subcode: integerSchema("The error subcode."),
+  notification: objectSchema(
+    "The latest BGP error message (NOTIFICATION) since the session was established or its settings changed.",
+    {
+      direction: stringSchema("Whether the node sent or received the NOTIFICATION: sent or received."),
+      code: integerSchema("The error code (RFC 4271)."),
+      subcode: integerSchema("The error subcode."),
+    },
+  ),
+  notificationTime: stringSchema({
+    format: "date-time",
+    description: "The time of the message in status.notification.",
   }),
-  notificationTime: stringSchema({ format: "date-time", description: "The time of that NOTIFICATION." }),
   blockedFamilies: arraySchema(
     objectSchema("One IP family.", {
       family: stringSchema("ipv4 or ipv6."),

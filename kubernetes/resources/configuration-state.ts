@@ -43,7 +43,10 @@ const status = objectSchema("Whether the controller or speaker accepted the conf
     "x-kubernetes-list-type": "map",
   }),
   errorSummary: stringSchema("Messages of the failing conditions, one per line. Empty if the configuration is valid."),
-  result: enumSchema({ enum: ["Valid", "Invalid", "Unknown"], description: "The verdict." }),
+  result: enumSchema({
+    enum: ["Valid", "Invalid", "Unknown"],
+    description: "Whether the controller or the speaker found the configuration valid.",
+  }),
 })
 
 export const configurationStateCrd: CrdSpec = {

@@ -70,13 +70,13 @@ spec:
                       default: 2
                       minimum: 0
                       maximum: 256
-                      description: The number of leases to hold in stock, so that a new Service does not wait.
+                      description: The number of unused DHCP leases to keep ready, so that a new Service does not wait.
                     maximum:
                       type: integer
                       default: 32
                       minimum: 1
                       maximum: 256
-                      description: The largest number of leases.
+                      description: The largest number of leases that Troupe takes from the DHCP server.
                     servers:
                       type: array
                       maxItems: 8
@@ -89,7 +89,7 @@ spec:
                       description: "The MACs of the leases are derived from this text. Default: the UID of the namespace kube-system."
                     sendFromSlotMac:
                       type: boolean
-                      description: If true, packets are sent from the lease's MAC, as DHCP snooping may require. Port security may then disable the port.
+                      description: If true, DHCP packets are sent from the MAC address that Troupe invented for the lease. A switch with DHCP snooping may require this. But a switch with port security may then disable the node's port.
                 routerPrefix:
                   type: object
                   required:

@@ -71,7 +71,7 @@ spec:
                   type: integer
                   minimum: 1
                   maximum: 10
-                  description: How many times the local ASN is prepended to the AS path for eBGP peers, so that they prefer other paths.
+                  description: How many times the node adds its AS number to a route's AS path. A longer path makes routers prefer other routes. It applies only to routers with another AS number (eBGP).
                 communities:
                   type: array
                   description: "Communities to attach: 65000:1, large:65000:1:2, or an alias that a Community object defines."
@@ -79,7 +79,7 @@ spec:
                     type: string
                 ipAddressPoolSelectors:
                   type: array
-                  description: Label selectors for the IPAddressPools to announce. If this and ipAddressPools are empty, all pools are announced.
+                  description: Label selectors for the IPAddressPools to announce. If both ipAddressPoolSelectors and ipAddressPools are empty, all pools are announced.
                   items:
                     type: object
                     description: A label selector. All its requirements must match. An empty selector matches everything.
@@ -121,7 +121,7 @@ spec:
                 localPref:
                   type: integer
                   format: int32
-                  description: The local preference of the routes. A router prefers the highest value. It is sent only to peers with the AS number of the nodes (iBGP).
+                  description: The local preference of the routes. A router prefers the route with the highest value. The value is sent only to routers that have the same AS number as the nodes (iBGP).
                 nodeSelectors:
                   type: array
                   description: Selects the nodes that announce the routes. If empty, all nodes do.

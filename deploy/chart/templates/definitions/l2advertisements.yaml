@@ -60,7 +60,7 @@ spec:
                     type: string
                 ipAddressPoolSelectors:
                   type: array
-                  description: Label selectors for the IPAddressPools to announce. If this and ipAddressPools are empty, all pools are announced.
+                  description: Label selectors for the IPAddressPools to announce. If both ipAddressPoolSelectors and ipAddressPools are empty, all pools are announced.
                   items:
                     type: object
                     description: A label selector. All its requirements must match. An empty selector matches everything.
