@@ -8,6 +8,9 @@ export const generatedAnnotation = `chart.${apiGroup}/generated-as`
 /** The hash of the item of the values from which a resource was last written. */
 export const itemAnnotation = `chart.${apiGroup}/item-hash`
 
+/** The names of the annotations that the item itself had, with commas. Any other annotation is the user's. */
+export const keysAnnotation = `chart.${apiGroup}/item-annotations`
+
 /** Marks a resource whose update was refused. Its value is a `Refusal` in JSON. */
 export const refusalAnnotation = `chart.${apiGroup}/refused`
 
@@ -60,6 +63,14 @@ export const toId = ({ kind, name }: Pick<ValuesResource, "kind" | "name">): str
 /** Returns true for a resource from the values of any release. The annotation has the name, so a user's copy does not count. */
 export const isGenerated = ({ name, annotations }: Pick<ValuesResource, "name" | "annotations">): boolean =>
   annotations[generatedAnnotation]?.split("/")[1] === name
+
+/** Returns the annotations that a user has added to a generated resource, such as `troupe.dev/exclude`. An update keeps them. */
+export function getAddedAnnotations(resource: ValuesResource | undefined): Readonly<Record<string, string>> {
+  if (resource === undefined || !isGenerated(resource)) return {}
+  const listed = resource.annotations[keysAnnotation]?.split(",") ?? []
+  const isAdded = (key: string) => !listed.includes(key) && !key.startsWith(`chart.${apiGroup}/`)
+  return Object.fromEntries(Object.entries(resource.annotations).filter(([key]) => isAdded(key)))
+}
 
 export function readRefusal({ annotations }: Pick<ValuesResource, "annotations">): Refusal | undefined {
   const { version, loss, patch } = getObjectAt(parseJson(annotations[refusalAnnotation] ?? ""))

@@ -242,6 +242,16 @@ test("an edit stays until its item changes, and after that while a Service needs
   t.deepEqual(pools(), ["a 10.0.0.0/24,10.5.0.0/24"])
 })
 
+test("an update keeps a user's annotation, and removes one that has left the values", async (t) => {
+  const { objects, apply } = await start(t)
+  await apply([{ ...used, annotations: { team: "shop" } }])
+  const excluded = { "troupe.dev/exclude": "10.0.0.7" }
+  for (const { metadata, ...rest } of objects.list(apiVersion, "IPAddressPool"))
+    objects.put({ ...rest, metadata: { ...metadata, annotations: { ...metadata.annotations, ...excluded } } })
+  await apply([item("a", "10.0.0.0/23")])
+  t.like(objects.list(apiVersion, "IPAddressPool")[0]?.metadata.annotations, { ...excluded, team: undefined })
+})
+
 test("a list of addresses replaces the pool of an AddressSource only once the source is deleted", async (t) => {
   const { objects, apply, pools } = await start(t)
   await apply([{ kind: "AddressSource", name: "a", spec: { dhcp: {} } }])
