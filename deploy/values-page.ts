@@ -41,7 +41,7 @@ const header = "| key | default | meaning |\n|---|---|---|\n"
 
 /** Keys that occur in several groups, and that `values.yaml` does not explain each time. */
 const commonKeys: Readonly<Record<string, string>> = {
-  enabled: "If false, GROUP is turned off, and its other keys have no effect.",
+  enabled: "Whether the chart sets up GROUP.",
   runAsNonRoot: "If true, the kubelet refuses to run the containers as root.",
   runAsUser: "The user ID of the containers.",
   runAsGroup: "The group ID of the containers.",
@@ -58,7 +58,8 @@ const commonKeys: Readonly<Record<string, string>> = {
   affinity: "The affinity rules of the Pods.",
   runtimeClassName: "The RuntimeClass of the Pods.",
   podAnnotations: "Further annotations of the Pods.",
-  resources: "The requests and limits of the container GROUP.",
+  resources: "The requests and limits of a helper container of FRR. They apply only with `speaker.frr.enabled`.",
+  thresholds: "The percentages of used IP addresses at which an alert fires, each with the labels of its alert.",
   annotations: "Annotations to add to the object that GROUP creates.",
   additionalLabels: "Labels to add to the object that GROUP creates.",
   metricRelabelings: "Prometheus' rules for changing the scraped metrics.",

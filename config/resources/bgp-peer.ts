@@ -53,7 +53,7 @@ export const bgpPeerSchema = objectSchema(
       "The node's interface that has a direct link to the router (unnumbered BGP, RFC 8950). Use it instead of peerAddress.",
     ),
     keepaliveTime: stringSchema("How often the node tells the peer that it is alive, such as 30s."),
-    localASN: asnField("Local AS number to present to this peer in place of myASN.", 1),
+    localASN: asnField("The AS number that the nodes use in sessions with this peer, in place of myASN.", 1),
     myASN: asnField("AS number of the nodes."),
     nodeSelectors: selectorListSchema("Selects the nodes that connect to this peer. If empty, all nodes do."),
     password: stringSchema(

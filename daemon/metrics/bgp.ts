@@ -14,7 +14,7 @@ export function exportBgpMetrics(exporter: MetricsExporter, all: readonly BgpSes
   const isUnresolved = ({ failure }: BgpSessionReport) => failure?.kind === "unresolved"
   exporter.gauge(
     "troupe_bgp_peer_unresolved",
-    "1 if this node has no session for a BGPPeer, because a value that differs by node is missing or unusable",
+    "1 if this node has no session for a BGPPeer, because a setting that the BGPPeer takes from each node, such as the router's address, is missing or unusable",
     ["name"],
     all.filter(isUnresolved).map(({ name }) => [[name], 1]),
   )

@@ -78,7 +78,7 @@ export function exportAllocatorMetrics(
     exporter.gauge(`metallb_allocator_${name}`, help, ["pool"], toPoolSamples(value))
   exporter.gauge(
     "troupe_retained_addresses",
-    "Released addresses that are retained in case their Service is created again",
+    "Addresses of deleted Services that Troupe keeps in case the Service is created again",
     [],
     toSingleSample(retention.addresses),
   )

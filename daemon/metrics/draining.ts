@@ -18,7 +18,7 @@ export function exportDrainingMetrics(exporter: MetricsExporter, status: Drainin
     )
   exporter.counter(
     "troupe_connection_draining_packets_total",
-    "Packets of unknown connections that this node has passed to other nodes",
+    "Packets that this node passed to other nodes because it does not know their TCP connection",
     labels,
     listCounts("passed"),
   )

@@ -79,13 +79,13 @@ export function exportCommonMetrics(
   )
   exporter.counter(
     "troupe_actor_restarts_total",
-    "Times that an actor of this process was restarted after a crash",
+    "Times that an internal part (actor) of this process was restarted after a crash",
     [],
     toSingleSample(restarts),
   )
   exporter.counter(
     "troupe_dead_letters_total",
-    "Messages between actors that could not be delivered, by reason",
+    "Messages between internal parts (actors) of this process that could not be delivered, by reason",
     ["reason"],
     toSamplesByKey(system.deadLetters(), deadLetterReasons),
   )

@@ -43,13 +43,13 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
   exporter.gauge("troupe_speaker_info", "Always 1. Names the node of this speaker", ["node"], [[[node], 1]])
   exporter.gauge(
     "troupe_member_up",
-    "1 if the speaker of the named node answers in gossip, 0 if it does not. Each speaker lists all speakers that do not answer, but at most three that do",
+    "1 if the speaker of the named node answers in gossip, 0 if it does not. Each speaker exports all series with the value 0, but at most three series with the value 1",
     ["member"],
     members.map(({ name, isUp }) => [[name], Number(isUp)]),
   )
   exporter.gauge(
     "troupe_unannounced_address",
-    "1 for each Service address that lacks an announcement, according to this speaker. The reason is no-node (an outage), no-endpoints, or no-layer2 or no-bgp if only the other protocol works",
+    "1 for each Service address that lacks an announcement, according to this speaker. The label reason is no-node (no node announces it, an outage), no-endpoints (the Service has no ready Pods), no-layer2 (only BGP works) or no-bgp (only layer 2 works)",
     ["service", "ip", "reason"],
     unannounced.values().map(({ service, ip, reason }) => [[service, ip, reason], 1]),
   )
@@ -189,7 +189,7 @@ function exportLivenessMetrics(
     [
       "troupe_layer2_split_brains_total",
       counts.splits,
-      "Split brains that this speaker detected: a node that memberlist considers dead was still announcing a layer 2 address",
+      "Times that this speaker saw a node announce a layer 2 address although gossip reported that node as dead (a split brain)",
     ],
     [
       "troupe_layer2_pauses_total",
@@ -206,13 +206,13 @@ function exportLivenessMetrics(
   for (const [name, count, help] of counters) exporter.counter(name, help, [], toSingleSample(count))
   exporter.gauge(
     "troupe_layer2_taken_addresses",
-    "Addresses that this node announces because the node elected for them has failed",
+    "Addresses that this node announces because the node that should announce them has failed",
     [],
     toSingleSample(taken.length),
   )
   exporter.gauge(
     "troupe_layer2_stand_in_addresses",
-    "Addresses that this node answers for with the MAC of a node whose speaker is gone",
+    "Addresses for which this node answers ARP and NDP in place of another node whose speaker is gone. The replies carry that other node's MAC address",
     [],
     toSingleSample(standingIn.length),
   )

@@ -83,14 +83,15 @@ spec:
                   description: Name of the BGPPeer.
                 resolved:
                   type: object
-                  description: This node's values for the fields that the BGPPeer's annotations replace.
+                  description: The values that this node has found, if annotations such as troupe.dev/peer-address-from tell each node to
+                    look up its own BGP settings.
                   properties:
                     peerAddress:
                       type: string
                       description: Address of the peer.
                     interface:
                       type: string
-                      description: The interface to a link-local gateway.
+                      description: The node's interface that leads to the router, if the router is a gateway with a link-local address.
                     sourceAddress:
                       type: string
                       description: Source address of the session.

@@ -16,14 +16,19 @@ const status = objectSchema("The state of the BGP session.", {
   ),
   vrf: stringSchema("The VRF in which the session runs, if any."),
   peerName: stringSchema("Name of the BGPPeer."),
-  resolved: objectSchema("This node's values for the fields that the BGPPeer's annotations replace.", {
-    peerAddress: stringSchema("Address of the peer."),
-    interface: stringSchema("The interface to a link-local gateway."),
-    sourceAddress: stringSchema("Source address of the session."),
-    myASN: integerSchema({ format: "int64", description: "Local AS number." }),
-    peerASN: integerSchema({ format: "int64", description: "AS number of the peer." }),
-    routerID: stringSchema("BGP identifier."),
-  }),
+  resolved: objectSchema(
+    "The values that this node has found, if annotations such as troupe.dev/peer-address-from tell each node to look up its own BGP settings.",
+    {
+      peerAddress: stringSchema("Address of the peer."),
+      interface: stringSchema(
+        "The node's interface that leads to the router, if the router is a gateway with a link-local address.",
+      ),
+      sourceAddress: stringSchema("Source address of the session."),
+      myASN: integerSchema({ format: "int64", description: "Local AS number." }),
+      peerASN: integerSchema({ format: "int64", description: "AS number of the peer." }),
+      routerID: stringSchema("BGP identifier."),
+    },
+  ),
   establishedSince: stringSchema({
     format: "date-time",
     description: "The time at which the session was established. Absent while it is down.",

@@ -86,7 +86,7 @@ spec:
                     identity:
                       type: string
                       minLength: 1
-                      description: "The MACs of the leases are derived from this text. Default: the UID of the namespace kube-system."
+                      description: "Troupe invents a MAC address for each DHCP lease, and computes it from this text. Default: the UID of the namespace kube-system."
                     sendFromSlotMac:
                       type: boolean
                       description: If true, DHCP packets are sent from the MAC address that Troupe invented for the lease. A switch with DHCP snooping may require this. But a switch with port security may then disable the node's port.

@@ -215,7 +215,7 @@ spec:
                   format: int64
                   minimum: 1
                   maximum: 4294967295
-                  description: Local AS number to present to this peer in place of myASN.
+                  description: The AS number that the nodes use in sessions with this peer, in place of myASN.
                 myASN:
                   type: integer
                   format: int64
