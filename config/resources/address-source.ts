@@ -49,7 +49,7 @@ const routerPrefix = objectSchema(
       minimum: 32,
       maximum: 120,
       description:
-        "The number of bits to take from the router's prefix. For example, with 56 and the prefix 2001:db8:0:1200::/64, the host ::5:0:0:0:1 becomes 2001:db8:0:1205::1.",
+        "Each IPv6 address takes this many bits from the router's prefix, and the rest from routerPrefix.hosts. For example, with 56, the prefix 2001:db8:0:1200::/64 and the ending ::5:0:0:0:1 give the address 2001:db8:0:1205::1.",
     }),
   },
   ["hosts"],
@@ -69,7 +69,7 @@ export const addressSourceSchema = objectSchema(
     within: arraySchema(stringSchema(), {
       maxItems: 64,
       description:
-        "New IP addresses are accepted only inside these CIDRs. If no IPv4 CIDR or no IPv6 CIDR is listed, the nodes' network is used for that kind of address.",
+        "New IP addresses are accepted only inside these CIDRs. If you list no IPv4 CIDR, new IPv4 addresses must be in the nodes' network. The same rule applies to IPv6.",
     }),
     interface: stringSchema(
       "The node's interface that leads to the DHCP server and the router. Default: the interface of the default route, or of the node's IP address.",

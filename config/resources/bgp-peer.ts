@@ -61,7 +61,8 @@ export const bgpPeerSchema = objectSchema(
     ),
     passwordSecret: objectSchema(
       {
-        description: "A kubernetes.io/basic-auth Secret. Its password key holds the TCP MD5 password.",
+        description:
+          "A kubernetes.io/basic-auth Secret. The key named password in that Secret holds the password of the BGP session (TCP MD5).",
         "x-kubernetes-map-type": "atomic",
       },
       {

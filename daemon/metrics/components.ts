@@ -7,17 +7,27 @@ export function exportHistoryMetrics(
   exporter: MetricsExporter,
   { entries, characters, written, lost }: HistoryMetrics,
 ): void {
-  exporter.gauge("troupe_history_entries", "Number of event history entries in memory", [], toSingleSample(entries))
+  exporter.gauge(
+    "troupe_history_entries",
+    "Number of entries that this Pod keeps in memory for the command troupe history",
+    [],
+    toSingleSample(entries),
+  )
   exporter.gauge(
     "troupe_history_bytes",
-    "Size of the event history entries in memory, in bytes",
+    "Memory, in bytes, of the entries that this Pod keeps for the command troupe history",
     [],
     toSingleSample(characters),
   )
-  exporter.counter("troupe_history_written_total", "History entries recorded", [], toSingleSample(written))
+  exporter.counter(
+    "troupe_history_written_total",
+    "Number of entries that this Pod has recorded for the command troupe history",
+    [],
+    toSingleSample(written),
+  )
   exporter.counter(
     "troupe_history_lost_total",
-    "Event history entries that could not be written to disk",
+    "Number of entries for the command troupe history that this Pod could not write to disk",
     [],
     toSingleSample(lost),
   )
@@ -26,7 +36,8 @@ export function exportHistoryMetrics(
 /** Exports the gossip metrics, unless `counters` is undefined. */
 export function exportGossipMetrics(exporter: MetricsExporter, counters: GossipCounters | undefined): void {
   if (counters === undefined) return
-  const help = "Rejected gossip messages and connections, and gossip errors, by reason"
+  const help =
+    "Number of rejected messages, rejected connections and errors in gossip, the protocol with which the speakers check each other. The label reason says what was wrong"
   exporter.counter("troupe_gossip_refused_total", help, ["reason"], toSamplesByKey(counters.errors))
 }
 

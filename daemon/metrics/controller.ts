@@ -84,7 +84,7 @@ export function exportAllocatorMetrics(
   )
   exporter.counter(
     "troupe_address_retention_evictions_total",
-    "Times that the controller stopped reserving released addresses for their former Service, because the ConfigMap that stores the reservations was full",
+    "Times that the controller forgot the former IP addresses of a Service, because the ConfigMap that stores them was full",
     [],
     toSingleSample(retention.evictions),
   )
@@ -100,7 +100,12 @@ export function exportAllocatorMetrics(
     ["host_part"],
     toSamplesByKey(renumbered),
   )
-  exporter.gauge("troupe_services", "Number of Services, by allocation state", ["state"], toSamplesByKey(services))
+  exporter.gauge(
+    "troupe_services",
+    "Number of Services. The label state says how far the assignment of their IP addresses has come",
+    ["state"],
+    toSamplesByKey(services),
+  )
   exporter.gauge(
     "troupe_assigned_address",
     "1 for each address that is assigned to a Service. For the announcing node, see metallb_speaker_announced",

@@ -8,7 +8,7 @@ export function exportDrainingMetrics(exporter: MetricsExporter, status: Drainin
   const labels = ["family", "interface"] as const
   exporter.gauge(
     "troupe_connection_draining_active",
-    "1 if this node can pass packets to another node, otherwise 0. Absent while connection draining is off",
+    "1 if this node can pass the packets of open connections to another node after an IP address moves, and otherwise 0. The metric is absent while connection draining is off",
     labels,
     status.links.map((link) => [[link.family, link.interface], Number(link.problem === undefined)]),
   )

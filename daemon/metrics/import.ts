@@ -13,13 +13,13 @@ export function exportRouteImportMetrics(
   )
   exporter.gauge(
     "troupe_bgp_imported_prefixes",
-    "Number of routes imported from the peer",
+    "Number of routes that this node has received from a BGP router and imported into its routing table",
     ["peer", "vrf"],
     importing.map(({ labels, imported }) => [labels, imported.accepted]),
   )
   exporter.counter(
     "troupe_bgp_import_rejected_total",
-    "Routes from the peer that were rejected, by reason",
+    "Number of routes that a BGP router sent to this node, and that the node refused to import. The label reason says why",
     ["peer", "vrf", "reason"],
     importing.flatMap(({ labels, imported }) =>
       importRejections.map((reason) => [[...labels, reason], imported.rejected[reason]] as const),
@@ -61,7 +61,7 @@ export function exportRouteImportMetrics(
   )
   exporter.gauge(
     "troupe_kernel_routes_unreachable",
-    "Imported routes whose next hop this host cannot reach",
+    "Number of routes imported from BGP routers whose gateway (next hop) this node cannot reach",
     [],
     toSingleSample(kernel.unreachable),
   )

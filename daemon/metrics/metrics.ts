@@ -67,13 +67,13 @@ export function exportCommonMetrics(
   )
   exporter.gauge(
     "troupe_actors",
-    "Number of actors that are running in this process, such as one for each BGP session",
+    "Number of internal parts (actors) that run in this process. For example, each BGP session has one actor",
     [],
     toSingleSample(actors),
   )
   exporter.counter(
     "troupe_messages_total",
-    "Number of messages that the actors of this process have handled",
+    "Number of messages that the internal parts (actors) of this process have handled",
     [],
     toSingleSample(messages),
   )

@@ -43,7 +43,7 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
   exporter.gauge("troupe_speaker_info", "Always 1. Names the node of this speaker", ["node"], [[[node], 1]])
   exporter.gauge(
     "troupe_member_up",
-    "1 if the speaker of the named node answers in gossip, 0 if it does not. Each speaker exports all series with the value 0, but at most three series with the value 1",
+    "1 if the speaker on the node in the label member answers the checks between the speakers (gossip), and 0 if it does not. Each speaker lists all nodes that do not answer, but at most three nodes that do",
     ["member"],
     members.map(({ name, isUp }) => [[name], Number(isUp)]),
   )
@@ -55,7 +55,7 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
   )
   exporter.gauge(
     "troupe_blocked_announcement",
-    "1 for each announcement that metallb_speaker_announced lists, but that this node cannot send to the network. The reason is no-peer, no-interface or no-net-raw",
+    "1 if this node should announce a Service (see metallb_speaker_announced), but cannot. The label reason says what is missing: a BGP peer (no-peer), a network interface (no-interface) or the capability NET_RAW (no-net-raw)",
     ["service", "protocol", "node", "ip", "reason"],
     announced
       .values()
@@ -100,7 +100,7 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
   )
   exporter.gauge(
     "troupe_last_resort",
-    "1 while this node announces a Service only if no other node can, by reason. Absent otherwise",
+    "1 while Troupe avoids this node, so that the node announces a Service only if no other node can. The label reason says why. At other times, the metric is absent",
     ["reason"],
     metrics.lastResort === undefined ? [] : [[[metrics.lastResort], 1]],
   )
@@ -174,7 +174,7 @@ function exportLivenessMetrics(
     [
       "troupe_layer2_yields_total",
       counts.yields,
-      "Times that this node gave up an address to a speaker that ranks higher in the election",
+      "Times that this node stopped announcing an IP address, and left it to a node that Troupe prefers for that address",
     ],
     [
       "troupe_layer2_contests_total",
@@ -189,7 +189,7 @@ function exportLivenessMetrics(
     [
       "troupe_layer2_split_brains_total",
       counts.splits,
-      "Times that this speaker saw a node announce a layer 2 address although gossip reported that node as dead (a split brain)",
+      "Times that this speaker saw a node announce a layer 2 address, although the checks between the speakers (gossip) reported that node as dead. This is called a split brain",
     ],
     [
       "troupe_layer2_pauses_total",
@@ -218,7 +218,7 @@ function exportLivenessMetrics(
   )
   exporter.gauge(
     "troupe_layer2_yielded_addresses",
-    "Addresses that this node is elected to announce but does not, because another speaker announces them",
+    "Number of IP addresses that this node was chosen to announce, but does not announce because another node already does",
     [],
     toSingleSample(yielded.length),
   )

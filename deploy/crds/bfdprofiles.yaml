@@ -53,7 +53,7 @@ spec:
                   format: int32
                   minimum: 2
                   maximum: 255
-                  description: Missed packets after which BFD declares the session down (RFC 5880 §6.8.4).
+                  description: BFD declares the session down after this number of missed packets (RFC 5880 §6.8.4).
                 echoInterval:
                   type: integer
                   format: int32
@@ -62,13 +62,15 @@ spec:
                   description: Minimum interval between received BFD echo packets, in milliseconds.
                 echoMode:
                   type: boolean
-                  description: If true, the BFD echo function is enabled (RFC 5880 §6.4).
+                  description: If true, the node tests the link with BFD echo packets, which the router sends straight back (RFC 5880
+                    §6.4).
                 minimumTtl:
                   type: integer
                   format: int32
                   minimum: 1
                   maximum: 254
-                  description: Minimum TTL of incoming BFD packets. It applies only to multihop sessions.
+                  description: Minimum TTL of incoming BFD packets. This field applies only if other routers may lie between the node and
+                    the peer (multihop BFD).
                 passiveMode:
                   type: boolean
                   description: If true, the node waits for the peer to start the BFD session.

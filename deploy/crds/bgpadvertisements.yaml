@@ -74,7 +74,8 @@ spec:
                     routes. It applies only to routers with another AS number (eBGP).
                 communities:
                   type: array
-                  description: "Communities to attach: 65000:1, large:65000:1:2, or an alias that a Community object defines."
+                  description: The nodes attach these BGP communities (tags) to the routes. Each entry looks like 65000:1 or
+                    large:65000:1:2, or is a name that a Community object defines.
                   items:
                     type: string
                 ipAddressPoolSelectors:

@@ -83,8 +83,8 @@ spec:
                   description: Name of the BGPPeer.
                 resolved:
                   type: object
-                  description: The values that this node has found, if annotations such as troupe.dev/peer-address-from tell each node to
-                    look up its own BGP settings.
+                  description: The values that this node has found, if the annotations of the BGPPeer tell each node to look up its own
+                    BGP settings.
                   properties:
                     peerAddress:
                       type: string
@@ -98,14 +98,14 @@ spec:
                     myASN:
                       type: integer
                       format: int64
-                      description: Local AS number.
+                      description: The node uses this AS number for itself.
                     peerASN:
                       type: integer
                       format: int64
                       description: AS number of the peer.
                     routerID:
                       type: string
-                      description: BGP identifier.
+                      description: The router knows this node by this BGP router ID.
                 establishedSince:
                   type: string
                   format: date-time

@@ -17,16 +17,16 @@ const status = objectSchema("The state of the BGP session.", {
   vrf: stringSchema("The VRF in which the session runs, if any."),
   peerName: stringSchema("Name of the BGPPeer."),
   resolved: objectSchema(
-    "The values that this node has found, if annotations such as troupe.dev/peer-address-from tell each node to look up its own BGP settings.",
+    "The values that this node has found, if the annotations of the BGPPeer tell each node to look up its own BGP settings.",
     {
       peerAddress: stringSchema("Address of the peer."),
       interface: stringSchema(
         "The node's interface that leads to the router, if the router is a gateway with a link-local address.",
       ),
       sourceAddress: stringSchema("Source address of the session."),
-      myASN: integerSchema({ format: "int64", description: "Local AS number." }),
+      myASN: integerSchema({ format: "int64", description: "The node uses this AS number for itself." }),
       peerASN: integerSchema({ format: "int64", description: "AS number of the peer." }),
-      routerID: stringSchema("BGP identifier."),
+      routerID: stringSchema("The router knows this node by this BGP router ID."),
     },
   ),
   establishedSince: stringSchema({

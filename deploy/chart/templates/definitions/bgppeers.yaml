@@ -263,7 +263,7 @@ spec:
                   description: Password of the session (TCP MD5). Anyone who may read the BGPPeer can see it, so prefer passwordSecret.
                 passwordSecret:
                   type: object
-                  description: A kubernetes.io/basic-auth Secret. Its password key holds the TCP MD5 password.
+                  description: A kubernetes.io/basic-auth Secret. The key named password in that Secret holds the password of the BGP session (TCP MD5).
                   x-kubernetes-map-type: atomic
                   properties:
                     name:
