@@ -41,12 +41,13 @@ const header = "| key | default | meaning |\n|---|---|---|\n"
 
 /** Keys that occur in several groups, and that `values.yaml` does not explain each time. */
 const commonKeys: Readonly<Record<string, string>> = {
-  enabled: "Whether the chart sets up GROUP.",
   runAsNonRoot: "If true, the kubelet refuses to run the containers as root.",
   runAsUser: "The user ID of the containers.",
   runAsGroup: "The group ID of the containers.",
   fsGroup: "The group ID that owns the Pod's volumes.",
   maxUnavailable: "How many Pods may be unavailable during a rolling update.",
+  livenessProbe: "The liveness probe. If it fails, the kubelet restarts the container.",
+  readinessProbe: "The readiness probe. A rolling update waits until it passes.",
   initialDelaySeconds: "Seconds before the kubelet first runs this probe.",
   periodSeconds: "Seconds between two runs of this probe.",
   timeoutSeconds: "Seconds that the kubelet waits for an answer to this probe.",
@@ -60,17 +61,27 @@ const commonKeys: Readonly<Record<string, string>> = {
   podAnnotations: "Further annotations of the Pods.",
   resources: "The requests and limits of a helper container of FRR. They apply only with `speaker.frr.enabled`.",
   thresholds: "The percentages of used IP addresses at which an alert fires, each with the labels of its alert.",
-  annotations: "Annotations to add to the object that GROUP creates.",
-  additionalLabels: "Labels to add to the object that GROUP creates.",
+  annotations: "Annotations to add to the KIND.",
+  additionalLabels: "Labels to add to the KIND.",
   metricRelabelings: "Prometheus' rules for changing the scraped metrics.",
   relabelings: "Prometheus' rules for changing the labels of the targets.",
   insecureSkipVerify: "Lets Prometheus accept Troupe's self-signed certificate.",
   severity: "The label `severity` of the alert.",
 }
 
+/** The kind of object that each group creates. */
+const kinds: Readonly<Record<string, string>> = {
+  serviceAccount: "ServiceAccount",
+  podMonitor: "PodMonitors",
+  serviceMonitor: "ServiceMonitor",
+  prometheusRule: "PrometheusRule",
+  dashboards: "ConfigMap with the dashboard",
+}
+
 function describeCommonKey(path: string): string {
-  const [group, key = ""] = path.split(/\.(?=\w+$)/)
-  return commonKeys[key]?.replace("GROUP", `\`${group}\``) ?? ""
+  const keys = path.split(".")
+  const kind = keys.map((key) => kinds[key]).find(Boolean) ?? "object"
+  return commonKeys[keys.at(-1) ?? ""]?.replace("KIND", kind) ?? ""
 }
 
 const isGroup = (value: unknown, { properties }: Node): value is Readonly<Record<string, unknown>> =>
@@ -79,10 +90,16 @@ const isGroup = (value: unknown, { properties }: Node): value is Readonly<Record
 function formatRows(path: string, value: unknown, node: Node): string[] {
   const description = node.description ?? describeCommonKey(path)
   if (!isGroup(value, node)) return [formatRow(path, `\`${JSON.stringify(value)}\``, description)]
+  // A group that can be turned off is explained in the row of its switch.
+  const hasSwitch = "enabled" in value && node.properties?.["enabled"]?.description === undefined
   const inner = Object.entries(value).flatMap(([key, child]) =>
-    formatRows(`${path}.${key}`, child, node.properties?.[key] ?? {}),
+    formatRows(
+      `${path}.${key}`,
+      child,
+      hasSwitch && key === "enabled" ? { description } : (node.properties?.[key] ?? {}),
+    ),
   )
-  return description === "" ? inner : [formatRow(path, "", description), ...inner]
+  return description === "" || hasSwitch ? inner : [formatRow(path, "", description), ...inner]
 }
 
 const formatRow = (path: string, value: string, description: string): string =>

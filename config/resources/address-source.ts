@@ -69,7 +69,7 @@ export const addressSourceSchema = objectSchema(
     within: arraySchema(stringSchema(), {
       maxItems: 64,
       description:
-        "New IP addresses are accepted only inside these CIDRs. If you list no IPv4 CIDR, new IPv4 addresses must be in the nodes' network. The same rule applies to IPv6.",
+        "New IP addresses are accepted only inside these CIDRs. If you list no IPv4 CIDR, new IPv4 addresses must be in the nodes' network. If you list no IPv6 CIDR, a new prefix must share its first 32 bits with the current prefix or a node's address.",
     }),
     interface: stringSchema(
       "The node's interface that leads to the DHCP server and the router. Default: the interface of the default route, or of the node's IP address.",
@@ -78,7 +78,7 @@ export const addressSourceSchema = objectSchema(
       "Selects the nodes that may talk to the DHCP server and the router. Default: all nodes.",
     ),
     pool: objectSchema(
-      "The labels, annotations and spec of the pool. Addresses that you list here stay in the pool, next to those from the network.",
+      "The labels, annotations and spec of the pool. Addresses that you list here stay in the pool, together with those from the DHCP server or the router.",
       {
         labels: stringMapSchema("Labels of the pool."),
         annotations: stringMapSchema("Annotations of the pool."),

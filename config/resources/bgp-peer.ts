@@ -34,7 +34,7 @@ export const bgpPeerSchema = objectSchema(
     dynamicASN: enumSchema({
       enum: ["internal", "external"],
       description:
-        "Use instead of peerASN. With internal, the peer's AS number must equal myASN. With external, it must differ.",
+        "Use instead of peerASN. With the value internal, the peer's AS number must equal myASN. With external, it must differ.",
     }),
     ebgpMultiHop: booleanSchema(
       "If true, there may be other routers between the node and a peer with another AS number (eBGP).",
@@ -47,7 +47,7 @@ export const bgpPeerSchema = objectSchema(
       ],
     }),
     holdTime: stringSchema(
-      "How long either side may be silent before the session ends, such as 90s. If only keepaliveTime is set, holdTime is three times keepaliveTime. The session uses the lower value of the two sides.",
+      "How long either side may be silent before the session ends, such as 90s. If only keepaliveTime is set, holdTime is three times keepaliveTime. If the router has a lower hold time, the session uses that.",
     ),
     interface: stringSchema(
       "The node's interface that has a direct link to the router (unnumbered BGP, RFC 8950). Use it instead of peerAddress.",

@@ -102,7 +102,7 @@ export function exportAllocatorMetrics(
   )
   exporter.gauge(
     "troupe_services",
-    "Number of Services. The label state says how far the assignment of their IP addresses has come",
+    "Number of Services. The label state shows the progress of assigning their IP addresses",
     ["state"],
     toSamplesByKey(services),
   )
@@ -128,7 +128,7 @@ export function exportLeaderMetrics(
   const isLeader = isLeading()
   exporter.gauge(
     "troupe_leader",
-    "1 if this controller assigns addresses, 0 if it stands by or cannot renew its Lease",
+    "1 if this controller assigns addresses, 0 if it is the standby or cannot renew its Lease",
     [],
     toSingleSample(isLeader),
   )

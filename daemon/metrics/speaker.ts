@@ -43,7 +43,7 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
   exporter.gauge("troupe_speaker_info", "Always 1. Names the node of this speaker", ["node"], [[[node], 1]])
   exporter.gauge(
     "troupe_member_up",
-    "1 if the speaker on the node in the label member answers the checks between the speakers (gossip), and 0 if it does not. Each speaker lists all nodes that do not answer, but at most three nodes that do",
+    "1 if a node answers the checks between the speakers (gossip), and 0 if it does not. The label member names the node. Each speaker lists all nodes that do not answer, but at most three nodes that do",
     ["member"],
     members.map(({ name, isUp }) => [[name], Number(isUp)]),
   )
@@ -94,7 +94,7 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
   )
   exporter.gauge(
     "troupe_draining",
-    "1 while this node is being drained, otherwise 0. The cause is drain-command, drain-taint, out-of-service or leaving",
+    "1 while this node is being drained, otherwise 0. The label cause is drain-command, drain-taint, out-of-service or leaving",
     ["cause"],
     drainCauses.map((cause) => [[cause], Number(metrics.ineligibleReason === cause)]),
   )

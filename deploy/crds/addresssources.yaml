@@ -110,7 +110,8 @@ spec:
                   type: array
                   maxItems: 64
                   description: New IP addresses are accepted only inside these CIDRs. If you list no IPv4 CIDR, new IPv4 addresses must be
-                    in the nodes' network. The same rule applies to IPv6.
+                    in the nodes' network. If you list no IPv6 CIDR, a new prefix must share its first 32 bits with the
+                    current prefix or a node's address.
                   items:
                     type: string
                 interface:
@@ -155,8 +156,8 @@ spec:
                           type: string
                 pool:
                   type: object
-                  description: The labels, annotations and spec of the pool. Addresses that you list here stay in the pool, next to those
-                    from the network.
+                  description: The labels, annotations and spec of the pool. Addresses that you list here stay in the pool, together with
+                    those from the DHCP server or the router.
                   properties:
                     labels:
                       type: object

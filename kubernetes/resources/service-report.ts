@@ -11,7 +11,7 @@ const finding = objectSchema(
     uid: stringSchema("UID of the Service."),
     reason: enumSchema({
       description:
-        "The problem that the speaker found. GossipSplit: ARP or NDP traffic shows that two nodes announce the address. BothAnnounce: the records in Redis show that two nodes announce the address. NoReply: this node gets no ARP or NDP reply from the announcing node. RequestsLost: ARP or NDP requests do not reach this node. RepliesLost: this node replies to them, but the replies are lost. NotAnswering: this node receives them, but does not reply. NoSession: the Service relies on BGP, but no BGP session of this node advertises it.",
+        "The problem that the speaker found. GossipSplit: ARP or NDP traffic shows that two nodes announce the address. BothAnnounce: the records in the optional Redis server (the witness) show that two nodes announce the address. NoReply: this node gets no ARP or NDP reply from the announcing node. RequestsLost: ARP or NDP requests do not reach this node. RepliesLost: this node sends ARP or NDP replies, but the replies are lost. NotAnswering: this node receives ARP or NDP requests, but does not reply. NoSession: the Service relies on BGP, but no BGP session of this node advertises it.",
       enum: [...findingReasons],
     }),
     message: stringSchema({

@@ -66,7 +66,7 @@ spec:
                   description: If true, there may be other routers between the node and a peer with another AS number (eBGP).
                 holdTime:
                   type: string
-                  description: How long either side may be silent before the session ends, such as 90s. If only keepaliveTime is set, holdTime is three times keepaliveTime. The session uses the lower value of the two sides.
+                  description: How long either side may be silent before the session ends, such as 90s. If only keepaliveTime is set, holdTime is three times keepaliveTime. If the router has a lower hold time, the session uses that.
                 keepaliveTime:
                   type: string
                   description: How often the node tells the peer that it is alive, such as 30s.
@@ -190,7 +190,7 @@ spec:
                   enum:
                     - internal
                     - external
-                  description: Use instead of peerASN. With internal, the peer's AS number must equal myASN. With external, it must differ.
+                  description: Use instead of peerASN. With the value internal, the peer's AS number must equal myASN. With external, it must differ.
                   type: string
                 ebgpMultiHop:
                   type: boolean
@@ -203,7 +203,7 @@ spec:
                       rule: self == oldSelf
                 holdTime:
                   type: string
-                  description: How long either side may be silent before the session ends, such as 90s. If only keepaliveTime is set, holdTime is three times keepaliveTime. The session uses the lower value of the two sides.
+                  description: How long either side may be silent before the session ends, such as 90s. If only keepaliveTime is set, holdTime is three times keepaliveTime. If the router has a lower hold time, the session uses that.
                 interface:
                   type: string
                   description: The node's interface that has a direct link to the router (unnumbered BGP, RFC 8950). Use it instead of peerAddress.

@@ -78,7 +78,7 @@ spec:
                         type: string
                         description: UID of the Service.
                       reason:
-                        description: "The problem that the speaker found. GossipSplit: ARP or NDP traffic shows that two nodes announce the address. BothAnnounce: the records in Redis show that two nodes announce the address. NoReply: this node gets no ARP or NDP reply from the announcing node. RequestsLost: ARP or NDP requests do not reach this node. RepliesLost: this node replies to them, but the replies are lost. NotAnswering: this node receives them, but does not reply. NoSession: the Service relies on BGP, but no BGP session of this node advertises it."
+                        description: "The problem that the speaker found. GossipSplit: ARP or NDP traffic shows that two nodes announce the address. BothAnnounce: the records in the optional Redis server (the witness) show that two nodes announce the address. NoReply: this node gets no ARP or NDP reply from the announcing node. RequestsLost: ARP or NDP requests do not reach this node. RepliesLost: this node sends ARP or NDP replies, but the replies are lost. NotAnswering: this node receives ARP or NDP requests, but does not reply. NoSession: the Service relies on BGP, but no BGP session of this node advertises it."
                         enum:
                           - GossipSplit
                           - BothAnnounce
