@@ -83,8 +83,8 @@ spec:
                   description: Name of the BGPPeer.
                 resolved:
                   type: object
-                  description: The values that this node has found, if the annotations of the BGPPeer tell each node to look up its own
-                    BGP settings.
+                  description: The addresses and AS numbers that this node uses for the session. Set only if the BGPPeer has annotations
+                    that make them differ by node.
                   properties:
                     peerAddress:
                       type: string

@@ -17,7 +17,7 @@ const status = objectSchema("The state of the BGP session.", {
   vrf: stringSchema("The VRF in which the session runs, if any."),
   peerName: stringSchema("Name of the BGPPeer."),
   resolved: objectSchema(
-    "The values that this node has found, if the annotations of the BGPPeer tell each node to look up its own BGP settings.",
+    "The addresses and AS numbers that this node uses for the session. Set only if the BGPPeer has annotations that make them differ by node.",
     {
       peerAddress: stringSchema("Address of the peer."),
       interface: stringSchema(
