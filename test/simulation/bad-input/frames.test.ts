@@ -48,6 +48,8 @@ test("a reflected own frame and a frame with a spoofed source get no reply", asy
   const it = cluster(1)
   await it.settled()
   await it.answeredBy("charlie", 1000)
+  // No reminder is due between 32 s and 64 s after the first announcement.
+  await it.sim.runFor(35_000)
   let answers = 0
   const mallory = sender(it.sim.environment("mallory", { addresses: ["10.0.0.99"] }), () => answers++)
   // The client was plugged in first, then alpha, bravo, charlie.
