@@ -69,7 +69,7 @@ export const addressSourceSchema = objectSchema(
     within: arraySchema(stringSchema(), {
       maxItems: 64,
       description:
-        "New IP addresses are accepted only inside these CIDRs. If you list no IPv4 CIDR, new IPv4 addresses must be in the nodes' network. If you list no IPv6 CIDR, a new prefix must share its first 32 bits with the current prefix or a node's address.",
+        "New IP addresses are accepted only inside these CIDRs. By default, Troupe accepts IPv4 addresses in the nodes' subnet, and IPv6 prefixes in the same /32 as the current prefix or a node's address.",
     }),
     interface: stringSchema(
       "The node's interface that leads to the DHCP server and the router. Default: the interface of the default route, or of the node's IP address.",

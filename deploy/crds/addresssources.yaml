@@ -109,9 +109,8 @@ spec:
                 within:
                   type: array
                   maxItems: 64
-                  description: New IP addresses are accepted only inside these CIDRs. If you list no IPv4 CIDR, new IPv4 addresses must be
-                    in the nodes' network. If you list no IPv6 CIDR, a new prefix must share its first 32 bits with the
-                    current prefix or a node's address.
+                  description: New IP addresses are accepted only inside these CIDRs. By default, Troupe accepts IPv4 addresses in the
+                    nodes' subnet, and IPv6 prefixes in the same /32 as the current prefix or a node's address.
                   items:
                     type: string
                 interface:

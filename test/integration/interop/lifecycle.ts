@@ -205,5 +205,10 @@ export const lifecycleFeatures: readonly Feature[] = [
     variant: "plain",
     check: ownShutdownMessage,
   },
-  { title: "removing the BGPPeer ends graceful restart", source: "RFC 8538", variant: "restart", check: hardReset },
+  {
+    title: "deleting the BGPPeer removes its routes at once, even with graceful restart",
+    source: "RFC 8538",
+    variant: "restart",
+    check: hardReset,
+  },
 ]
