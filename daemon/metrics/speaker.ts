@@ -43,13 +43,13 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
   exporter.gauge("troupe_speaker_info", "Always 1. Names the node of this speaker", ["node"], [[[node], 1]])
   exporter.gauge(
     "troupe_member_up",
-    "1 if a node answers the checks between the speakers (gossip), and 0 if it does not. The label member names the node. Each speaker lists all nodes that do not answer, but at most three nodes that do",
+    "1 if a node answers the checks between the speakers (gossip), and 0 if it does not. The label member names the node. Each speaker lists all nodes that have a speaker Pod and do not answer, but at most three nodes that do",
     ["member"],
     members.map(({ name, isUp }) => [[name], Number(isUp)]),
   )
   exporter.gauge(
     "troupe_unannounced_address",
-    "1 for each Service address that lacks an announcement, according to this speaker. The label reason is no-node (no node announces it, an outage), no-endpoints (the Service has no ready Pods), no-layer2 (only BGP works) or no-bgp (only layer 2 works)",
+    "1 for each Service address that lacks an announcement, according to this speaker. The label reason is no-node (no node announces it, an outage), no-endpoints (the Service has no Pods at all), no-layer2 (only BGP works) or no-bgp (only layer 2 works)",
     ["service", "ip", "reason"],
     unannounced.values().map(({ service, ip, reason }) => [[service, ip, reason], 1]),
   )
