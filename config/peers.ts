@@ -1,5 +1,5 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { type Ip, parseIp } from "../protocols/ip.ts"
+import { type IpFamily, type Ip, parseIp } from "../protocols/ip.ts"
 import { describeInvalidSelector } from "./advertisements.ts"
 import type { BFDProfileSpec, BGPPeerSpec, ParsedResource, ParsedSecret } from "./objects.ts"
 import { type AddError, collectErrors, type ValidationError } from "./validation-error.ts"
@@ -107,6 +107,10 @@ function readPeer(
     multihop: spec.ebgpMultiHop || undefined,
   })
 }
+
+/** A session carries only the family of its peer's address, unless it is unnumbered or the BGPPeer asks for both. */
+export const carriesFamily = ({ peerAddress, dualStackAddressFamily }: BGPPeerSpec, family: IpFamily): boolean =>
+  !peerAddress || dualStackAddressFamily === true || peerAddress.includes(":") === (family === "ipv6")
 
 /** MetalLB copies these texts into `frr.conf`. FRR skips the white space around them, and calls the main VRF "default". */
 function readLikeFrr(spec: BGPPeerSpec): BGPPeerSpec {

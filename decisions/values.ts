@@ -12,7 +12,7 @@ import {
   type ValuesUsers,
 } from "../config/values.ts"
 import { describeKept, describeRefused, type ValuesAdvice } from "./values-advice.ts"
-import { createLossFinder } from "./values-loss.ts"
+import { findLoss } from "./values-loss.ts"
 
 /** Keyed by `toId`. */
 type Resources = ReadonlyMap<string, ValuesResource>
@@ -102,19 +102,20 @@ function judgeUpdate(item: ValuesResource, state: Resources, users: ValuesUsers)
   if (current === undefined) return undefined
   const standing = findStandingRefusal(current)
   if (standing !== undefined) return standing
-  const findLoss = createLossFinder(
-    { ...toConfig(state), ...users },
-    { ...toConfig(withItems(state, [item])), ...users },
-  )
-  const loss = users.services.values().map(findLoss).find(Boolean)
+  const loss = findLoss(toConfig(state), toConfig(withItems(state, [item])), users)
   if (loss === undefined) return undefined
   return { version: current.version, loss, patch: JSON.stringify(buildPatch(current, item)) }
 }
 
+/** The fields of a BGPPeer that can cause a refusal. A patch has no others, because they can hold a password. */
+const peerDefaults = { dualStackAddressFamily: false, interface: "", nodeSelectors: [], peerAddress: "" }
+
 function buildPatch(current: ValuesResource, { kind, labels, spec }: ValuesResource) {
   const set = (path: string, value: unknown) => ({ op: "add", path, value })
-  // The rest of a BGPPeer can hold a password.
-  if (kind === "BGPPeer") return [set("/spec/nodeSelectors", spec["nodeSelectors"])]
+  if (kind === "BGPPeer")
+    return Object.entries(peerDefaults)
+      .filter(([field, empty]) => !isDeepStrictEqual(spec[field] ?? empty, current.spec[field] ?? empty))
+      .map(([field, empty]) => set(`/spec/${field}`, spec[field] ?? empty))
   // Advertisements select pools by their labels. Without its label, the pool of an AddressSource would count as a user's.
   const isRelabeled = kind === "IPAddressPool" && !current.hasSource && !isDeepStrictEqual(current.labels, labels)
   return [set("/spec", spec), ...(isRelabeled ? [set("/metadata/labels", labels)] : [])]
@@ -126,16 +127,16 @@ function findStandingRefusal(resource: ValuesResource): Refusal | undefined {
   return refusal?.version === resource.version ? refusal : undefined
 }
 
-/** Returns the errors in which `items` have a part. A reference may precede its target. */
+/** Returns the errors in which `items` have a part. A missing BFDProfile or community is one, as it is for the speakers. */
 function validate(
   state: Resources,
   items: readonly ValuesResource[],
   kept: readonly ValuesResource[],
 ): readonly string[] {
   const found = items.flatMap(({ kind, name, errors }) => errors.map((error) => `${kind} ${name}: ${error}`))
-  for (const { object, other, text, isTransient } of validateConfiguration(toConfig(withItems(state, items)), {})) {
+  for (const { object, other, text } of validateConfiguration(toConfig(withItems(state, items)), {})) {
     const isInvolved = ({ kind, name }: ValuesResource) => kind === object.kind && [object.name, other].includes(name)
-    if (isTransient || !items.some(isInvolved)) continue
+    if (!items.some(isInvolved)) continue
     const old = kept.find(isInvolved)
     const hint =
       old === undefined

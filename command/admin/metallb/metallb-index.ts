@@ -1,4 +1,5 @@
 /** Turns MetalLB's reports into the input of a diagnosis. */
+import { carriesFamily } from "../../../config/peers.ts"
 import { asString } from "../../../common/json.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { BGPPeerSpec, ParsedService } from "../../../config/objects.ts"
@@ -159,10 +160,10 @@ const isNeighbor = ({ peerAddress, interface: device }: BGPPeerSpec, neighbor: s
   peerAddress ? parseIp(neighbor.replaceAll("-", ":")) === parseIp(peerAddress) : neighbor === device
 
 /** Since 0.15, a session carries only the family of its peer's address, unless the BGPPeer asks for both. */
-const listBlockedFamilies = ({ peerAddress, dualStackAddressFamily }: BGPPeerSpec): NodeSession["blockedFamilies"] =>
-  !peerAddress || dualStackAddressFamily
-    ? []
-    : [{ family: peerAddress.includes(":") ? "ipv4" : "ipv6", reason: "disabled" }]
+const listBlockedFamilies = (spec: BGPPeerSpec): NodeSession["blockedFamilies"] =>
+  (["ipv4", "ipv6"] as const)
+    .filter((family) => !carriesFamily(spec, family))
+    .map((family) => ({ family, reason: "disabled" }))
 
 /** With an invalid configuration, the speakers keep an earlier one. Then only their reports tell who announces. */
 export function trustReports(

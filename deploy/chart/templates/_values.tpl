@@ -77,7 +77,8 @@ The values cannot rename a pool. List its addresses under the old name again.
 
 If you dropped a resource by mistake, put it back into the values. Without
 --reset-then-reuse-values, an upgrade forgets all earlier values.
-Delete a resource only if no Service needs it any more:
+Delete a resource only if no Service needs it any more, and only after
+"troupe status" shows that the controller has accepted the new values:
 {{- range $kept }}
 kubectl -n {{ $.Release.Namespace }} delete {{ . }}
 {{- end }}
@@ -95,14 +96,27 @@ kubectl -n {{ $.Release.Namespace }} delete {{ . }}
 {{- if and $isLimit (ne (get $.new . | toJson) (get $.old . | toJson)) }}{{ $isRisky = true }}{{ end -}}
 {{- end -}}
 {{- range .old.addresses }}{{ if not (has . $.new.addresses) }}{{ $isRisky = true }}{{ end }}{{ end -}}
+{{- if and (eq .kind "BGPPeer") (not (contains (include "troupe.peerFamilies" .old) (include "troupe.peerFamilies" .new))) }}{{ $isRisky = true }}{{ end -}}
 {{- if not $isRisky -}}
 {{- else if eq .kind "BGPPeer" -}}
-{{ dict "op" "add" "path" "/spec/nodeSelectors" "value" .new.nodeSelectors | list | toJson }}
+{{- $patch := list -}}
+{{- range $field, $empty := dict "dualStackAddressFamily" false "interface" "" "nodeSelectors" list "peerAddress" "" -}}
+{{- $value := get $.new $field | default $empty -}}
+{{- if ne (toJson $value) (get $.old $field | default $empty | toJson) -}}
+{{- $patch = append $patch (dict "op" "add" "path" (print "/spec/" $field) "value" $value) -}}
+{{- end -}}
+{{- end -}}
+{{ toJson $patch }}
 {{- else if $isRelabeled -}}
 {{ list (dict "op" "add" "path" "/spec" "value" .new) (dict "op" "add" "path" "/metadata/labels" "value" .newLabels) | toJson }}
 {{- else -}}
 {{ dict "op" "add" "path" "/spec" "value" .new | list | toJson }}
 {{- end -}}
+{{- end }}
+
+{{/* The IP families that the session of a BGPPeer's spec carries, as `carriesFamily` in config/peers.ts decides. */}}
+{{- define "troupe.peerFamilies" -}}
+{{- if or .dualStackAddressFamily (not .peerAddress) }}ipv4,ipv6{{ else if contains ":" .peerAddress }}ipv6{{ else }}ipv4{{ end -}}
 {{- end }}
 
 {{/* Not empty if the daemons serve AddressSources. That of earlier values counts too, or nobody would renew its leases. */}}

@@ -183,3 +183,20 @@ test("the notes warn of a memory limit that is too low, in any unit", async (t) 
   t.deepEqual(await listWarned("0.25Gi", "128Mi"), [])
   t.deepEqual(await listWarned(300_000_000, 100_000_000), ["speaker"])
 })
+
+test("the notes warn of a peer that loses an IP family, and not of one that gains it", async (t) => {
+  const metadata = { name: "tor", namespace, annotations: { "chart.troupe.dev/generated-as": "old/tor" } }
+  const upgrade = async (before: JsonObject, after: JsonObject) => {
+    const server = await cluster(
+      t,
+      [{ apiVersion: "metallb.io/v1beta2", kind: "BGPPeer", metadata, spec: before }],
+      crds,
+    )
+    return (await notes(server, { crds: { enabled: false }, bgpPeers: [{ name: "tor", spec: after }] })).text
+  }
+  const ipv4 = { myASN: 1, peerASN: 2, peerAddress: "192.0.2.1" }
+  const both = { ...ipv4, dualStackAddressFamily: true }
+  t.regex(await upgrade(both, ipv4), /-p '\[\{"op":"add","path":"\/spec\/dualStackAddressFamily","value":false\}\]'/)
+  t.regex(await upgrade(ipv4, { ...ipv4, peerAddress: "fd00::1" }), /"\/spec\/peerAddress","value":"fd00::1"/)
+  t.notRegex(await upgrade(ipv4, both), /patch/)
+})

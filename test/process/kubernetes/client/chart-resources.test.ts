@@ -32,8 +32,8 @@ async function start(t: ExecutionContext, isLeader = () => true) {
     objects,
     checks,
     /** Creates a Service that shows this address. No pool's status knows of it. */
-    show: (ip: string) => {
-      const metadata = { name: "web", namespace: "default" }
+    show: (ip: string, more: object = {}) => {
+      const metadata = { name: "web", namespace: "default", ...more }
       const web = { apiVersion: "v1", kind: "Service", metadata, spec: { type: "LoadBalancer", ports: [{ port: 80 }] } }
       objects.put({ ...web, status: { loadBalancer: { ingress: [{ ip }] } } })
     },
@@ -149,6 +149,59 @@ for (const [slip, changed, loss] of [
     t.regex(await apply([...before, other]), /are applied/)
     t.notRegex(JSON.stringify(read()), /refused/)
   })
+
+const used6 = item("a", "fd00::/120")
+const peer6 = { ...withSpec(peer, { peerAddress: "fd01::1" }), name: "tor6" }
+for (const [slip, before, after, patch] of [
+  [
+    "advertise only to the IPv4 router",
+    [bgp, peer, peer6],
+    [{ ...bgp, spec: { peers: ["tor"] } }, peer, peer6],
+    '"/spec"',
+  ],
+  [
+    "forget dualStackAddressFamily",
+    [bgp, withSpec(peer, { dualStackAddressFamily: true })],
+    [bgp, peer],
+    '"/spec/dualStackAddressFamily","value":false',
+  ],
+  ["move a session to IPv4", [bgp, peer6], [bgp, { ...peer, name: "tor6" }], '"/spec/peerAddress","value":"192.0.2.1"'],
+] as const)
+  test(`values that ${slip} are refused for the sake of an IPv6 route`, async (t) => {
+    const { show, apply } = await start(t)
+    await apply([used6, ...before])
+    show("fd00::1")
+    t.regex(await apply([used6, ...after]), new RegExp(`would lose the BGP route to fd00::1.*"path":${patch}`))
+  })
+
+test("values that leave only nodes with the exclude label are refused", async (t) => {
+  const { objects, show, apply } = await start(t)
+  const addNode = (name: string, labels: Record<string, string>) =>
+    objects.put({ apiVersion: "v1", kind: "Node", metadata: { name, labels } })
+  addNode("worker", { rack: "1" })
+  addNode("control-plane", { rack: "2", "node.kubernetes.io/exclude-from-external-load-balancers": "" })
+  await apply([used, layer2("x")])
+  show("10.0.0.1")
+  t.regex(await apply([used, layer2("x", onRack("2"))]), /announcement of 10.0.0.1, unless the speakers ignore/)
+  t.regex(await apply([used, layer2("x", onRack("1"))]), /are applied/)
+})
+
+test("values that select a Service with a shared address by its labels are refused", async (t) => {
+  const { objects, show, apply } = await start(t)
+  await apply([used, layer2("x")])
+  const labels = { app: "web" }
+  show("10.0.0.1", { labels, annotations: { "metallb.io/allow-shared-ip": "key" } })
+  t.regex(await apply([used, layer2("x", { serviceSelectors: [{ matchLabels: labels }] })]), /would lose the layer 2/)
+  t.deepEqual(getObjectAt(objects.list(apiVersion, "L2Advertisement")[0], "spec"), {})
+})
+
+test("a peer waits for its BFDProfile, because the speakers would reject the whole configuration", async (t) => {
+  const { apply } = await start(t)
+  await apply([peer])
+  const withBfd = withSpec(peer, { bfdProfile: "fast" })
+  t.regex(await apply([withBfd]), /^Nothing was changed.*fast/)
+  t.regex(await apply([withBfd, { kind: "BFDProfile", name: "fast" }]), /are applied/)
+})
 
 test("the printed patch ends the refusal of a pool's new labels", async (t) => {
   const { objects, show, apply, checks } = await start(t)
