@@ -1,4 +1,4 @@
-// What the allocator waits for, and for how long: barriers, its own actors, the ConfigMap and probes. All on virtual time.
+// What the allocator waits for, and for how long: barriers, its own actors and the ConfigMap. All on virtual time.
 import ava, { type ExecutionContext } from "ava"
 import { poolActor } from "../../../../actors/allocator/pool.ts"
 import { serviceAllocationActor } from "../../../../actors/allocator/service.ts"
@@ -42,7 +42,7 @@ test("a webhook that empties a Service's writes does not stop all assignments af
   t.is(addressOf("new"), "10.0.0.2")
 })
 
-test("a new leader with many Services to barrier assigns nothing before the last one", async (t) => {
+test("a new leader that must write many barriers assigns nothing before the last one", async (t) => {
   const { api, create, restart, advance, sleep, addressOf } = await start(t, three)
   for (let i = 0; i < 40; i++) api.putService(service(`slow/s${i}`, pending))
   await advance()
