@@ -10,11 +10,12 @@ export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<Migr
   const listKind = indexByKind(objects)
   const formatName = (object: JsonObject) => formatObjectId(getObjectId(object, ""))
 
-  if (listKind("DaemonSet").some(findServiceLbTarget))
+  const serviceLb = listKind("DaemonSet").find(findServiceLbTarget)
+  if (serviceLb !== undefined)
     yield createMigrationFinding(
       "first",
       "k3s ServiceLB",
-      "ServiceLB also manages LoadBalancer Services, and would overwrite their addresses. Start the k3s servers with --disable=servicelb",
+      `ServiceLB (${formatName(serviceLb)}) also manages LoadBalancer Services, and would overwrite their addresses. Start the k3s servers with --disable=servicelb`,
     )
 
   const vip = [...listKind("DaemonSet"), ...listKind("Pod")].find((workload) =>
@@ -63,7 +64,8 @@ const isKubeVipForServices = ({ image, env }: Container): boolean =>
   asString(image).includes("kube-vip/kube-vip") &&
   asObjectArray(env).some(({ name, value }) => name === "svc_enable" && value === "true")
 
-function parseYamlObject(text: string): JsonObject {
+/** Returns an empty object for a text that is no YAML object. */
+export function parseYamlObject(text: string): JsonObject {
   try {
     return getObjectAt(parse(text, { prettyErrors: false }))
   } catch {

@@ -174,22 +174,25 @@ export function* checkPodSpec(
   const builtIn = /^((metallb-)?(controller|speaker)|frr|reloader|frr-metrics|kube-rbac-proxy.*)$/
   const isDefaultToleration = (key: string) =>
     component === "speaker" && /^(node-role\.kubernetes\.io\/(master|control-plane)|troupe\.dev\/drain)$/.test(key)
+  const values = { ...release?.values, ...getObjectAt(release?.values, component) }
+  const listedKeys = asArray(values["tolerations"]).map((one) => asString(getObjectAt(one)["key"]))
   const customized = {
     affinity,
     imagePullSecrets,
     nodeSelector: Object.keys(getObjectAt(nodeSelector)).filter((label) => label !== "kubernetes.io/os"),
     // The upgrade to Troupe replaces all `tolerations`. Read them from the live object, to include those that were added by hand.
-    tolerations: getPodTemplate(live).spec?.tolerations?.filter(({ key }) => !isDefaultToleration(key ?? "")),
+    tolerations: getPodTemplate(live).spec?.tolerations?.filter(
+      ({ key }) => !isDefaultToleration(key ?? "") && !listedKeys.includes(key ?? ""),
+    ),
     resources: findDaemonContainer(applied, component)?.resources,
     extraContainers: listContainers(applied).filter(({ name }) => !builtIn.test(asString(name))),
   }
-  const values = { ...release?.values, ...getObjectAt(release?.values, component) }
   // Bitnami's chart has presets for both. Neither keeps a Pod from a node.
   const isPreset = (field: string) =>
     release !== undefined &&
     (field === "resources" || (field === "affinity" && !JSON.stringify(affinity).includes("requiredDuring")))
   for (const [field, value] of Object.entries(customized)) {
-    if (!isValueSet(value) || isValueSet(values[field])) continue
+    if (!isValueSet(value) || (field !== "tolerations" && isValueSet(values[field]))) continue
     const subject = `${component} ${field}`
     yield isPreset(field)
       ? createMigrationFinding("different", subject, "Troupe's default replaces the default of the installed chart.")

@@ -1,7 +1,10 @@
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: metallb-excludel2}
-data: {excludel2.yaml: "announcedInterfacesToExclude: [^cni.*, ^veth.*, ^lo$]"}
+data:
+  excludel2.yaml: |
+    announcedInterfacesToExclude: [^cali.*, ^cbr.*, ^cni.*, ^docker.*, ^dummy.*, ^flannel.*, ^kube-ipvs.*, ^lo$,
+      ^lxcbr.*, ^nodelocaldns.*, ^tunl.*, ^veth.*, ^virbr.*]
 ---
 apiVersion: v1
 kind: Secret
