@@ -28,8 +28,12 @@ export async function fetchNpmFiles(
   const isIntact = () =>
     fs.existsSync(archive) && `sha512-${hash("sha512", fs.readFileSync(archive), "base64")}` === integrity
   if (!isIntact()) {
-    const args = ["pack", `${packageName}@${version}`, "--silent", "--prefer-offline", "--pack-destination", directory]
+    // Another build may be reading the archive, so it is replaced in one step.
+    const temporary = fs.mkdtempSync(`${archive}-`)
+    const args = ["pack", `${packageName}@${version}`, "--silent", "--prefer-offline", "--pack-destination", temporary]
     execFileSync("npm", args, { cwd: project, stdio: ["ignore", "ignore", "inherit"] })
+    fs.renameSync(path.join(temporary, path.basename(archive)), archive)
+    fs.rmdirSync(temporary)
     if (!isIntact())
       throw new Error(`the download of ${packageName}@${version} does not match the checksum in package-lock.json`)
   }

@@ -1,3 +1,4 @@
+import assert from "node:assert/strict"
 import { spawn } from "node:child_process"
 import { fileURLToPath } from "node:url"
 import { pollUntil } from "../../../command/lab/wait.ts"
@@ -15,7 +16,9 @@ export function startCommand(...args: readonly string[]) {
     })
   }
   const ended = new Promise<number | null>((resolve) => child.once("close", resolve))
-  const waitForOutput = (text: string) =>
-    pollUntil(`waiting for "${text}"`, 300_000, async () => output.includes(text) || child.exitCode !== null)
+  const waitForOutput = async (text: string) => {
+    await pollUntil(`waiting for "${text}"`, 300_000, async () => output.includes(text) || child.exitCode !== null)
+    assert(output.includes(text), `The command ended before it printed "${text}":\n${output}`)
+  }
   return { child, ended, waitForOutput, output: () => output }
 }
