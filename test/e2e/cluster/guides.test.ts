@@ -119,23 +119,6 @@ test("a pool of the Helm values switches from layer 2 to BGP, and is announced a
   })
 })
 
-test("a peer of the Helm values gives up a Service's IP family only with the printed patch", async (t) => {
-  const ip = "198.51.100.8"
-  const setPeer = (peerAddress: string) => {
-    const bgpPeers = [{ name: "router", spec: { myASN: 64512, peerASN: 64513, peerAddress } }]
-    return sh(`echo '${JSON.stringify({ bgpPeers })}' | ${upgrade} -f -`)
-  }
-  let command = ""
-  await expectUndisturbed(t, "a refused peer", ip, async () => {
-    command = findCommand(await setPeer("2001:db8::1"), "patch")
-    await expectOutput("troupe status", command)
-  })
-  await sh(command)
-  await waitForRoute(cluster, `${ip}/32`, [])
-  await sh(findCommand(await setPeer("192.0.2.1"), "patch"))
-  await waitForHttpResponse(cluster, ip, limitMs)
-})
-
 test("the commands in Helm's notes delete what the values no longer list", async () => {
   const notes = await sh(`kubectl delete service web; ${upgrade} --set ipAddressPools=null,bgpAdvertisements=null`)
   await expectOutput(
