@@ -21,6 +21,11 @@ export const getResumeState = ({ state, remote }: BfdSessionReport): RemoteState
         requiredMinEchoRxUs: remote.echoInterval * 1000,
       }
 
+/** A hold packet lasts at least 2.55 s, which is 255 times the shortest interval. So one of them may get lost. */
+export const holdEveryMs = 1000
+/** A thread has 30 s to load. After that, the peer must learn that nothing on this node watches the path. */
+export const maxHoldPackets = 30
+
 /**
  * Sends the hold packet of a session whose thread has died. It runs on the main thread, whose sockets cannot be bound to a VRF.
  * If it fails, the session depends on how fast the thread restarts.
