@@ -47,3 +47,24 @@ test("the router finds the last node, whose port forwards nothing for 30 s after
   await run(30)
   t.is(cache.get(address), first)
 })
+
+/** Counts the router's moves in the fourth minute in which one node loses all frames of another, and in all four. */
+async function countOneWayMoves(hosts: number, deaf: "first" | "second") {
+  const { sim, moves, first, second, run } = await start(hosts, ip("192.0.2.10"))
+  if (deaf === "first") sim.network.setLoss(second, first, 1)
+  else sim.network.setLoss(first, second, 1)
+  await run(180)
+  const early = moves.length
+  await run(60)
+  return { all: moves.length, late: moves.length - early }
+}
+
+for (const deaf of ["first", "second"] as const) {
+  test(`if the ${deaf} of two nodes hears only the router, the moves die down`, async (t) => {
+    t.like(await countOneWayMoves(2, deaf), { late: 0 })
+  })
+
+  test(`if the ${deaf} of three nodes loses the frames of one other, nothing moves`, async (t) => {
+    t.like(await countOneWayMoves(3, deaf), { all: 0 })
+  })
+}
