@@ -8,8 +8,11 @@ export const generatedAnnotation = `chart.${apiGroup}/generated-as`
 /** The hash of the item of the values from which a resource was last written. */
 export const itemAnnotation = `chart.${apiGroup}/item-hash`
 
-/** The names of the annotations that the item itself had, with commas. Any other annotation is the user's. */
-export const keysAnnotation = `chart.${apiGroup}/item-annotations`
+/** The names of the annotations and labels that the item itself had, with commas. Any others are the user's. */
+export const keysAnnotations = {
+  annotations: `chart.${apiGroup}/item-annotations`,
+  labels: `chart.${apiGroup}/item-labels`,
+}
 
 /** Marks a resource whose update was refused. Its value is a `Refusal` in JSON. */
 export const refusalAnnotation = `chart.${apiGroup}/refused`
@@ -64,12 +67,15 @@ export const toId = ({ kind, name }: Pick<ValuesResource, "kind" | "name">): str
 export const isGenerated = ({ name, annotations }: Pick<ValuesResource, "name" | "annotations">): boolean =>
   annotations[generatedAnnotation]?.split("/")[1] === name
 
-/** Returns the annotations that a user has added to a generated resource, such as `troupe.dev/exclude`. An update keeps them. */
-export function getAddedAnnotations(resource: ValuesResource | undefined): Readonly<Record<string, string>> {
+/** Returns the annotations or labels that a user has added to a generated resource, such as `troupe.dev/exclude`. An update keeps them. */
+export function getAdded(
+  field: keyof typeof keysAnnotations,
+  resource: ValuesResource | undefined,
+): Readonly<Record<string, string>> {
   if (resource === undefined || !isGenerated(resource)) return {}
-  const listed = resource.annotations[keysAnnotation]?.split(",") ?? []
+  const listed = resource.annotations[keysAnnotations[field]]?.split(",") ?? []
   const isAdded = (key: string) => !listed.includes(key) && !key.startsWith(`chart.${apiGroup}/`)
-  return Object.fromEntries(Object.entries(resource.annotations).filter(([key]) => isAdded(key)))
+  return Object.fromEntries(Object.entries(resource[field]).filter(([key]) => isAdded(key)))
 }
 
 export function readRefusal({ annotations }: Pick<ValuesResource, "annotations">): Refusal | undefined {

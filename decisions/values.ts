@@ -127,17 +127,20 @@ function findStandingRefusal(resource: ValuesResource): Refusal | undefined {
   return refusal?.version === resource.version ? refusal : undefined
 }
 
-/** Returns the errors in which `items` have a part. A missing BFDProfile or community is one, as it is for the speakers. */
+/** Returns the errors that `items` have or cause. A missing BFDProfile or community is one, as it is for the speakers. */
 function validate(
   state: Resources,
   items: readonly ValuesResource[],
   kept: readonly ValuesResource[],
 ): readonly string[] {
   const found = items.flatMap(({ kind, name, errors }) => errors.map((error) => `${kind} ${name}: ${error}`))
-  for (const { object, other, text } of validateConfiguration(toConfig(withItems(state, items)), {})) {
+  const earlier = validateConfiguration(toConfig(state), {})
+  for (const error of validateConfiguration(toConfig(withItems(state, items)), {})) {
+    const { object, other, text } = error
     const isInvolved = ({ kind, name }: ValuesResource) => kind === object.kind && [object.name, other].includes(name)
-    if (!items.some(isInvolved)) continue
-    const old = kept.find(isInvolved)
+    const isOwn = items.some(isInvolved)
+    if (!isOwn && earlier.some((one) => isDeepStrictEqual(one, error))) continue
+    const old = isOwn ? kept.find(isInvolved) : undefined
     const hint =
       old === undefined
         ? ""

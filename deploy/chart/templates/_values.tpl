@@ -59,7 +59,11 @@ has decided. The commands are those of decisions/values-advice.ts.
 
 WARNING: the values no longer list {{ $kind }} {{ $name }}. It stays.
 {{- else if ne (toRawJson $item | sha256sum) (get $object.metadata.annotations "chart.troupe.dev/item-hash") }}
-{{- with include "troupe.riskyPatch" (dict "kind" $kind "old" ($object.spec | default dict) "new" ($item.spec | default dict) "oldLabels" ($object.metadata.labels | default dict) "newLabels" ($item.labels | default dict)) }}
+{{- /* The labels that a user has added stay. */}}
+{{- $labels := $object.metadata.labels | default dict | deepCopy }}
+{{- range get $object.metadata.annotations "chart.troupe.dev/item-labels" | splitList "," }}{{ $_ := unset $labels . }}{{ end }}
+{{- range $key, $value := $item.labels }}{{ $_ := set $labels $key $value }}{{ end }}
+{{- with include "troupe.riskyPatch" (dict "kind" $kind "old" ($object.spec | default dict) "new" ($item.spec | default dict) "oldLabels" ($object.metadata.labels | default dict) "newLabels" $labels) }}
 
 WARNING: the values change {{ $kind }} {{ $name }}.
 The controller refuses the change if a Service would lose its IP address or its

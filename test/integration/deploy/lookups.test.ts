@@ -142,7 +142,12 @@ test("the notes warn of a pool's new labels, and of an advertisement that keeps 
   const annotations = { "chart.troupe.dev/generated-as": "old/a" }
   const common = {
     apiVersion: "metallb.io/v1beta1",
-    metadata: { name: "a", namespace, annotations, labels: { zone: "lan" } },
+    metadata: {
+      name: "a",
+      namespace,
+      annotations: { ...annotations, "chart.troupe.dev/item-labels": "dropped,zone" },
+      labels: { added: "by-hand", dropped: "yes", zone: "lan" },
+    },
   }
   const ranges = { addresses: ["192.0.2.0/24"] }
   const selectors = { ipAddressPoolSelectors: [{ matchLabels: { zone: "lan" } }] }
@@ -155,7 +160,7 @@ test("the notes warn of a pool's new labels, and of an advertisement that keeps 
     ipAddressPools: [{ name: "a", labels: { zone: "dmz" }, spec: ranges }],
     l2Advertisements: [{ name: "a", spec: selectors }],
   })
-  t.regex(text, /patch ipaddresspool.metallb.io\/a .*"\/metadata\/labels","value":\{"zone":"dmz"\}/)
+  t.regex(text, /patch ipaddresspool.metallb.io\/a .*"\/metadata\/labels","value":\{"added":"by-hand","zone":"dmz"\}/)
   t.regex(text, /patch l2advertisement.metallb.io\/a /)
 })
 

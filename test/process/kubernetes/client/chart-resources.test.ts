@@ -203,6 +203,36 @@ test("a peer waits for its BFDProfile, because the speakers would reject the who
   t.regex(await apply([withBfd, { kind: "BFDProfile", name: "fast" }]), /are applied/)
 })
 
+const alias = (name: string) => ({ kind: "Community", name: "c", spec: { communities: [{ name, value: "1:1" }] } })
+const profile = (echoMode: boolean) => ({ kind: "BFDProfile", name: "fast", spec: { echoMode } })
+for (const [slip, others, before, after] of [
+  ["shrink a pool below its aggregate", [{ ...bgp, spec: { aggregationLength: 24 } }], used, item("a", "10.0.0.0/28")],
+  ["turn on echo mode for IPv6", [used6, bgp, withSpec(peer6, { bfdProfile: "fast" })], profile(false), profile(true)],
+  ["rename a community in use", [used, { ...bgp, spec: { communities: ["x"] } }], alias("x"), alias("y")],
+] as const)
+  test(`values that ${slip} change nothing, because another resource would become invalid`, async (t) => {
+    const { apply } = await start(t)
+    t.regex(await apply([before, ...others]), /are applied/)
+    t.regex(await apply([after, ...others]), /^Nothing was changed/)
+  })
+
+test("a user's resource that is invalid already does not block the values", async (t) => {
+  const { objects, apply } = await start(t)
+  objects.put({ apiVersion, kind: bgp.kind, metadata: { name: "mine", namespace: ours }, spec: { communities: ["x"] } })
+  t.regex(await apply([used]), /are applied/)
+})
+
+test("an update keeps a user's label, and removes one that has left the values", async (t) => {
+  const { objects, show, apply } = await start(t)
+  const advertisement = layer2("x", { ipAddressPoolSelectors: [{ matchLabels: { zone: "lan" } }] })
+  await apply([{ ...used, labels: { team: "shop" } }, advertisement])
+  for (const { metadata, ...rest } of objects.list(apiVersion, "IPAddressPool"))
+    objects.put({ ...rest, metadata: { ...metadata, labels: { ...metadata.labels, zone: "lan" } } })
+  show("10.0.0.200")
+  t.regex(await apply([item("a", "10.0.0.0/23"), advertisement]), /are applied/)
+  t.deepEqual(objects.list(apiVersion, "IPAddressPool")[0]?.metadata.labels, { zone: "lan" })
+})
+
 test("the printed patch ends the refusal of a pool's new labels", async (t) => {
   const { objects, show, apply, checks } = await start(t)
   const advertisement = layer2("x", { ipAddressPoolSelectors: [{ matchLabels: { zone: "lan" } }] })
