@@ -5,14 +5,15 @@ import type { Scenario, TimedFault } from "../../support/simulated/scenario.ts"
 const maxRuns = 60
 const minMs = 400
 
-/** Removes faults and halves durations for as long as the same invariant is violated. */
+/** Removes faults and halves durations for as long as the same invariant is violated. A crash on the way replaces it. */
 export async function shrink(outcome: Outcome, onProgress: (text: string) => void = () => undefined): Promise<Outcome> {
   let smallest = outcome
   let runs = 0
   const breaks = async (scenario: Scenario): Promise<boolean> => {
     if (++runs > maxRuns) return false
     const tried = await runScenario(scenario)
-    if (tried.violation?.invariant !== outcome.violation?.invariant) return false
+    const invariant = tried.violation?.invariant
+    if (invariant !== "crashed" && invariant !== smallest.violation?.invariant) return false
     smallest = tried
     onProgress(`${smallest.scenario.faults.length} faults, ${scenario.hosts} hosts after ${runs} plays`)
     return true

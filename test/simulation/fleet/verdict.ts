@@ -15,6 +15,7 @@ const toleratedPercent = 1.5
 
 /** Returns why a run of this many seeds is red. It is green if there is no reason. */
 export function judgeNight(failures: readonly Failure[], seeds: number): readonly string[] {
+  if (seeds === 0) return ["No seed ran."]
   const reasons = failures.flatMap(({ seed, violation, faults }) => {
     if (violation.invariant === "crashed") return `An actor throws in seed ${seed}.`
     return faults <= strictFaults ? `Seed ${seed} fails with at most ${strictFaults} faults.` : []

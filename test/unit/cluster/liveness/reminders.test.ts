@@ -55,6 +55,31 @@ test("a speaker wakes once for each reminder, and rarely on a link where no host
   t.deepEqual(silent.host.announced, [])
 })
 
+test("on a quiet link, one packet is enough for an overdue reminder", (t) => {
+  for (const quietMs of [100_000, 200_000, 300_000]) {
+    const { host, segment, update } = startAlone()
+    host.receivedMs = () => -Infinity
+    update([address])
+    host.run(segment, quietMs)
+    const packetMs = host.nowMs()
+    host.receivedMs = () => packetMs
+    host.run(segment, quietMs / 8)
+    t.deepEqual(host.announced, [address])
+    host.run(segment, hourMs)
+    t.deepEqual(host.announced, [address], "the next reminder needs another packet")
+  }
+})
+
+test("the reminders start anew when the interface gets another MAC", (t) => {
+  const { host, segment, update } = startAlone()
+  update([address])
+  host.run(segment, 5 * hourMs)
+  const before = host.announced.length
+  segment.update({ ...settings, mac: "02:00:00:00:00:99", liveness: true, members: [], addresses: [] }, [])
+  host.run(segment, 40_000)
+  t.is(host.announced.length - before, 3)
+})
+
 test("one address a second gets a reminder, and one that has just moved goes first", (t) => {
   const { host, segment, update } = startAlone()
   update(Array.from({ length: 500 }, (_, i) => ip(`10.1.${i >> 8}.${i & 255}`)))
