@@ -27,7 +27,7 @@ export interface ValuesResource {
   readonly labels: Readonly<Record<string, string>>
   readonly annotations: Readonly<Record<string, string>>
   readonly spec: JsonObject
-  /** Changes whenever the values change, or the spec or the labels of the resource. */
+  /** `VALUES/RESOURCE`. The first part changes with the values, and the rest with the spec or the labels of the resource. */
   readonly version: string
   /** True for a pool that the AddressSource of its name has written. */
   readonly hasSource: boolean

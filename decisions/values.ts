@@ -59,13 +59,18 @@ export function needsUsers(listed: readonly ValuesResource[], present: readonly 
   })
 }
 
-/** A resource is written only when its item changes, so that edits stay, as with Helm's own objects. */
 const listChanged = (listed: readonly ValuesResource[], existing: Resources) =>
-  listed.filter(
-    (item) =>
-      explainSkip(item, existing) === undefined &&
-      item.annotations[itemAnnotation] !== existing.get(toId(item))?.annotations[itemAnnotation],
-  )
+  listed.filter((item) => explainSkip(item, existing) === undefined && isChanged(item, existing.get(toId(item))))
+
+/** A resource is written only when its item changes, so that edits stay, as with Helm's own objects. */
+function isChanged(item: ValuesResource, current: ValuesResource | undefined): boolean {
+  if (current === undefined || item.annotations[itemAnnotation] !== current.annotations[itemAnnotation]) return true
+  // The printed patch leaves the old hash in place. A quick rollback must not take that patch for an edit that stays.
+  const refusal = readRefusal(current)
+  if (refusal === undefined) return false
+  const toResourcePart = (version: string) => version.slice(version.indexOf("/"))
+  return refusal.version === current.version || toResourcePart(refusal.version) !== toResourcePart(current.version)
+}
 
 function explainSkip({ kind, name }: ValuesResource, existing: Resources): string | undefined {
   const current = existing.get(toId({ kind, name }))
