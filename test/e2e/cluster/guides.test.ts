@@ -1,5 +1,7 @@
 // Follows the everyday guides on one cluster. Each test depends on the state that the previous one left.
 import assert from "node:assert/strict"
+import { mkdtemp, rm } from "node:fs/promises"
+import { tmpdir } from "node:os"
 import path from "node:path"
 import ava, { type ExecutionContext } from "ava"
 import { waitForEcmpRoute, waitForHttpResponse, waitForRoute } from "../../../command/lab/actions.ts"
@@ -11,7 +13,7 @@ import { findMissingRequirements } from "../../dev-cluster/requirements.ts"
 import { buildDemoDeployment } from "../../dev-cluster/troupe.ts"
 import { readBlocks } from "../../support/docs.ts"
 import { kubernetesBuild } from "../../support/prerequisites.ts"
-import { requires } from "../../support/requires.ts"
+import { isNightly, requires } from "../../support/requires.ts"
 import { holdConnections } from "./client.ts"
 
 const missing = await findMissingRequirements()
@@ -119,6 +121,23 @@ test("a pool of the Helm values switches from layer 2 to BGP, and is announced a
   })
 })
 
+test("a peer of the Helm values gives up a Service's IP family only with the printed patch", async (t) => {
+  const ip = "198.51.100.8"
+  const setPeer = (peerAddress: string) => {
+    const bgpPeers = [{ name: "router", spec: { myASN: 64512, peerASN: 64513, peerAddress } }]
+    return sh(`echo '${JSON.stringify({ bgpPeers })}' | ${upgrade} -f -`)
+  }
+  let command = ""
+  await expectUndisturbed(t, "a refused peer", ip, async () => {
+    command = findCommand(await setPeer("2001:db8::1"), "patch")
+    await expectOutput("troupe status", command)
+  })
+  await sh(command)
+  await expectOutput(`birdc show route ${ip}/32`, "Network not found")
+  await setPeer("192.0.2.1")
+  await waitForHttpResponse(cluster, ip, limitMs)
+})
+
 test("the commands in Helm's notes delete what the values no longer list", async () => {
   const notes = await sh(`kubectl delete service web; ${upgrade} --set ipAddressPools=null,bgpAdvertisements=null`)
   await expectOutput(
@@ -157,3 +176,33 @@ test("the advertisements of bgp.md change the router's routes as it says", async
   await sh("kubectl annotate service web metallb.io/loadBalancerIPs- metallb.io/address-pool=public")
   await expectOutput("birdc show route all", "(64512,100)")
 })
+
+if (isNightly)
+  test("the steps of backup.md give each Service its IP address in a new cluster", async (t) => {
+    const folder = await mkdtemp(path.join(tmpdir(), "troupe-backup-"))
+    t.teardown(() => rm(folder, { recursive: true }))
+    const expose = (name: string, flags = "") =>
+      sh(`kubectl expose deployment web --name=${name} ${flags} --type=LoadBalancer --port=80; troupe status --wait`)
+    const readAddresses = () =>
+      sh("kubectl get service one two web -o jsonpath='{.items[*].status.loadBalancer.ingress[0].ip}'")
+    await sh(`kubectl -n shop delete service cart; ${upgrade} --set 'addresses={192.0.2.150-192.0.2.159}'`)
+    for (const name of ["one", "two"]) await expose(name)
+    const before = await readAddresses()
+    await sh(findBlock("guides/backup.md", "addresses export").replaceAll("> ", `> ${folder}/`))
+    await sh(`helm get values metallb -n metallb-system -o yaml > ${folder}/values.yaml`)
+    await cluster.stop()
+
+    cluster = await startCluster({ name: `restore${process.pid}`, nodes: 2 })
+    await sh(findBlock("guides/install.md", "helm install").replace(/--set '?addresses=\S+/, ""))
+    await sh(`troupe addresses import -f ${folder}/addresses.txt; kubectl apply -f ${folder}/configuration.yaml`)
+    await sh(`${upgrade} -f ${folder}/values.yaml; kubectl label node node-1 edge=true`)
+    await cluster.apply([buildDemoDeployment(2, { name: "web" })])
+    // In this order, the lowest free addresses would be the wrong ones.
+    for (const name of ["two", "one"]) await expose(name)
+    await expose("web", `--overrides='{"metadata":{"annotations":{"metallb.io/address-pool":"public"}}}'`)
+    t.is(await readAddresses(), before)
+    const [one = "", two = "", web = ""] = before.split(" ")
+    for (const ip of [one, two]) await waitForHttpResponse(cluster, ip, limitMs)
+    // The client has no route to the pool of bgp.md's example.
+    await waitForRoute(cluster, `${web}/32`, ["node-1", "node-2"])
+  })
