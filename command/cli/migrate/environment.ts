@@ -1,5 +1,6 @@
 import { parse } from "yaml"
 import { type JsonObject, asArray, getObjectAt, asString, asObjectArray } from "../../../common/json.ts"
+import { linkPage } from "../../../common/release.ts"
 import { formatObjectId, getObjectId } from "../../admin/manifests/objects.ts"
 import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import { type Container, indexByKind, listContainers } from "../../../kubernetes/objects.ts"
@@ -25,7 +26,7 @@ export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<Migr
     yield createMigrationFinding(
       "first",
       `kube-vip, ${formatName(vip)}`,
-      "kube-vip also manages LoadBalancer Services, and would overwrite their addresses. Set its environment variable svc_enable to false",
+      `kube-vip also manages LoadBalancer Services, and would overwrite their addresses. Its Services can lose their addresses when you turn that off, so first read the section on kube-vip in ${linkPage("docs/guides/from-metallb.md")}. Then set its environment variable svc_enable to false. Do not delete kube-vip if it holds the address of your API server.`,
     )
 
   const proxy = listKind("ConfigMap").find((configMap) => configMap.metadata?.name === "kube-proxy")
