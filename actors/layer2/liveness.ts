@@ -275,8 +275,8 @@ class LivenessState implements SegmentEnvironment {
     return this.#config.resources.reserveCheckMs()
   }
 
-  isOnLink(ip: Ip): boolean {
-    return this.#config.resources.isOnLink(ip, this.#current?.link.name ?? "")
+  isOnLink(ip: Ip, interfaceName = this.#current?.link.name ?? ""): boolean {
+    return this.#config.resources.isOnLink(ip, interfaceName)
   }
 
   announce(ip: Ip, mode: AnnounceMode): void {

@@ -27,5 +27,6 @@ export function toRankedAddress(
     role,
     ahead,
     elsewhere: elsewhere.length > 0 ? elsewhere : undefined,
+    interfaces: address.interfaces === "all" ? undefined : address.interfaces,
   })
 }

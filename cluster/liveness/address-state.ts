@@ -127,7 +127,9 @@ export type AddressEffect =
   | { readonly kind: "report"; readonly event: LivenessEvent }
 
 /** What this node knows at the time of an event: its place in the election for the address, and the state of the segment. */
-export interface AddressView extends Required<RankedAddress>, Pick<SegmentContext, "config" | "members"> {
+export interface AddressView
+  extends Required<Omit<RankedAddress, "interfaces">>,
+    Pick<SegmentContext, "config" | "members"> {
   readonly nowMs: number
   readonly wallMs: number
   /** The speaker that has announced the address last. */

@@ -48,6 +48,8 @@ export interface RankedAddress {
   readonly ahead: readonly string[]
   /** Those that announce the address only on interfaces with other names, which may be on another segment. */
   readonly elsewhere?: readonly string[]
+  /** The interfaces on which this node advertises the address. Absent for all. */
+  readonly interfaces?: readonly string[]
 }
 
 /** An ARP reply, an ARP announcement or a Neighbor Advertisement. Any host can send one. */
@@ -87,8 +89,8 @@ export interface SegmentEnvironment {
   /** Returns the earliest time of the next reachability check. All interfaces share one rate limit. */
   reserveCheckMs(): number
   announce(ip: Ip, mode: AnnounceMode): void
-  /** Returns true if the address is in a subnet of this interface, or in none of the node's subnets. */
-  isOnLink(ip: Ip): boolean
+  /** Returns true if the address is in a subnet of the interface (by default this one), or in none of the node's subnets. */
+  isOnLink(ip: Ip, interfaceName?: string): boolean
   /** Called when `SegmentLiveness.answering` has changed. */
   onAnsweringChange(): void
   onNodesChange(nodes: MonitoredNodes): void

@@ -11,6 +11,7 @@ for (const [family, prefix] of [
   ["IPv6", "2001:db8::"],
 ]) {
   const address = ip(`${prefix}10`)
+  const inSubnet = { alpha: [`${prefix}201`], bravo: [`${prefix}202`], charlie: [`${prefix}203`] }
   const many = (length: number) => Array.from({ length }, (_, i) => ip(`${prefix}${10 + i}`))
 
   const start = async (options: NetworkOptions = {}) => {
@@ -146,6 +147,26 @@ for (const [family, prefix] of [
       await it.sim.runFor(12_000)
       t.deepEqual([it.cache.get(address), await it.resolve(address)], [it.leader, [it.leader]])
     })
+
+  test(`${family}: a router on an advertised interface recovers from a missed move, although another interface has the subnet`, async (t) => {
+    const it = await start({ second: "vlan", interfaces: ["eth1"], extra: inSubnet })
+    it.blocked.set("router", "all")
+    it.sim.network.kill(it.leader)
+    await it.sim.runFor(30_000)
+    it.blocked.clear()
+    t.is(it.cache.get(address), it.leader)
+    await it.sim.runFor(30_000)
+    t.true(await it.hasMoved())
+  })
+
+  test(`${family}: an advertised interface sends no reminders if another advertised one has the subnet`, async (t) => {
+    const it = await start({ second: "vlan", interfaces: ["eth0", "eth1"], extra: inSubnet })
+    await it.sim.runFor(6000)
+    const countAnnouncements = () => it.sent.splice(0).filter(({ type }) => type === "announcement").length
+    t.not(countAnnouncements(), 0)
+    await it.sim.runFor(30_000)
+    t.is(countAnnouncements(), 0)
+  })
 
   test(`${family}: a delay of 150 ± 50 ms with 2 % loss moves nothing, and failover still works`, async (t) => {
     const it = await start({ detectionMs: 1500 })
