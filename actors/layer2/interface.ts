@@ -63,6 +63,8 @@ interface InterfaceDesiredState {
   readonly ndp: boolean
   /** The Service addresses whose layer 2 election result has changed since the previous message. */
   readonly changed: readonly Ip[]
+  /** False if the parent had no table when it sent this, and so no settings for `watch` either. */
+  readonly hasTable: boolean
   /**
    * The settings for detecting failed nodes on this interface, or undefined if detection is off. `frozen` stops
    * detection during shutdown, but keeps the addresses that were already taken over.
@@ -194,10 +196,12 @@ function applyDesired(before: InterfaceState, message: InterfaceDesiredState, co
   const { link, taken } = message
   const livenessConfig = message.watch === "frozen" ? undefined : message.watch
   const readsAll = before.desired === undefined || toSelectionKey(before.desired) !== toSelectionKey(message)
+  // The table may have arrived since this message. Without a watch, this node would announce before it has listened.
+  const listed = message.hasTable ? config.table.keys() : []
   // Recheck all Service addresses if the interface's settings are new or have changed. Otherwise recheck only the
   // changed addresses.
   const changed = readsAll
-    ? [...new Set([...config.table.keys(), ...answers.keys(), ...watched, ...message.changed])]
+    ? [...new Set([...listed, ...answers.keys(), ...watched, ...message.changed])]
     : message.changed
   const results = new Map<Ip, AnnouncementLocation>()
   for (const ip of changed) {
