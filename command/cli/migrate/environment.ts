@@ -26,7 +26,7 @@ export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<Migr
     yield createMigrationFinding(
       "first",
       `kube-vip, ${formatName(vip)}`,
-      `kube-vip also manages LoadBalancer Services, and would overwrite their addresses. Its Services can lose their addresses when you turn that off, so first read the section on kube-vip in ${linkPage("docs/guides/from-metallb.md")}. Then set its environment variable svc_enable to false. Do not delete kube-vip if it holds the address of your API server.`,
+      `kube-vip also manages LoadBalancer Services, and would overwrite their addresses. Set its environment variable svc_enable to false. That can change the addresses of its Services, so first read ${linkPage("docs/guides/from-metallb.md#from-k3s-servicelb-or-kube-vip")}. Do not delete kube-vip if it holds the address of your API server.`,
     )
 
   const proxy = listKind("ConfigMap").find((configMap) => configMap.metadata?.name === "kube-proxy")
