@@ -103,6 +103,17 @@ test("there is no reminder without heartbeats, on another network, or for an add
   }
 })
 
+test("the reminders end when an interface with the address's subnet advertises it too", (t) => {
+  const { host, segment } = startAlone()
+  Object.assign(host, { isOnLink: (_: Ip, name?: string) => name === "eth0" })
+  for (const interfaces of [["eth1"], ["eth0", "eth1"]]) {
+    const addresses = [{ ip: address, role: "own", ahead: [], interfaces }] as const
+    segment.update({ ...settings, liveness: true, members: [], addresses }, [])
+    host.run(segment, 20_000)
+    t.deepEqual(host.announced, [address, address])
+  }
+})
+
 test("an address that another host claims is defended once, and gets no reminder", (t) => {
   const { host, segment, update } = startAlone()
   update([address])
