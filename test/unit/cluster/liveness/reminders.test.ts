@@ -122,6 +122,24 @@ test("an address that another host claims is defended once, and gets no reminder
   t.deepEqual(host.announced, [address])
 })
 
+test("a host that replies, and then announces the address, ends the reminders too", (t) => {
+  const { host, segment, update } = startAlone()
+  update([address])
+  for (const gratuitous of [false, true]) segment.onClaim({ ip: address, mac: "02:00:00:00:00:ee", gratuitous })
+  host.run(segment, hourMs)
+  t.deepEqual(host.announced, [address])
+})
+
+test("the reply of an ARP proxy does not end the reminders", (t) => {
+  const { host, segment, update } = startAlone()
+  update([address])
+  segment.onClaim({ ip: address, mac: "02:00:00:00:00:ee", gratuitous: false })
+  host.run(segment, 1000)
+  const before = host.announced.length
+  host.run(segment, 40_000)
+  t.is(host.announced.length - before, 3)
+})
+
 for (const nodes of [2, 3])
   test(`of ${nodes} nodes, one that receives nothing leaves the clients with its successor`, (t) => {
     t.like(start({ nodes }).begin("cannot-receive", 0).run(70_000), { clientsOn: 1, moveCount: 1 })
