@@ -47,7 +47,7 @@ const longStages = {
 const realStages = {
   "Programs built with Go": () => runNode(["test/support/build-programs.ts"]),
   Bundle: useBundle,
-  "Integration and lab tests": () => runAva(["test/integration", ...labTests, threeFiles], lazyGo),
+  "Integration and lab tests": runLabs,
   // A Kubernetes cluster would slow down all other tests, so these run last.
   "Cluster tests": () => runAva(["test/e2e/cluster", twoFiles], lazyGo),
 }
@@ -96,7 +96,8 @@ if (args[0] === "--nightly") {
   console.log(`TROUPE_TEST_SEED=${env.TROUPE_TEST_SEED}`)
 }
 
-for (const [name, run] of Object.entries(selectStages())) {
+const stages = Object.entries(selectStages())
+for (const [name, run] of stages) {
   const [startMs, failedBefore] = [performance.now(), counts.failed]
   console.log(`== ${name}`)
   const isOk = await run()
@@ -140,6 +141,15 @@ async function useBundle() {
   const isOk = await runNode(["test/support/bundled/write.ts", bundle], console.log, lazyGo)
   if (isOk) env.TROUPE_BUNDLE = bundle
   return isOk
+}
+
+async function runLabs() {
+  // This file holds a CPU at real-time priority for ten seconds, which can stall another test for longer than BFD allows.
+  const alone = "test/integration/io/priority.test.ts"
+  const isOk = await runAva([alone])
+  // ava starts listed files in their order. The labs take longest, so they go first.
+  const others = [...labTests, "test/integration"].flatMap(listTestFiles).filter((file) => file !== alone)
+  return (await runAva([...others, threeFiles], lazyGo)) && isOk
 }
 
 async function runChanged() {
@@ -203,7 +213,8 @@ async function runAva(avaArgs, moreEnv) {
   }
   const isOk = await runNode(["bin/ava.mjs", "--no-color", ...avaArgs], onLine, moreEnv)
   // In a long run, the reasons are far above the summary, and a CI system may keep only the end of a log.
-  if (!isOk && total > 1) failures.push(...(report ?? []).slice(0, 25).map((line) => line.slice(0, 160)))
+  const isLongRun = total > 1 || stages.length > 1
+  if (!isOk && isLongRun) failures.push(...(report ?? []).slice(0, 25).map((line) => line.slice(0, 160)))
   return isOk
 }
 
