@@ -1,15 +1,18 @@
 import { networkInterfaces } from "node:os"
 import ava from "ava"
 import type { DatagramMetadata, DatagramSocket, DatagramSocketApi, IpAndPort } from "../../../common/host-network.ts"
-import { createPollLoop } from "../../../io/poll-loop.ts"
+import { createDescriptorTable, DescriptorTable } from "../../../io/descriptors.ts"
+import { PollLoop } from "../../../io/poll-loop.ts"
 import { createDatagramSocketApi } from "../../../io/udp-socket.ts"
 import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 
 const test = requires(linux)
 
-const loop = createPollLoop()
+const loop = new PollLoop(new DescriptorTable(createDescriptorTable()))
 const port: DatagramSocketApi = createDatagramSocketApi(loop)
+// If `--match` selects no test of this file, no hook runs, and a running loop would keep the process alive.
+ava.before(() => loop.start())
 ava.after.always(() => loop.stop())
 
 interface Got {
