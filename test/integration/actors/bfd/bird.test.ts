@@ -103,7 +103,7 @@ live("a session with a 10 ms interval stays up", async (t) => {
   const before = await net.settled(direct, 300)
   t.is(before.transmitIntervalMs, 10)
   const after = await net.reached(direct, (it) => it.counters.controlPacketInput >= 1000)
-  t.is(after.sinceMs, before.sinceMs)
+  t.is(after.sinceMs, before.sinceMs, after.lastDown?.diagnostic)
 })
 
 live("a Poll Sequence changes the local and remote intervals without a flap", async (t) => {
@@ -121,7 +121,7 @@ live("a Poll Sequence changes the local and remote intervals without a flap", as
   net.send({ kind: "sessions", sessions: [{ ...direct, profile: patient }] })
   await until(() => /\s0\.300\s+3\.000/.test(bird.query("show", "bfd", "sessions")))
   const last = await net.reached(direct, isUp)
-  t.is(last.sinceMs, before.sinceMs)
+  t.is(last.sinceMs, before.sinceMs, last.lastDown?.diagnostic)
 })
 
 live("removal and shutdown send AdminDown, and a restored session comes up", async (t) => {

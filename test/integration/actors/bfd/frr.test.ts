@@ -77,7 +77,7 @@ live("a session with a 10 ms interval stays up", async (t) => {
   t.is(before.transmitIntervalMs, 10)
   t.is(before.detectionTimeMs, 500)
   const after = await net.reached(direct, ({ counters }) => counters.controlPacketInput >= 500)
-  t.is(after.sinceMs, before.sinceMs)
+  t.is(after.sinceMs, before.sinceMs, after.lastDown?.diagnostic)
   t.regex(frr.vtysh("show bfd peers"), /Detect-multiplier: 50/)
 })
 
@@ -115,7 +115,7 @@ live("Echo works in both directions, and the session goes down when FRR's kernel
   net.send({ kind: "sessions", sessions: [{ ...direct, profile: patient }] })
   const before = await net.reached(direct, ({ echo, counters }) => echo === "active" && counters.echoPacketInput > 60)
   const after = await net.reached(direct, ({ counters }) => counters.echoPacketInput > 120)
-  t.is(after.sinceMs, before.sinceMs)
+  t.is(after.sinceMs, before.sinceMs, after.lastDown?.diagnostic)
   const counted = /Echo packet input: (\d+)/.exec(frr.vtysh("show bfd peers counters"))?.[1]
   t.true(Number(counted) > 60, `FRR's own: ${counted}`)
   await net.wire.onClient("sysctl", "-qw", "net.ipv4.ip_forward=0")

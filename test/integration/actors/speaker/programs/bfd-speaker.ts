@@ -9,6 +9,7 @@ import type { BGPPeerSpec, BFDProfileSpec } from "../../../../../config/objects.
 import type { BfdThreadConfig } from "../../../../../daemon/threads/bfd.ts"
 import type { BgpThreadConfig } from "../../../../../daemon/threads/bgp.ts"
 import { createDescriptorTable } from "../../../../../io/descriptors.ts"
+import { disableParallelGc } from "../../../../../io/priority.ts"
 import type { Actor } from "../../../../../supervision/actor.ts"
 import { createRealEnvironment } from "../../../../../supervision/real-environment.ts"
 import { startActorSystem } from "../../../../../supervision/system.ts"
@@ -46,6 +47,7 @@ const idle: Actor<unknown, undefined, Layer2Command> = {
 const thread = (file: string, config: unknown) =>
   ({ kind: "module", url: new URL(`../../../../../daemon/threads/${file}`, import.meta.url).href, config }) as const
 
+disableParallelGc()
 const bgp: BgpThreadConfig = { logLevel: "error", retry: { firstMs: 100, maxMs: 500 } }
 const bfd: BfdThreadConfig = { logLevel: "error", descriptors: createDescriptorTable() }
 const system = startActorSystem({ name: "speaker", environment: createRealEnvironment(), log })
