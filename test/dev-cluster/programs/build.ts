@@ -10,7 +10,7 @@ export type ProgramName = (typeof kubernetes)[number] | "helm" | "pause"
 
 const modules = readFileSync(path.join(import.meta.dirname, "go.mod"), "utf8")
 const readModuleVersion = (module: string): string => new RegExp(`^\\s*${module} (v\\S+)`, "m").exec(modules)?.[1] ?? ""
-/** The Kubernetes version in go.mod, such as `v1.34.4`. */
+/** The Kubernetes version in go.mod, such as `v1.37.2`. */
 export const kubernetesVersion = readModuleVersion("k8s.io/kubernetes")
 const minor = kubernetesVersion.split(".")[1] ?? ""
 
