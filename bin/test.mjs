@@ -72,6 +72,7 @@ const nightlyStages = {
   release: () => runScript("test/e2e/operator/release-nightly.ts"),
   flood: () => runScript("test/e2e/cluster/flood-nightly.ts"),
   draining: () => runScript("test/e2e/cluster/draining-nightly.ts"),
+  "power-cut": () => runScript("test/e2e/cluster/power-cut-nightly.ts"),
   "late-events": () => runScript("test/e2e/cluster/nightly.ts"),
   ...(process.env.TROUPE_TEST_METALLB_SOURCE && {
     "real-metallb": () => runScript("test/e2e/cluster/real-metallb.ts"),

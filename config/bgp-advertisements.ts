@@ -17,15 +17,19 @@ import {
   resolveCommunity,
 } from "./communities.ts"
 import { readIntegerAnnotation } from "./annotations.ts"
-import type { BGPAdvertisementSpec, ParsedNode, ParsedResource } from "./objects.ts"
-import { type AddError, collectErrors, type ValidationError } from "./validation-error.ts"
+import type { BGPAdvertisementSpec, LabelSelector, ParsedNode, ParsedResource } from "./objects.ts"
+import { type AddError, collectErrors, listInvalidNames, type ValidationError } from "./validation-error.ts"
 import { quoteGoString } from "./go-text.ts"
 import type { ParsedPool } from "./pools.ts"
+import { validateSelector } from "./selector.ts"
 import type { BGPAdvertisement } from "./snapshot.ts"
 
 type BgpAdvertisementResource = ParsedResource<BGPAdvertisementSpec>
 
-/** Returns the valid BGPAdvertisements by pool name. Adds the validation errors of invalid ones to `errors`. */
+/**
+ * Returns the BGPAdvertisements by pool name, and adds their validation errors to `errors`. One that cannot be used for a pool is
+ * marked `isInvalid` there. That includes those for which `errors` already has an error of the BGP backend.
+ */
 export function parseBgpAdvertisements(
   objects: readonly BgpAdvertisementResource[],
   pools: ReadonlyMap<string, ParsedPool>,
@@ -34,17 +38,44 @@ export function parseBgpAdvertisements(
   errors: ValidationError[],
 ): ReadonlyMap<string, readonly BGPAdvertisement[]> {
   const attached = new Map<string, BGPAdvertisement[]>([...pools.keys()].map((name) => [name, []]))
+  const unsupported = listInvalidNames(errors, "BGPAdvertisement")
   for (const resource of objects) {
-    const { addError, isValid } = collectErrors(errors, "BGPAdvertisement", resource.name)
+    const { name, spec } = resource
+    const { addError, isValid } = collectErrors(errors, "BGPAdvertisement", name)
     const advertisement = readAdvertisement(resource, aliases, nodes, addError)
-    for (const pool of selectPools(resource.spec, pools, addError)) {
-      const present = attached.get(pool.name) ?? []
-      checkAgainstPool(advertisement, pool, present, addError)
-      if (isValid()) present.push(advertisement)
-    }
+    const selected = selectPools(spec, pools, addError)
+    const isAmbiguous = spec.communities?.some((text) => aliases.get(text)?.isAmbiguous)
+    const isUsable = isValid() && !isAmbiguous && !unsupported.has(name)
+
+    const usable = selected.filter((pool) => {
+      const own = collectErrors(errors, "BGPAdvertisement", name)
+      const present = attached.get(pool.name)?.filter(({ isInvalid }) => !isInvalid) ?? []
+      checkAgainstPool(advertisement, pool, present, own.addError)
+      return isUsable && own.isValid()
+    })
+    for (const pool of usable) attached.get(pool.name)?.push(advertisement)
+
+    const meant = new Set(isMalformed(spec.ipAddressPoolSelectors) ? pools.values() : selected)
+    for (const pool of meant.difference(new Set(usable)))
+      attached.get(pool.name)?.push(toInvalid(advertisement, spec, nodes))
   }
   return attached
 }
+
+/** Nobody knows what a malformed selector was meant to select, so it counts as selecting everything. */
+const isMalformed = (selectors: readonly LabelSelector[] = []): boolean =>
+  selectors.some((selector) => validateSelector(selector) !== undefined)
+
+const toInvalid = (
+  advertisement: BGPAdvertisement,
+  { nodeSelectors, serviceSelectors }: BGPAdvertisementSpec,
+  nodes: readonly ParsedNode[],
+): BGPAdvertisement => ({
+  ...advertisement,
+  isInvalid: true,
+  nodes: isMalformed(nodeSelectors) ? new Set(nodes.map(({ name }) => name)) : advertisement.nodes,
+  serviceSelectors: isMalformed(serviceSelectors) ? [] : advertisement.serviceSelectors,
+})
 
 function readAdvertisement(
   { name, spec, annotations }: BgpAdvertisementResource,

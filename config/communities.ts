@@ -7,6 +7,8 @@ import { quoteGoString } from "./go-text.ts"
 export interface BgpCommunity {
   readonly text: string
   readonly order: readonly [number, number, number]
+  /** Set on an alias that has a second definition with another value. */
+  readonly isAmbiguous?: true
 }
 
 /** Parses `A:B` with 16-bit parts, or `large:A:B:C` with 32-bit parts. Errors have MetalLB's texts. */
@@ -63,6 +65,9 @@ export function parseCommunityAliases(
     const { addError } = collectErrors(errors, "Community", object)
     for (const { name = "", value = "" } of spec.communities ?? []) {
       const community = parseCommunity(value)
+      const first = aliases.get(name)
+      if (first !== undefined && !(community.ok && community.value.text === first.text))
+        aliases.set(name, { ...first, isAmbiguous: true })
       if (!community.ok) addError("communities", `parsing community ${quoteGoString(name)}: ${community.error}`)
       else if (seen.has(name)) addError("communities", `duplicate definition of community ${quoteGoString(name)}`)
       else aliases.set(name, community.value)

@@ -5,7 +5,8 @@ import { parseBfdProfiles } from "./bfd-profiles.ts"
 import { parseBgpAdvertisements } from "./bgp-advertisements.ts"
 import { parseCommunityAliases } from "./communities.ts"
 import type { BFDProfileSpec, ConfigResources, LabelSelector, ParsedResource } from "./objects.ts"
-import type { ValidationError, ConfigurationKind } from "./validation-error.ts"
+import { type ValidationError, type ConfigurationKind, listInvalidNames } from "./validation-error.ts"
+import { withKeptBgp } from "./kept-bgp.ts"
 import { parseL2Advertisements } from "./l2-advertisements.ts"
 import { toFrrPeer } from "./frr-mode.ts"
 import { type BgpMode, validateMode } from "./modes.ts"
@@ -16,7 +17,7 @@ import { validateTypes } from "./resources/check.ts"
 import type { TypedSchema } from "./resources/schema.ts"
 import { specSchemas } from "./resources/specs.ts"
 import { matchesAnySelector, validateSelector } from "./selector.ts"
-import type { ConfigSnapshot } from "./snapshot.ts"
+import type { ConfigSnapshot, Peer } from "./snapshot.ts"
 import { bindToNode } from "./peer-sources.ts"
 
 export interface CompileOptions {
@@ -49,10 +50,56 @@ export const validateConfiguration = (
   options: CompileOptions,
 ): readonly ValidationError[] => readConfiguration(resources, options).errors
 
+/** What a speaker has to leave out if it starts while the configuration is invalid: everything, or these BGP resources. */
+export type Omissions = "all" | { readonly peers: readonly string[]; readonly advertisements: readonly string[] }
+
+/** What a speaker makes of the custom resources, valid or not. */
+export interface UsableConfiguration {
+  /** Absent if an IPAddressPool or an L2Advertisement is invalid. A running speaker then keeps what it has. */
+  readonly snapshot?: ConfigSnapshot
+  readonly errors: readonly ValidationError[]
+  /** Absent if there are no errors. It does not depend on `lastValid`, so it is what a restart would cost. */
+  readonly omissions?: Omissions
+}
+
+/**
+ * Returns what a speaker runs. Layer 2 depends only on the pools and the L2Advertisements, so that a running speaker and a new one
+ * elect the same node. If a BGP resource is invalid, BGP stays as in `lastValid`. Without that, only what needs the invalid
+ * resource is left out. Never throws.
+ *
+ * @param lastValid The speaker's last snapshot that had no errors.
+ */
+export function compileUsable(
+  resources: ConfigResources,
+  options: CompileOptions,
+  lastValid?: ConfigSnapshot,
+): UsableConfiguration {
+  const { errors, isLayer2Valid, peerNames, build } = readConfiguration(resources, options)
+  if (errors.length === 0) return { snapshot: build(), errors }
+  if (!isLayer2Valid) return { errors, omissions: "all" }
+
+  const current = build()
+  const advertisements = [...current.pools.values()].flatMap(({ bgpAdvertisements }) => bgpAdvertisements)
+  const omissions = {
+    peers: [...peerNames.difference(new Set(current.peers.map(({ name }) => name)))],
+    advertisements: [...new Set(advertisements.flatMap(({ name, isInvalid }) => (isInvalid ? name : [])))].sort(),
+  }
+  return { snapshot: lastValid === undefined ? current : withKeptBgp(current, lastValid), errors, omissions }
+}
+
+interface ReadResult {
+  readonly errors: readonly ValidationError[]
+  readonly isLayer2Valid: boolean
+  /** The BGPPeers that apply, valid or not. */
+  readonly peerNames: ReadonlySet<string>
+  /** Builds the snapshot of all that can be used. */
+  readonly build: () => ConfigSnapshot
+}
+
 function readConfiguration(
   resources: ConfigResources,
   { nodeName, namespace = "metallb-system", mode = "native" }: CompileOptions,
-): { readonly errors: readonly ValidationError[]; readonly build: () => ConfigSnapshot } {
+): ReadResult {
   const errors: ValidationError[] = []
   const node = resources.nodes.find(({ name }) => name === nodeName)
   const selectForNode = <S extends { readonly nodeSelectors?: readonly LabelSelector[] }>(
@@ -69,7 +116,8 @@ function readConfiguration(
   }
 
   // Keep the following checks in MetalLB's order, so that the first error is the one that MetalLB would report.
-  errors.push(...validateMode(mode, sorted))
+  const modeErrors = new Set(validateMode(mode, sorted))
+  errors.push(...modeErrors)
   const profiles = parseBfdProfiles(sorted.bfdProfiles ?? [], errors)
   const peers = readPeersAndReferences(resources, sorted, profiles, namespace, errors)
   const aliases = parseCommunityAliases(sorted.communities, errors)
@@ -83,7 +131,11 @@ function readConfiguration(
     l2Advertisements: l2.get(pool.name) ?? [],
     bgpAdvertisements: bgp.get(pool.name) ?? [],
   }))
+  // Only MetalLB's rules forbid this combination, and nothing is missing from it. So it leaves out no peer and no route.
   errors.push(...validateEchoMode(finished, sorted.peers, profiles))
+  // A BGP backend objects to a pool only because of its BGPAdvertisements.
+  const isLayer2Valid = !errors.some((error) => layer2Kinds.includes(error.object.kind) && !modeErrors.has(error))
+
   const isFrr = mode === "frr" || mode === "frr-k8s"
   const specs = new Map(isFrr ? sorted.peers.map(({ name, spec }) => [name, spec]) : [])
   const build = (): ConfigSnapshot => ({
@@ -93,18 +145,28 @@ function readConfiguration(
         { ...pool, blocks: listBlocks({ entries }) },
       ]),
     ),
-    peers: peers.map((peer) => {
+    peers: (modeErrors.size === 0 ? peers : selectSupported(peers, mode, sorted)).map((peer) => {
       const spec = specs.get(peer.name)
       return bindToNode(spec === undefined ? peer : { ...peer, frr: toFrrPeer(spec, profiles) }, node)
     }),
   })
-  return { errors, build }
+  return { errors, isLayer2Valid, peerNames: new Set(sorted.peers.map(({ name }) => name)), build }
+}
+
+const layer2Kinds: readonly ConfigurationKind[] = ["IPAddressPool", "L2Advertisement"]
+
+/** Applies the backend's rules to the otherwise valid peers alone, so that a conflict with a broken peer costs no other one. */
+function selectSupported(peers: readonly Peer[], mode: BgpMode, resources: ConfigResources): readonly Peer[] {
+  const names = new Set(peers.map(({ name }) => name))
+  const errors = validateMode(mode, { ...resources, peers: resources.peers.filter(({ name }) => names.has(name)) })
+  const unsupported = listInvalidNames(errors, "BGPPeer")
+  return peers.filter(({ name }) => !unsupported.has(name))
 }
 
 /** Removes the resources that address allocation does not need, so that errors in them do not block the controller. */
 export const omitSpeakerConfig = (resources: ConfigResources): ConfigResources => {
   const { passwordSecrets: _, bfdProfiles: __, ...rest } = resources
-  return { ...rest, l2Advertisements: [], bgpAdvertisements: [], peers: [] }
+  return { ...rest, l2Advertisements: [], bgpAdvertisements: [], peers: [], communities: [] }
 }
 
 /**
@@ -141,7 +203,10 @@ function filterWellTyped<Spec>(
   })
 }
 
-/** Validates the BGPPeers. Errors are grouped by peer. Errors about references to other objects come last. */
+/**
+ * Returns the valid BGPPeers whose Secret and BFD profile can be used. Errors are grouped by peer. Errors about references to other
+ * objects come last.
+ */
 function readPeersAndReferences(
   { bfdProfiles, passwordSecrets }: ConfigResources,
   { peers }: ConfigResources,
@@ -158,7 +223,11 @@ function readPeersAndReferences(
   })
   const references = peers.flatMap((peer) => validatePeerReferences(peer, targets))
   errors.push(...[...found, ...references].toSorted((a, b) => compareText(a.object.name, b.object.name)))
-  return read
+
+  const dangling = listInvalidNames(references, "BGPPeer")
+  // The error of an invalid profile names only the profile.
+  const needsBfd = new Set(peers.flatMap(({ name, spec }) => (bfdProfiles && spec.bfdProfile ? name : [])))
+  return read.filter(({ name, bfd }) => !dangling.has(name) && (bfd !== undefined || !needsBfd.has(name)))
 }
 
 function* findDuplicates(advertisements: ConfigResources["bgpAdvertisements"]): Iterable<ValidationError> {

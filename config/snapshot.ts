@@ -66,6 +66,13 @@ export interface BGPAdvertisement {
    * advertisements then apply only to the address from that pool.
    */
   readonly family?: IpFamily
+  /** Restricts a last valid advertisement to the addresses of its pool at that time. It is set if the pool has changed since. */
+  readonly blocks?: readonly Prefix[]
+  /**
+   * An invalid advertisement sends no route. Advertisements add up, so it also holds back the same route of a valid one, which
+   * could otherwise lack a community such as no-export.
+   */
+  readonly isInvalid?: true
   readonly aggregationLength: number
   readonly aggregationLengthV6: number
   readonly localPref: number

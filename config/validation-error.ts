@@ -51,3 +51,7 @@ export function collectErrors(
     isValid: () => errors.length === before,
   }
 }
+
+/** Returns the names of the objects of one kind that have an error. */
+export const listInvalidNames = (errors: readonly ValidationError[], kind: ConfigurationKind): ReadonlySet<string> =>
+  new Set(errors.flatMap(({ object }) => (object.kind === kind ? object.name : [])))

@@ -29,7 +29,7 @@ jobs:
           - aging diagnose chaos
           - kernel
           - programs release address-faults dhcp-cluster
-          - programs install advice ipv6 flood draining late-events nftables-reject
+          - programs install advice ipv6 flood draining power-cut late-events nftables-reject
           - programs labs
           - programs clusters
           - versions

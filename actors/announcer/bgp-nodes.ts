@@ -38,7 +38,7 @@ export function createBgpNodeCounter(clusterState: ClusterView): BgpNodeCounter 
     const advertisements = poolName
       .split(",")
       .flatMap((name) => snapshot.pools.get(name)?.bgpAdvertisements ?? [])
-      .filter(({ serviceSelectors }) => selectorsAllow(serviceSelectors, service.labels))
+      .filter(({ isInvalid, serviceSelectors }) => !isInvalid && selectorsAllow(serviceSelectors, service.labels))
     const key = [poolName, ...advertisements.map(({ name }) => name)].join(" ")
     const announcing =
       cache.get(key) ??

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import type { Log } from "../../common/log.ts"
 import type { ConfigurationCondition } from "../../config/cluster-api.ts"
-import { compileConfiguration } from "../../config/compile.ts"
+import { compileUsable, type Omissions, type UsableConfiguration } from "../../config/compile.ts"
 import { type BgpMode, findModeWarnings } from "../../config/modes.ts"
 import type { ConfigResources, ServiceKey } from "../../config/objects.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
@@ -20,7 +20,11 @@ export interface SpeakerConfiguration {
   readonly peerNames: ReadonlySet<string>
   /** The active configuration. */
   readonly snapshot: ConfigSnapshot | undefined
-  /** True if the newest custom resources were rejected. */
+  /** The last active configuration that had no errors. Its BGP part stays active while a BGP resource is invalid. */
+  readonly lastValid: ConfigSnapshot | undefined
+  /** What a speaker leaves out of the newest resources if it has no `lastValid`. Undefined if they are valid. */
+  readonly omissions: Omissions | undefined
+  /** True if the newest custom resources were rejected, wholly or in part. */
   readonly isStale: boolean
   readonly errors: readonly string[]
   /** The announced Service that the rejected configuration would leave without a pool. */
@@ -39,6 +43,8 @@ export const createConfiguration = (getNowMs: () => number): SpeakerConfiguratio
   resources: undefined,
   peerNames: new Set(),
   snapshot: undefined,
+  lastValid: undefined,
+  omissions: undefined,
   isStale: false,
   errors: [],
   refusedFor: undefined,
@@ -47,37 +53,35 @@ export const createConfiguration = (getNowMs: () => number): SpeakerConfiguratio
   meter: createWorkQueueMeter(getNowMs),
 })
 
-export type ReloadResult =
-  /** The configuration is accepted. `notes` describes settings that have no effect. */
-  | { readonly kind: "accepted"; readonly snapshot: ConfigSnapshot; readonly notes: readonly string[] }
-  | { readonly kind: "unchanged"; readonly notes: readonly string[] }
-  | { readonly kind: "invalid"; readonly errors: readonly ValidationError[] }
-  /**
-   * The speaker keeps its old configuration.
-   * The new one has no IPAddressPool for the address of `service`, which this node announces.
-   */
-  | { readonly kind: "refused"; readonly service: ServiceKey }
+/** The verdict on new resources. `snapshot` is set only if it replaces the active configuration. */
+export interface ReloadResult extends UsableConfiguration {
+  /** A Service that this node announces, and for whose address the new resources have no IPAddressPool. */
+  readonly refusedFor?: ServiceKey
+  /** Describes the settings of a valid configuration that have no effect. */
+  readonly notes: readonly string[]
+}
 
 /**
- * Decides whether this speaker activates a new configuration. The configuration must be valid, and its IPAddressPools
- * must contain the addresses of all Services that this node announces.
+ * Decides whether this speaker activates what is usable of a new configuration. Its IPAddressPools must contain the addresses of
+ * all Services that this node announces.
  */
 function decideConfiguration(
   resources: ConfigResources,
   { nodeName, mode = "native" }: { readonly nodeName: string; readonly mode?: BgpMode },
-  active: ConfigSnapshot | undefined,
+  active: SpeakerConfiguration,
   announcements: Announcements,
 ): ReloadResult {
-  const compiled = compileConfiguration(resources, { nodeName, mode })
-  if (!compiled.ok) return { kind: "invalid", errors: compiled.error }
-  const snapshot = compiled.value
-  const notes = findModeWarnings(mode, resources).map(({ text }) => text)
-  if (active !== undefined && isDeepStrictEqual(active, snapshot)) return { kind: "unchanged", notes }
+  const { snapshot, ...usable } = compileUsable(resources, { nodeName, mode }, active.lastValid)
+  const notes = usable.errors.length > 0 ? [] : findModeWarnings(mode, resources).map(({ text }) => text)
+  const unchanged = { ...usable, notes }
+  if (snapshot === undefined || isDeepStrictEqual(active.snapshot, snapshot)) return unchanged
+
   for (const [service, { ips, pool }] of announcements) {
     const annotations = { [poolAnnotation]: pool }
-    if (findServicePool(ips, snapshot, { labels: {}, annotations }) === undefined) return { kind: "refused", service }
+    if (findServicePool(ips, snapshot, { labels: {}, annotations }) === undefined)
+      return { ...unchanged, refusedFor: service }
   }
-  return { kind: "accepted", snapshot, notes }
+  return { ...unchanged, snapshot }
 }
 
 /**
@@ -85,8 +89,8 @@ function decideConfiguration(
  * pool is reported as an error.
  */
 function toConfigurationCondition(verdict: ReloadResult): ConfigurationCondition {
-  if ("notes" in verdict) return { status: "True", reason: "Reconciled", message: verdict.notes.join("\n") }
-  const texts = verdict.kind === "invalid" ? verdict.errors.map(({ text }) => text) : listErrorTexts(verdict)
+  const texts = [...verdict.errors.map(({ text }) => text), ...describeRefusal(verdict)]
+  if (texts.length === 0) return { status: "True", reason: "Reconciled", message: verdict.notes.join("\n") }
   return { status: "False", reason: "ConfigurationError", message: `configuration error: ${texts.join("\n")}` }
 }
 
@@ -102,7 +106,7 @@ export function storePending(configuration: SpeakerConfiguration, resources: Con
 }
 
 /**
- * Activates the configuration resources, unless they are invalid or would leave an announced Service without a pool. Returns
+ * Activates what is usable of the configuration resources, unless that would leave an announced Service without a pool. Returns
  * the new state and the verdict.
  */
 export function tryReload(
@@ -111,17 +115,21 @@ export function tryReload(
   options: { readonly nodeName: string; readonly mode?: BgpMode },
   announcements: Announcements,
 ): { readonly next: SpeakerConfiguration; readonly verdict: ReloadResult } {
-  const { snapshot, reported, refusedFor, meter } = configuration
+  const { lastValid, reported, refusedFor, meter } = configuration
   meter.begin("configuration")
-  const verdict = decideConfiguration(resources, options, snapshot, announcements)
-  meter.end("configuration", verdict.kind === "refused" ? "error" : "success")
-  const refused = verdict.kind === "refused" ? verdict.service : undefined
+  const verdict = decideConfiguration(resources, options, configuration, announcements)
+  const { snapshot = configuration.snapshot, refusedFor: refused } = verdict
+  meter.end("configuration", refused === undefined ? "success" : "error")
+
+  const errors = [...verdict.errors.map(formatConfigurationError), ...describeRefusal(verdict)]
   const condition = toConfigurationCondition(verdict)
   const next: SpeakerConfiguration = {
     ...configuration,
-    snapshot: verdict.kind === "accepted" ? verdict.snapshot : snapshot,
-    isStale: verdict.kind === "invalid" || verdict.kind === "refused",
-    errors: listErrorTexts(verdict),
+    snapshot,
+    lastValid: errors.length === 0 ? snapshot : lastValid,
+    omissions: verdict.omissions,
+    isStale: errors.length > 0,
+    errors,
     refusedFor: refused,
     updateErrors: configuration.updateErrors + (refused === undefined || refused === refusedFor ? 0 : 1),
     reported: isDeepStrictEqual(condition, reported) ? reported : condition,
@@ -129,32 +137,23 @@ export function tryReload(
   return { next, verdict }
 }
 
-function listErrorTexts(verdict: ReloadResult): readonly string[] {
-  if (verdict.kind === "invalid") return verdict.errors.map(formatConfigurationError)
-  return verdict.kind === "refused" ? [`${verdict.service}: ${refusalMessage}`] : []
-}
+const describeRefusal = ({ refusedFor }: ReloadResult): readonly string[] =>
+  refusedFor === undefined ? [] : [`${refusedFor}: ${refusalMessage}`]
 
-export function logConfigurationReload(verdict: ReloadResult, { refusedFor }: SpeakerConfiguration, log: Log): void {
-  switch (verdict.kind) {
-    case "accepted":
-      log.info("config reloaded", { event: "config reloaded" })
-      for (const note of verdict.notes) log.warn(note, { op: "setConfig" })
-      return
-    case "unchanged":
-      return log.debug("configuration did not change, ignoring")
-    case "invalid": {
-      const errors = listErrorTexts(verdict)
-      return log.error("failed to parse the configuration", { error: errors[0], errors })
-    }
-    case "refused":
-      // Log once for each Service.
-      if (refusedFor === verdict.service) return
-      return log.error("new configuration rejected", {
-        op: "setConfig",
-        service: verdict.service,
-        error: refusalMessage,
-      })
-  }
+export function logConfigurationReload(verdict: ReloadResult, before: SpeakerConfiguration, log: Log): void {
+  const { snapshot, refusedFor: service, notes } = verdict
+  // A refused configuration is tried again after each decision, so log it once for each Service.
+  if (service !== undefined && service === before.refusedFor) return
+
+  const errors = verdict.errors.map(formatConfigurationError)
+  if (errors.length > 0) log.error("failed to parse the configuration", { error: errors[0], errors })
+  if (service !== undefined)
+    log.error("new configuration rejected", { op: "setConfig", service, error: refusalMessage })
+  if (errors.length > 0 || service !== undefined) return
+
+  if (snapshot === undefined) return log.debug("configuration did not change, ignoring")
+  log.info("config reloaded", { event: "config reloaded" })
+  for (const note of notes) log.warn(note, { op: "setConfig" })
 }
 
 /** Returns the BGP peers that this Node's annotations name. The controller must not assign them, and caches no annotations. */

@@ -3,7 +3,8 @@ import type { EndpointSliceEntry, ServiceEndpoints, ParsedService } from "../../
 import { selectorsAllow } from "../../config/selector.ts"
 import type { BGPAdvertisement, Pool } from "../../config/snapshot.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
-import { toEnclosingPrefix } from "../../protocols/prefix.ts"
+import { prefixContains, toEnclosingPrefix } from "../../protocols/prefix.ts"
+import { getSharingConstraints } from "../allocation/request.ts"
 import { describeLastResort, type LastResortReason } from "./last-resort-reason.ts"
 import { findLastResort } from "./last-resort.ts"
 import { type AdvertisedRoute, toLastResortRoute } from "./route.ts"
@@ -26,6 +27,7 @@ export type BgpDecision =
 export type BgpReason =
   | { readonly rule: "no-advertisement-covers-node" }
   | { readonly rule: "no-advertisement-selects-service"; readonly advertisements: readonly string[] }
+  | { readonly rule: "invalid-advertisement"; readonly advertisements: readonly string[] }
   | { readonly rule: "conflicting-local-pref"; readonly between: readonly [LocalPref, LocalPref] }
   | {
       readonly rule: "conflicting-attribute"
@@ -64,16 +66,18 @@ export function decideBgp(
   view: ClusterView,
 ): Verdict<BgpDecision, BgpReason> {
   const me = view.nodeName
-  const covering = pool.bgpAdvertisements.filter(({ nodes }) => nodes.has(me))
+  const covering = pool.bgpAdvertisements.filter((one) => one.nodes.has(me) && ips.some((ip) => coversIp(one, ip)))
   if (covering.length === 0) return withhold("notOwner", { rule: "no-advertisement-covers-node" })
 
-  const advertisements = covering.filter(({ serviceSelectors }) => selectorsAllow(serviceSelectors, service.labels))
-  if (advertisements.length === 0) {
+  const selecting = covering.filter(({ serviceSelectors }) => selectorsAllow(serviceSelectors, service.labels))
+  if (selecting.length === 0) {
     return withhold("noMatchingAdvertisement", {
       rule: "no-advertisement-selects-service",
       advertisements: covering.map(({ name }) => name),
     })
   }
+
+  const advertisements = selecting.filter(({ isInvalid }) => !isInvalid)
   const overlapping = listPairs(advertisements).filter((pair) => canOverlap(...pair, pool))
   const between = findLocalPrefConflict(overlapping)
   if (between !== undefined) return withhold("conflictingAdvertisements", { rule: "conflicting-local-pref", between })
@@ -94,20 +98,10 @@ export function decideBgp(
   const readyOn = hasLocalTrafficPolicy(service) ? findReplacementNode(serving, advertisements, view) : undefined
   if (readyOn !== undefined) return withhold("noLocalEndpoints", { rule: "only-terminating-endpoints", readyOn })
 
-  const perAdvertisement = advertisements.map((advertisement) => ({
-    advertisement,
-    routes: ips
-      .filter((ip) => (advertisement.family ?? getIpFamily(ip)) === getIpFamily(ip))
-      .map((ip) => buildRoute(ip, advertisement)),
-  }))
-  const routes = perAdvertisement.flatMap(({ routes }) => routes)
-  const reasons = perAdvertisement.map(
-    ({ advertisement, routes }): BgpReason => ({
-      rule: "advertised",
-      advertisement: advertisement.name,
-      prefixes: routes.map(({ prefix }) => prefix),
-    }),
-  )
+  const invalid = covering.filter((one) => one.isInvalid && (selecting.includes(one) || canShare(service)))
+  const { routes, reasons } = buildRoutes(ips, advertisements, invalid, view)
+  if (routes.length === 0) return { decision: { kind: "withhold", reason: "invalidAdvertisement" }, reasons }
+
   const lastResort = findLastResort(view, me)
   // A hold-down is about the layer 2 heartbeats. Rerouting for it would reset connections whose BGP path never failed.
   if (lastResort === undefined || lastResort === "hold-down") return { decision: { kind: "announce", routes }, reasons }
@@ -146,10 +140,51 @@ function withhold(reason: WithdrawalReason, cause: BgpReason): Verdict<BgpDecisi
   return { decision: { kind: "withhold", reason }, reasons: [cause] }
 }
 
+const coversIp = ({ family, blocks }: BGPAdvertisement, ip: Ip): boolean =>
+  (family ?? getIpFamily(ip)) === getIpFamily(ip) && (blocks?.some((block) => prefixContains(block, ip)) ?? true)
+
+/** Services that share an address share its route, so an advertisement that selects another Service can concern this one. */
+const canShare = (service: ParsedService): boolean => getSharingConstraints(service).sharing !== ""
+
+/** Returns the routes of the valid advertisements, except where an invalid one would send the same prefix to the same peer. */
+function buildRoutes(
+  ips: readonly Ip[],
+  valid: readonly BGPAdvertisement[],
+  invalid: readonly BGPAdvertisement[],
+  { snapshot }: ClusterView,
+): { readonly routes: readonly AdvertisedRoute[]; readonly reasons: readonly BgpReason[] } {
+  function buildAllowed(ip: Ip, advertisement: BGPAdvertisement): readonly AdvertisedRoute[] {
+    const route = buildRoute(ip, advertisement)
+    const blocking = invalid.filter((one) => coversIp(one, ip) && getLength(one, ip) === getLength(advertisement, ip))
+    if (blocking.length === 0) return [route]
+    const peers = snapshot.peers
+      .map(({ name }) => name)
+      .filter((peer) => namesPeer(advertisement, peer) && !blocking.some((one) => namesPeer(one, peer)))
+    return peers.length === 0 ? [] : [{ ...route, peers }]
+  }
+
+  const routes: AdvertisedRoute[] = []
+  const reasons: BgpReason[] = []
+  for (const advertisement of valid) {
+    const own = ips.flatMap((ip) => (coversIp(advertisement, ip) ? buildAllowed(ip, advertisement) : []))
+    if (own.length === 0) continue
+    routes.push(...own)
+    reasons.push({ rule: "advertised", advertisement: advertisement.name, prefixes: own.map(({ prefix }) => prefix) })
+  }
+  if (invalid.length > 0)
+    reasons.push({ rule: "invalid-advertisement", advertisements: [...new Set(invalid.map(({ name }) => name))] })
+  return { routes, reasons }
+}
+
+const namesPeer = ({ peers }: BGPAdvertisement, peer: string): boolean => peers.length === 0 || peers.includes(peer)
+
+const getLength = (advertisement: BGPAdvertisement, ip: Ip): number =>
+  getIpFamily(ip) === "ipv4" ? advertisement.aggregationLength : advertisement.aggregationLengthV6
+
 function buildRoute(ip: Ip, advertisement: BGPAdvertisement): AdvertisedRoute {
-  const { aggregationLength, aggregationLengthV6, localPref, communities, med, prepend, peers } = advertisement
-  const length = getIpFamily(ip) === "ipv4" ? aggregationLength : aggregationLengthV6
-  return omitUndefined({ prefix: toEnclosingPrefix(ip, length).text, localPref, communities, med, prepend, peers })
+  const { localPref, communities, med, prepend, peers } = advertisement
+  const prefix = toEnclosingPrefix(ip, getLength(advertisement, ip)).text
+  return omitUndefined({ prefix, localPref, communities, med, prepend, peers })
 }
 
 type Pair = readonly [BGPAdvertisement, BGPAdvertisement]
@@ -210,6 +245,8 @@ export function describeBgpReason(reason: BgpReason): string {
       return "no BGPAdvertisement of the pool selects this node"
     case "no-advertisement-selects-service":
       return `the serviceSelectors of BGPAdvertisement ${reason.advertisements.join(", ")} do not match the Service`
+    case "invalid-advertisement":
+      return `the routes that need the invalid BGPAdvertisement ${reason.advertisements.join(", ")} are not sent`
     case "conflicting-local-pref": {
       const [a, b] = reason.between
       return `advertisements '${a.advertisement}' and '${b.advertisement}' have conflicting LOCAL_PREF (${a.localPref} vs ${b.localPref})`

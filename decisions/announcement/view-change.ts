@@ -93,6 +93,8 @@ const getClusterWideInputs = (view: ClusterView) => ({
   nodesWithoutPeer: undefined,
   speakers: typeof view.speakers === "string" ? view.speakers : undefined,
   election: view.election?.kind,
+  // Only beside an invalid advertisement does a route depend on which peers exist.
+  peers: hasInvalidAdvertisement(view.snapshot) && view.snapshot.peers.map(({ name }) => name),
   snapshot: [...view.snapshot.pools.values()].map(({ name, blocks, l2Advertisements, bgpAdvertisements }) => ({
     name,
     blocks,
@@ -100,6 +102,9 @@ const getClusterWideInputs = (view: ClusterView) => ({
     bgp: bgpAdvertisements.map((advertisement) => ({ ...advertisement, nodes: undefined })),
   })),
 })
+
+const hasInvalidAdvertisement = ({ pools }: ConfigSnapshot): boolean =>
+  pools.values().some(({ bgpAdvertisements }) => bgpAdvertisements.some(({ isInvalid }) => isInvalid))
 
 /** Returns a function that collects everything about one node that announcement decisions depend on. */
 function createNodeReader(view: ClusterView) {

@@ -18,6 +18,7 @@ export type WithdrawalReason =
   | "noLocalEndpoints"
   | "noEndpoints"
   // The following reasons for withdrawing an announcement exist only in Troupe, not in MetalLB.
+  | "invalidAdvertisement"
   | "nodeOutOfService"
   | "nodeDrained"
   | "speakerStopping"

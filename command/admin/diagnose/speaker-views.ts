@@ -5,6 +5,7 @@ import type { Pool } from "../../../config/snapshot.ts"
 import { mergeInterfaces } from "../../../decisions/announcement/interfaces.ts"
 import type { ServiceAnnouncers, DiagnosisInput } from "../../../diagnosis/input.ts"
 import { listServiceAddresses } from "../../../diagnosis/text.ts"
+import { isUnconfigured } from "../health/configuration.ts"
 
 const listAliveMembers = ({ gossip }: SpeakerStatus): readonly string[] =>
   typeof gossip === "string" ? [] : gossip.speakers
@@ -12,7 +13,7 @@ const listAliveMembers = ({ gossip }: SpeakerStatus): readonly string[] =>
 /** Finds the pairs of speakers in which at least one does not list the other as a live gossip member. */
 export function findGossipPartitions(statuses: readonly SpeakerStatus[]): DiagnosisInput["gossipPartitions"] {
   const views = statuses
-    .filter(({ gossip }) => typeof gossip !== "string")
+    .filter((status) => typeof status.gossip !== "string" && !isUnconfigured(status))
     .map((status) => ({ node: status.node, alive: new Set(listAliveMembers(status)) }))
   return views.flatMap((a, i) =>
     views.slice(i + 1).flatMap((b) => (a.alive.has(b.node) && b.alive.has(a.node) ? [] : [[a.node, b.node] as const])),

@@ -23,6 +23,8 @@ export interface Installation extends Pick<DiagnosisInput, "installNamespace" | 
   readonly pods: readonly PodHealth[]
   /** The nodes whose speakers are ready or respond. Undefined if unknown. */
   readonly running: ReadonlySet<string> | undefined
+  /** The nodes whose speakers are unready because of the configuration, which has a finding of its own. */
+  readonly restarted: readonly string[]
 }
 
 const because = (reason: string | undefined): string => (reason === undefined ? "" : ` because ${reason}`)
@@ -47,7 +49,7 @@ function suggestCrashLog(pods: readonly PodHealth[], namespace: string): readonl
 
 /** Reports each node with a speaker at most once, by its most basic fault. */
 export function checkNodes(installation: Installation): readonly HealthFinding[] {
-  const { listKind, nodes, pods, running, clocks, installNamespace } = installation
+  const { listKind, nodes, pods, running, restarted, clocks, installNamespace } = installation
   const speakers = pods.filter(({ component }) => component === "speaker")
   const [daemonSet] = selectWorkloads(listKind("DaemonSet"), "speaker")
   const whyMissing = daemonSet && explainMissingPods(daemonSet, listKind("Event"))
@@ -82,7 +84,7 @@ export function checkNodes(installation: Installation): readonly HealthFinding[]
     if (ineligible === "network-unavailable" || ineligible === "out-of-service")
       return ["node-down", `nothing is announced because ${describeIneligible(ineligible)}`]
     if (crashing !== undefined) return ["speaker-crashes", `the speaker is in a crash loop (${crashing.reason})`]
-    if (own.length > 0 && !own.some(({ isReady }) => isReady))
+    if (own.length > 0 && !own.some(({ isReady }) => isReady) && !restarted.includes(node))
       return ["speaker-down", `the speaker is not ready${because(own[0]?.reason)}`]
     return silent.has(node) ? ["speaker-down", "other nodes get no response from it"] : undefined
   }
@@ -180,14 +182,4 @@ export function findSilentNodes(
   // Ignore reports from speakers that are cut off themselves.
   const liveReports = freshReports.filter(({ nodeName, answered }) => answered.length > 0 && !silent.has(nodeName))
   return new Set(liveReports.flatMap(({ silentForMs }) => [...silentForMs.keys()]))
-}
-
-/** Makes one finding of the configuration's errors, which the daemons word differently. */
-export function checkConfiguration(errors: readonly string[]): readonly HealthFinding[] {
-  const [first, ...others] = new Set(errors)
-  if (first === undefined) return []
-  const more = others.length === 0 ? "" : `, and ${pluralize(others.length, "more error")}`
-  const message = `the configuration is invalid (${first.replace(/\.$/, "")}${more}). The last valid configuration stays active`
-  const fix = [{ text: "Show the errors", run: "kubectl get configurationstates -A" }]
-  return [{ kind: "configuration-invalid", result: "failed", message, fix }]
 }

@@ -1,10 +1,17 @@
 import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
-import { asString, getObjectAt } from "../../../common/json.ts"
+import { compileUsable } from "../../../config/compile.ts"
 import { checkSources, listSources } from "../address-sources.ts"
 import { collectClocks } from "./clocks.ts"
 import type { ClusterState } from "./cluster-state.ts"
 import type { ParsedCluster } from "../manifests/parse-objects.ts"
-import { checkConfiguration, checkController, checkNodes, type Installation } from "./components.ts"
+import { checkController, checkNodes, type Installation } from "./components.ts"
+import {
+  checkConfiguration,
+  findPartialSpeakers,
+  listReportedErrors,
+  readCost,
+  type RestartCost,
+} from "./configuration.ts"
 import { type PodHealth, readPodHealth, selectWorkloads } from "./pods.ts"
 import { checkSessions, checkSpeakers, type SessionHealth } from "./speakers.ts"
 import { checkValues } from "./values.ts"
@@ -28,10 +35,21 @@ export function assessInstallation(
   const clocks = collectClocks(state)
   const pods = readPodHealth(listKind("Pod"), listKind("Event"), clocks)
   const speakers = pods.filter(({ component }) => component === "speaker")
-  const seen = new Set([...speakers.filter(({ isReady }) => isReady), ...statuses].map(({ node }) => node))
+  const answers = state.polled ?? state
+  const asked = new Set([
+    ...answers.statuses.map(({ node }) => node),
+    ...(answers.isForbidden ? [] : answers.silent.keys()),
+  ])
+  const partial = findPartialSpeakers(listKind, configuration).difference(asked)
+  const told = readCost(answers.statuses)
+  const restarted = [...told.restarted, ...partial].sort()
+  const ready = speakers.filter(({ isReady }) => isReady)
+  const seen = new Set(
+    [...ready, ...statuses].map(({ node }) => node).concat(told.omissions === "all" ? [] : restarted),
+  )
   const running = hasAllPods || speakers.length + seen.size > 0 ? seen : undefined
   const controller = assessController(state, pods)
-  const installation = { installNamespace, clocks, leader, listKind, nodes, pods, running, controller }
+  const installation = { installNamespace, clocks, leader, listKind, nodes, pods, running, restarted, controller }
   const absence = checkPresence(state, installation)
   if (absence?.kind === "not-installed") return { findings: [absence], running, controller, errors: [] }
   const byNodes = absence === undefined ? checkNodes(installation) : [absence]
@@ -40,13 +58,12 @@ export function assessInstallation(
   // The BGPSessionStates and ConfigurationStates of a speaker that is down are stale.
   const isCurrent = (node: string) =>
     statuses.some((status) => status.node === node) || (!down.has(node) && (running?.has(node) ?? true))
-  const reported = listKind("ConfigurationState").flatMap((object) => {
-    const node = asString(object.metadata?.labels?.["metallb.io/node-name"])
-    return node === "" || isCurrent(node)
-      ? asString(getObjectAt(object, "status")["errorSummary"]).split("\n").filter(Boolean)
-      : []
-  })
-  const errors = reported.length > 0 ? reported : configurationErrors
+  const reported = listReportedErrors(listKind).flatMap(({ node, text }) =>
+    node === "" || isCurrent(node) ? text : [],
+  )
+  // Only a speaker's own answer names the object and the field.
+  const rejected = answers.statuses.flatMap((status) => status.configuration.errors)
+  const errors = [rejected, reported].find((list) => list.length > 0) ?? configurationErrors
   // MetalLB may report no session at all.
   const isExpected = (running?.size ?? 0) > 0 && errors.length === 0 && !speakers.some((pod) => pod.isMetallb)
   const unreported = configuration.peers
@@ -66,6 +83,12 @@ export function assessInstallation(
     statuses.some((one) => one.node === node && (one.gossipError !== undefined || (one.lacksNetRaw && one.layer2Duty)))
   const isExplained = ({ kind, nodes: names = [] }: HealthFinding) => kind === "speaker-down" && names.every(hasReason)
   const metallb = findMetallb(listKind("Pod"), installNamespace)
+  const estimateCost = (): RestartCost => ({
+    omissions: metallb?.speakers.size ? "all" : compileUsable(configuration, {}).omissions,
+    restarted,
+    isKept: ready.length > 0,
+  })
+  const cost = rejected.length > 0 || errors.length === 0 ? { ...told, restarted } : estimateCost()
   const findings = [
     ...checkController(installation),
     ...byNodes.filter((finding) => !isExplained(finding)),
@@ -74,14 +97,14 @@ export function assessInstallation(
         ? { ...finding, fix: [{ text: "The controller serves the webhook, so repair the controller first" }] }
         : finding,
     ),
-    ...checkConfiguration(errors).map((finding) =>
+    ...checkConfiguration(errors, cost).map((finding) =>
       // An old MetalLB has no ConfigurationStates to show.
       metallb !== undefined && reported.length === 0
         ? { ...finding, fix: [suggestConfigCheck({ installNamespace, metallb })] }
         : finding,
     ),
     ...checkValues(installation, errors.length === 0),
-    ...checkSpeakers(state.polled ?? state, down),
+    ...checkSpeakers(answers, down),
     ...checkSessions(sessions.filter(({ node }) => isCurrent(node))),
     ...checkSources(listSources(listKind("AddressSource"), installNamespace), cluster, installNamespace),
     ...unreported,

@@ -25,6 +25,8 @@ import { listAnnotationKeys, withAnnotations } from "../../../config/peer-source
 
 /** A snapshot of the cluster data that determines which addresses Services get and which nodes announce them. */
 export interface ParsedCluster {
+  /** Set if MetalLB's speakers run. They reject the whole configuration for any error. */
+  readonly hasMetallbRules?: true
   readonly services: ReadonlyMap<ServiceKey, ParsedService>
   readonly endpoints: ReadonlyMap<ServiceKey, ServiceEndpoints>
   readonly nodes: ReadonlyMap<string, ParsedNode>

@@ -7,7 +7,7 @@ import {
 } from "../../../decisions/announcement/shared-address.ts"
 import { SecondaryIndex } from "../../../common/collections.ts"
 import { type Ip, parseIp } from "../../../protocols/ip.ts"
-import { compileConfiguration } from "../../../config/compile.ts"
+import { compileConfiguration, compileUsable, type Omissions } from "../../../config/compile.ts"
 import type { ConfigResources, ServiceEndpoints, ParsedNode, ParsedService } from "../../../config/objects.ts"
 import type { ValidationError } from "../../../config/validation-error.ts"
 import { selectorsAllow } from "../../../config/selector.ts"
@@ -19,7 +19,7 @@ import type { LiveSpeakerState } from "./live-state.ts"
 import { listCandidates } from "../../../diagnosis/steps/unannounced/reasons.ts"
 import { dependsOnHost, hasSources } from "../../../config/peer-sources.ts"
 import { resolvePeers } from "../../../config/resolve-peers.ts"
-import { formatList } from "../../../diagnosis/text.ts"
+import { deduplicate, formatList } from "../../../diagnosis/text.ts"
 
 /** The configuration that each node's speaker should be running, compiled from the resources. Used to predict announcements. */
 export interface ActiveConfiguration extends Pick<ParsedCluster, "ignoresExcludeLabel" | "lastResortTaints"> {
@@ -35,38 +35,56 @@ export interface ActiveConfiguration extends Pick<ParsedCluster, "ignoresExclude
   readonly errors: readonly ValidationError[]
   /** The invalid objects that were left out of the compiled configuration, as `Kind name`. Absent if there are none. */
   readonly omitted?: readonly string[]
+  /** What a speaker leaves out after a restart. Absent if the resources are valid. */
+  readonly omissions?: Omissions
 }
 
-/** Compiles the MetalLB resources into one speaker configuration per node. */
+/**
+ * Compiles the MetalLB resources into one speaker configuration per node.
+ * @param before The previous configurations, which running speakers keep in place of invalid resources. Without them, the result
+ *   is that of speakers that have just started.
+ */
 export function compileActiveConfig(
   parsedObjects: ParsedCluster,
   namespace: string,
-  /** The previous configurations. A node keeps its previous configuration if the new one is invalid. */
   before?: ActiveConfiguration,
 ): ActiveConfiguration {
-  const snapshots = new Map<string, ConfigSnapshot>()
-  const { peers, bgpAdvertisements } = parsedObjects.configuration
+  const { configuration, hasMetallbRules } = parsedObjects
+  function compile(nodeName: string | undefined, previous: ConfigSnapshot | undefined) {
+    const lastValid = before?.errors.length === 0 ? previous : undefined
+    const usable = compileUsable(configuration, omitUndefined({ nodeName, namespace }), lastValid)
+    const isRejected = hasMetallbRules && usable.errors.length > 0
+    return { ...usable, snapshot: (isRejected ? undefined : usable.snapshot) ?? previous }
+  }
+
+  const everywhere = compile(undefined, before?.clusterWide)
+  // Only the speakers know the configuration that they keep. The valid resources are the best guess.
+  const guess = everywhere.snapshot === undefined ? compileValidSubset(configuration, namespace) : undefined
+
+  const { peers, bgpAdvertisements } = configuration
+  const { errors, omissions } = everywhere
   const variesByNode =
-    peers.some(hasSources) || [...peers, ...bgpAdvertisements].some(({ spec }) => (spec.nodeSelectors ?? []).length > 0)
-  const everywhere = compileConfiguration(parsedObjects.configuration, { namespace })
-  // If some resources are invalid and there is no previous configuration, compile only the valid resources.
-  const validSubset =
-    everywhere.ok || before !== undefined ? undefined : compileValidSubset(parsedObjects.configuration, namespace)
+    (errors.length > 0 && before !== undefined) ||
+    peers.some(hasSources) ||
+    [...peers, ...bgpAdvertisements].some(({ spec }) => (spec.nodeSelectors ?? []).length > 0)
+  const snapshots = new Map<string, ConfigSnapshot>()
   for (const nodeName of parsedObjects.nodes.keys()) {
-    const compiled = variesByNode
-      ? compileConfiguration(parsedObjects.configuration, { nodeName, namespace })
+    const { snapshot = guess?.snapshot } = variesByNode
+      ? compile(nodeName, before?.snapshots.get(nodeName))
       : everywhere
-    const snapshot = compiled.ok ? compiled.value : (before?.snapshots.get(nodeName) ?? validSubset?.snapshot)
     if (snapshot !== undefined) snapshots.set(nodeName, snapshot)
   }
+
+  const invalid = deduplicate(errors.map(({ object }) => `${object.kind} ${object.name}`))
   return omitUndefined({
     snapshots,
     ignoresExcludeLabel: parsedObjects.ignoresExcludeLabel,
     lastResortTaints: parsedObjects.lastResortTaints,
     listSharers: createSharerLookup(parsedObjects),
-    clusterWide: everywhere.ok ? everywhere.value : (before?.clusterWide ?? validSubset?.snapshot),
-    errors: everywhere.ok ? [] : everywhere.error,
-    omitted: validSubset?.without,
+    clusterWide: everywhere.snapshot ?? guess?.snapshot,
+    errors,
+    omitted: errors.length === 0 ? undefined : (guess?.without ?? invalid),
+    omissions,
   })
 }
 

@@ -35,6 +35,7 @@ import { indexByKind } from "../../../kubernetes/objects.ts"
 import { findMetallb, toMetallbView } from "../metallb/installation.ts"
 import { AllocationSimulator } from "./allocation.ts"
 import { predictAnnouncements, type ActiveConfiguration, compileActiveConfig } from "./announcements.ts"
+import { checkConfiguration, findPartialSpeakers, readCost } from "../health/configuration.ts"
 import { readPodHealth } from "../health/pods.ts"
 import { listSessions } from "../health/speakers.ts"
 import { collectLiveState, type LiveSpeakerState } from "./live-state.ts"
@@ -104,11 +105,13 @@ export function createExplainer(
   options: ExplainOptions,
 ): (key: ServiceKey) => ServiceExplanation | undefined {
   const asWritten = parseClusterObjects(objects, options.installNamespace)
-  const metallb = findMetallb(indexByKind(objects.values())("Pod"), options.installNamespace)
+  const listKind = indexByKind(objects.values())
+  const metallb = findMetallb(listKind("Pod"), options.installNamespace)
   const parsed = metallb === undefined ? asWritten : toMetallbView(asWritten, metallb)
   const pods = readPodHealth([...objects.values()]).filter(({ component }) => component === "speaker")
   const ready = new Set(pods.flatMap(({ node, isReady }) => (isReady ? node : [])))
-  const parsedObjects = options.hasAllPods === true ? { ...parsed, speakers: ready } : parsed
+  const speakers = ready.union(findPartialSpeakers(listKind, parsed.configuration))
+  const parsedObjects = options.hasAllPods === true ? { ...parsed, speakers } : parsed
   const allocation = new AllocationSimulator({ ...options, namespace: options.installNamespace, objects })
   const allocated = metallb?.controller === undefined ? asWritten : parsed
   const errors = allocation.start(allocated.services.values(), allocated.configuration)
@@ -141,6 +144,8 @@ function explainOne(service: ParsedService, context: ExplainContext, options: Ex
   const { key } = service
   const addresses = listServiceAddresses({ service })
   const pool = service.annotations[poolAnnotation]
+  const { statuses = [] } = options
+  const rejected = statuses.flatMap(({ configuration }) => configuration.errors)
   return omitUndefined({
     service: key,
     addresses,
@@ -163,10 +168,11 @@ function explainOne(service: ParsedService, context: ExplainContext, options: Ex
       ...parsedObjects.unreadable.map(
         ({ id, text }) => `${formatObjectId(id)} is ignored because it does not match its schema: ${text}`,
       ),
+      ...checkConfiguration(rejected, readCost(statuses)).map(({ message }) => message),
       ...(active.omitted === undefined || live !== undefined
         ? []
         : [
-            `this output ignores these invalid objects: ${active.omitted.join(", ")}. The speakers keep their last valid configuration instead, so the actual announcements may differ`,
+            `this output ignores these invalid objects: ${active.omitted.join(", ")}. Until they restart, the speakers keep their last valid configuration instead, so the actual announcements may differ`,
           ]),
       ...(parsedObjects.speakers === "off" ? ["no speaker Pod was found, so every node is assumed to run one"] : []),
     ],

@@ -22,6 +22,7 @@ import {
   type SpeakerContext,
 } from "./announcements.ts"
 import { type AnnouncementChange, compareAnnouncements } from "./announcement-change.ts"
+import { describeRestart } from "../health/configuration.ts"
 import { listServiceAddresses } from "../../../diagnosis/text.ts"
 
 /** The settings of the Troupe installation that `troupe plan` simulates. */
@@ -131,6 +132,7 @@ export function planChanges(present: ObjectSet, manifests: readonly Manifest[], 
             "the cluster's current configuration is invalid, so `troupe plan` cannot tell which nodes currently announce the Services",
           ]
         : []),
+      ...(after.omissions === undefined ? [] : [`each speaker ${describeRestart(after.omissions)}`]),
       ...planned.unreadable.map(
         ({ id, text }) => `${formatObjectId(id)} is ignored because it does not match its schema: ${text}`,
       ),

@@ -70,14 +70,15 @@ function mergeLayer2States(statuses: readonly SpeakerStatus[]): readonly Layer2S
     .toSorted((a, b) => (a.service < b.service ? -1 : 1))
 }
 
+function describeConfiguration({ loaded, partial, stale, omissions }: SpeakerStatus["configuration"]): string {
+  if (!loaded) return partial ? "invalid; only its valid parts are used" : "not loaded yet"
+  if (!stale) return "valid"
+  return `the new configuration is invalid; the old one is used${typeof omissions === "object" ? " for BGP" : ""}`
+}
+
 /** Formats the status of one speaker. */
 export function describeSpeaker(status: SpeakerStatus): string {
   const { node, synced, connection, configuration, gossip, counts, sessions, liveness, policies, witness } = status
-  const configured = configuration.loaded
-    ? configuration.stale
-      ? "the new configuration is invalid; the old one is used"
-      : "valid"
-    : "not loaded yet"
   const up = sessions.filter(({ state }) => state === "established").length
   const items = [
     ["API server", describeConnection(synced, connection)],
@@ -85,7 +86,7 @@ export function describeSpeaker(status: SpeakerStatus): string {
       ? []
       : [["announces", `no: ${describeIneligible(status.ineligibleReason)}`]]),
     ...(status.lastResort === undefined ? [] : [["last resort", describeLastResort(status.lastResort)]]),
-    ["configuration", [configured, ...configuration.errors].join("; ")],
+    ["configuration", [describeConfiguration(configuration), ...configuration.errors].join("; ")],
     ["gossip", describeGossip(gossip)],
     ["liveness", liveness === undefined ? "disabled" : [liveness.state, liveness.reason].filter(Boolean).join(": ")],
     ...(liveness?.state === "on"

@@ -126,7 +126,7 @@ function describePlan({ valid, objects, errors, services, unchanged, notes }: Pl
     ({ object, change }) => `${sign[change]} ${object}${change === "none" ? " (unchanged)" : ""}`,
   )
   if (errors.length > 0) {
-    lines.push("", "These objects are invalid, so the last valid configuration stays active:")
+    lines.push("", "These objects are invalid:")
     for (const { object, field, text } of errors)
       lines.push(`  ${object}${field === undefined ? "" : `, ${field}`}: ${text.replaceAll("\n", "\n    ")}`)
   }

@@ -4,6 +4,7 @@ import { describeIneligible, findIneligibleReason } from "../../../decisions/ann
 import { selectDaemonPods } from "../../admin/connect/pods.ts"
 import { collectClocks } from "../../admin/health/clocks.ts"
 import type { ClusterState } from "../../admin/health/cluster-state.ts"
+import { findPartialSpeakers } from "../../admin/health/configuration.ts"
 import { findSilentNodes } from "../../admin/health/components.ts"
 import { listDesiredSpeakerNodes, readPodHealth } from "../../admin/health/pods.ts"
 import { listCollectionsToRead } from "../../admin/manifests/cluster.ts"
@@ -82,7 +83,8 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
     if (!speakers.has(node)) return isMissing("Pod") ? "not-known" : "none"
     return silent.has(node) ? "silent" : speakers.get(node) === true ? "ready" : "not-ready"
   }
-  const mayRun = (node: string) => getSpeakerState(node) === "ready" || getSpeakerState(node) === "not-known"
+  const partial = findPartialSpeakers(listKind, parsedObjects.configuration).difference(silent)
+  const mayRun = (node: string) => ["ready", "not-known"].includes(getSpeakerState(node)) || partial.has(node)
   const nodes = isMissing("Node")
     ? [...speakers.keys()].sort().map((name) => ({ name, addresses: [], speaker: getSpeakerState(name) }))
     : buildNodeModels(parsedObjects, getSpeakerState, options.subnets)
@@ -100,7 +102,14 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
   const hasStatuses = ["ServiceL2Status", "ServiceBGPStatus"].every(
     (kind) => !isMissing(kind) && !unwritten.includes(kind),
   )
-  const cacheKey = JSON.stringify([[...speakers], [...silent], [...down], [...readErrors.keys()], hasStatuses])
+  const cacheKey = JSON.stringify([
+    [...speakers],
+    [...partial],
+    [...silent],
+    [...down],
+    [...readErrors.keys()],
+    hasStatuses,
+  ])
   const standIns = new Map(
     options.health?.polled?.statuses.flatMap(
       ({ node, liveness }) => liveness?.report?.standingIn?.map((ip) => [ip, node] as const) ?? [],

@@ -36,7 +36,9 @@ import {
   set,
   speaker,
 } from "../../support/cli/small-cluster.ts"
+import { poolNamed } from "../../support/configuration.ts"
 import { isNightly } from "../../support/requires.ts"
+import { speaker as startSpeaker } from "../../support/speaker/harness.ts"
 
 const nowMs = Date.parse("2026-01-01T12:00:00Z")
 const ago = (seconds: number) => new Date(nowMs - 1000 * seconds).toISOString()
@@ -176,6 +178,48 @@ test("without a speaker nothing counts as announced, and the reason for the miss
   t.notRegex(diagnoseWith({ ...refusal, metadata: { name: "forged", namespace: "tenant" } }).line, /PodSecurity/)
   const explained = explainService(set(...withoutPods), "default/web", { ...options, hasAllPods: true })
   t.false(explained?.announcements.nodes.some(({ bgp }) => bgp.announces))
+})
+
+test("a viewer learns what a restart will cost, and after the restart sees one cause", (t) => {
+  const states = nodes.map((at) => ({
+    ...own("metallb.io/v1beta1", "ConfigurationState", at, { status: { errorSummary: "no such profile" } }),
+    metadata: { name: at, namespace: installNamespace, labels: { "metallb.io/node-name": at } },
+  }))
+  const before = [...healthy, ...states, peer("second", { peerAddress: "192.0.2.2", bfdProfile: "missing" })]
+  const after = [
+    ...before,
+    ...nodes.map((at) => pod("speaker", at, false, { state: { running: { startedAt: ago(9) } } })),
+  ]
+  t.regex(assess(before).messages.join("\n"), /^.*until it restarts.* the session to BGPPeer second.*$/)
+  t.regex(assess(after).messages.join("\n"), /^.*has started since then.* the session to BGPPeer second.*$/)
+  t.is(buildModel(after).health.problems.length, 1)
+  t.is(buildModel(after).services[0]?.problem, undefined)
+  const explained = explainService(set(...after), "default/web", { ...options, hasAllPods: true })
+  t.true(explained?.announcements.nodes.every(({ bgp }) => bgp.announces))
+
+  // The running speakers still send the route, although new ones would not.
+  const untagged = resource("BGPAdvertisement", "tag", { communities: ["missing"] })
+  t.regex(assess([...before, untagged]).messages.join("\n"), /^.* the routes of BGPAdvertisement tag.*$/)
+  const withdrawn = [...after, untagged].filter(({ kind }: JsonObject) => kind !== "ServiceBGPStatus")
+  t.is(assess(withdrawn).diagnosis.cause, "configuration-not-in-force")
+})
+
+test("speakers that have started with an invalid pool blame the pool, and not gossip", async (t) => {
+  const pools = [poolNamed("p", { addresses: ["nonsense"] })]
+  const statuses: SpeakerStatus[] = []
+  for (const nodeName of nodes) {
+    const started = await startSpeaker({ nodeName, before: (cluster) => cluster.configure({ pools }) })
+    await started.members(nodeName)
+    statuses.push(await started.status())
+  }
+  const state = own("metallb.io/v1beta1", "ConfigurationState", "controller", { status: { errorSummary: "nonsense" } })
+  const objects = [...healthy, state, pool("p", ["nonsense"]), ...nodes.map((at) => pod("speaker", at, false))]
+  const { findings, messages } = assess(objects, { statuses })
+  t.deepEqual(
+    findings.map(({ kind }) => kind),
+    ["configuration-invalid", "service-broken"],
+  )
+  t.regex(messages[0] ?? "", /IPAddressPool p.* so it announces nothing$/)
 })
 
 test("an announcement that no speaker confirms is not reported as seen", (t) => {
@@ -359,7 +403,7 @@ test("the fix for a crash loop shows the log of the run that crashed", (t) => {
 
 test("the fix for IPv6 forwarding first protects the routes that the node has learned", (t) => {
   const notForwarding = [{ family: "ipv6", interface: "eth0", services: [] }]
-  const status = { node: "n1", synced: true, gossip: "off", conflicts: [], notForwarding }
+  const status = { node: "n1", synced: true, gossip: "off", configuration: {}, conflicts: [], notForwarding }
   const text = describeFindings(
     checkSpeakers({ statuses: [status as unknown as SpeakerStatus], silent: new Map() }),
     400,

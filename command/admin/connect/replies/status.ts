@@ -119,7 +119,15 @@ export const speakerStatus = {
   notForwarding: [{ interface: "string", family: oneOf("ipv4", "ipv6"), services: names }],
   conflicts: [{ ip: "string", mac: "string", agoMs: "number", services: names }],
   "connection?": { connected: "boolean", reason: "string" },
-  configuration: { loaded: "boolean", stale: "boolean", errors: names },
+  configuration: {
+    loaded: "boolean",
+    "partial?": "boolean",
+    stale: "boolean",
+    errors: names,
+    "omissions?": union((value) =>
+      typeof value === "string" ? oneOf("all") : { peers: names, advertisements: names },
+    ),
+  },
   gossip: union((value) => (typeof value === "string" ? oneOf("off", "unknown") : gossip)),
   "missingToJoin?": "string",
   "gossipError?": "string",

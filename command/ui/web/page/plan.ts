@@ -85,7 +85,7 @@ function Planned({ answer }: { readonly answer: Answer }) {
     <h3 class=${valid ? "" : "bad"}>
       ${
         !valid
-          ? "The configuration would be invalid. The last valid one would stay active."
+          ? "The configuration would be invalid"
           : services.length === 0
             ? "Applying the manifests would not change any Service"
             : `${formatCount(services.length, "Service")} would change`

@@ -421,7 +421,7 @@ test("a label change on a Namespace or Service updates pool eligibility", async 
   t.pass()
 })
 
-test("an invalid Community blocks pool changes, but invalid advertisements and peers do not", async (t) => {
+test("invalid Communities, advertisements and peers block no change of a pool", async (t) => {
   const { api, addresses, pools, metrics, system } = startController({ p: ["10.0.0.0/32"] })
   api.putService(service("ns/a"))
   api.putService(service("ns/b"))
@@ -432,18 +432,9 @@ test("an invalid Community blocks pool changes, but invalid advertisements and p
     peers: [{ name: "p", labels: {}, spec: { myASN: 0 } }],
   })
   api.configure({ communities: [{ name: "c", labels: {}, spec: { communities: [{ name: "n", value: "1:2:3" }] } }] })
-  await until(async () => (await metrics()).configuration.stale)
-  t.deepEqual(
-    (await metrics()).configuration.errors.map(({ text }) => text),
-    ['parsing community "n": invalid community format: 1:2:3'],
-  )
   pools({ p: ["10.0.0.0/31"] })
-  const { reconciles } = await metrics()
-  api.changeService("ns/a", { labels: { a: "b" } })
-  await until(async () => (await metrics()).reconciles > reconciles)
-  t.is(waiting(), 1)
-  api.configure({ communities: [] })
   await until(() => waiting() === 0)
+  t.false((await metrics()).configuration.stale)
   await system.stop()
 })
 

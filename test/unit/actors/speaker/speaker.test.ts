@@ -348,6 +348,26 @@ test("a configuration without the pool of an announced Service is held back unti
   t.deepEqual(prefixes(speaker), [["router", "198.51.100.1/32"]])
 })
 
+test("a broken peer blocks no new layer 2 pool, and lets no announced Service lose its pool", async (t) => {
+  const speaker = await announcing()
+  await speaker.members("charlie")
+  const before = prefixes(speaker)
+  const peers = plain.peers.map((peer) => ({ ...peer, spec: { ...peer.spec, bfdProfile: "missing" } }))
+  const extra = poolNamed("extra", { addresses: ["198.51.100.0/24"] })
+  await speaker.change((cluster) => cluster.configure({ peers, bfdProfiles: [] }))
+  await speaker.change((cluster) => cluster.configure({ pools: [...plain.pools, extra] }))
+  await speaker.change((cluster) => put(cluster, "new", "198.51.100.1"))
+  t.true(speaker.addresses()?.includes("198.51.100.1"))
+  t.deepEqual(prefixes(speaker), before)
+
+  await speaker.kill("/speaker/announcer")
+  await speaker.change((cluster) => cluster.configure({ pools: [extra] }))
+  t.true(speaker.addresses()?.includes("192.0.2.10"))
+  t.deepEqual(prefixes(speaker), before)
+  t.is(speaker.logged("new configuration rejected").length, 1)
+  t.like((await speaker.status()).configuration, { loaded: true, stale: true, omissions: { peers: ["router"] } })
+})
+
 test("while IPv6 is renumbered, the IPv4 address of a dual-stack Service is never withdrawn", async (t) => {
   const speaker = await announcing()
   const annotations = { "troupe.dev/keep-host-bits": "ipv6=64" }
@@ -542,7 +562,7 @@ test("a speaker joins the ring only when it is ready to announce", async (t) => 
     checkStatuses([await harness.status()])
       .map(({ message }) => message)
       .join("\n"),
-    /charlie: the speaker has not joined the gossip cluster yet because no valid configuration/,
+    /On charlie, the speaker has started since then, so it announces nothing$/,
   )
   await harness.change((cluster) => cluster.configure(plain))
   t.true(joined())

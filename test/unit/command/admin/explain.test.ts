@@ -225,7 +225,14 @@ test("a route without an established session is not announced", (t) => {
 test("a speaker's answer outranks its BGPSessionState, which is written later", (t) => {
   const answer = (node: string, state: string) => {
     const sessions = [{ name: "tor", address: "192.0.2.1", state, transport: {} }]
-    return { node, sessions, bfd: [], services: [], gossip: "off" } as unknown as SpeakerStatus
+    return {
+      node,
+      sessions,
+      bfd: [],
+      services: [],
+      gossip: "off",
+      configuration: { errors: [] },
+    } as unknown as SpeakerStatus
   }
   const written = [sessionState("n1", "Active"), sessionState("n2", "Established"), sessionState("n3", "OpenConfirm")]
   const statuses = [answer("n1", "established"), answer("n2", "connect")]

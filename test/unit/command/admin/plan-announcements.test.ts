@@ -172,6 +172,14 @@ test("a waiting Service gets a released address", (t) => {
   )
 })
 
+test("beside a broken peer, layer 2 changes and BGP stays, and a note says what a restart will cost", (t) => {
+  const present = [...everything, resource("BGPAdvertisement", "bgp"), peer("tor")]
+  const planned = change(present, peer("tor", { bfdProfile: "missing" }), resource("L2Advertisement", "l2"))
+  const { layer2, bgp } = only(t, planned.services).announcements
+  t.deepEqual([planned.valid, layer2.after, bgp.stops], [false, leader("10.0.0.1"), []])
+  t.regex(planned.notes.join(), /until it restarts.* leaves out the session to BGPPeer tor/)
+})
+
 test("assumptions are listed as notes", (t) => {
   const broken = [...machines, wide, pool("b", ["10.0.0.0/30"]), web]
   t.regex(

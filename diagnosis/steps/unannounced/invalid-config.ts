@@ -1,0 +1,13 @@
+import { suggestConfigCheck } from "../../checks.ts"
+import type { DiagnosisFinding } from "../../diagnosis.ts"
+import type { DiagnosisInput } from "../../input.ts"
+import { suggestSpeakerLog } from "../metallb/reports.ts"
+
+/** Blames the configuration's errors. A speaker may have kept an older configuration, or left a part of this one out. */
+export const explainInvalidConfig = (input: DiagnosisInput): Omit<DiagnosisFinding, "effect"> => ({
+  cause: "configuration-not-in-force",
+  reason: "the configuration is invalid, so the speakers do not advertise the address",
+  measured: "the speakers have rejected what the address needs",
+  evidence: input.configurationErrors.slice(0, 5),
+  fix: [...(input.metallb?.mayBeStale ? suggestSpeakerLog(input) : []), suggestConfigCheck(input)],
+})

@@ -1,0 +1,112 @@
+// What a speaker runs of an invalid configuration. `simulation/actors/speaker/power-cut.test.ts` has the common mistakes.
+import test from "ava"
+import { compileUsable } from "../../../config/compile.ts"
+import type { BgpMode } from "../../../config/modes.ts"
+import type { BGPPeerSpec, ConfigResources, ParsedService } from "../../../config/objects.ts"
+import { decideService } from "../../../decisions/announcement/service.ts"
+import { endpoints, service } from "../../support/announcer/objects.ts"
+import { bgpNamed, communityNamed, l2Named, node, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
+
+const peer = (name: string, spec: Partial<BGPPeerSpec> = {}) =>
+  peerNamed(name, { myASN: 1, peerASN: 2, peerAddress: "10.0.0.254", ...spec })
+const valid: ConfigResources = {
+  ...nothing,
+  nodes: [node("alpha")],
+  pools: [poolNamed("p", { addresses: ["192.0.2.0/24"] })],
+  l2Advertisements: [l2Named("l2", {})],
+  bgpAdvertisements: [bgpNamed("all", {})],
+  peers: [peer("tor")],
+  bfdProfiles: [],
+  passwordSecrets: [],
+}
+const dangling = peer("new", { peerAddress: "10.0.0.253", bfdProfile: "missing" })
+
+const compile = (changes: Partial<ConfigResources>, mode: BgpMode = "native", before?: Partial<ConfigResources>) =>
+  compileUsable(
+    { ...valid, ...changes },
+    { nodeName: "alpha", mode },
+    before && compileUsable({ ...valid, ...before }, {}).snapshot,
+  )
+
+function listRoutes({ snapshot }: ReturnType<typeof compile>, ip = "192.0.2.1", over: Partial<ParsedService> = {}) {
+  if (snapshot === undefined) throw new Error("nothing is usable")
+  const view = {
+    nodeName: "alpha",
+    snapshot,
+    nodes: new Map([["alpha", node("alpha")]]),
+    speakers: "off",
+    ignoreExcludeLoadBalancer: false,
+  } as const
+  const { decision } = decideService(service({ ingress: [{ ip }], ...over }), endpoints("alpha"), view)
+  if (decision.kind !== "considered" || decision.bgp.decision.kind !== "announce") return []
+  return decision.bgp.decision.routes.map(({ prefix, communities }) => [prefix, ...communities].join(" "))
+}
+
+test("nothing is usable with an invalid pool or L2Advertisement, unless only the BGP backend objects", (t) => {
+  const changes = [
+    { pools: [poolNamed("p", { addresses: ["nonsense"] })] },
+    { l2Advertisements: [l2Named("l2", { ipAddressPools: ["p", "p"] })] },
+  ]
+  for (const change of changes) t.like(compile(change, "native", {}), { snapshot: undefined, omissions: "all" })
+  const { errors, snapshot } = compile({ pools: [poolNamed("p", { addresses: ["2001:db8::/64"] })] }, "metallb-native")
+  t.deepEqual([errors.length, snapshot?.pools.get("p")?.l2Advertisements.length], [1, 1])
+})
+
+test("a peer whose BFD profile is invalid gets no session", (t) => {
+  const bfdProfiles = [{ name: "missing", labels: {}, spec: { detectMultiplier: 1 } }]
+  t.like(compile({ peers: [peer("tor"), dangling], bfdProfiles }), { omissions: { peers: ["new"] } })
+})
+
+test("FRR gets only one of two conflicting peers, and a broken peer displaces no other", (t) => {
+  const listPeers = (other: typeof dangling) =>
+    compile({ peers: [peer("tor"), other] }, "frr").snapshot?.peers.map(({ name }) => name)
+  t.deepEqual(listPeers(peer("twin")), ["tor"])
+  t.deepEqual(listPeers(peer("a-twin", { bfdProfile: "missing" })), ["tor"])
+})
+
+test("an IPv6 range beside BFD's echo mode is an error that costs no route", (t) => {
+  const usable = compile({
+    pools: [poolNamed("p", { addresses: ["192.0.2.0/24", "2001:db8::/64"] })],
+    peers: [peer("tor", { bfdProfile: "echo" })],
+    bfdProfiles: [{ name: "echo", labels: {}, spec: { echoMode: true } }],
+  })
+  t.deepEqual(usable.omissions, { peers: [], advertisements: [] })
+  t.deepEqual(listRoutes(usable), ["192.0.2.1/32"])
+})
+
+test("no route is sent if one of its attributes is in doubt", (t) => {
+  const beside = (spec: Parameters<typeof bgpNamed>[1]) => ({
+    bgpAdvertisements: [bgpNamed("all", {}), bgpNamed("tag", spec)],
+  })
+  const define = (...values: string[]) =>
+    values.map((value, i) => communityNamed(`c${i}`, { communities: [{ name: "x", value }] }))
+  t.deepEqual(listRoutes(compile({ ...beside({ communities: ["x"] }), communities: define("1:1", "1:2") })), [])
+  t.is(listRoutes(compile({ ...beside({ communities: ["x"] }), communities: define("1:1", "1:1") })).length, 2)
+  t.deepEqual(listRoutes(compile({ bgpAdvertisements: [bgpNamed("long", { asPathPrepend: 2 })] }, "frr")), [])
+
+  const malformed = [{ matchLabels: { "not a key": "" } }]
+  for (const field of ["ipAddressPoolSelectors", "nodeSelectors", "serviceSelectors"])
+    t.deepEqual(listRoutes(compile(beside({ communities: ["1:1"], [field]: malformed }))), [], field)
+
+  const forOthers = compile(beside({ communities: ["x"], serviceSelectors: [{ matchLabels: { app: "other" } }] }))
+  t.deepEqual(listRoutes(forOthers), ["192.0.2.1/32"])
+  t.deepEqual(listRoutes(forOthers, "192.0.2.1", { annotations: { "metallb.io/allow-shared-ip": "key" } }), [])
+})
+
+test("the last valid routes stay with their addresses, whatever happens to the pools", (t) => {
+  const before = {
+    pools: [poolNamed("p", { addresses: ["192.0.2.0/24"] }), poolNamed("q", { addresses: ["198.51.100.0/24"] })],
+    bgpAdvertisements: [
+      bgpNamed("p", { ipAddressPools: ["p"], aggregationLength: 24 }),
+      bgpNamed("q", { ipAddressPools: ["q"], communities: ["1:1"] }),
+    ],
+  }
+  for (const name of ["p", "renamed"]) {
+    const pools = [poolNamed(name, { addresses: ["192.0.2.0/24", "198.51.100.0/25", "203.0.113.0/28"] })]
+    const usable = compile({ pools, peers: [dangling] }, "native", before)
+    t.deepEqual(
+      ["192.0.2.1", "198.51.100.1", "203.0.113.1"].map((ip) => listRoutes(usable, ip)),
+      [["192.0.2.0/24"], ["198.51.100.1/32 1:1"], []],
+    )
+  }
+})
