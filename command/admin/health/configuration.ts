@@ -38,8 +38,8 @@ export function checkConfiguration(errors: readonly string[], cost: RestartCost)
 /** Says what the next restart of a speaker will cost, or what it has cost. The text has no final period. */
 function describeCost({ omissions, restarted, isKept }: RestartCost): string {
   if (restarted.length === 0) return `Each speaker ${describeRestart(omissions)}`
-  const others = isKept ? ". The other speakers follow at their next restart" : ""
-  return `On ${formatList(restarted)}, the speaker has started since then, so it ${describeLoss(omissions)}${others}`
+  const others = isKept ? ". The same will happen to each speaker that restarts" : ""
+  return `On ${formatList(restarted)}, the speaker has started with this error, so it ${describeLoss(omissions)}${others}`
 }
 
 /** Says what a running speaker does with an invalid configuration, now and after a restart. The subject is left to the caller. */

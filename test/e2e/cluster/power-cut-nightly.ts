@@ -27,7 +27,6 @@ import { frrK8sNamespace, installFrrK8s } from "./frr-k8s.ts"
 const [backend = "native"] = process.argv.slice(2)
 const cluster = await startCluster({
   name: `power${process.pid}`,
-  stacked: true,
   frr: backend !== "native",
   onProgress: console.log,
 })

@@ -191,7 +191,7 @@ test("a viewer learns what a restart will cost, and after the restart sees one c
     ...nodes.map((at) => pod("speaker", at, false, { state: { running: { startedAt: ago(9) } } })),
   ]
   t.regex(assess(before).messages.join("\n"), /^.*until it restarts.* the session to BGPPeer second.*$/)
-  t.regex(assess(after).messages.join("\n"), /^.*has started since then.* the session to BGPPeer second.*$/)
+  t.regex(assess(after).messages.join("\n"), /^.*has started with this error.* the session to BGPPeer second.*$/)
   t.is(buildModel(after).health.problems.length, 1)
   t.is(buildModel(after).services[0]?.problem, undefined)
   const explained = explainService(set(...after), "default/web", { ...options, hasAllPods: true })

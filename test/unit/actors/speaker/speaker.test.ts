@@ -562,7 +562,7 @@ test("a speaker joins the ring only when it is ready to announce", async (t) => 
     checkStatuses([await harness.status()])
       .map(({ message }) => message)
       .join("\n"),
-    /On charlie, the speaker has started since then, so it announces nothing$/,
+    /On charlie, the speaker has started with this error, so it announces nothing$/,
   )
   await harness.change((cluster) => cluster.configure(plain))
   t.true(joined())
