@@ -1,11 +1,12 @@
 import { type Outcome, runScenario } from "../../support/simulated/run.ts"
 import type { Scenario, TimedFault } from "../../support/simulated/scenario.ts"
+import { isAlwaysForbidden } from "./verdict.ts"
 
 /** The maximum number of runs for shrinking. */
 const maxRuns = 60
 const minMs = 400
 
-/** Removes faults and halves durations for as long as the same invariant is violated. A crash on the way replaces it. */
+/** Removes faults and halves durations for as long as the same invariant is violated. A crash or a stuck address on the way replaces it. */
 export async function shrink(outcome: Outcome, onProgress: (text: string) => void = () => undefined): Promise<Outcome> {
   let smallest = outcome
   let runs = 0
@@ -13,7 +14,7 @@ export async function shrink(outcome: Outcome, onProgress: (text: string) => voi
     if (++runs > maxRuns) return false
     const tried = await runScenario(scenario)
     const invariant = tried.violation?.invariant
-    if (invariant !== "crashed" && invariant !== smallest.violation?.invariant) return false
+    if (!isAlwaysForbidden(invariant) && invariant !== smallest.violation?.invariant) return false
     smallest = tried
     onProgress(`${smallest.scenario.faults.length} faults, ${scenario.hosts} hosts after ${runs} plays`)
     return true
