@@ -115,19 +115,3 @@ spec:
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
----
-# `kubectl drain` moves one controller at a time.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: controller
-  namespace: metallb-system
-  labels:
-    app: metallb
-    component: controller
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels:
-      app: metallb
-      component: controller

@@ -329,3 +329,7 @@ test("the ServiceMonitors give the Prometheus jobs the names that they have with
   })
   t.deepEqual(jobs, ["metallb-controller-monitor-service", "metallb"])
 })
+
+test("no disruption budget blocks the drain of the only worker", async (t) => {
+  t.false((await render({ values: {} })).some(({ kind }) => kind === "PodDisruptionBudget"))
+})
