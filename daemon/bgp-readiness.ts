@@ -32,6 +32,13 @@ export function createBgpReadiness(clock: Pick<Clock, "monotonicMs">, takenOver?
         awaitedPeers?.length === 0 && served.length > 0 && served.every(({ state }) => state === "established")
       if (!isReady && missing.length > 0 && !isAllUp)
         return `waiting for the BGP sessions that frr-k8s had: ${missing.join(", ")}. To go on without them, delete this node's FRRConfiguration and then this Pod`
+
+      // The limit is for the router. On a slow node, the BGP thread alone can take longer to load.
+      if (!isReady && sessions.length === 0 && (awaitedPeers?.length ?? 0) > 0) {
+        fromMs = undefined
+        return "waiting for the BGP backend to start"
+      }
+
       fromMs ??= clock.monotonicMs()
       isReady ||= awaitedPeers?.length === 0 || clock.monotonicMs() - fromMs >= maxWaitMs
       if (isReady) {

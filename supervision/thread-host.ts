@@ -8,7 +8,7 @@ import type { ActorTreeNode } from "./introspection.ts"
 import type { ActorRuntime } from "./actor-runtime.ts"
 import type { ActorRef } from "./reference.ts"
 import { type ThreadControl, ThreadPort, type ThreadEnvelope } from "./thread-port.ts"
-import { readThreadUsage } from "./thread-usage.ts"
+import { listThreadIds, readThreadUsage } from "./thread-usage.ts"
 
 /** The data that a new worker thread receives from its parent, as Node's `workerData`. */
 export interface ThreadStartData {
@@ -37,8 +37,8 @@ export interface WorkerThreadSpec {
 export const defaultWatchdog = { everyMs: 2_000, silentMs: 6_000 }
 /** A thread that gets no CPU has this many times as long. With the default, that is BGP's default hold time of 90 s. */
 const starvedFactor = 15
-/** The timeout for a new worker to call `serveThread`. */
-const loadMs = 30_000
+/** How long a new worker may compute or sleep before it calls `serveThread`. */
+const defaultLoadMs = 30_000
 /** The timeout for `terminate`. A worker in a system call does not exit immediately. */
 const terminateMs = 5_000
 const snapshotMs = 1_000
@@ -127,12 +127,13 @@ class ThreadHost {
   #reason: string | undefined
   #ended: Exit | undefined
   #silentMs = 0
-  /** The part of the silence in which the worker waited for a CPU. A restart would only cost more of it. */
-  #starvedMs = 0
+  /** The part of the silence in which the worker did not wait for a CPU. A restart would only cost more of that. */
+  #hungMs = 0
+  /** The threads that appeared with the worker. It can tell its own ID only after it has loaded. */
+  #newThreadIds: readonly string[] = []
   #threadId: string | undefined
   /** The worker's CPU time at the previous unanswered ping. */
   #cpuMs: number | undefined
-  #silentLimitMs = loadMs
   #cancelTimer: CancelFunction | undefined
   #cancelTerminateTimeout: CancelFunction | undefined
 
@@ -169,9 +170,13 @@ class ThreadHost {
       config,
       terminated: this.#terminated,
     }
+
+    const oldThreadIds = listThreadIds()
     // Turn off Node's file descriptor tracking. Node would warn when code in `io/` closes a descriptor that Node did not open.
     const worker = new Worker(new URL(url), { name: id, workerData: startData, trackUnmanagedFds: false })
     this.#worker = worker
+    this.#newThreadIds = [...listThreadIds().difference(oldThreadIds)]
+
     const link = new ThreadPort({
       runtime: this.#runtime,
       post: (batch) => worker.postMessage(batch, []),
@@ -187,7 +192,7 @@ class ThreadHost {
     this.#runtime.threads.set(instance.location, link)
     for (const message of instance.takeUnread()) link.send(instance.ref(), message)
     worker.on("message", (batch: readonly ThreadEnvelope[]) => {
-      this.#silentMs = this.#starvedMs = 0
+      this.#silentMs = this.#hungMs = 0
       this.#cpuMs = undefined
       link.receiveBatch(batch)
     })
@@ -280,7 +285,6 @@ class ThreadHost {
         this.#isLoaded = true
         this.#threadId = message.threadId
         if (this.#reason !== undefined) void this.#worker?.terminate()
-        this.#silentLimitMs = this.#thread.liveness.silentMs
         return
       case "ready":
         return this.#resolveStart?.()
@@ -310,29 +314,35 @@ class ThreadHost {
    * parent thread is not mistaken for a hang. All workers are pinged at the same moment, to reduce wake-ups.
    */
   #ping(): void {
-    const { everyMs } = this.#thread.liveness
+    const { everyMs, silentMs, loadMs = defaultLoadMs } = this.#thread.liveness
     const { clock, timers } = this.#runtime.environment
     const nowMs = clock.monotonicMs()
     const nextMs = Math.round(nowMs / everyMs + 1) * everyMs
     this.link?.control({ kind: "ping" })
     this.#cancelTimer = timers.after(nextMs - nowMs, () => {
-      if (this.#silentMs > 0) this.#countStarvation(everyMs)
+      this.#hungMs += this.#silentMs > 0 ? this.#measureHang(everyMs) : everyMs
       this.#silentMs += everyMs
-      const hungMs = Math.max(this.#silentMs - this.#starvedMs, this.#silentMs / starvedFactor)
-      if (hungMs < this.#silentLimitMs) return this.#ping()
+      if (this.#hungMs < (this.#isLoaded ? silentMs : loadMs)) return this.#ping()
+
       this.terminate(
         `the worker thread "${this.#thread.id}" was terminated because it did not respond for ${this.#silentMs} ms`,
       )
+      // `terminate` lets a worker finish loading, but one that spins never will.
+      if (!this.#isLoaded && (this.#cpuMs ?? 0) > loadMs / 2) void this.#worker?.terminate()
     })
   }
 
-  /** A hung worker sleeps or spins. One that is active without using the CPU is starved. */
-  #countStarvation(intervalMs: number): void {
+  /** Returns how much of a silent interval counts as a hang. A hung worker sleeps or spins. A starved one is active without a CPU. */
+  #measureHang(intervalMs: number): number {
+    this.#threadId ??= this.#newThreadIds.find((id) => readThreadUsage(id)?.name === this.#thread.id.slice(0, 15))
     const usage = this.#threadId === undefined ? undefined : readThreadUsage(this.#threadId)
-    if (usage === undefined) return
-    const usedMs = usage.cpuMs - (this.#cpuMs ?? usage.cpuMs)
+    if (usage === undefined) return intervalMs
+    const usedMs = Math.min(intervalMs, usage.cpuMs - (this.#cpuMs ?? usage.cpuMs))
     this.#cpuMs = usage.cpuMs
-    if (usage.isActive) this.#starvedMs += Math.max(0, intervalMs - usedMs)
+
+    // Loading may take any time while it makes progress, because a new worker would be no faster.
+    if (!this.#isLoaded && usedMs > 0) return usedMs
+    return usage.isActive ? Math.max(usedMs, intervalMs / starvedFactor) : intervalMs
   }
 
   #finish(fallback: string): void {

@@ -3,6 +3,8 @@ import path from "node:path"
 
 /** What Linux knows about a thread of this process. */
 export interface ThreadUsage {
+  /** Its first 15 bytes. */
+  readonly name: string
   /** False while it sleeps. True while it runs, or waits for a CPU or for a page from disk. */
   readonly isActive: boolean
   readonly cpuMs: number
@@ -20,6 +22,15 @@ export function readThreadId(): string | undefined {
   }
 }
 
+/** Returns the kernel's IDs of all threads of this process, or none without /proc. */
+export function listThreadIds(): ReadonlySet<string> {
+  try {
+    return new Set(fs.readdirSync("/proc/self/task"))
+  } catch {
+    return new Set()
+  }
+}
+
 /** Returns undefined if the thread has ended. */
 export function readThreadUsage(threadId: string): ThreadUsage | undefined {
   try {
@@ -27,7 +38,8 @@ export function readThreadUsage(threadId: string): ThreadUsage | undefined {
     // See proc_pid_stat(5). The name in parentheses may contain spaces.
     const [state, ...fields] = stat.slice(stat.lastIndexOf(")") + 2).split(" ")
     const [userTicks, systemTicks] = [Number(fields[10]), Number(fields[11])]
-    return { isActive: state === "R" || state === "D", cpuMs: (userTicks + systemTicks) * tickMs }
+    const name = stat.slice(stat.indexOf("(") + 1, stat.lastIndexOf(")"))
+    return { name, isActive: state === "R" || state === "D", cpuMs: (userTicks + systemTicks) * tickMs }
   } catch {
     return undefined
   }

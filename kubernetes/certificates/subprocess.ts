@@ -51,7 +51,8 @@ export async function spawnIssueSelfSigned(nowMs: number): Promise<KeyPair> {
 
 const toKeyPair = ({ cert, key }: PemKeyPair): KeyPair => ({ cert, key: new SecretText(key) })
 
-const timeoutMs = 60_000
+/** As generous as the startup probe. On a slow node with a CPU limit, a second try would be no faster. */
+const timeoutMs = 300_000
 /**
  * The path of the script that issues certificates in a child process. Its extension is `.ts` in the source tree, and `.mjs` in
  * the container image.

@@ -1,13 +1,19 @@
 import fs from "node:fs"
 import path from "node:path"
+import type { ExecutionContext } from "ava"
 import type { Actor } from "../../../supervision/actor.ts"
+import { listThreadIds, readThreadUsage } from "../../../supervision/thread-usage.ts"
 import { createActorRef } from "../../../supervision/system.ts"
 import { namespaces } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
-import { start } from "../../support/supervision/harness.ts"
+import { scripted, start } from "../../support/supervision/harness.ts"
+import { until } from "../../support/until.ts"
+import { expectCrashes } from "../../support/crashes.ts"
 import type { WorkerMessage } from "../../support/supervision/threads/worker.ts"
 
-const test = requires(namespaces)
+expectCrashes(/^the worker thread /)
+
+const test = requires(namespaces).serial
 
 /** Limits this process to 5% of a core. Returns a function that lifts the limit. */
 function limitCpu(): () => void {
@@ -54,4 +60,35 @@ test("a thread that is silent only for lack of CPU is not restarted", async (t) 
   system.send(worker, { kind: "compute", ms: 250 })
   const sum = await system.ask<WorkerMessage, number>(worker, (replyTo) => ({ kind: "get", replyTo }), 100_000)
   t.deepEqual(sum, { ok: true, value: 1 })
+})
+
+/** Starts a thread that computes for `cpuMs` while it loads. Its limit is 3 s. */
+async function startSlowLoad(t: ExecutionContext, id: string, cpuMs: number) {
+  const { system } = start()
+  t.teardown(() => system.stop())
+  const shared = new Int32Array(new SharedArrayBuffer(8))
+  const url = new URL("../../support/supervision/threads/slow-load.ts", import.meta.url).href
+  const entry = { kind: "module", url, config: { shared, cpuMs } } as const
+  const liveness = { everyMs: 500, silentMs: 10_000, loadMs: 3_000 }
+  const actor = scripted({ start: (context) => void context.spawnThread({ id, entry, liveness }) })
+  system.spawn({ id: "parent", actor, config: undefined })
+
+  await until(() => Atomics.load(shared, 0) > 0, "a worker")
+  return { system, shared }
+}
+
+test("a thread that loads slowly for lack of CPU may finish", async (t) => {
+  const { system, shared } = await startSlowLoad(t, "slow", 300)
+  const liftLimit = limitCpu()
+  await until(() => Atomics.load(shared, 1) > 0, "the end of its work").finally(liftLimit)
+
+  const slow = createActorRef<WorkerMessage>("/parent/slow")
+  const sum = await system.ask<WorkerMessage, number>(slow, (replyTo) => ({ kind: "get", replyTo }), 100_000)
+  t.deepEqual([sum.ok, Atomics.load(shared, 0)], [true, 1])
+})
+
+test("a thread that spins while it loads is ended and replaced", async (t) => {
+  const { shared } = await startSlowLoad(t, "spinning", Infinity)
+  await until(() => Atomics.load(shared, 1) > 0, "a second worker")
+  t.is([...listThreadIds()].filter((id) => readThreadUsage(id)?.name === "spinning").length, 1)
 })

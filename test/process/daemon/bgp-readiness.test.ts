@@ -4,9 +4,10 @@ import { createBgpReadiness } from "../../../daemon/bgp-readiness.ts"
 function start() {
   let nowMs = 5_000
   const readiness = createBgpReadiness({ monotonicMs: () => nowMs })
-  return (afterMs: number, awaitedPeers: readonly string[] | undefined) => {
+  return (afterMs: number, awaitedPeers: readonly string[] | undefined, isLoaded = true) => {
     nowMs = 5_000 + afterMs
-    return readiness.getWaitReason(awaitedPeers)
+    const sessions = awaitedPeers?.map((name) => ({ name, address: "192.0.2.1", state: "connect" }) as const)
+    return readiness.getWaitReason(awaitedPeers, isLoaded ? sessions : [])
   }
 }
 
@@ -23,6 +24,14 @@ test("a router that is down delays readiness by 30 s", (t) => {
   at(0, ["router"])
   t.truthy(at(29_000, ["router"]))
   t.is(at(30_000, ["router"]), undefined)
+})
+
+test("the time in which the BGP thread loads does not count against the router", (t) => {
+  const at = start()
+  at(0, undefined)
+  t.is(at(100_000, ["router"], false), "waiting for the BGP backend to start")
+  t.truthy(at(110_000, ["router"]))
+  t.is(at(140_000, ["router"]), undefined)
 })
 
 test("a speaker that cannot restore a session of frr-k8s halts the rollout", async (t) => {
