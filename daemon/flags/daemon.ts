@@ -167,7 +167,7 @@ const speakerOnly = defineFlags([
   {
     name: "ml-bindaddr",
     env: "METALLB_ML_BIND_ADDR",
-    help: "Local address for gossip among the speakers. If empty, gossip is disabled.",
+    help: "Local address for gossip among the speakers. The speaker exits if it cannot find this address on the node. If empty, gossip is disabled.",
   },
   { name: "ml-bindport", env: "METALLB_ML_BIND_PORT", help: "Gossip port. If empty, 7946 is used." },
   {

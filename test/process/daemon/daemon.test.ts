@@ -119,6 +119,11 @@ for (const [what, args, message] of [
     ["speaker", ...quiet, "--node-name=a", "--ml-bindaddr=0.0.0.0", "--ml-labels=a=b"],
     /^troupe: --ml-bindaddr 0\.0\.0\.0: other speakers cannot connect to it/,
   ],
+  [
+    "the node's old IP address",
+    ["speaker", ...quiet, "--node-name=a", "--ml-bindaddr=203.0.113.77", "--ml-labels=a=b"],
+    /^troupe: --ml-bindaddr 203\.0\.113\.77: this node has no such IP address/,
+  ],
   ["an unknown command", ["juggle"], /unknown command 'juggle'/],
   ["no daemon at the socket", ["actors", "--socket=/nowhere.sock"], /^troupe: no response from \/nowhere.sock: /],
 ] as const) {
