@@ -4,7 +4,7 @@ import { requires } from "../../support/requires.ts"
 
 const test = requires(namespaces, kubeApiServerProgram, helmProgram, kubectlProgram, "unshare")
 
-test("a real API server with our webhook accepts every manifest of the pages", async (t) => {
+test("a real API server with our webhook accepts every manifest of the pages, also after a restore", async (t) => {
   const timeoutMs = 10 * 60_000
   t.timeout(timeoutMs)
   const { code, out, error } = await runProgram(
