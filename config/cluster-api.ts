@@ -294,6 +294,7 @@ export interface SessionState {
   readonly peer: string
   readonly vrf?: string
   readonly resolved?: ResolvedFields
+  readonly restartRisk?: string
   readonly bgpStatus: "Idle" | "Connect" | "Active" | "OpenSent" | "OpenConfirm" | "Established"
   readonly bfdStatus: "up" | "down" | "init" | "adminDown" | "N/A"
   /** When the session was established, in Unix milliseconds. Absent unless it is established now. */

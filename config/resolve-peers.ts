@@ -49,6 +49,30 @@ export function resolvePeers(
   })
 }
 
+/**
+ * Finds the sessions that rest on `LastValues`, which a new speaker lacks. Returns what that speaker would find, by the peer's name.
+ * @param running The result of `resolvePeers` for `peers` and `host`.
+ */
+export function findRestartRisks(
+  peers: readonly Peer[],
+  host: HostFacts,
+  running: readonly Peer[],
+): ReadonlyMap<string, string> {
+  const risks = new Map<string, string>()
+  for (const [i, fresh] of resolvePeers(peers, host).entries()) {
+    const current = running[i]
+    if (current === undefined || current.session.unresolved !== undefined) continue
+
+    const changes = listSources(fresh.from).flatMap(([field]) => {
+      const [now, then] = [current.resolved?.[field], fresh.resolved?.[field]]
+      return now === then ? [] : `${field} would change from ${now} to ${then}`
+    })
+    const risk = fresh.session.unresolved ?? changes.join(", and ")
+    if (risk !== "") risks.set(fresh.name, risk)
+  }
+  return risks
+}
+
 function toUnresolved(peer: Peer, unresolved: string): Peer {
   const { myASN, peerASN, port, holdSeconds, families = [getPeerFamily(peer)] } = peer.session
   const session = { myASN, peerASN, address: "", port, holdSeconds, families, unresolved }

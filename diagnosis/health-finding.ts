@@ -24,6 +24,7 @@ export const alertsByKind = {
   "values-refused": ["MetalLBStaleConfig"],
   "frr-not-applied": ["TroupePrefixesNotSent"],
   "session-down": ["MetalLBBGPSessionDown", "TroupeBGPPeerUnresolved"],
+  "session-at-risk": [],
   "bfd-down": ["TroupeBFDSessionDown"],
   "witness-down": ["TroupeWitnessDown"],
   "split-brain": ["TroupeSplitBrain", "TroupeAddressAnnouncedTwice"],

@@ -51,6 +51,7 @@ export function buildSessionStates(
         lastError,
         failure,
         blockedFamilies,
+        restartRisk: byName.get(name)?.restartRisk,
       })
       return [name, status] as const
     }),
@@ -61,9 +62,10 @@ export function buildSessionStates(
  * Summarizes each peer by what must be written soon: whether its sessions are up, and which values the node has found.
  */
 export const summarizeSessionStates = (sessions: SessionStates): readonly unknown[] =>
-  [...sessions].map(([name, { bgpStatus, bfdStatus, resolved }]) => [
+  [...sessions].map(([name, { bgpStatus, bfdStatus, resolved, restartRisk }]) => [
     name,
     bgpStatus === "Established",
     bfdStatus,
     resolved,
+    restartRisk,
   ])

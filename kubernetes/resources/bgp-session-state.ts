@@ -29,6 +29,9 @@ const status = objectSchema("The state of the BGP session.", {
       routerID: stringSchema("The router knows this node by this BGP router ID."),
     },
   ),
+  restartRisk: stringSchema(
+    "Why the session would end or change if the speaker restarted now, for example because the node has gained a second default gateway.",
+  ),
   establishedSince: stringSchema({
     format: "date-time",
     description: "The time at which the session was established. Absent while it is down.",

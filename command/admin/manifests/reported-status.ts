@@ -40,6 +40,7 @@ export interface ReportedSession {
   /** The state as in BGPSessionState, such as `Established`. */
   readonly state: string
   readonly lastError: string
+  readonly restartRisk?: string
   readonly bfd: string
   readonly failure?: SessionFailure
   readonly blockedFamilies: readonly BlockedFamily[]
@@ -115,6 +116,7 @@ const readSession = (status: JsonObject): ReportedSession =>
     address: asString(status["peer"]),
     state: asString(status["bgpStatus"]),
     lastError: asString(status["lastError"]),
+    restartRisk: asString(status["restartRisk"]) || undefined,
     bfd: asString(status["bfdStatus"]),
     failure: readFailure(status),
     blockedFamilies: asArray(status["blockedFamilies"])

@@ -122,6 +122,7 @@ function buildStatus(node: string, peerName: string, session: SessionState): Jso
     vrf,
     peerName,
     resolved: session.resolved,
+    restartRisk: session.restartRisk?.slice(0, maxErrorLength),
     establishedSince: establishedSinceMs === undefined ? undefined : formatTimestamp(establishedSinceMs),
     lastError: lastError?.slice(0, maxErrorLength),
     failure: failure?.kind,

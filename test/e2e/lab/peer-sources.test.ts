@@ -2,6 +2,8 @@ import fs from "node:fs"
 import type { ExecutionContext } from "ava"
 import { fetchSpeakerStatus } from "../../../command/admin/connect/debug-client.ts"
 import { getDebugSocketPath } from "../../../command/admin/connect/local-labs.ts"
+import { checkSessions, listSessions } from "../../../command/admin/health/speakers.ts"
+import { readReportedStatus } from "../../../command/admin/manifests/reported-status.ts"
 import type { LabObject } from "../../../command/lab/kube.ts"
 import { startTestLab } from "../../../command/lab/lab.ts"
 import { createLabLayout, getKubeconfigPath, type Host } from "../../../command/lab/layout.ts"
@@ -19,6 +21,7 @@ import { isNightly, requires } from "../../support/requires.ts"
 const metallb = process.env["TROUPE_TEST_METALLB"]
 const asnLabel = "example.com/router-asn"
 
+const statesPath = `/apis/troupe.dev/v1beta1/namespaces/${systemNamespace}/bgpsessionstates`
 const limitMs = 240_000
 
 const identify = (kind: string, name: string): LabObject => ({
@@ -144,6 +147,24 @@ async function changeGateway(racks: Racks): Promise<void> {
   await racks.expectRoute("b", two.address)
 }
 
+/** Gives the first node a second gateway for a while. */
+async function addGateway(t: ExecutionContext, racks: Racks): Promise<void> {
+  const { lab, one, run } = racks
+  // A viewer cannot ask the speakers, and has only their BGPSessionStates.
+  const checkAsViewer = async () => {
+    const states = await lab.kube.list(statesPath)
+    const { sessions } = readReportedStatus(states.map((state) => ({ ...state, kind: "BGPSessionState" })))
+    return checkSessions(listSessions([], sessions)).some(({ kind }) => kind === "session-at-risk")
+  }
+
+  await runIpBatch(one.namespace, ["route replace default nexthop via 192.0.2.1 nexthop via 192.0.2.5"])
+  await pollUntil("waiting for the warning", limitMs, checkAsViewer, 200)
+  t.regex(await run("status"), /next restart .* to racks on node-1 \(node-1: the default route has several next hops/)
+
+  await racks.setGateway(one, lab.layout.router)
+  await pollUntil("waiting for the warning to end", limitMs, async () => !(await checkAsViewer()), 200)
+}
+
 async function useLinkLocal(racks: Racks, source: string): Promise<void> {
   await runIpBatch(racks.one.namespace, ["route add default via fe80::1 dev eth0"])
   await racks.applyPeer(
@@ -159,7 +180,7 @@ labTest("bird")(`one BGPPeer serves two racks, and has a way back${metallb ? " t
   const racks = await startRacks(t, "native")
   const { lab, one, two, run } = racks
   const { kube, layout, processes } = lab
-  const listStates = () => kube.list(`/apis/troupe.dev/v1beta1/namespaces/${systemNamespace}/bgpsessionstates`)
+  const listStates = () => kube.list(statesPath)
   const expectState = (name: string, text: string) =>
     pollUntil(`waiting for ${text} in ${name}`, limitMs, async () =>
       (await listStates()).some((state) => state.metadata.name === name && JSON.stringify(state).includes(text)),
@@ -172,6 +193,7 @@ labTest("bird")(`one BGPPeer serves two racks, and has a way back${metallb ? " t
   })
   const before = await racks.readSession(one)
   await changeGateway(racks)
+  await addGateway(t, racks)
 
   // A second BGPPeer shows when the speaker has seen that the route is gone.
   await racks.applyPeer("second", { "peer-address": "default-gateway:eth0" })
@@ -235,6 +257,7 @@ if (isNightly)
       const racks = await startRacks(t, "frr")
       await connectRacks(racks)
       await changeGateway(racks)
+      await addGateway(t, racks)
       await useLinkLocal(racks, "default-gateway:eth0")
       t.like(await racks.readSession(racks.one, "six"), { address: "eth0", transport: { interface: "eth0" } })
     },

@@ -3,11 +3,11 @@ import { buildFrrConfiguration } from "../../../actors/frr/neighbors.ts"
 import { selectBfdSessions } from "../../../actors/peers/bfd-paths.ts"
 import { selectDesiredPeers } from "../../../actors/peers/sessions.ts"
 import type { DefaultRoute } from "../../../common/host-network.ts"
-import { ok } from "../../../common/result.ts"
+import { err, ok } from "../../../common/result.ts"
 import { compileConfiguration } from "../../../config/compile.ts"
 import { type BgpMode, findModeWarnings } from "../../../config/modes.ts"
 import type { BGPPeerSpec } from "../../../config/objects.ts"
-import { type HostFacts, resolvePeers } from "../../../config/resolve-peers.ts"
+import { findRestartRisks, type HostFacts, resolvePeers } from "../../../config/resolve-peers.ts"
 import type { Peer } from "../../../config/snapshot.ts"
 import { findConfiguredAddresses } from "../../../decisions/allocation/addresses-in-use.ts"
 import { reviewAdmission } from "../../../kubernetes/webhooks/review.ts"
@@ -108,6 +108,26 @@ test("an established session keeps a value that vanishes, unless its source was 
   t.is(again(host([via("10.0.0.2")]), true)?.address, "10.0.0.2")
   t.truthy(again(host([]), true, compile([peer({ "peer-address": "default-gateway:eth9" })]))?.unresolved)
 })
+
+for (const mode of ["native", "frr", "frr-k8s"] as const)
+  test(`${mode}: each value that a session only remembers is a risk for the next restart`, (t) => {
+    const from = { ...gateway, "source-address": "subnet:10.9.0.0/24", "router-id": "subnet:10.8.0.0/24" }
+    const peers = compile([peer(from)], mode)
+    const [routes, addresses] = [[via("10.0.0.1")], ["10.9.0.5", "10.8.0.5"]]
+    const last = new Map([["p", { ...resolvePeers(peers, host(routes, ...addresses))[0], isUp: true }]])
+    const findRisk = (facts: HostFacts) => findRestartRisks(peers, facts, resolvePeers(peers, facts, last)).get("p")
+
+    t.regex(findRisk(host([...routes, via("10.0.0.2")], ...addresses)) ?? "", /several next hops/)
+    t.is(findRisk(host([], ...addresses)), "the node has no IPv4 default gateway")
+    t.is(findRisk({ ...host([], ...addresses), routes: new Map([["p", err({ message: "no VRF" })]]) }), "no VRF")
+    t.is(findRisk(host(routes, "10.8.0.5")), "the node has no address in 10.9.0.0/24")
+    t.is(findRisk(host(routes, "10.9.0.4", ...addresses)), "sourceAddress would change from 10.9.0.5 to 10.9.0.4")
+    t.is(findRisk(host(routes, "10.8.0.4", ...addresses)), "routerID would change from 10.8.0.5 to 10.8.0.4")
+
+    t.is(findRisk(host([...routes, via("10.0.0.2", 100)], ...addresses, "10.9.0.6")), undefined)
+    t.is(findRisk(host([via("10.0.0.2")], ...addresses)), undefined, "the session has followed")
+    t.is(findRisk(host([via("10.0.0.2"), via("10.0.0.3")], ...addresses)), undefined, "the session has ended")
+  })
 
 test("pairs of BGPPeers are judged by their sources, and then by their values", (t) => {
   const pair = (from: Readonly<Record<string, string>>) => [peer(gateway), peer(from, {}, "q")]

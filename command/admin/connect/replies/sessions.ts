@@ -27,6 +27,7 @@ export const sessionState = {
   sinceMs: "number",
   "lostMs?": "number",
   "passwordChangedMs?": "number",
+  "restartRisk?": "string",
   "lastError?": "string",
   "failure?": {
     kind: oneOf(...failureKinds),

@@ -107,6 +107,9 @@ spec:
                     routerID:
                       type: string
                       description: The router knows this node by this BGP router ID.
+                restartRisk:
+                  type: string
+                  description: Why the session would end or change if the speaker restarted now, for example because the node has gained a second default gateway.
                 establishedSince:
                   type: string
                   format: date-time
