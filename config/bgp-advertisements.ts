@@ -1,7 +1,7 @@
 import { apiGroup } from "../common/api-group.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { IpFamily } from "../protocols/ip.ts"
-import { getShortestLength } from "../protocols/ip-range.ts"
+import { type AddressRange, getShortestLength } from "../protocols/ip-range.ts"
 import {
   checkDuplicates,
   checkDuplicateSelectors,
@@ -46,18 +46,24 @@ export function parseBgpAdvertisements(
     const selected = selectPools(spec, pools, addError)
     const isAmbiguous = spec.communities?.some((text) => aliases.get(text)?.isAmbiguous)
     const isUsable = isValid() && !isAmbiguous && !unsupported.has(name)
+    const invalid = toInvalid(advertisement, spec, nodes)
 
-    const usable = selected.filter((pool) => {
-      const own = collectErrors(errors, "BGPAdvertisement", name)
-      const present = attached.get(pool.name)?.filter(({ isInvalid }) => !isInvalid) ?? []
-      checkAgainstPool(advertisement, pool, present, own.addError)
-      return isUsable && own.isValid()
-    })
-    for (const pool of usable) attached.get(pool.name)?.push(advertisement)
+    for (const pool of selected) {
+      const present = attached.get(pool.name) ?? []
+      const narrow = checkAggregation(advertisement, pool, addError)
+      const conflicts = collectErrors(errors, "BGPAdvertisement", name)
+      checkConflicts(advertisement, pool, present, conflicts.addError)
+      if (!isUsable || !conflicts.isValid() || narrow.size === pool.entries.length) present.push(invalid)
+      else if (narrow.size === 0) present.push(advertisement)
+      else {
+        // The webhook admits a new range that is too small for the aggregate. The pool's other ranges keep their routes.
+        const wide = pool.entries.filter((entry) => !narrow.has(entry))
+        present.push({ ...advertisement, ranges: wide }, { ...invalid, ranges: [...narrow] })
+      }
+    }
 
-    const meant = new Set(isMalformed(spec.ipAddressPoolSelectors) ? pools.values() : selected)
-    for (const pool of meant.difference(new Set(usable)))
-      attached.get(pool.name)?.push(toInvalid(advertisement, spec, nodes))
+    if (isMalformed(spec.ipAddressPoolSelectors))
+      for (const pool of new Set(pools.values()).difference(new Set(selected))) attached.get(pool.name)?.push(invalid)
   }
   return attached
 }
@@ -127,25 +133,34 @@ function readAdvertisement(
   })
 }
 
-function checkAgainstPool(
+/** Returns the pool's entries that are smaller than the aggregate. Its route would attract traffic for addresses outside the pool. */
+function checkAggregation(
+  advertisement: BGPAdvertisement,
+  pool: ParsedPool,
+  addError: AddError,
+): ReadonlySet<AddressRange> {
+  const narrow = new Set<AddressRange>()
+  for (const entry of pool.entries) {
+    const shortest = getShortestLength(entry)
+    const field = entry.family === "ipv4" ? "aggregationLength" : "aggregationLengthV6"
+    if (advertisement[field] >= shortest) continue
+    narrow.add(entry)
+    addError(
+      field,
+      `invalid aggregation length ${advertisement[field]}: prefix ${shortest} in this pool is more specific than the aggregation length for addresses ${entry.text}`,
+    )
+  }
+  return narrow
+}
+
+function checkConflicts(
   advertisement: BGPAdvertisement,
   pool: ParsedPool,
   present: readonly BGPAdvertisement[],
   addError: AddError,
 ): void {
-  for (const entry of pool.entries) {
-    const shortest = getShortestLength(entry)
-    const isIpv4 = entry.family === "ipv4"
-    const length = isIpv4 ? advertisement.aggregationLength : advertisement.aggregationLengthV6
-    // An aggregated route that is larger than the pool would attract traffic for addresses outside the pool.
-    if (length < shortest)
-      addError(
-        isIpv4 ? "aggregationLength" : "aggregationLengthV6",
-        `invalid aggregation length ${length}: prefix ${shortest} in this pool is more specific than the aggregation length for addresses ${entry.text}`,
-      )
-  }
   const families = new Set(pool.entries.map(({ family }) => family))
-  const overlapping = present.filter((earlier) => overlaps(advertisement, earlier, families))
+  const overlapping = present.filter((earlier) => !earlier.isInvalid && overlaps(advertisement, earlier, families))
   const other = overlapping.find(({ localPref }) => localPref !== advertisement.localPref)
   if (other !== undefined)
     addError(

@@ -58,7 +58,7 @@ export interface UsableConfiguration {
   /** Absent if an IPAddressPool or an L2Advertisement is invalid. A running speaker then keeps what it has. */
   readonly snapshot?: ConfigSnapshot
   readonly errors: readonly ValidationError[]
-  /** Absent if there are no errors. It does not depend on `lastValid`, so it is what a restart would cost. */
+  /** What a restart would cost, including the deleted peers that only `lastValid` keeps. Absent if there are no errors. */
   readonly omissions?: Omissions
 }
 
@@ -80,8 +80,9 @@ export function compileUsable(
 
   const current = build()
   const advertisements = [...current.pools.values()].flatMap(({ bgpAdvertisements }) => bgpAdvertisements)
+  const kept = new Set(lastValid?.peers.map(({ name }) => name))
   const omissions = {
-    peers: [...peerNames.difference(new Set(current.peers.map(({ name }) => name)))],
+    peers: [...peerNames.union(kept).difference(new Set(current.peers.map(({ name }) => name)))],
     advertisements: [...new Set(advertisements.flatMap(({ name, isInvalid }) => (isInvalid ? name : [])))].sort(),
   }
   return { snapshot: lastValid === undefined ? current : withKeptBgp(current, lastValid), errors, omissions }
@@ -155,12 +156,18 @@ function readConfiguration(
 
 const layer2Kinds: readonly ConfigurationKind[] = ["IPAddressPool", "L2Advertisement"]
 
-/** Applies the backend's rules to the otherwise valid peers alone, so that a conflict with a broken peer costs no other one. */
+/**
+ * Applies the backend's rules to the otherwise valid peers, one by one, so that a peer that is left out displaces no other. The
+ * webhook misses only conflicts that a node's new label brings about, so peers without node selectors go first.
+ */
 function selectSupported(peers: readonly Peer[], mode: BgpMode, resources: ConfigResources): readonly Peer[] {
-  const names = new Set(peers.map(({ name }) => name))
-  const errors = validateMode(mode, { ...resources, peers: resources.peers.filter(({ name }) => names.has(name)) })
-  const unsupported = listInvalidNames(errors, "BGPPeer")
-  return peers.filter(({ name }) => !unsupported.has(name))
+  const accepted = new Set<string>()
+  for (const peer of peers.toSorted((a, b) => a.nodeSelectors.length - b.nodeSelectors.length)) {
+    const tried = resources.peers.filter(({ name }) => name === peer.name || accepted.has(name))
+    const errors = validateMode(mode, { ...resources, peers: tried })
+    if (listInvalidNames(errors, "BGPPeer").size === 0) accepted.add(peer.name)
+  }
+  return peers.filter(({ name }) => accepted.has(name))
 }
 
 /** Removes the resources that address allocation does not need, so that errors in them do not block the controller. */

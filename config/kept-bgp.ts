@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
+import { getPrefixBounds } from "../protocols/ip-range.ts"
 import { prefixContains } from "../protocols/prefix.ts"
 import type { BGPAdvertisement, ConfigSnapshot, Pool } from "./snapshot.ts"
 
@@ -16,7 +17,10 @@ export function withKeptBgp(current: ConfigSnapshot, lastValid: ConfigSnapshot):
     if (same !== undefined && isDeepStrictEqual(same.blocks, pool.blocks)) return same.bgpAdvertisements
     return advertised
       .filter((earlier) => haveCommonAddress(earlier, pool))
-      .flatMap(({ bgpAdvertisements, blocks }) => bgpAdvertisements.map((kept) => ({ ...kept, blocks })))
+      .flatMap(({ bgpAdvertisements, blocks }) => {
+        const ranges = blocks.map((block) => ({ family: block.family, ...getPrefixBounds(block) }))
+        return bgpAdvertisements.map((kept) => ({ ...kept, ranges }))
+      })
   }
 
   const pools = current.pools.values().map((pool) => ({ ...pool, bgpAdvertisements: listKept(pool) }))

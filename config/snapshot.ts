@@ -1,4 +1,5 @@
 import type { IpFamily, Ip } from "../protocols/ip.ts"
+import type { AddressRange } from "../protocols/ip-range.ts"
 import type { Prefix } from "../protocols/prefix.ts"
 import type { ElectionPolicy } from "./election-policy.ts"
 import type { BFDProfileSpec, LabelSelector } from "./objects.ts"
@@ -66,8 +67,8 @@ export interface BGPAdvertisement {
    * advertisements then apply only to the address from that pool.
    */
   readonly family?: IpFamily
-  /** Restricts a last valid advertisement to the addresses of its pool at that time. It is set if the pool has changed since. */
-  readonly blocks?: readonly Prefix[]
+  /** Restricts the advertisement to a part of its pool. It is set only while the configuration is invalid. */
+  readonly ranges?: readonly AddressRange[]
   /**
    * An invalid advertisement sends no route. Advertisements add up, so it also holds back the same route of a valid one, which
    * could otherwise lack a community such as no-export.

@@ -86,7 +86,8 @@ export function listUnannounced(state: OutageInput, view: ClusterView): Unannoun
           family === getIpFamily(ip) && selectorsAllow(serviceSelectors, service.labels),
       )
       const poolName = pool.name.split(",")[i] ?? pool.name
-      const isRouted = usesBgp && listServingEndpoints(own).length > 0 && countBgpNodes(service, own, poolName) > 0
+      const isRouted =
+        usesBgp && listServingEndpoints(own).length > 0 && countBgpNodes(service, own, poolName, [ip]) > 0
       const reason = findReason(usesLayer2 ? canAnswer : undefined, usesBgp ? isRouted : undefined)
       return reason === undefined ? [] : { service: key, ip, reason }
     })

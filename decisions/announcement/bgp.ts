@@ -2,9 +2,9 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { EndpointSliceEntry, ServiceEndpoints, ParsedService } from "../../config/objects.ts"
 import { selectorsAllow } from "../../config/selector.ts"
 import type { BGPAdvertisement, Pool } from "../../config/snapshot.ts"
-import { getIpFamily, type Ip } from "../../protocols/ip.ts"
-import { prefixContains, toEnclosingPrefix } from "../../protocols/prefix.ts"
-import { getSharingConstraints } from "../allocation/request.ts"
+import type { Ip } from "../../protocols/ip.ts"
+import { toEnclosingPrefix } from "../../protocols/prefix.ts"
+import { coversIp, coversPeer, coversService, getPrefixLength, listBlocking } from "./advertisement-scope.ts"
 import { describeLastResort, type LastResortReason } from "./last-resort-reason.ts"
 import { findLastResort } from "./last-resort.ts"
 import { type AdvertisedRoute, toLastResortRoute } from "./route.ts"
@@ -98,7 +98,7 @@ export function decideBgp(
   const readyOn = hasLocalTrafficPolicy(service) ? findReplacementNode(serving, advertisements, view) : undefined
   if (readyOn !== undefined) return withhold("noLocalEndpoints", { rule: "only-terminating-endpoints", readyOn })
 
-  const invalid = covering.filter((one) => one.isInvalid && (selecting.includes(one) || canShare(service)))
+  const invalid = covering.filter((one) => one.isInvalid && coversService(one, service))
   const { routes, reasons } = buildRoutes(ips, advertisements, invalid, view)
   if (routes.length === 0) return { decision: { kind: "withhold", reason: "invalidAdvertisement" }, reasons }
 
@@ -140,12 +140,6 @@ function withhold(reason: WithdrawalReason, cause: BgpReason): Verdict<BgpDecisi
   return { decision: { kind: "withhold", reason }, reasons: [cause] }
 }
 
-const coversIp = ({ family, blocks }: BGPAdvertisement, ip: Ip): boolean =>
-  (family ?? getIpFamily(ip)) === getIpFamily(ip) && (blocks?.some((block) => prefixContains(block, ip)) ?? true)
-
-/** Services that share an address share its route, so an advertisement that selects another Service can concern this one. */
-const canShare = (service: ParsedService): boolean => getSharingConstraints(service).sharing !== ""
-
 /** Returns the routes of the valid advertisements, except where an invalid one would send the same prefix to the same peer. */
 function buildRoutes(
   ips: readonly Ip[],
@@ -155,11 +149,11 @@ function buildRoutes(
 ): { readonly routes: readonly AdvertisedRoute[]; readonly reasons: readonly BgpReason[] } {
   function buildAllowed(ip: Ip, advertisement: BGPAdvertisement): readonly AdvertisedRoute[] {
     const route = buildRoute(ip, advertisement)
-    const blocking = invalid.filter((one) => coversIp(one, ip) && getLength(one, ip) === getLength(advertisement, ip))
+    const blocking = listBlocking(advertisement, ip, invalid)
     if (blocking.length === 0) return [route]
     const peers = snapshot.peers
       .map(({ name }) => name)
-      .filter((peer) => namesPeer(advertisement, peer) && !blocking.some((one) => namesPeer(one, peer)))
+      .filter((peer) => coversPeer(advertisement, peer) && !blocking.some((one) => coversPeer(one, peer)))
     return peers.length === 0 ? [] : [{ ...route, peers }]
   }
 
@@ -176,14 +170,9 @@ function buildRoutes(
   return { routes, reasons }
 }
 
-const namesPeer = ({ peers }: BGPAdvertisement, peer: string): boolean => peers.length === 0 || peers.includes(peer)
-
-const getLength = (advertisement: BGPAdvertisement, ip: Ip): number =>
-  getIpFamily(ip) === "ipv4" ? advertisement.aggregationLength : advertisement.aggregationLengthV6
-
 function buildRoute(ip: Ip, advertisement: BGPAdvertisement): AdvertisedRoute {
   const { localPref, communities, med, prepend, peers } = advertisement
-  const prefix = toEnclosingPrefix(ip, getLength(advertisement, ip)).text
+  const prefix = toEnclosingPrefix(ip, getPrefixLength(advertisement, ip)).text
   return omitUndefined({ prefix, localPref, communities, med, prepend, peers })
 }
 

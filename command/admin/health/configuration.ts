@@ -6,7 +6,7 @@ import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
 import { deduplicate, formatList, pluralize } from "../../../diagnosis/text.ts"
 import { getName } from "../../../kubernetes/client/connection/metadata.ts"
 import { findCondition, type KindLister } from "../../../kubernetes/objects.ts"
-import { readPodHealth } from "./pods.ts"
+import { isUnreadySpeaker, readPodHealth } from "./pods.ts"
 
 /** What an invalid configuration costs. */
 export interface RestartCost {
@@ -18,19 +18,19 @@ export interface RestartCost {
   readonly isKept: boolean
 }
 
-/** Makes one finding of the configuration's errors, which the daemons word differently. */
-export function checkConfiguration(errors: readonly string[], cost: RestartCost): readonly HealthFinding[] {
+/** Makes one finding of the configuration's errors, which the daemons word differently. An error that no speaker has costs nothing. */
+export function checkConfiguration(errors: readonly string[], cost: RestartCost | undefined): readonly HealthFinding[] {
   const [first, ...others] = new Set(errors)
   if (first === undefined) return []
   const [line = ""] = first.split("\n")
   const more = others.length === 0 ? "" : `, and ${pluralize(others.length, "more error")}`
-  const message = `the configuration is invalid (${line.trim().replace(/\.$/, "")}${more}). ${describeCost(cost)}`
+  const message = `the configuration is invalid (${line.trim().replace(/\.$/, "")}${more})${cost === undefined ? "" : `. ${describeCost(cost)}`}`
   const beforeUpgrade = {
     text: "Correct this before you upgrade, because Kubernetes replaces all unready speakers at once",
   }
   const fix = [
     { text: "Show the errors", run: "kubectl get configurationstates -A" },
-    ...(cost.restarted.length > 1 ? [beforeUpgrade] : []),
+    ...((cost?.restarted.length ?? 0) > 1 ? [beforeUpgrade] : []),
   ]
   return [{ kind: "configuration-invalid", result: "failed", message, fix }]
 }
@@ -44,8 +44,9 @@ function describeCost({ omissions, restarted, isKept }: RestartCost): string {
 
 /** Says what a running speaker does with an invalid configuration, now and after a restart. The subject is left to the caller. */
 export function describeRestart(omissions: Omissions | undefined): string {
-  const kept = typeof omissions === "object" ? "BGP configuration" : "configuration"
-  return `keeps its last valid ${kept} until it restarts. It then ${describeLoss(omissions)}`
+  const loss = describeLoss(omissions)
+  if (typeof omissions !== "object") return `keeps its last valid configuration until it restarts. It then ${loss}`
+  return `holds back all changes to BGP until it restarts. It then applies them, ${loss}`
 }
 
 function describeLoss(omissions: Omissions | undefined): string {
@@ -54,9 +55,11 @@ function describeLoss(omissions: Omissions | undefined): string {
   const { peers, advertisements } = omissions
   const parts = [
     ...(peers.length > 0 ? [`the session to BGPPeer ${formatList(peers)}`] : []),
-    ...(advertisements.length > 0 ? [`the routes of BGPAdvertisement ${formatList(advertisements)}`] : []),
+    ...(advertisements.length > 0
+      ? [`every route that needs BGPAdvertisement ${formatList(advertisements)}, even if a valid one selects it too`]
+      : []),
   ]
-  if (parts.length === 0) return "stays unready, but announces everything"
+  if (parts.length === 0) return "stays unready, and leaves nothing out"
   return `stays unready, and leaves out ${parts.join(" and ")}. Layer 2 is not affected`
 }
 
@@ -94,9 +97,7 @@ export function findPartialSpeakers(listKind: KindLister, resources: ConfigResou
 
   // The Pod of a dead node still seems to run.
   const down = listKind("Node").filter((node) => (findCondition(node, "Ready")?.status ?? "True") !== "True")
-  const unready = readPodHealth(listKind("Pod"))
-    .filter((pod) => pod.component === "speaker" && !pod.isMetallb)
-    .filter(({ isReady, isCrashing, startedMs }) => !isReady && !isCrashing && startedMs !== undefined)
+  const unready = readPodHealth(listKind("Pod")).filter(isUnreadySpeaker)
   const nodes = new Set(unready.map(({ node }) => node)).intersection(reporting).difference(new Set(down.map(getName)))
   return nodes.size > 0 && compileUsable(resources, {}).omissions === "all" ? new Set() : nodes
 }

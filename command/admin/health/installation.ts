@@ -83,12 +83,14 @@ export function assessInstallation(
     statuses.some((one) => one.node === node && (one.gossipError !== undefined || (one.lacksNetRaw && one.layer2Duty)))
   const isExplained = ({ kind, nodes: names = [] }: HealthFinding) => kind === "speaker-down" && names.every(hasReason)
   const metallb = findMetallb(listKind("Pod"), installNamespace)
-  const estimateCost = (): RestartCost => ({
-    omissions: metallb?.speakers.size ? "all" : compileUsable(configuration, {}).omissions,
-    restarted,
-    isKept: ready.length > 0,
-  })
+  // Without a speaker's answer, the resources tell the cost. They do not show an error in a Secret.
+  function estimateCost(): RestartCost | undefined {
+    const omissions = metallb?.speakers.size ? "all" : compileUsable(configuration, {}).omissions
+    const mayBeStale = listReportedErrors(listKind).some(({ node }) => node !== "" && !asked.has(node))
+    return omissions !== undefined || mayBeStale ? { omissions, restarted, isKept: ready.length > 0 } : undefined
+  }
   const cost = rejected.length > 0 || errors.length === 0 ? { ...told, restarted } : estimateCost()
+
   const findings = [
     ...checkController(installation),
     ...byNodes.filter((finding) => !isExplained(finding)),

@@ -72,6 +72,10 @@ export function readPodHealth(
   })
 }
 
+/** Returns true for a speaker of Troupe whose container runs steadily, but is not ready. */
+export const isUnreadySpeaker = ({ component, isMetallb, isReady, isCrashing, startedMs }: PodHealth): boolean =>
+  component === "speaker" && !isMetallb && !isReady && !isCrashing && startedMs !== undefined
+
 /** The kubelet shows CrashLoopBackOff only between two runs. During a run, the previous one tells. */
 function describeCrashLoop(container: ContainerStatus, isRecent: (endMs: number) => boolean): string | undefined {
   const { startedAt, finishedAt, exitCode, reason } = container.lastState?.terminated ?? {}

@@ -1,5 +1,5 @@
 import { findDaemons } from "../../admin/connect/daemons.ts"
-import { readPodHealth } from "../../admin/health/pods.ts"
+import { isUnreadySpeaker, readPodHealth } from "../../admin/health/pods.ts"
 import type { SpeakerAnswers } from "../../admin/health/speakers.ts"
 import { readSpeakerStatuses } from "../../admin/status/read.ts"
 import { type ClusterOptions, selectCluster, withCluster } from "../../admin/connect/cluster.ts"
@@ -17,6 +17,7 @@ import type { ApiClient } from "../../../kubernetes/client/connection/api-client
 import {
   addressSourceCollection,
   type Collection,
+  configStateCollection,
   nodeCollection,
   podCollection,
   serviceCollection,
@@ -156,7 +157,7 @@ async function printResolved(cluster: ApiClient, { troupeNamespace, output }: Ge
  */
 async function read(cluster: ApiClient, type: ResourceType, name: string | undefined, options: GetOptions) {
   const { troupeNamespace: installNamespace, selector = "" } = options
-  const { pools, peers } = configurationCollections(installNamespace)
+  const { pools, peers, l2Advertisements } = configurationCollections(installNamespace)
   const statuses = [
     podCollection(installNamespace),
     silentNodeCollection(installNamespace),
@@ -169,26 +170,37 @@ async function read(cluster: ApiClient, type: ResourceType, name: string | undef
     peer: statuses,
     node: [serviceCollection, ...statuses],
   }[type]
+
   const readErrors = new Map<string, string>()
-  async function listOne(collection: Collection): Promise<readonly JsonObject[]> {
+  async function listOne(collection: Collection, isEssential = false): Promise<readonly JsonObject[]> {
     const listed = await listCollection(cluster, collection)
     if ("objects" in listed) return listed.objects
     const error = `cannot list ${listed.resource}: ${listed.failure}`
-    if (!related.includes(collection)) throw new UserError(error)
+    if (isEssential) throw new UserError(error)
     readErrors.set(collection.kind, error)
     return []
   }
+  const listAll = async (all: readonly Collection[]) => (await Promise.all(all.map((one) => listOne(one)))).flat()
+
   const listed =
     type === "service"
       ? await fetchServices(cluster, name, options)
       : (
           await listOne(
             { pool: pools, source: addressSourceCollection(installNamespace), peer: peers, node: nodeCollection }[type],
+            true,
           )
         ).filter(createScopeFilter({ selector }))
-  const objects = [...listed, ...(await Promise.all(related.map(listOne))).flat()]
+  const objects = [...listed, ...(await listAll(related))]
   const daemons = readPodHealth(objects)
   const hasPods = statuses.every((one) => related.includes(one)) && !readErrors.has("Pod")
+
+  // An unready speaker still announces if only a BGP resource is invalid. These objects tell whether that is so.
+  if (hasPods && daemons.some(isUnreadySpeaker)) {
+    const more = [configStateCollection(installNamespace), pools, l2Advertisements]
+    objects.push(...(await listAll(type === "node" ? more : [...more, nodeCollection])))
+  }
+
   // Without a speaker, another program may announce the addresses, and no status object shows that.
   if (hasPods && !daemons.some(({ component }) => component === "speaker"))
     for (const { kind } of listStatusCollections(installNamespace))

@@ -64,6 +64,27 @@ test("FRR gets only one of two conflicting peers, and a broken peer displaces no
   t.deepEqual(listPeers(peer("a-twin", { bfdProfile: "missing" })), ["tor"])
 })
 
+test("a peer that a new label brings into conflict in FRR displaces no other", (t) => {
+  const edge = peer("edge", { myASN: 9, peerAddress: "10.0.0.9", nodeSelectors: [{ matchLabels: { edge: "" } }] })
+  const peers = [edge, peer("tor1"), peer("tor2", { peerAddress: "10.0.0.2" })]
+  t.deepEqual(compile({ peers, nodes: [node("alpha", { edge: "" })] }, "frr").omissions, {
+    peers: ["edge"],
+    advertisements: [],
+  })
+})
+
+test("the cost of a restart includes a deleted peer that is still kept", (t) => {
+  t.deepEqual(compile({ peers: [dangling] }, "native", {}).omissions, { peers: ["new", "tor"], advertisements: [] })
+})
+
+test("a new range that is too small for the aggregate costs only its own routes", (t) => {
+  const usable = compile({
+    pools: [poolNamed("p", { addresses: ["192.0.2.0/24", "203.0.113.0/28"] })],
+    bgpAdvertisements: [bgpNamed("all", { aggregationLength: 24 })],
+  })
+  t.deepEqual([listRoutes(usable), listRoutes(usable, "203.0.113.1")], [["192.0.2.0/24"], []])
+})
+
 test("an IPv6 range beside BFD's echo mode is an error that costs no route", (t) => {
   const usable = compile({
     pools: [poolNamed("p", { addresses: ["192.0.2.0/24", "2001:db8::/64"] })],

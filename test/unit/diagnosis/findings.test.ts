@@ -192,6 +192,8 @@ test("a viewer learns what a restart will cost, and after the restart sees one c
   ]
   t.regex(assess(before).messages.join("\n"), /^.*until it restarts.* the session to BGPPeer second.*$/)
   t.regex(assess(after).messages.join("\n"), /^.*has started with this error.* the session to BGPPeer second.*$/)
+  const ofController = faults["the configuration is invalid"]?.("") ?? {}
+  t.deepEqual(assess([...healthy, ofController]).messages, ["the configuration is invalid (a bad value)"])
   t.is(buildModel(after).health.problems.length, 1)
   t.is(buildModel(after).services[0]?.problem, undefined)
   const explained = explainService(set(...after), "default/web", { ...options, hasAllPods: true })
@@ -199,7 +201,7 @@ test("a viewer learns what a restart will cost, and after the restart sees one c
 
   // The running speakers still send the route, although new ones would not.
   const untagged = resource("BGPAdvertisement", "tag", { communities: ["missing"] })
-  t.regex(assess([...before, untagged]).messages.join("\n"), /^.* the routes of BGPAdvertisement tag.*$/)
+  t.regex(assess([...before, untagged]).messages.join("\n"), /^.* every route that needs BGPAdvertisement tag.*$/)
   const withdrawn = [...after, untagged].filter(({ kind }: JsonObject) => kind !== "ServiceBGPStatus")
   t.is(assess(withdrawn).diagnosis.cause, "configuration-not-in-force")
 })

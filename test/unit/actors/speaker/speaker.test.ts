@@ -368,6 +368,18 @@ test("a broken peer blocks no new layer 2 pool, and lets no announced Service lo
   t.like((await speaker.status()).configuration, { loaded: true, stale: true, omissions: { peers: ["router"] } })
 })
 
+test("a route that an invalid advertisement holds back counts as unannounced", async (t) => {
+  const tag = { name: "tag", labels: {}, spec: { communities: ["missing"] } }
+  const harness = await speaker({
+    before(cluster) {
+      cluster.configure({ bgpAdvertisements: [...plain.bgpAdvertisements, tag] })
+      put(cluster, "web", "192.0.2.10")
+    },
+  })
+  await harness.members("alpha", "bravo", "charlie")
+  t.like(await harness.metrics(), { isConfigurationLoaded: false, unannounced: [{ reason: "no-bgp" }] })
+})
+
 test("while IPv6 is renumbered, the IPv4 address of a dual-stack Service is never withdrawn", async (t) => {
   const speaker = await announcing()
   const annotations = { "troupe.dev/keep-host-bits": "ipv6=64" }
