@@ -40,10 +40,6 @@ export function compileConfiguration(
   return errors.length > 0 ? err(errors) : ok(build())
 }
 
-/** Returns the pools with their advertisements. Unlike `compileConfiguration`, it leaves out what is invalid, and never fails. */
-export const compileValidPools = (resources: ConfigResources): ConfigSnapshot =>
-  readConfiguration({ ...resources, peers: [] }, {}).build()
-
 /** Returns the errors of `compileConfiguration`, without the cost of building the configuration. */
 export const validateConfiguration = (
   resources: ConfigResources,

@@ -30,9 +30,8 @@ interface ControllerParts {
   readonly webhooks: WebhookServer | undefined
   readonly exportSourceMetrics: Endpoints["exportMetrics"] | undefined
   readonly isSynced: () => boolean
-  /** True while the allocator waits for pools of the Helm values, which only a ready webhook admits. */
-  readonly isCreatingPools: () => boolean
-  readonly hasBadValues: () => boolean
+  /** True while the allocator waits for the initial pool, which only a ready webhook admits. */
+  readonly isCreatingPool: () => boolean
 }
 
 const allocator = createActorRef<AllocatorMessage>("/controller/allocator")
@@ -41,7 +40,7 @@ const requestMetrics = <Reply>(replyTo: ActorRef<Reply>) => ({ kind: "metrics", 
 
 /** Returns the controller's readiness check, metrics and debug routes. */
 export function createControllerEndpoints({ system, api }: Daemon, parts: ControllerParts): Endpoints {
-  const { isAllocator, leadership, webhooks, exportSourceMetrics, isSynced, isCreatingPools, hasBadValues } = parts
+  const { isAllocator, leadership, webhooks, exportSourceMetrics, isSynced, isCreatingPool } = parts
   const readAllocatorMetrics = async () =>
     isAllocator ? queryActor(system, allocator, requestMetrics<AllocatorMetrics>) : undefined
   const readLeaderMetrics = async (): Promise<LeaderMetrics | undefined> => {
@@ -63,7 +62,7 @@ export function createControllerEndpoints({ system, api }: Daemon, parts: Contro
       // A controller that was ready as a standby stays ready when it becomes the leader, so that it keeps serving webhooks.
       isReady ||=
         !isAllocator ||
-        (leadership.role() === "standby" || isCreatingPools()
+        (leadership.role() === "standby" || isCreatingPool()
           ? isSynced()
           : ((await readAllocatorMetrics())?.isReady ?? false))
       if (isReady) return leadership.getNotReadyReason()
@@ -75,7 +74,7 @@ export function createControllerEndpoints({ system, api }: Daemon, parts: Contro
     async exportMetrics(to) {
       // A leader that is cut off may have a successor, whose numbers are newer.
       const leaderState = leadership.isLeading() ? await readLeaderMetrics() : undefined
-      exportControllerClient(to, leaderState, hasBadValues())
+      exportControllerClient(to, leaderState)
       if (leaderState) exportAllocatorMetrics(to, leaderState.allocator)
       const writes = api.writeCounts()
       exportWorkQueueMetrics(to, [

@@ -1,8 +1,7 @@
 import type { ControllerFlags } from "./flags/daemon.ts"
 import { type ControllerCommand, controllerActor } from "../actors/controller.ts"
 import { deadNodesActor } from "../actors/dead-nodes/dead-nodes.ts"
-import { needsUsers, planValues } from "../decisions/values.ts"
-import { ChartResourceWatcher } from "../kubernetes/client/writers/chart-resources.ts"
+import { createInitialPoolWriter } from "../kubernetes/client/writers/initial-pool.ts"
 import { systemTime } from "../kubernetes/client/connection/time.ts"
 import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
 import { createRealEnvironment } from "../supervision/real-environment.ts"
@@ -61,24 +60,19 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
     setTimeout(checkConnection, apiHealthCheckMs[leadership.role()]).unref()
   }
   checkConnection()
-  const secretName = flags.text("resources-secret")
-  let hasBadValues = false
-  const chartResources =
-    secretName === ""
+  const addresses = flags.text("initial-addresses")
+  const initialPool =
+    addresses === ""
       ? undefined
-      : new ChartResourceWatcher({
+      : createInitialPoolWriter({
           cluster,
           namespace,
-          secretName,
+          addresses,
           hasSources: flags.boolean("address-sources"),
-          isLeader: leadership.mayWrite,
-          rules: { needsUsers, planValues },
+          mayWrite: leadership.mayWrite,
+          reportError: (error) => api.reportValuesError(error),
           log,
           time: systemTime,
-          onChecked: (error, isRefused) => {
-            hasBadValues = isRefused || error !== undefined
-            api.reportValuesError(error)
-          },
         })
   if (isAllocator) {
     // Standby controllers watch too, so that their cache is already filled when they become the leader.
@@ -113,7 +107,7 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
     const beginWork = async () => {
       // The first list may be older than the predecessor's last write. The allocator lists again only after it has ended.
       if (leadership.term() > 0) await synced
-      await chartResources?.waitForPools()
+      await initialPool?.ensure()
       if (leadership.role() === "leader") system.send<ControllerCommand>(controller, { kind: "lead" })
     }
     leadership.start({
@@ -140,8 +134,7 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
     webhooks,
     exportSourceMetrics,
     isSynced: () => isSynced,
-    isCreatingPools: () => chartResources?.isCreatingPools === true,
-    hasBadValues: () => hasBadValues,
+    isCreatingPool: () => initialPool?.isCreating() === true,
   })
   try {
     return await runUntilStopped(daemon, endpoints, async () => {
@@ -151,7 +144,7 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
     })
   } finally {
     gossipKey.stop()
-    await Promise.all([chartResources?.stop(), leadership.stop()])
+    await Promise.all([initialPool?.stop(), leadership.stop()])
     await webhooks?.stop()
     await api.stop()
     await cluster.close()

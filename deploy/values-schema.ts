@@ -1,7 +1,5 @@
 import { isMap, isScalar, isSeq, parseDocument, type YAMLMap } from "yaml"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { TypedSchema as CrdSchema } from "../config/resources/schema.ts"
-import { specSchemas } from "../config/resources/specs.ts"
 
 type Schema = Readonly<Record<string, unknown>>
 
@@ -75,32 +73,6 @@ const wholeNumber: Schema = { ...nullable("integer"), minimum: 0 }
 const port: Schema = { ...nullable("integer"), minimum: 1, maximum: 65_535 }
 const oneOf = (...values: string[]): Schema => ({ enum: [...values, null] })
 
-/** Converts a CRD schema to a JSON schema that rejects unknown fields, which the API server would silently drop. */
-function toStrictSchema({
-  type,
-  properties,
-  items,
-  additionalProperties,
-  required,
-  minimum,
-  maximum,
-  pattern,
-  enum: choices,
-}: CrdSchema): Schema {
-  return omitUndefined({
-    type,
-    required,
-    minimum,
-    maximum,
-    pattern,
-    enum: choices,
-    items: items && toStrictSchema(items),
-    properties:
-      properties && Object.fromEntries(Object.entries(properties).map(([key, inner]) => [key, toStrictSchema(inner)])),
-    additionalProperties: additionalProperties ? toStrictSchema(additionalProperties) : properties && false,
-  })
-}
-
 const octet = "(25[0-5]|2[0-4][0-9]|1[0-9]{2}|[1-9]?[0-9])"
 const ipv4 = `(::[fF]{4}:)?(${octet}[.]){3}${octet}`
 const ipv6 = "([0-9a-fA-F]{0,4}:){2,8}([0-9a-fA-F]{0,4}|([0-9]{1,3}[.]){3}[0-9]{1,3})"
@@ -109,32 +81,6 @@ const addressRange: Schema = {
   type: "string",
   pattern: `^(${ipv4}/0*(3[0-2]|[12]?[0-9])| *${ipv4} *- *${ipv4} *|${ipv6}/0*(12[0-8]|1[01][0-9]|[1-9]?[0-9])| *${ipv6} *- *${ipv6} *)$`,
   expected: "a range such as 192.0.2.240-192.0.2.250, or a CIDR such as 192.0.2.240/32 for one address",
-}
-
-/** `fields` replaces the schemas of some fields of the spec. */
-function buildResourceListSchema(spec: CrdSchema, fields: Readonly<Record<string, Schema>> = {}): Schema {
-  const strict = toStrictSchema(spec)
-  const textMap = { type: "object", additionalProperties: { type: "string" } }
-  const name = {
-    type: "string",
-    maxLength: 253,
-    pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$",
-    expected: "a name such as rack-1: lowercase letters and digits, with dashes or dots between them",
-  }
-  return {
-    ...nullable("array"),
-    items: {
-      type: "object",
-      properties: {
-        name,
-        labels: textMap,
-        annotations: textMap,
-        spec: { ...strict, properties: { ...(strict["properties"] as Schema), ...fields } },
-      },
-      required: spec.required?.length ? ["name", "spec"] : ["name"],
-      additionalProperties: false,
-    },
-  }
 }
 
 const subjects: Schema = {
@@ -148,22 +94,12 @@ const subjects: Schema = {
 
 /** Extra JSON Schema constraints for chart values, keyed by the last one or two segments of the value's path. */
 const constraints: Readonly<Record<string, Schema>> = {
-  addresses: {
+  initialAddresses: {
     type: ["array", "string", "null"],
     items: addressRange,
     pattern: "^dhcp$",
-    expected: "dhcp or a list, as in --set 'addresses={192.0.2.240-192.0.2.250}'",
+    expected: "dhcp or a list, as in --set 'initialAddresses={192.0.2.240-192.0.2.250}'",
   },
-  ipAddressPools: buildResourceListSchema(specSchemas.IPAddressPool, {
-    addresses: { type: "array", minItems: 1, items: addressRange },
-  }),
-  l2Advertisements: buildResourceListSchema(specSchemas.L2Advertisement),
-  bgpAdvertisements: buildResourceListSchema(specSchemas.BGPAdvertisement),
-  bgpPeers: buildResourceListSchema(specSchemas.BGPPeer, {
-    peerAddress: { type: "string", pattern: `^(${ipv4}|${ipv6}(%.+)?)?$`, expected: "an IP address such as 192.0.2.1" },
-  }),
-  bfdProfiles: buildResourceListSchema(specSchemas.BFDProfile),
-  communities: buildResourceListSchema(specSchemas.Community),
   "rbac.viewers": subjects,
   "rbac.debuggers": subjects,
   "image.digest": {

@@ -20,8 +20,6 @@ export const alertsByKind = {
   "controller-down": [],
   "webhook-unreachable": [],
   "configuration-invalid": ["MetalLBStaleConfig", "MetalLBConfigNotLoaded"],
-  "values-missing": [],
-  "values-refused": ["MetalLBStaleConfig"],
   "frr-not-applied": ["TroupePrefixesNotSent"],
   "session-down": ["MetalLBBGPSessionDown", "TroupeBGPPeerUnresolved"],
   "session-at-risk": [],

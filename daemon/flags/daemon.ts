@@ -79,8 +79,8 @@ const controllerOnly = defineFlags([
   },
   { name: "deployment", env: "METALLB_DEPLOYMENT", help: "Name of the Deployment that owns the memberlist Secret." },
   {
-    name: "resources-secret",
-    help: "Name of a Secret that lists pools, advertisements and peers for the controller to create. The Helm chart uses this Secret to pass on the resources that you define in its values. If empty, no resources are created. MetalLB has no such flag.",
+    name: "initial-addresses",
+    help: "Address ranges with commas between them, or dhcp. If there is no pool yet, the controller creates one with an L2Advertisement, once. The Helm value initialAddresses sets this flag, and grants the permissions.",
   },
   {
     name: "leader-elect",

@@ -22,18 +22,13 @@ export const listControllerQueues = (metrics: LeaderMetrics): readonly WorkQueue
 ]
 
 /** Exports `metallb_k8s_client_*`. A standby or webhook-only controller loads no configuration, and reports none. */
-export function exportControllerClient(
-  exporter: MetricsExporter,
-  active: LeaderMetrics | undefined,
-  hasBadValues: boolean,
-): void {
-  const configuration = active?.allocator.configuration
+export function exportControllerClient(exporter: MetricsExporter, active: LeaderMetrics | undefined): void {
   // As in MetalLB, a failed status write increments both the update counter and the error counter.
   const failedWrites = active?.writer.writing.results.error ?? 0
   exportClientMetrics(exporter, {
     updates: (active?.allocator.updates ?? 0) + failedWrites,
     updateErrors: (active?.allocator.updateErrors ?? 0) + failedWrites,
-    configuration: configuration && { ...configuration, stale: configuration.stale || hasBadValues },
+    configuration: active?.allocator.configuration,
   })
 }
 

@@ -40,7 +40,7 @@ export interface KubernetesClusterApi extends ClusterApi {
   eventCounts(): EventCounts
   /** Ensures that the controller's ConfigurationState object exists, without setting a condition in it. */
   keepConfigurationState(): void
-  /** Adds the reason why the resources of the Helm values are not applied to the controller's ConfigurationState, or clears it. */
+  /** Adds the reason why `initialAddresses` has created no pool to the controller's ConfigurationState, or clears it. */
   reportValuesError(error: string | undefined): void
   /** Returns the counters of each reconciler, keyed by the Kubernetes resource that the reconciler writes. */
   writeCounts(): Readonly<Record<WrittenResource, ReconcilerCounts>>

@@ -14,7 +14,6 @@ import {
 } from "./configuration.ts"
 import { type PodHealth, readPodHealth, selectWorkloads } from "./pods.ts"
 import { checkSessions, checkSpeakers, type SessionHealth } from "./speakers.ts"
-import { checkValues } from "./values.ts"
 import { suggestConfigCheck } from "../../../diagnosis/checks.ts"
 import { findMetallb } from "../metallb/installation.ts"
 
@@ -105,7 +104,6 @@ export function assessInstallation(
         ? { ...finding, fix: [suggestConfigCheck({ installNamespace, metallb })] }
         : finding,
     ),
-    ...checkValues(installation, errors.length === 0),
     ...checkSpeakers(answers, down),
     ...checkSessions(sessions.filter(({ node }) => isCurrent(node))),
     ...checkSources(listSources(listKind("AddressSource"), installNamespace), cluster, installNamespace),

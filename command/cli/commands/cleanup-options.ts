@@ -15,8 +15,7 @@ Use this command after going back to MetalLB. With --yes, it removes:
 
 Run it before going back, too. It lists the Services that MetalLB would refuse.
 
-Addresses, MetalLB's resources, Secrets, roles and your annotations are kept. So are the pools, advertisements and peers
-of the Helm values, which it lists.
+Addresses, MetalLB's resources, Secrets, roles and your annotations are kept.
 
 Exit code: 0 nothing is left; 2 something is left; 1 the cluster could not be read, or Troupe is still running.`)
     .action(async (options) => exit(await (await import("./cleanup.ts")).runCleanupCommand(options)))

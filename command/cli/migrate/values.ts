@@ -1,6 +1,7 @@
 import { describeViolation } from "../../../config/resources/check.ts"
 import { findViolations } from "../../../config/resources/violations.ts"
 import patterns from "../../../deploy/chart/files/patterns.json" with { type: "json" }
+import refusedKeys from "../../../deploy/chart/files/refused-keys.json" with { type: "json" }
 import schema from "../../../deploy/chart/values.schema.json" with { type: "json" }
 import { isObject, type JsonObject, getObjectAt, asString } from "../../../common/json.ts"
 import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
@@ -50,7 +51,13 @@ export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFindin
       )
   }
   for (const key of findUnknownKeys(values, schema))
-    yield reportIgnored(key, "This Helm value has no effect, because Troupe's chart does not define it.")
+    if (refusedKeys.includes(key) && release.subchartPath.length === 0)
+      yield reportRejected(
+        key,
+        "Neither chart creates resources from this value. Add this option to helm upgrade:",
+        "null",
+      )
+    else yield reportIgnored(key, "This Helm value has no effect, because Troupe's chart does not define it.")
   for (const violation of findViolations(schema, values, ""))
     yield createMigrationFinding("first", `value ${violation.path}`, `This Helm value ${describeViolation(violation)}.`)
   for (const { path, schema: rule } of findViolations(patterns, values, ""))

@@ -149,7 +149,7 @@ export function createConfigStateWriter(dependencies: WriterContext): ConfigStat
   }
 }
 
-/** The error has no condition of its own, because a controller that runs without Helm values would never clear it. */
+/** The error has no condition of its own, because a controller that runs without `initialAddresses` would never clear it. */
 function addValuesError(condition: ConfigurationCondition, error: string | undefined): ConfigurationCondition {
   if (error === undefined) return condition
   const message = condition.status === "False" ? `${condition.message}\n${error}` : `configuration error: ${error}`

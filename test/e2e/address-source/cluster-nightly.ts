@@ -1,4 +1,4 @@
-// On a real cluster, `helm install --set addresses=dhcp` must give a Service an address that survives lease periods, a killed
+// On a real cluster, `helm install --set initialAddresses=dhcp` must give a Service an address that survives lease periods, a killed
 // node and a restart of dnsmasq. One period lasts two minutes. Options: --periods (default 20), --name.
 import assert from "node:assert/strict"
 import fs from "node:fs"
@@ -11,6 +11,7 @@ import { waitForHttpResponse } from "../../../command/lab/actions.ts"
 import { defineDhcpProgram } from "../../../command/lab/dhcp.ts"
 import { buildService, systemNamespace } from "../../../command/lab/objects.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
+import { createTroupeRunner } from "../cluster/client.ts"
 
 const { values } = parseArgs({
   options: { periods: { type: "string", default: "20" }, name: { type: "string", default: "dhcp" } },
@@ -27,7 +28,7 @@ const leaseFile = `${cluster.layout.directory}/dnsmasq.leases`
 const readAddress = () =>
   cluster.kubectl(["get", "service", "web", "--output=jsonpath={.status.loadBalancer.ingress[*].ip}"])
 const readStatus = async (): Promise<SourceStatus> =>
-  JSON.parse(await cluster.kubectl(["-n", systemNamespace, "get", "addresssource", "from-values", "--output=json"]))
+  JSON.parse(await cluster.kubectl(["-n", systemNamespace, "get", "addresssource", "initial", "--output=json"]))
     .status ?? {}
 
 /** Returns the fields of dnsmasq's record of an address: expiry in Unix seconds, MAC, address and name. */
@@ -40,7 +41,7 @@ const findLease = (address: string) =>
 try {
   cluster.processes.start(defineDhcpProgram(cluster.layout, [], "2m"))
   await cluster.apply([buildDemoDeployment(3), buildService("web")])
-  await installTroupe(cluster, "--set", "addresses=dhcp")
+  await installTroupe(cluster, "--set", "initialAddresses=dhcp")
   const address = await pollUntil(
     "waiting for an address",
     120_000,
@@ -55,6 +56,7 @@ try {
     500,
   )
   report(`\n${await cluster.kubectl(["-n", systemNamespace, "get", "addresssources,ipaddresspools"])}`)
+  assert.match((await createTroupeRunner(cluster)("get", "sources")).out, /^initial /m)
 
   for (let period = 1; period <= periods; period++) {
     const endMs = Date.now() + periodMs

@@ -62,7 +62,7 @@ async function serveHonestClient(): Promise<void> {
 
 try {
   const values = `controller.replicas=1,controller.resources.limits.memory=${limitMib}Mi`
-  await installTroupe(cluster, "--set", `${values},addresses={192.0.2.200-192.0.2.219}`)
+  await installTroupe(cluster, "--set", `${values},initialAddresses={192.0.2.200-192.0.2.219}`)
   const listPools = () => cluster.kubectl(["get", "ipaddresspools", "--all-namespaces", "--output=name"])
   await pollUntil("waiting for the pool", 60_000, async () => (await listPools()) !== "")
   const cgroup = await openCgroup()

@@ -333,81 +333,29 @@ test("helm uninstall leaves definitions and objects; helm install takes them ove
   t.regex(await runNotes(t, cluster), /node-\d/)
 })
 
-const addressesOption = ["--set", "addresses={192.0.2.240-192.0.2.250,2001:db8:1::240/124}"]
+const addressesOption = ["--set", "initialAddresses={192.0.2.240-192.0.2.250,2001:db8:1::240/124}"]
 
 async function removeReleaseAndCrds(): Promise<void> {
   await helm("uninstall", "--wait")
   await cluster.kubectl(["delete", "crd", "--selector=app.kubernetes.io/part-of=metallb"])
+  await inSystem("delete", "configmap", "troupe-initial-pool", "--ignore-not-found")
   await cluster.kubectl(["delete", "service", "web"])
 }
 
 async function expectWorkingService(t: ExecutionContext): Promise<void> {
-  await pollUntil("waiting for the pool", 60_000, () => succeeds(inSystem("get", "ipaddresspool", "from-values")))
+  await pollUntil("waiting for the pool", 60_000, () => succeeds(inSystem("get", "ipaddresspool", "initial")))
   const { ipv4 } = await addClusterService(cluster, "web")
   t.is(ipv4, "192.0.2.240")
   await waitForAllBackends(cluster, ipv4)
 }
 
-test("helm install with addresses gives a working load balancer on a cluster without the CRDs", async (t) => {
+test("helm install with initialAddresses gives a working load balancer on a cluster without the CRDs", async (t) => {
   await removeReleaseAndCrds()
   await helm("install", chart, ...addressesOption)
   await expectWorkingService(t)
 })
 
-if (isNightly)
-  test("upgrade and rollback delete no resource of the values, and leave a user's own", async (t) => {
-    const expectNames = (names: string) =>
-      pollUntil(
-        `waiting for the resources ${names}`,
-        60_000,
-        async () =>
-          (await inSystem(
-            "get",
-            "ipaddresspools,bgppeers,bfdprofiles",
-            "--output=jsonpath={.items[*].metadata.name}",
-          )) === names,
-      )
-    const upgrade = (values: object) =>
-      cluster.helm(["upgrade", ...release, chart, ...addressesOption, "--values=-"], { input: JSON.stringify(values) })
-    await cluster.apply([pool("mine", ["10.9.0.0/24"])])
-    const mine = () =>
-      inSystem("get", "ipaddresspool", "mine", "--output=jsonpath={.metadata.uid} {.metadata.ownerReferences} {.spec}")
-    const [before, addresses] = [await mine(), await addressesOfServices()]
-    const spec = { addresses: ["10.8.0.0/24"] }
-    await upgrade({
-      ipAddressPools: [
-        { name: "mine", spec: { addresses: ["10.7.0.0/24"] } },
-        { name: "old", spec },
-      ],
-      bgpPeers: [
-        { name: "tor", spec: { myASN: 4_200_000_000, peerASN: 1, peerAddress: "192.0.2.99", bfdProfile: "fast" } },
-      ],
-      bfdProfiles: [{ name: "fast" }],
-      bgpAdvertisements: [{ name: "old", spec: { ipAddressPools: ["old"] } }],
-    })
-    await expectNames("from-values mine old tor fast")
-    await pollUntil("waiting for the Event", 10_000, async () =>
-      (await runNotes(t, cluster)).includes("mine already exists"),
-    )
-    const getState = () =>
-      inSystem("get", "configurationstate/controller", "--output=jsonpath={.status.result} {.status.errorSummary}")
-    await upgrade({ ipAddressPools: [{ name: "old", spec: { addresses: ["10.8.0.9-10.8.0.1"] } }] })
-    await pollUntil("waiting for the error", 60_000, async () =>
-      /^Invalid .*Helm values[^]*IPAddressPool old/.test(await getState()),
-    )
-    await upgrade({ ipAddressPools: [{ name: "old", spec }] })
-    await pollUntil("waiting for the error to go", 60_000, async () => (await getState()).startsWith("Valid"))
-    await helm("rollback", "1")
-    await expectNames("from-values mine old tor fast")
-    t.is(await addressesOfServices(), addresses)
-    await helm("upgrade", chart, "--reset-values")
-    await waitForSpeakers(cluster)
-    await expectNames("from-values mine old tor fast")
-    t.is(await addressesOfServices(), addresses)
-    t.is(await mine(), before)
-  })
-
-test("helm template with addresses works with one kubectl apply on a cluster without the CRDs", async (t) => {
+test("helm template with initialAddresses works with one kubectl apply on a cluster without the CRDs", async (t) => {
   await removeReleaseAndCrds()
   const input = await helm("template", chart, ...addressesOption, `--kube-version=${kubernetesVersion}`)
   await cluster.kubectl(["apply", "--filename=-"], { input })

@@ -81,70 +81,19 @@ async function expectUndisturbed(t: ExecutionContext, title: string, ip: string,
   await waitForHttpResponse(cluster, ip, limitMs)
 }
 
-test("a wrong range in the Helm values is corrected with two commands, and Helm prints the second", async (t) => {
+test("a wrong range is corrected with the one command that Helm prints", async (t) => {
   cluster = await startCluster({ name: `guides${process.pid}`, nodes: 2 })
   await sh(findBlock("guides/install.md", "helm install"))
   await cluster.apply([buildDemoDeployment(2, { name: "web" })])
   await sh("kubectl expose deployment web --type=LoadBalancer --port=80; troupe status --wait")
   await waitForHttpResponse(cluster, "192.0.2.240", limitMs)
   let command = ""
-  await expectUndisturbed(t, "a refused range", "192.0.2.240", async () => {
-    command = findCommand(await sh(findBlock("guides/install.md", "addresses={192.0.2.200")), "patch")
-    await expectOutput("troupe status", command)
-    await expectOutput("kubectl -n metallb-system events --for secret/metallb-resources", command)
+  await expectUndisturbed(t, "another value", "192.0.2.240", async () => {
+    command = findCommand(await sh(`${upgrade} --wait --set 'initialAddresses={192.0.2.200-192.0.2.209}'`), "edit")
   })
-  await sh(`${command}; ${command}; troupe status --wait`)
+  await sh(`KUBE_EDITOR='sed -i s/192.0.2.240-192.0.2.250/192.0.2.200-192.0.2.209/' ${command}; troupe status --wait`)
   await waitForHttpResponse(cluster, "192.0.2.200", limitMs)
-})
-
-test("a pool of the Helm values switches from layer 2 to BGP, and is announced all the time", async (t) => {
-  const [range, ip] = ["198.51.100.8/29", "198.51.100.8"]
-  // The client reaches this range through the router, which asks for it by ARP until it has a BGP route.
-  await sh(`router ip route add ${range} dev eth0`)
-  await sh(findCommand(await sh(`${upgrade} --set 'addresses={${range}}'`), "patch"))
-  await waitForHttpResponse(cluster, ip, limitMs)
-  const node = (await expectOutput("troupe get services web", `Announced ${ip}`)).match(/node-\d/)?.[0] ?? ""
-  // With a second path, the router would move some connections.
-  const nodeSelectors = [{ matchLabels: { "kubernetes.io/hostname": node } }]
-  const values = {
-    addresses: null,
-    ipAddressPools: [{ name: "from-values", spec: { addresses: [range] } }],
-    bgpPeers: [{ name: "router", spec: { myASN: 64512, peerASN: 64513, peerAddress: "192.0.2.1" } }],
-    bgpAdvertisements: [{ name: "all", spec: { nodeSelectors } }],
-  }
-  await expectUndisturbed(t, "from layer 2 to BGP", ip, async () => {
-    const notes = await sh(`echo '${JSON.stringify(values)}' | ${upgrade} -f -`)
-    const command = findCommand(notes, "delete")
-    await waitForRoute(cluster, `${ip}/32`, [node])
-    await expectOutput("troupe status", command)
-    await sh(`${command}; router ip route delete ${range}; troupe status --wait`)
-  })
-})
-
-test("a peer of the Helm values gives up a Service's IP family only with the printed patch", async (t) => {
-  const ip = "198.51.100.8"
-  const setPeer = (peerAddress: string) => {
-    const bgpPeers = [{ name: "router", spec: { myASN: 64512, peerASN: 64513, peerAddress } }]
-    return sh(`echo '${JSON.stringify({ bgpPeers })}' | ${upgrade} -f -`)
-  }
-  let command = ""
-  await expectUndisturbed(t, "a refused peer", ip, async () => {
-    command = findCommand(await setPeer("2001:db8::1"), "patch")
-    await expectOutput("troupe status", command)
-  })
-  await sh(command)
-  await expectOutput(`birdc show route ${ip}/32`, "Network not found")
-  await setPeer("192.0.2.1")
-  await waitForHttpResponse(cluster, ip, limitMs)
-})
-
-test("the commands in Helm's notes delete what the values no longer list", async () => {
-  const notes = await sh(`kubectl delete service web; ${upgrade} --set ipAddressPools=null,bgpAdvertisements=null`)
-  await expectOutput(
-    "kubectl -n metallb-system events --for secret/metallb-resources",
-    "IPAddressPool from-values stays",
-  )
-  await sh([...(notes.match(/^kubectl .* delete .*/gm) ?? []), "troupe status --wait"].join("\n"))
+  await sh("kubectl delete service web; kubectl -n metallb-system delete ipaddresspool,l2advertisement initial")
 })
 
 for (const page of ["layer2", "services", "pools"])
@@ -164,6 +113,9 @@ test("the advertisements of bgp.md change the router's routes as it says", async
   const applyExample = (part: string) => apply(findBlock("guides/bgp.md", part))
   const [pool, advertisement] = findBlock("guides/bgp.md", "kind: IPAddressPool").split("---\n")
   await apply(`${pool}---\n${advertisement}`)
+  const metadata = { name: "router", namespace: "metallb-system" }
+  const spec = { myASN: 64512, peerASN: 64513, peerAddress: "192.0.2.1" }
+  await cluster.apply([{ apiVersion: "metallb.io/v1beta2", kind: "BGPPeer", metadata, spec }])
   await sh("kubectl annotate --overwrite service web metallb.io/loadBalancerIPs=198.51.100.1")
   await waitForEcmpRoute(cluster, "198.51.100.1/32", ["node-1", "node-2"])
   await applyExample("aggregationLength")
@@ -185,7 +137,7 @@ if (isNightly)
       sh(`kubectl expose deployment web --name=${name} ${flags} --type=LoadBalancer --port=80; troupe status --wait`)
     const readAddresses = () =>
       sh("kubectl get service one two web -o jsonpath='{.items[*].status.loadBalancer.ingress[0].ip}'")
-    await sh(`kubectl -n shop delete service cart; ${upgrade} --set 'addresses={192.0.2.150-192.0.2.159}'`)
+    await sh("kubectl -n shop delete service cart")
     for (const name of ["one", "two"]) await expose(name)
     const before = await readAddresses()
     await sh(findBlock("guides/backup.md", "addresses export").replaceAll("> ", `> ${folder}/`))
@@ -193,9 +145,14 @@ if (isNightly)
     await cluster.stop()
 
     cluster = await startCluster({ name: `restore${process.pid}`, nodes: 2 })
-    await sh(findBlock("guides/install.md", "helm install").replace(/--set '?addresses=\S+/, ""))
+    await sh(
+      findBlock("guides/install.md", "helm install").replace(
+        /--set '?initialAddresses=\S+/,
+        `-f ${folder}/values.yaml --set initialAddresses=null`,
+      ),
+    )
     await sh(`troupe addresses import -f ${folder}/addresses.txt; kubectl apply -f ${folder}/configuration.yaml`)
-    await sh(`${upgrade} -f ${folder}/values.yaml; kubectl label node node-1 edge=true`)
+    await sh("kubectl label node node-1 edge=true")
     await cluster.apply([buildDemoDeployment(2, { name: "web" })])
     // In this order, the lowest free addresses would be the wrong ones.
     for (const name of ["two", "one"]) await expose(name)

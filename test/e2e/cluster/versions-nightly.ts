@@ -31,10 +31,10 @@ const inSystem = `--namespace=${systemNamespace}`
 const run = createTroupeRunner(cluster)
 
 /** The controller writes this resource while its own webhook is still starting. */
-const community = '--set-json=communities=[{"name": "first", "spec": {"communities": []}}]'
+const firstPool = "--set=initialAddresses={203.0.113.0/30}"
 
 /** Without `--force-conflicts`, it fails if the controller has changed a field of the chart. */
-const apply = (...options: readonly string[]) => installTroupe(cluster, "--server-side=true", community, ...options)
+const apply = (...options: readonly string[]) => installTroupe(cluster, "--server-side=true", firstPool, ...options)
 
 /** Compares a revision of the release with the cluster, as Flux's drift detection does. Returns the differences. */
 async function diff(revision: number): Promise<string> {
@@ -46,8 +46,8 @@ async function diff(revision: number): Promise<string> {
 }
 
 async function checkQuietStart(): Promise<void> {
-  await pollUntil("waiting for the values' Community", 60_000, () =>
-    succeeds(cluster.kubectl([inSystem, "get", "communities", "first"])),
+  await pollUntil("waiting for the initial pool", 60_000, () =>
+    succeeds(cluster.kubectl([inSystem, "get", "ipaddresspool", "initial"])),
   )
   for (const component of ["controller", "speaker"]) {
     const logs = await cluster.kubectl([inSystem, "logs", `--selector=component=${component}`, "--tail=-1"])
@@ -79,6 +79,7 @@ try {
   await setNeighborTimers(client, "linux")
   await Promise.all([apply(), cluster.apply([buildDemoDeployment(names.length, { movesPods: true })])])
   await checkQuietStart()
+  await cluster.kubectl([inSystem, "delete", "ipaddresspool,l2advertisement", "initial"])
   await configureCluster(cluster)
   const web = await addClusterService(cluster, "web")
   const shop = await addClusterService(cluster, "shop", "routed")

@@ -1,25 +1,18 @@
 // An operator who slips: seeded sequences of the commands that we print, from the README's installation.
-// No step removes anything with kubectl. So each Service must keep its first address, and that must stay advertised.
+// No step removes a pool or an advertisement. So each Service must keep its first address, and that must stay advertised.
 //
 //   unshare --net node test/e2e/operator/clumsy.ts FIRST-LAST
 import assert from "node:assert/strict"
-import fs from "node:fs"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { asStringArray, getObjectAt } from "../../../common/json.ts"
-import {
-  eventCollection,
-  secretCollection,
-  selectByName,
-  serviceCollection,
-} from "../../../kubernetes/client/connection/collections.ts"
+import { serviceCollection } from "../../../kubernetes/client/connection/collections.ts"
 import { getName } from "../../../kubernetes/client/connection/metadata.ts"
 import { mergePatch } from "../../../kubernetes/client/connection/requests.ts"
 import { configurationCollections } from "../../../kubernetes/client/watch/parse/configuration.ts"
 import { kubernetesVersion } from "../../dev-cluster/programs/build.ts"
-import { readBlocks } from "../../support/docs.ts"
 import { randomFrom } from "../../support/liveness/model.ts"
 import { type ChartCluster, limitMs, namespace, startChartCluster } from "./cluster.ts"
-import { detach, findCommands, install, rollbacks, uninstall, upgrades, upgradeStart } from "./commands.ts"
+import { findCommands, install, rollbacks, uninstall, upgrades, upgradeStart } from "./commands.ts"
 
 const stepsPerSeed = 6
 const collections = configurationCollections(namespace)
@@ -27,27 +20,17 @@ const kubectl = `kubectl -n ${namespace}`
 const upgrade = `helm upgrade metallb deploy/chart -n ${namespace}`
 /** Helm refuses objects that `helm template` and kubectl have made. */
 const takeOver = "--take-ownership"
-const [, range = ""] = /addresses=\{(.*?)\}/.exec(install) ?? []
+const [, range = ""] = /initialAddresses=\{(.*?)\}/.exec(install) ?? []
 const services = "/api/v1/namespaces/default/services"
-const secret = selectByName(secretCollection(namespace), "metallb-resources")
 
 /** Each one replaces or shrinks the README's range. */
 const wrongRanges = ["192.0.2.200-192.0.2.220", "192.0.2.240/31", "192.0.2.245-192.0.2.254", "2001:db8::/120"]
-const wrongItems = Object.entries({
-  ipAddressPools: [{ name: "from-values", spec: { addresses: [range], serviceAllocation: { namespaces: ["shop"] } } }],
-  l2Advertisements: [
-    { name: "from-values", spec: { ipAddressPools: ["typo"] } },
-    { name: "renamed", spec: { ipAddressPools: ["typo"] } },
-  ],
-  bgpPeers: [{ name: "second", spec: { myASN: 64512, peerASN: 64513, peerAddress: "192.0.2.2" } }],
-}).flatMap(([key, items]) => items.map((item) => `${key}=${JSON.stringify([item])}`))
 
 class Operator {
   readonly #cluster: ChartCluster
   readonly #pick: <T>(all: readonly T[]) => T
   readonly #addresses = new Map<string, string>()
   readonly #log: string[] = []
-  #peers: readonly string[] = []
   #notes = ""
   #revision = 0
 
@@ -75,28 +58,27 @@ class Operator {
   async #slip(): Promise<void> {
     const flag = this.#pick(["--reset-then-reuse-values", "--reset-then-reuse-values", "--reuse-values", "", ""])
     const withFlag = (command: string) => this.#run(command.replace("--reset-then-reuse-values", flag))
-    const addresses = this.#pick(["", `--set 'addresses={${range}}'`])
+    const addresses = this.#pick(["", ...[range, ...wrongRanges].map((one) => `--set 'initialAddresses={${one}}'`)])
     const steps = [
       () => withFlag(this.#pick(upgrades)),
       () => withFlag(this.#pick([...findCommands(this.#notes, upgradeStart), ...upgrades.slice(0, 1)])),
-      () => withFlag(this.#pick(upgrades.filter((command) => command.includes("pools.yaml")))),
-      () => this.#run(`${upgrade} ${flag} -f renamed.yaml`),
-      () => this.#run(`${upgrade} ${flag} --set 'addresses={${this.#pick(wrongRanges)}}'`),
-      () => this.#run(`${upgrade} ${flag} --set addresses=null --set-json '${this.#pick(wrongItems)}'`),
-      () => this.#run(`${upgrade} ${flag} --set 'addresses={${this.#pick(wrongRanges)}}'`).then(() => this.#recreate()),
+      () => this.#run(`${upgrade} ${flag} --set 'initialAddresses={${this.#pick(wrongRanges)}}'`),
+      () =>
+        this.#run(`${upgrade} ${flag} --set 'initialAddresses={${this.#pick(wrongRanges)}}'`).then(() =>
+          this.#recreate(),
+        ),
       () => this.#run(this.#pick(rollbacks).replace("REVISION", String(this.#pick([1, 2, this.#revision])))),
       () =>
         this.#run(
-          `helm template metallb deploy/chart -n ${namespace} --kube-version ${kubernetesVersion} --set crds.enabled=false ${addresses} ${this.#pick(["", "-f pools.yaml"])} | kubectl apply -f -`,
+          `helm template metallb deploy/chart -n ${namespace} --kube-version ${kubernetesVersion} --set crds.enabled=false ${addresses} | kubectl apply -f -`,
         ),
-      () => this.#run(`${kubectl} delete secret metallb-resources`),
-      () => this.#run(detach).then(() => this.#run(`${upgrade} ${flag} --set addresses=null`)),
       () => this.#run(uninstall).then(() => this.#run(`${install} ${takeOver}`, true)),
+      () => this.#run(`${upgrade} ${flag} --set ${this.#pick(["initialAddresses=null", "initialAddresses=dhcp"])}`),
+      () => this.#run(`${kubectl} delete configmap troupe-initial-pool`).then(() => this.#restart()),
       () => this.#restart(),
-      () => this.#grow(`${upgrade} ${flag} --set 'addresses={${range},203.0.113.1/32}'`, "203.0.113.1"),
       () =>
         this.#grow(
-          `${kubectl} patch ipaddresspool from-values --type=json -p '[{"op": "add", "path": "/spec/addresses/-", "value": "203.0.113.2/32"}]'`,
+          `${kubectl} patch ipaddresspool initial --type=json -p '[{"op": "add", "path": "/spec/addresses/-", "value": "203.0.113.2/32"}]'`,
           "203.0.113.2",
         ),
     ]
@@ -111,7 +93,7 @@ class Operator {
       await this.#addService(`late-${this.#addresses.size}`, undefined, ip)
   }
 
-  /** While no Service exists, a new controller judges the values again. */
+  /** The pool must also stay as it is while no Service uses it. */
   async #recreate(): Promise<void> {
     const before = new Map(this.#addresses)
     this.#addresses.clear()
@@ -126,40 +108,25 @@ class Operator {
     await this.#run("true")
   }
 
-  /** A controller that refused everything would pass the steps. So values that take nothing away must still be applied. */
   async #finish(): Promise<void> {
-    const added = "--set 'addresses={192.0.2.240-192.0.2.250,203.0.113.0/30}' --set communities[0].name=last"
-    await this.#run(`${upgrade} -f pools.yaml ${added} ${takeOver}`, true)
-    assert.deepEqual((await this.#cluster.list(collections.communities)).map(getName), ["last"])
     await this.#cluster.stopController()
-    const kinds =
-      "ipaddresspools,l2advertisements,bgpadvertisements,bgppeers.metallb.io,communities,configmaps,leases,events"
+    // Helm does not remove the roles that only `helm template` has made.
+    const kinds = "ipaddresspools,l2advertisements,roles,rolebindings,configmaps,leases,events"
     const { isOk, text } = await this.#cluster.sh(
       `${uninstall}; ${kubectl} delete ${kinds} --all --wait=false; kubectl delete services ${[...this.#addresses.keys()].join(" ")}`,
     )
     assert.ok(isOk, text)
   }
 
-  /** Runs a command, waits until the controller has judged the values, and checks the Services. */
+  /** Runs a command, waits for the controller, and checks the Services. */
   async #run(command: string, mustSucceed = false): Promise<void> {
     const cluster = this.#cluster
-    const readVersion = async () => (await cluster.list(secret))[0]?.metadata?.resourceVersion
-    const countVerdicts = async () =>
-      (await cluster.list(eventCollection(namespace))).filter(({ reason }) => reason?.startsWith("Appl")).length
-    const [version, verdicts] = [await readVersion(), await countVerdicts()]
     const { isOk, text } = await cluster.sh(command)
     this.#log.push(`$ ${command}${isOk ? "" : `\n  ${text.trim()}`}`)
     assert.ok(isOk || !mustSucceed, text)
     if (text.includes("NOTES:")) this.#notes = text
     this.#revision = Number(/^REVISION: (\d+)/m.exec(text)?.[1] ?? this.#revision)
-    const controller = await cluster.syncController()
-    const next = await readVersion()
-    if (
-      next !== undefined &&
-      next !== version &&
-      controller?.child.spawnargs.some((arg) => arg.startsWith("--resources-secret"))
-    )
-      await pollUntil("waiting for the verdict on the values", limitMs, async () => (await countVerdicts()) > verdicts)
+    await cluster.syncController()
     await this.#check()
   }
 
@@ -186,7 +153,7 @@ class Operator {
       .map((service) => ({
         name: getName(service),
         ip: service.status?.loadBalancer?.ingress?.[0]?.ip ?? undefined,
-        pool: service.metadata?.annotations?.["metallb.io/ip-allocated-from-pool"] ?? "from-values",
+        pool: service.metadata?.annotations?.["metallb.io/ip-allocated-from-pool"] ?? "initial",
       }))
   }
 
@@ -194,15 +161,10 @@ class Operator {
     const cluster = this.#cluster
     const found = await this.#listServices()
     assert.deepEqual(new Map(found.map(({ name, ip }) => [name, ip])), this.#addresses)
-    const peers = (await cluster.list(collections.peers)).map(getName)
-    for (const name of this.#peers) assert.ok(peers.includes(name), `the BGPPeer ${name} is gone`)
-    this.#peers = peers
-    const hasPeer = peers.length > 0
     const pools = (await cluster.list(collections.pools)).map(getName)
-    const selections = [
-      ...(await cluster.list(collections.l2Advertisements)),
-      ...(hasPeer ? await cluster.list(collections.bgpAdvertisements) : []),
-    ].map((advertisement) => asStringArray(getObjectAt(advertisement, "spec")["ipAddressPools"]))
+    const selections = (await cluster.list(collections.l2Advertisements)).map((advertisement) =>
+      asStringArray(getObjectAt(advertisement, "spec")["ipAddressPools"]),
+    )
     for (const { name, pool } of found) {
       const isAdvertised = selections.some((names) => names.length === 0 || names.includes(pool))
       assert.ok(pools.includes(pool) && isAdvertised, `the pool ${pool} of ${name} is gone, or not advertised`)
@@ -213,14 +175,6 @@ class Operator {
 const [first = 1, last = first] = (process.argv[2] ?? "1").split("-").map(Number)
 const cluster = await startChartCluster()
 try {
-  const pools = readBlocks("guides/install.md").find(({ text }) => text.startsWith("ipAddressPools:"))?.text ?? ""
-  fs.writeFileSync(`${cluster.directory}/pools.yaml`, pools)
-  const renamed = {
-    addresses: [],
-    ipAddressPools: [{ name: "lan", spec: { addresses: [range] } }],
-    l2Advertisements: [{ name: "all" }],
-  }
-  fs.writeFileSync(`${cluster.directory}/renamed.yaml`, JSON.stringify(renamed))
   for (let seed = first; seed <= last; seed++) {
     console.log(`seed ${seed}`)
     await new Operator(cluster, seed).play()

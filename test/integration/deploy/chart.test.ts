@@ -123,7 +123,7 @@ test("a default request never exceeds a limit, and never replaces a request", as
 })
 
 test("the chart accepts every address range that the controller accepts, and rejects common typos", (t) => {
-  const pattern = new RegExp(patterns.properties.addresses.items.pattern)
+  const pattern = new RegExp(patterns.properties.initialAddresses.items.pattern)
   const ip = fc.oneof(
     fc.ipV4(),
     fc.ipV6(),
@@ -188,22 +188,16 @@ const readDefinitions = () =>
 
 const refused: readonly (readonly [object, string])[] = [
   [
-    { addresses: ["192.0.2.0/28", "192.168.1.240-250"] },
-    'addresses[1]: "192.168.1.240-250" must be a range such as 192.0.2.240-192.0.2.250, or a CIDR such as 192.0.2.240/32 for one address.',
+    { initialAddresses: ["192.0.2.0/28", "192.168.1.240-250"] },
+    'initialAddresses[1]: "192.168.1.240-250" must be a range such as 192.0.2.240-192.0.2.250, or a CIDR such as 192.0.2.240/32 for one address.',
   ],
-  [{ addresses: "192.0.2.0/28" }, 'addresses: "192.0.2.0/28" must be dhcp or a list, as in --set'],
-  [
-    { ipAddressPools: [{ name: "a", spec: { addresses: ["192.0.2.1"] } }] },
-    'ipAddressPools[0].spec.addresses[0]: "192.0.2.1" must be a range',
-  ],
-  [{ communities: [{ name: "Rack 1" }] }, 'communities[0].name: "Rack 1" must be a name such as rack-1'],
-  [{ bgpPeers: [{ name: "a", spec: { myASN: 1, peerAddress: "router" } }] }, '"router" must be an IP address'],
+  [{ initialAddresses: "192.0.2.0/28" }, 'initialAddresses: "192.0.2.0/28" must be dhcp or a list, as in --set'],
+  [{ addresses: ["192.0.2.0/28"] }, "addresses: this chart has no such value. Set initialAddresses"],
+  [{ bgpPeers: [{ name: "a" }] }, "bgpPeers: this chart has no such value."],
   [{ speaker: { frr: { image: { digest: "abc" } } } }, 'speaker.frr.image.digest: "abc" must be sha256:'],
   // Each version of Helm has its own words for what the schema rejects. Only the key is ours.
-  [{ bgpPeers: [{ name: "a", spec: { myASN: 1, peerAdress: "" } }] }, "peerAdress"],
   [{ speaker: { logLevel: "verbose" } }, "logLevel"],
-  [{ l2Advertisements: [{ name: "a" }, { name: "a" }] }, "l2Advertisements: the name a is used twice."],
-  [{ addresses: ["192.0.2.0/24"], controller: { enabled: false } }, "Add --set controller.enabled=true"],
+  [{ initialAddresses: ["192.0.2.0/24"], controller: { enabled: false } }, "Add --set controller.enabled=true"],
   [{ configInline: { "address-pools": [] } }, "MetalLB's tool configmaptocrs writes them from your old configuration."],
   [
     { controller: { image: { repository: "registry.example/metallb/controller" } } },

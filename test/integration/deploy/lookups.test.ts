@@ -105,65 +105,6 @@ test("the chart refuses to replace a real image of Troupe by the placeholder, bu
   t.true((await notes(await withSpeaker([]), placeholder)).ok)
 })
 
-test("the notes warn of a pool that the values have forgotten", async (t) => {
-  const annotations = { "chart.troupe.dev/generated-as": "metallb-resources/from-values" }
-  const metadata = { name: "from-values", namespace, annotations }
-  const pool = {
-    apiVersion: "metallb.io/v1beta1",
-    kind: "IPAddressPool",
-    metadata,
-    spec: { addresses: ["192.0.2.0/24"] },
-  }
-  const server = await cluster(t, [pool], crds)
-  t.regex((await notes(server, { crds: { enabled: false } })).text, /WARNING: .* from-values. It stays/)
-  t.notRegex((await notes(server, { crds: { enabled: false }, addresses: ["192.0.2.0/24"] })).text, /WARNING/)
-})
-
-test("the notes print no password, and advise no deletion of a pool that was renamed", async (t) => {
-  const generated = (name: string) => ({
-    name,
-    namespace,
-    annotations: { "chart.troupe.dev/generated-as": `old/${name}` },
-  })
-  const ranges = { addresses: ["192.0.2.0/24"] }
-  const session = { myASN: 1, peerASN: 2, peerAddress: "192.0.2.1", password: "hunter2" }
-  const pool = { apiVersion: "metallb.io/v1beta1", kind: "IPAddressPool", metadata: generated("a"), spec: ranges }
-  const peer = { apiVersion: "metallb.io/v1beta2", kind: "BGPPeer", metadata: generated("tor"), spec: session }
-  const { text } = await notes(await cluster(t, [pool, peer], crds), {
-    crds: { enabled: false },
-    ipAddressPools: [{ name: "b", spec: ranges }],
-    bgpPeers: [{ name: "tor", spec: { ...session, nodeSelectors: [{ matchLabels: { rack: "1" } }] } }],
-  })
-  t.regex(text, /^kubectl .* patch bgppeer.metallb.io\/tor .*rack[^]*cannot rename a pool/m)
-  t.notRegex(text, /hunter2|delete/)
-})
-
-test("the notes warn of a pool's new labels, and of an advertisement that keeps only its selectors", async (t) => {
-  const annotations = { "chart.troupe.dev/generated-as": "old/a" }
-  const common = {
-    apiVersion: "metallb.io/v1beta1",
-    metadata: {
-      name: "a",
-      namespace,
-      annotations: { ...annotations, "chart.troupe.dev/item-labels": "dropped,zone" },
-      labels: { added: "by-hand", dropped: "yes", zone: "lan" },
-    },
-  }
-  const ranges = { addresses: ["192.0.2.0/24"] }
-  const selectors = { ipAddressPoolSelectors: [{ matchLabels: { zone: "lan" } }] }
-  const seeds = [
-    { ...common, kind: "IPAddressPool", spec: ranges },
-    { ...common, kind: "L2Advertisement", spec: { ...selectors, ipAddressPools: ["b"] } },
-  ]
-  const { text } = await notes(await cluster(t, seeds, crds), {
-    crds: { enabled: false },
-    ipAddressPools: [{ name: "a", labels: { zone: "dmz" }, spec: ranges }],
-    l2Advertisements: [{ name: "a", spec: selectors }],
-  })
-  t.regex(text, /patch ipaddresspool.metallb.io\/a .*"\/metadata\/labels","value":\{"added":"by-hand","zone":"dmz"\}/)
-  t.regex(text, /patch l2advertisement.metallb.io\/a /)
-})
-
 test("the chart does not replace a parent chart that has pools", async (t) => {
   const annotations = { "meta.helm.sh/release-name": "metallb", "meta.helm.sh/release-namespace": namespace }
   const metadata = { name: "parent", namespace, annotations }
@@ -189,19 +130,10 @@ test("the notes warn of a memory limit that is too low, in any unit", async (t) 
   t.deepEqual(await listWarned(300_000_000, 100_000_000), ["speaker"])
 })
 
-test("the notes warn of a peer that loses an IP family, and not of one that gains it", async (t) => {
-  const metadata = { name: "tor", namespace, annotations: { "chart.troupe.dev/generated-as": "old/tor" } }
-  const upgrade = async (before: JsonObject, after: JsonObject) => {
-    const server = await cluster(
-      t,
-      [{ apiVersion: "metallb.io/v1beta2", kind: "BGPPeer", metadata, spec: before }],
-      crds,
-    )
-    return (await notes(server, { crds: { enabled: false }, bgpPeers: [{ name: "tor", spec: after }] })).text
-  }
-  const ipv4 = { myASN: 1, peerASN: 2, peerAddress: "192.0.2.1" }
-  const both = { ...ipv4, dualStackAddressFamily: true }
-  t.regex(await upgrade(both, ipv4), /-p '\[\{"op":"add","path":"\/spec\/dualStackAddressFamily","value":false\}\]'/)
-  t.regex(await upgrade(ipv4, { ...ipv4, peerAddress: "fd00::1" }), /"\/spec\/peerAddress","value":"fd00::1"/)
-  t.notRegex(await upgrade(ipv4, both), /patch/)
+test("for a pool of leases, the notes name the command that edits its AddressSource", async (t) => {
+  const metadata = { name: "initial", namespace, labels: { "troupe.dev/address-source": "initial" } }
+  const spec = { addresses: ["192.0.2.7/32"] }
+  const server = await cluster(t, [{ apiVersion: "metallb.io/v1beta1", kind: "IPAddressPool", metadata, spec }], crds)
+  const { text } = await notes(server, { crds: { enabled: false }, initialAddresses: "dhcp" })
+  t.regex(text, /has no effect.*\nkubectl -n metallb-system edit addresssource initial\n/)
 })

@@ -570,31 +570,3 @@ test("a value of the wrong type in the files of `explain --state` throws nothing
         selectServices([...others, damaged], "198.51.100.1", {}, "default")
       }, JSON.stringify(damaged))
 })
-
-function assessValues(listed: string, marks: object = {}) {
-  const annotations = { "chart.troupe.dev/generated-as": "metallb-resources/routed", ...marks }
-  const metadata = { name: "routed", namespace: installNamespace, annotations }
-  const template = { metadata: { labels: { component: "controller" } }, spec: { containers: [{ name: "controller" }] } }
-  const controller = {
-    ...own("apps/v1", "Deployment", "controller", { spec: { template } }),
-    metadata: { name: "controller", namespace: installNamespace, annotations: { "chart.troupe.dev/listed": listed } },
-  }
-  return assess([...healthy, { ...pool("routed", ["198.51.100.0/24"]), metadata }], { workloads: [controller] })
-    .findings
-}
-
-test("a pool that the Helm values no longer list is a warning", (t) => {
-  t.deepEqual(assessValues("IPAddressPool/routed"), [])
-  const findings = assessValues("IPAddressPool/other")
-  t.like(findings, [{ kind: "values-missing", result: "warning" }])
-  t.regex(
-    describeFindings(findings, 80),
-    /only if no Service needs it any more:\n.* delete ipaddresspool.metallb.io\/routed$/,
-  )
-})
-
-test("a refused update is a problem, for as long as the Helm values list the resource", (t) => {
-  const marks = { "chart.troupe.dev/refused": JSON.stringify({ version: "1/1", loss: "it would hurt", patch: "[]" }) }
-  t.like(assessValues("IPAddressPool/routed", marks), [{ kind: "values-refused", result: "failed" }])
-  t.like(assessValues("", marks), [{ kind: "values-missing" }])
-})

@@ -21,8 +21,18 @@ deeper folders first, and of those the last by name. So these sentences come bef
 {{- end }}
 {{- end }}
 
-{{- if and (include "troupe.resources" .) (or (not .Values.controller.enabled) (eq (toString .Values.controller.webhookMode) "onlywebhook")) }}
-{{- fail "The controller creates the pools, advertisements and peers of the values. Add --set controller.enabled=true,controller.webhookMode=enabled." }}
+{{- /*
+The notes name other unknown keys. But `helm template` prints no notes, and these keys look like a working configuration.
+A parent chart may have templates of its own that read them.
+*/}}
+{{- range .Files.Get "files/refused-keys.json" | fromJsonArray }}
+{{- if and $.Chart.IsRoot (index $.Values .) }}
+{{- fail (printf "%s: this chart has no such value. Set initialAddresses for the first pool, and create other resources with kubectl. Remove the value, or add --set %s=null." . .) }}
+{{- end }}
+{{- end }}
+
+{{- if and .Values.initialAddresses (or (not .Values.controller.enabled) (eq (toString .Values.controller.webhookMode) "onlywebhook")) }}
+{{- fail "initialAddresses: needs the controller, which creates the pool. Add --set controller.enabled=true,controller.webhookMode=enabled." }}
 {{- end }}
 
 {{- if and (not .Values.speaker.memberlist.enabled) .Values.speaker.nodeSelector }}

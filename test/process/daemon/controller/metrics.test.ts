@@ -202,32 +202,3 @@ test.serial("a deleted pool's series are removed", async (t) => {
   api.objects.delete("metallb.io/v1beta1", "IPAddressPool", "p", namespace)
   await until(async () => (await series()) === 0)
 })
-
-test.serial(
-  "an invalid pool in the Helm values shows in the ConfigurationState and the metric, until it is repaired",
-  async (t) => {
-    const { api, controller, close } = await stage()
-    t.teardown(close)
-    const setValues = (range: string) => {
-      const items = [{ kind: "IPAddressPool", name: "p", spec: { addresses: [range] } }]
-      api.objects.put({
-        apiVersion: "v1",
-        kind: "Secret",
-        metadata: { name: "values", namespace },
-        data: { "resources.json": btoa(JSON.stringify(items)) },
-      })
-    }
-    const state = () => api.objects.get("metallb.io/v1beta1", "ConfigurationState", "controller", namespace)?.status
-    const one = controller("one", longLease, "--resources-secret=values")
-    setValues("10.0.0.9-10.0.0.1")
-    await until(() => state()?.["result"] === "Invalid")
-    t.regex(
-      JSON.stringify(state()?.["errorSummary"]),
-      /Helm values are invalid.*IPAddressPool p: .*is after the end IP/,
-    )
-    await scrapeWhen(one, (now) => now.get(stale) === 1)
-    setValues("10.0.0.1-10.0.0.9")
-    await until(() => state()?.["result"] === "Valid")
-    await scrapeWhen(one, (now) => now.get(stale) === 0)
-  },
-)

@@ -17,7 +17,7 @@ test("each kubectl, helm and troupe of a printed command gets the flags of the c
 })
 
 test("the command that a finding leads to stays in the same cluster", (t) => {
-  const finding = { kind: "values-missing", result: "failed", message: "it fails", services: ["a/b"] } as const
+  const finding = { kind: "configuration-invalid", result: "failed", message: "it fails", services: ["a/b"] } as const
   t.regex(describeFindings([finding], 80, { context: "prod" }), /troupe diagnose a\/b --context prod$/)
 })
 
