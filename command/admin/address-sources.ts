@@ -22,7 +22,8 @@ const unserved = {
   type: "Ready",
   status: "Unknown",
   reason: "NotServed",
-  message: "No controller has seen it yet. The controller and the speakers need --address-sources.",
+  message:
+    "No controller serves it, so no lease is obtained or renewed. The controller and the speakers need --address-sources.",
 }
 
 /** Returns the conditions that are not True. */
@@ -55,9 +56,11 @@ export function checkSources(
   sources: readonly SourceObject[],
   cluster: ParsedCluster,
   namespace: string,
+  /** If the daemons have lost their flag, the conditions stay as they were while the leases run out. */
+  isOff: boolean,
 ): HealthFinding[] {
   return sources.flatMap((object) =>
-    listSourceProblems(object).map(({ type, status, reason, message }): HealthFinding => {
+    (isOff ? [unserved] : listSourceProblems(object)).map(({ type, status, reason, message }): HealthFinding => {
       const waiting = type === "Ready" ? [...cluster.services.values()].filter(isWaitingOn(object, cluster)) : []
       return {
         kind: "address-source",

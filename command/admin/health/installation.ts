@@ -3,6 +3,7 @@ import { compileUsable } from "../../../config/compile.ts"
 import { checkSources, listSources } from "../address-sources.ts"
 import { collectClocks } from "./clocks.ts"
 import type { ClusterState } from "./cluster-state.ts"
+import { areSourcesOff } from "../manifests/load-balancer-class.ts"
 import type { ParsedCluster } from "../manifests/parse-objects.ts"
 import { checkController, checkNodes, type Installation } from "./components.ts"
 import {
@@ -106,7 +107,12 @@ export function assessInstallation(
     ),
     ...checkSpeakers(answers, down),
     ...checkSessions(sessions.filter(({ node }) => isCurrent(node))),
-    ...checkSources(listSources(listKind("AddressSource"), installNamespace), cluster, installNamespace),
+    ...checkSources(
+      listSources(listKind("AddressSource"), installNamespace),
+      cluster,
+      installNamespace,
+      areSourcesOff(listKind("Pod"), installNamespace),
+    ),
     ...unreported,
   ]
   return { findings, running, controller, errors }

@@ -14,11 +14,18 @@ export function findLoadBalancerClass(objects: Iterable<ApiObject>, installNames
 
 /** Returns true if a speaker Pod or DaemonSet in the namespace has `--ignore-exclude-lb`. */
 export const ignoresExcludeLabel = (objects: Iterable<ApiObject>, installNamespace: string): boolean =>
-  listDaemonContainers(objects, installNamespace, "speaker").some(({ command, args }) =>
-    [...asStringArray(command), ...asStringArray(args)].some((word) =>
-      /^--?ignore-exclude-lb(=(1|t|true))?$/i.test(word),
-    ),
-  )
+  listDaemonContainers(objects, installNamespace, "speaker").some((one) => isFlagOn(one, "ignore-exclude-lb"))
+
+/** Returns true if there are controllers, and none has `--address-sources`. */
+export function areSourcesOff(objects: Iterable<ApiObject>, installNamespace: string): boolean {
+  const containers = listDaemonContainers(objects, installNamespace, "controller")
+  return containers.length > 0 && !containers.some((one) => isFlagOn(one, "address-sources"))
+}
+
+function isFlagOn({ command, args }: Container, flag: string): boolean {
+  const pattern = new RegExp(`^--?${flag}(=(1|t|true))?$`, "i")
+  return [...asStringArray(command), ...asStringArray(args)].some((word) => pattern.test(word))
+}
 
 /** Returns the speakers' `--last-resort-taints`, or the default. */
 export function findLastResortTaints(objects: Iterable<ApiObject>, installNamespace: string): readonly string[] {

@@ -224,6 +224,17 @@ test("speakers that have started with an invalid pool blame the pool, and not go
   t.regex(messages[0] ?? "", /IPAddressPool p.* so it announces nothing$/)
 })
 
+test("a source that looks ready gets a warning if the controller no longer renews its leases", (t) => {
+  const status = { conditions: [{ type: "Ready", status: "True", reason: "UpToDate", message: "" }] }
+  const source = own("troupe.dev/v1beta1", "AddressSource", "initial", { spec: { dhcp: {} }, status })
+  const say = (...args: readonly string[]) => {
+    const controller = { ...pod("controller", "n1", true), spec: { containers: [{ name: "controller", args }] } }
+    return assess([...healthy, source, controller]).messages.join()
+  }
+  t.is(say("--address-sources"), "")
+  t.regex(say(), /AddressSource initial: .*no lease is obtained or renewed/)
+})
+
 test("an announcement that no speaker confirms is not reported as seen", (t) => {
   const { diagnosis, findings } = assess(healthy.filter(({ kind }) => kind !== "ServiceBGPStatus"))
   t.is(diagnosis.steps.find(({ step }) => step === "announced")?.result, "unknown")

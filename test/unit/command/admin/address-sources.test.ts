@@ -98,7 +98,7 @@ test("explain and diagnose say why a Service waits for its source", (t) => {
   ]
   for (const [status, cause, fix] of [
     [{ conditions }, /No DHCP server answers/, /DHCP snooping/],
-    [undefined, /No controller has seen it/, /addressSources.enabled/],
+    [undefined, /No controller serves it/, /addressSources.enabled/],
   ] as const) {
     const objects = createObjectSet([source({ dhcp: {} }, status), web()], installNamespace)
     t.regex(explainService(objects, "default/web", options)?.notes.join() ?? "", cause)
