@@ -1,4 +1,4 @@
-// Prints the fields of Kubernetes' messages in protobuf, for the lab's API server: command/lab/api-server/protobuf-messages.ts.
+// Prints the fields of Kubernetes' messages in protobuf, for the lab's API server: command/lab/api-server/protobuf-messages.txt.
 package main
 
 import (
@@ -66,7 +66,7 @@ func describe(t reflect.Type) {
 			continue
 		}
 		json, rest, _ := strings.Cut(field.Tag.Get("json"), ",")
-		if json == "" && strings.Contains(rest, "inline") {
+		if json == "" && field.Anonymous {
 			json = "."
 		}
 		// JSON leaves it out when it is empty; protobuf writes it all the same.
