@@ -19,7 +19,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # The stages of bin/test.mjs, except real-metallb and diagnose-metallb, which need MetalLB's sources. `programs` builds Kubernetes.
+        # The stages of bin/test.mjs, except real-metallb, diagnose-metallb and flux, which need MetalLB. `programs` builds Kubernetes.
         stages:
           - properties
           - liveness dead-nodes allocator
@@ -48,7 +48,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
         with:
-          go-version: "1.25"
+          go-version: "1.26"
           cache: false
       - uses: actions/cache/restore@0057852bfaa89a56745cba8c7296529d2fc39830 # v4.3.0
         with:
