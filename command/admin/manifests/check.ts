@@ -1,11 +1,12 @@
 import { compileConfiguration } from "../../../config/compile.ts"
-import type { ConfigResources, ParsedNode } from "../../../config/objects.ts"
+import type { ConfigResources } from "../../../config/objects.ts"
 import type { ValidationError } from "../../../config/validation-error.ts"
 import { type BgpMode, findModeWarnings } from "../../../config/modes.ts"
 import { getObjectAt, asString } from "../../../common/json.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { listSources } from "../address-sources.ts"
 import { checkNamespace, checkObject } from "./check-object.ts"
+import { withExampleNodes } from "./example-nodes.ts"
 import { parseClusterObjects } from "./parse-objects.ts"
 import { getObjectId, formatObjectId, isMetalLBResource, toObjectKey, type ObjectId } from "./objects.ts"
 import type { Manifest, ParsedManifests } from "./parse.ts"
@@ -91,15 +92,16 @@ export function checkManifests(
     installNamespace,
     true,
   ).configuration
+  const withNodes = withExampleNodes(resources)
   const findManifest = (id: ObjectId) => known.get(toObjectKey(id))
-  for (const error of compileErrors(resources, mode, installNamespace))
+  for (const error of compileErrors(withNodes, mode, installNamespace))
     if (!(isPartial && error.isTransient))
       findings.push(toConfigurationFinding(error, findManifest, installNamespace, isComplete))
   const sources = listSources(
     [...known.values()].map(({ object }) => object),
     installNamespace,
   )
-  const warnings = [...(isPartial ? [] : findConfigWarnings(resources, sources)), ...findModeWarnings(mode, resources)]
+  const warnings = [...(isPartial ? [] : findConfigWarnings(resources, sources)), ...findModeWarnings(mode, withNodes)]
   for (const { object, field, text } of warnings) {
     const manifest = findManifest({ ...object, namespace: installNamespace })
     findings.push(createFinding("warning", manifest, installNamespace, field, text, object, toFieldPath(field)))
@@ -149,11 +151,8 @@ function toConfigurationFinding(
 
 /** Compiles the MetalLB resources and returns their validation errors, without duplicates. */
 function compileErrors(resources: ConfigResources, mode: BgpMode, namespace: string): readonly ValidationError[] {
-  const nodes: readonly ParsedNode[] = [{ name: "any", labels: {}, networkUnavailable: false, internalIPs: [] }]
-  const first = compileConfiguration(resources, { mode, namespace })
-  // Conflicts between advertisements are found per node. So add a dummy Node if the manifests contain none.
-  const second = resources.nodes.length > 0 ? first : compileConfiguration({ ...resources, nodes }, { mode, namespace })
-  const found = [...(first.ok ? [] : first.error), ...(second.ok ? [] : second.error)]
+  const compiled = compileConfiguration(resources, { mode, namespace })
+  const found = compiled.ok ? [] : compiled.error
   const seen = new Set<string>()
   return found.filter(({ object, text }) => {
     const key = `${object.kind} ${object.name} ${text}`

@@ -260,3 +260,30 @@ test("invalid annotations are errors, and unknown ones are warnings", (t) => {
 })
 
 const tor = "myASN: 64512\npeerASN: 64513\npeerAddress: 10.0.0.1"
+
+test("without Nodes, two peers for one router conflict only if their selectors meet", (t) => {
+  const peer = (selector: string, i: number) =>
+    resource(
+      "BGPPeer",
+      `p${i}`,
+      `{myASN: 1, peerASN: 2, peerAddress: 192.0.2.1, routerID: 10.0.0.${i + 1}, nodeSelectors: [${selector}]}`,
+      "v1beta2",
+    )
+  const rack = (operator: string, values = "") =>
+    `{matchExpressions: [{key: rack, operator: ${operator}, values: [${values}]}]}`
+  const host = (name: string) => `{matchLabels: {kubernetes.io/hostname: ${name}}}`
+
+  for (const mode of ["frr", "frr-k8s"] as const)
+    t.deepEqual(check([host("a"), host("b")].map(peer).join(""), { mode }), [])
+  for (const mode of ["native", "frr"] as const) {
+    const conflicts = (...selectors: string[]) => /same node/.test(check(selectors.map(peer).join(""), { mode }).join())
+    t.false(conflicts(host("a"), host("b")))
+    t.false(conflicts(rack("In", "a, b"), rack("NotIn", "a, b")))
+    t.false(conflicts(rack("Exists"), rack("DoesNotExist")))
+    t.false(conflicts(host("a"), rack("In", "b")))
+    t.true(conflicts(host("a"), host("a")))
+    t.true(conflicts(host("a"), ""))
+    t.true(conflicts(rack("In", "a, b"), rack("In", "c, b")))
+    t.true(conflicts(rack("Exists"), rack("Exists")))
+  }
+})
