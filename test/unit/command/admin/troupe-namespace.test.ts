@@ -1,7 +1,7 @@
 import test from "ava"
 import { listInstallNamespaces } from "../../../../command/admin/connect/troupe-namespace.ts"
 import type { JsonObject } from "../../../../common/json.ts"
-import { ok } from "../../../../common/result.ts"
+import { err, ok } from "../../../../common/result.ts"
 
 const workload = (namespace: string, name = "speaker") => ({
   metadata: { name, namespace },
@@ -42,4 +42,31 @@ test("a controller without speakers is found", async (t) => {
   t.deepEqual(await find({ deployments, clusterrolebindings: [binding("networking", "lb:controller")] }), [
     "networking",
   ])
+})
+
+test("for a viewer, an installation in metallb-system wins over a tenant's speaker", async (t) => {
+  const findAs = (forbidden: readonly string[], installed: readonly string[]) => {
+    const workloads = [workload("acme"), ...installed.map((name) => workload("metallb-system", name))]
+    const lists: Record<string, readonly { metadata: { namespace: string } }[]> = {
+      daemonsets: workloads.filter(({ metadata }) => metadata.name === "speaker"),
+      deployments: workloads.filter(({ metadata }) => metadata.name === "controller"),
+      pods: workloads.map(({ metadata, spec }) => ({ metadata, ...spec.template })),
+    }
+    return listInstallNamespaces({
+      namespace: "acme",
+      async request({ resource, path }) {
+        if (forbidden.includes(resource)) return err({ kind: "refused", status: 403, reason: "", message: "" })
+        const items = lists[resource]?.filter(
+          ({ metadata }) => resource !== "pods" || path.includes(metadata.namespace),
+        )
+        return ok({ metadata: {}, items })
+      },
+    })
+  }
+
+  for (const forbidden of [["clusterrolebindings"], ["clusterrolebindings", "daemonsets", "deployments"]]) {
+    t.deepEqual(await findAs(forbidden, ["speaker"]), ["metallb-system"])
+    t.deepEqual(await findAs(forbidden, ["controller"]), ["metallb-system"])
+    t.deepEqual(await findAs(forbidden, []), ["acme"])
+  }
 })
