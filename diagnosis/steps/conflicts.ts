@@ -89,7 +89,7 @@ function explainOtherNode(input: DiagnosisInput, address: string, other: string,
       cause: "two-nodes-announce",
       reason: `${other} and ${leader} both answer for the address, and cannot reach each other by gossip`,
       candidates: [
-        { text: "A firewall blocks TCP or UDP port 7946 between the nodes" },
+        { text: "A firewall blocks gossip between the nodes (by default, TCP and UDP port 7946)" },
         {
           text: "The speakers have different gossip keys",
           run: shell`kubectl -n ${input.installNamespace} logs -l component=speaker --prefix`,

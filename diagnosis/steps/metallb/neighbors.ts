@@ -168,7 +168,7 @@ function checkRival(input: DiagnosisInput, leader: string, owner: string | undef
           cause: "two-nodes-announce",
           reason: `${owner} answers for the address, although ${leader} announces it`,
           candidates: [
-            { text: "A firewall blocks TCP or UDP port 7946 between the nodes" },
+            { text: "A firewall blocks gossip between the nodes (by default, TCP and UDP port 7946)" },
             { text: "kube-proxy uses IPVS without strictARP" },
             ...(entry.wasCached ? [{ text: "This machine has kept an old neighbor entry" }] : []),
           ],

@@ -384,7 +384,7 @@ test("addresses that Troupe ignores get a warning if they seem meant for it", (t
   t.regex(messagesOf(withExternal("198.51.100.9")), /does not announce spec\.externalIPs \(198\.51\.100\.9\)/)
   t.is(messagesOf(withExternal("198.51.100.1")) + messagesOf(withExternal("203.0.113.1")), "")
   const { fix } = assess([...healthy, service("web", withExternal("203.0.113.1"))]).diagnosis
-  t.regex(fix[0]?.text ?? "", /metallb\.io\/loadBalancerIPs/)
+  t.regex(fix[0]?.text ?? "", /first .* advertised pool .*metallb\.io\/loadBalancerIPs.* gives up its current address/)
 })
 
 test("the dry run tells an unreachable webhook from a denial and from a missing permission", async (t) => {
