@@ -78,6 +78,7 @@ const nightlyStages = {
     "real-metallb": () => runScript("test/e2e/cluster/real-metallb.ts"),
     "diagnose-metallb": () => runScript("test/e2e/metallb/nightly.ts"),
   }),
+  ...(process.env.TROUPE_TEST_FLUX && { flux: () => runScript("test/e2e/cluster/flux-nightly.ts") }),
   ...(process.env.TROUPE_TEST_KUBERNETES && { versions: () => runScript("test/e2e/cluster/versions-nightly.ts") }),
   "nftables-reject": () =>
     runScript(

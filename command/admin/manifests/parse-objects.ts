@@ -27,6 +27,8 @@ import { listAnnotationKeys, withAnnotations } from "../../../config/peer-source
 export interface ParsedCluster {
   /** Set if MetalLB's speakers run. They reject the whole configuration for any error. */
   readonly hasMetallbRules?: true
+  /** True if the speakers announce a shared address even under `serviceSelectors`, as MetalLB did before 0.16.2. */
+  readonly sharesWithSelectors?: boolean
   readonly services: ReadonlyMap<ServiceKey, ParsedService>
   readonly endpoints: ReadonlyMap<ServiceKey, ServiceEndpoints>
   readonly nodes: ReadonlyMap<string, ParsedNode>

@@ -23,6 +23,8 @@ const traits = {
   usesVirtualInterfaces: { before: "0.13.10" },
   ignoresExcludeLabel: { before: "0.14.0" },
   skipsCordonedNodes: { since: "0.14.9", before: "0.15.0" },
+  /** It announces a Service with `allow-shared-ip` even if its L2Advertisement has `serviceSelectors`. */
+  sharesWithSelectors: { before: "0.16.2" },
   /** With FRR, each session carries IPv4 and IPv6. BGPPeers have no field `dualStackAddressFamily`. */
   sendsBothFamilies: { before: "0.15.0" },
   /** The default hold time is 90 s with FRR too. */

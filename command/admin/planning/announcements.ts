@@ -22,7 +22,8 @@ import { resolvePeers } from "../../../config/resolve-peers.ts"
 import { deduplicate, formatList } from "../../../diagnosis/text.ts"
 
 /** The configuration that each node's speaker should be running, compiled from the resources. Used to predict announcements. */
-export interface ActiveConfiguration extends Pick<ParsedCluster, "ignoresExcludeLabel" | "lastResortTaints"> {
+export interface ActiveConfiguration
+  extends Pick<ParsedCluster, "ignoresExcludeLabel" | "lastResortTaints" | "sharesWithSelectors"> {
   readonly snapshots: ReadonlyMap<string, ConfigSnapshot>
   /** Returns the other Services that share an IP address, and therefore a layer 2 election, with this Service. */
   readonly listSharers: (service: ParsedService) => readonly ServiceWithEndpoints[]
@@ -80,6 +81,7 @@ export function compileActiveConfig(
     snapshots,
     ignoresExcludeLabel: parsedObjects.ignoresExcludeLabel,
     lastResortTaints: parsedObjects.lastResortTaints,
+    sharesWithSelectors: parsedObjects.sharesWithSelectors,
     listSharers: createSharerLookup(parsedObjects),
     clusterWide: everywhere.snapshot ?? guess?.snapshot,
     errors,
@@ -184,9 +186,11 @@ export function predictAnnouncements(
   let leader: string | undefined
   let layer2: ServiceAnnouncers["layer2"]
   const speakers = listSpeakerNodes(clusterState, snapshots)
-  const group = [{ service, endpoints }, ...listSharers(service)]
+  // Those speakers of MetalLB read no annotation of a Service, not even `allow-shared-ip`.
+  const seen = configurations.sharesWithSelectors ? { ...service, annotations: {} } : service
+  const group = [{ service: seen, endpoints }, ...listSharers(service)]
   const decide = (on: ClusterView) =>
-    decideService(service, endpoints, on, {
+    decideService(seen, endpoints, on, {
       shared: on.speakers === "unknown" ? undefined : buildSharedAddress(group, on),
     })
   const decideOn = (nodeName: string, snapshot: ConfigSnapshot, shouldElect: boolean) =>

@@ -1,8 +1,9 @@
 import { type JsonObject, asString } from "../../../common/json.ts"
 import { createMigrationFinding, type MigrationFinding } from "../migrate/finding.ts"
 import { detectInstallation } from "../migrate/installed.ts"
-import { type Pod, indexByKind, listContainers } from "../../../kubernetes/objects.ts"
-import { getName, getNamespace } from "../../../kubernetes/client/connection/metadata.ts"
+import { indexByKind } from "../../../kubernetes/objects.ts"
+import { getName } from "../../../kubernetes/client/connection/metadata.ts"
+import { checkHostPorts } from "./host-ports.ts"
 
 export interface PreInstallCheckInput {
   readonly objects: readonly JsonObject[]
@@ -17,14 +18,12 @@ export interface PreInstallCheckInput {
 
 const oldestMinor = 25
 const podSecurity = "pod-security.kubernetes.io/enforce"
-/** The speaker's host ports: gossip, metrics and health. */
-const ports = [7946, 9120, 17472]
 
 /** Checks whether Troupe can be installed in this cluster. Yields each problem or note for the user. */
 export function* checkBeforeInstall(input: PreInstallCheckInput): Iterable<MigrationFinding> {
   const { objects, installNamespace, installations, version, forbidden } = input
   const listKind = indexByKind(objects)
-  const isInstalled = detectInstallation(objects, installNamespace) !== undefined
+  const installed = detectInstallation(objects, installNamespace)
   const { major, minor } = version
   if (major === 1 && minor < oldestMinor)
     yield createMigrationFinding(
@@ -54,12 +53,14 @@ export function* checkBeforeInstall(input: PreInstallCheckInput): Iterable<Migra
     if (operatingSystem === "linux" && (architecture === "amd64" || architecture === "arm64")) continue
     yield createMigrationFinding(
       // MetalLB runs on more architectures, so a migration would take the speaker from this node.
-      isInstalled && operatingSystem === "linux" ? "lost" : "different",
+      installed && operatingSystem === "linux" ? "lost" : "different",
       name,
       `The speaker does not support ${asString(operatingSystem)} on ${asString(architecture)}.`,
     )
   }
-  if (isInstalled) return yield* checkHostPorts(listKind("Pod").filter((pod) => getNamespace(pod) !== installNamespace))
+  yield* checkHostPorts(objects, installed)
+  if (installed !== undefined) return
+
   for (const other of installations)
     yield createMigrationFinding(
       "first",
@@ -82,18 +83,4 @@ export function* checkBeforeInstall(input: PreInstallCheckInput): Iterable<Migra
       cni,
       "If this CNI uses BGP, Troupe cannot peer with the same router from the same address. Layer 2 is not affected.",
     )
-  yield* checkHostPorts(listKind("Pod"))
-}
-
-function* checkHostPorts(pods: readonly Pod[]): Iterable<MigrationFinding> {
-  const ownerByPort = new Map<number, string>()
-  const hasEnded = (pod: Pod) => ["Succeeded", "Failed"].includes(asString(pod.status?.phase))
-  for (const pod of pods.filter((pod) => !hasEnded(pod))) {
-    for (const port of listContainers(pod).flatMap((container) => container.ports ?? [])) {
-      const number = port.hostPort || (pod.spec?.hostNetwork === true ? port.containerPort : undefined)
-      if (number && ports.includes(number)) ownerByPort.set(number, `${getNamespace(pod)}/${getName(pod)}`)
-    }
-  }
-  for (const [port, pod] of ownerByPort)
-    yield createMigrationFinding("first", `port ${port}`, `Pod ${pod} uses this host port, which the speaker needs`)
 }

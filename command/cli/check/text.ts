@@ -2,6 +2,7 @@ import { toSingleLine } from "../../../common/plain-text.ts"
 import type { MigrationCheck } from "../migrate/check.ts"
 import { formatFindingSection, type MigrationImpact, migrationImpacts } from "../migrate/finding.ts"
 import type { DetectedInstallation } from "../migrate/installed.ts"
+import { uninstallWarning } from "../migrate/next-step.ts"
 
 const titles: Readonly<Record<MigrationImpact, string>> = {
   first: "DO THIS FIRST",
@@ -11,6 +12,9 @@ const titles: Readonly<Record<MigrationImpact, string>> = {
   unknown: "NOT COMPARED",
   same: "THE SAME",
 }
+
+/** The check cannot see a tool that only calls `helm`. */
+const toolNote = ["If a deployment tool runs Helm for you, change the chart in that tool instead.", uninstallWarning]
 
 /** Formats the result of `troupe check`. */
 export function describeCheck({ installed, findings, ready, next, rollback }: MigrationCheck): string {
@@ -24,7 +28,7 @@ export function describeCheck({ installed, findings, ready, next, rollback }: Mi
     "",
     ready ? "Nothing was changed. Next step:" : "Nothing was changed. Resolve the findings above before this step:",
     next.replace(/^/gm, "  "),
-    ...(rollback === undefined ? [] : ["To go back:", rollback.replace(/^/gm, "  ")]),
+    ...(rollback === undefined ? [] : ["To go back:", rollback.replace(/^/gm, "  "), "", ...toolNote]),
   ].join("\n")
 }
 
@@ -35,11 +39,12 @@ const installMethods = {
 } as const
 
 function describeInstallation(installed: DetectedInstallation): readonly string[] {
-  const { version, namespace, by, bgp, isTroupe } = installed
+  const { version, namespace, by, bgp, isTroupe, tool } = installed
   if (isTroupe) return [`Troupe ${version} is already running in ${namespace}.`]
   return [
     `MetalLB ${version} runs in namespace ${namespace}.`,
     typeof by === "object" ? `MetalLB was installed as the Helm release ${by.release}.` : installMethods[by],
     `MetalLB's BGP backend is ${bgp}.`,
+    ...(tool === undefined ? [] : [`${tool.name} manages MetalLB, and would undo changes by Helm or kubectl.`]),
   ]
 }

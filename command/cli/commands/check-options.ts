@@ -11,7 +11,8 @@ Checks the versions of Kubernetes and the nodes, your permissions, host ports in
 that use BGP. Changes nothing. After installing, use troupe status.
 
 If MetalLB is installed, also shows what changes when Troupe replaces it, and prints the commands that replace it and go back. This
-needs administrator permissions, because Helm keeps its values in a Secret.
+needs administrator permissions, because Helm keeps its values in a Secret. If a tool such as Flux manages MetalLB, says what to
+change there instead.
 
 Exit code: 0 ready; 2 action is needed first, or something would be lost; 1 the cluster could not be examined.`)
     .action(async (options) => exit(await (await import("./check.ts")).runCheckCommand(options)))

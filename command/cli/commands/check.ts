@@ -9,6 +9,7 @@ import {
   crdCollection,
   daemonSetCollection,
   deploymentCollection,
+  secretCollection,
 } from "../../../kubernetes/client/connection/collections.ts"
 import { getObjectAt, asString } from "../../../common/json.ts"
 import { checkBeforeInstall } from "../check/before-install.ts"
@@ -31,7 +32,8 @@ import { listInstallNamespaces } from "../../admin/connect/troupe-namespace.ts"
 import { describeCheck } from "../check/text.ts"
 import { listArchivedCollections } from "../collect/collections.ts"
 import { checkMigration, type MigrationCheck } from "../migrate/check.ts"
-import { detectInstallation, listSpeakerSets } from "../migrate/installed.ts"
+import { findStorageNamespace, helmReleaseCollection } from "../migrate/flux.ts"
+import { type DetectedInstallation, detectInstallation, listSpeakerSets } from "../migrate/installed.ts"
 
 export interface CheckOptions extends ClusterOptions {
   readonly troupeNamespace: string
@@ -72,21 +74,24 @@ export function runCheckCommand(options: CheckOptions): Promise<number> {
     ])
     if (!version.ok) throw new UserError(version.error.message)
     refuseUnclear(common, installNamespace)
+    const installed = detectInstallation(common, installNamespace)
+    const { objects = [], gaps = [] } =
+      installed?.isTroupe === false ? await readMetallb(cluster, installed, common) : {}
+
     const { major, minor } = getObjectAt(version.value)
     const general = checkBeforeInstall({
-      objects: common,
+      objects: [...common, ...objects],
       installNamespace,
       installations,
       version: { major: Number.parseInt(asString(major), 10), minor: Number.parseInt(asString(minor), 10) },
       forbidden: created.flatMap(([, resource], i) => (denied[i] === true ? [`create ${resource}`] : [])),
     })
-    const hasMetallb = detectInstallation(common, installNamespace)?.isTroupe === false
-    const { objects = [], gaps = [] } = hasMetallb ? await readMetallb(cluster, installNamespace) : {}
     // A tenant's Pod must not pass for a speaker. kube-vip may run as a static Pod.
     const trusted = common.filter(
       (one) => one.kind !== "Pod" || [installNamespace, "kube-system"].includes(getNamespace(one)),
     )
     const found = checkMigration([...trusted, ...objects], installNamespace, release, [...general, ...gaps])
+
     const check = omitUndefined<MigrationCheck>({
       ...found,
       findings: scopeMigrationFindings(found.findings, options),
@@ -118,21 +123,27 @@ function refuseUnclear(objects: readonly ApiObject[], namespace: string): void {
 }
 
 /** Reads what a migration depends on, beyond `wanted`. `gaps` names the optional objects that could not be read. */
-async function readMetallb(cluster: ApiClient, namespace: string) {
+async function readMetallb(cluster: ApiClient, installed: DetectedInstallation, common: readonly ApiObject[]) {
+  const { namespace, tool, by } = installed
   const needless = ["Event", "Lease", "ValidatingWebhookConfiguration"]
   const missing = listArchivedCollections(namespace).filter(
     ({ kind }) => !needless.includes(kind) && !wanted.some((one) => one.kind === kind && !one.fieldSelector),
   )
   const objects = [...(await requireAll(cluster, missing))]
+
   const gaps: MigrationFinding[] = []
-  for (const optional of [
-    defineCollection("monitoring.coreos.com/v1", "prometheusrules", "PrometheusRule"),
-    metallbCollection(namespace, "addresspools", "AddressPool"),
-  ]) {
+  async function readOptional(optional: Collection): Promise<void> {
     const found = await listCollection(cluster, optional)
     if ("objects" in found) objects.push(...found.objects)
     else gaps.push(createMigrationFinding("unknown", "Cluster", `Cannot list ${found.resource}: ${found.failure}`))
   }
+  await readOptional(defineCollection("monitoring.coreos.com/v1", "prometheusrules", "PrometheusRule"))
+  await readOptional(metallbCollection(namespace, "addresspools", "AddressPool"))
+
+  if (tool?.helmRelease !== undefined) await readOptional(helmReleaseCollection(common, tool.helmRelease.namespace))
+  const storage = findStorageNamespace(objects, installed)
+  if (storage !== namespace && typeof by === "object")
+    await readOptional({ ...secretCollection(storage), labelSelector: `owner=helm,name=${by.release}` })
   return { objects, gaps }
 }
 

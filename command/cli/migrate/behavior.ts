@@ -1,5 +1,8 @@
 import type { ParsedCluster } from "../../admin/manifests/parse-objects.ts"
 import { predictAnnouncements, compileActiveConfig } from "../../admin/planning/announcements.ts"
+import { findSharingConflict, selectAdvertisements } from "../../../decisions/announcement/candidates.ts"
+import { parseIp } from "../../../protocols/ip.ts"
+import { prefixContains } from "../../../protocols/prefix.ts"
 import { excludeLabel } from "../../../decisions/announcement/node-eligibility.ts"
 import type { ServiceAnnouncers } from "../../../diagnosis/input.ts"
 import type { JsonObject } from "../../../common/json.ts"
@@ -53,10 +56,28 @@ export function* checkBehaviorChanges(input: BehaviorCheckInput): Iterable<Migra
   for (const service of before.keys())
     if (!after.has(service))
       yield createMigrationFinding("lost", `Service ${service}`, "No node would announce this Service.")
+  if (hasTrait(installed, "sharesWithSelectors") || !hasTrait(installed, "known")) yield* checkSharing(input)
   yield* checkFamilies(installed, input.objects, input.parsedObjects)
   // frr-k8s has its own handover, and its own check.
   if (installed.bgp !== "frr-k8s") yield* checkSoleRoutes(before)
   yield* checkPasswords(installed, input.objects)
+}
+
+/** Names the Services that lose layer 2 for sharing, including those that keep BGP or have no Pods today. */
+function* checkSharing({ parsedObjects, installed }: BehaviorCheckInput): Iterable<MigrationFinding> {
+  const pools = [...(compileActiveConfig(parsedObjects, installed.namespace).clusterWide?.pools.values() ?? [])]
+  for (const service of parsedObjects.services.values()) {
+    const ip = parseIp(service.ingress[0]?.ip ?? "")
+    if (ip === undefined || (service.loadBalancerClass ?? "") !== installed.loadBalancerClass) continue
+    const pool = pools.find(({ blocks }) => blocks.some((block) => prefixContains(block, ip)))
+    const conflict = findSharingConflict(selectAdvertisements(service, pool?.l2Advertisements ?? []), service)
+    if (conflict === undefined) continue
+    yield createMigrationFinding(
+      "lost",
+      `Service ${service.key}`,
+      `No node would announce this Service on layer 2, because it has the annotation allow-shared-ip and the L2Advertisement ${conflict.name} has serviceSelectors. MetalLB 0.16.2 has the same rule. Let that L2Advertisement select pools instead of Services.`,
+    )
+  }
 }
 
 const ignoresExcludeLabel = (settings: WorkloadSettings): boolean =>

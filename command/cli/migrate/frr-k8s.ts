@@ -3,7 +3,7 @@ import { getName } from "../../../kubernetes/client/connection/metadata.ts"
 import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import type { DetectedInstallation } from "./installed.ts"
 import type { HelmRelease } from "./release.ts"
-import { formatHelmSetOption } from "./values.ts"
+import { describeSetOption, formatHelmSetOption } from "./values.ts"
 import { indexByKind } from "../../../kubernetes/objects.ts"
 import { linkPage } from "../../../common/release.ts"
 
@@ -12,13 +12,19 @@ import { linkPage } from "../../../common/release.ts"
  * `deploy/chart/templates/refusals/routes.yaml`.
  */
 export function* checkFrrK8sHandover(
-  { by }: DetectedInstallation,
+  { by, tool }: DetectedInstallation,
   release: HelmRelease | undefined,
   objects: readonly JsonObject[],
 ): Iterable<MigrationFinding> {
   const announcers = listAnnouncers(objects)
   if (announcers.size === 0 || by === "operator") return
-  if (release === undefined && by !== "manifests")
+  if (by === "manifests" && tool !== undefined)
+    yield createMigrationFinding(
+      "first",
+      "frr-k8s",
+      `If it came with MetalLB's manifest, ${tool.name} would delete it on all nodes at once, and the routers would lose all routes. Keep its objects in your files until all speakers are replaced.`,
+    )
+  else if (release === undefined && by !== "manifests" && !tool?.runsHelm)
     yield createMigrationFinding(
       "first",
       "frr-k8s",
@@ -29,13 +35,13 @@ export function* checkFrrK8sHandover(
     yield createMigrationFinding(
       "first",
       "value speaker.updateStrategy",
-      "Several nodes would restart their BGP sessions at once. Add this option to helm upgrade:",
+      `Several nodes would restart their BGP sessions at once. To prevent that, ${describeSetOption(release)}`,
       formatHelmSetOption(release, "speaker.updateStrategy.rollingUpdate.maxUnavailable", "1"),
     )
   const sole = [...announcers].flatMap(([prefix, nodes]) => (nodes.size === 1 ? [prefix] : []))
   if (sole.length === 0) return
   const remedy = release
-    ? "To let frr-k8s keep the sessions, add this option to helm upgrade:"
+    ? `To let frr-k8s keep the sessions, ${describeSetOption(release)}`
     : `Let a second node announce it, or keep frr-k8s as the backend (${linkPage("docs/reference/frr.md")}).`
   yield createMigrationFinding(
     "first",

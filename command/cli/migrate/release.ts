@@ -1,8 +1,9 @@
 import { gunzipSync } from "node:zlib"
 import { parseManifests } from "../../admin/manifests/parse.ts"
 import { isObject, type JsonObject, getObjectAt, parseJson, asString } from "../../../common/json.ts"
-import { findDaemonContainer } from "./installed.ts"
-import type { Secret } from "../../../kubernetes/objects.ts"
+import { findStorageNamespace } from "./flux.ts"
+import { type DetectedInstallation, findDaemonContainer } from "./installed.ts"
+import { indexByKind } from "../../../kubernetes/objects.ts"
 
 /** The parts of a Helm release that belong to MetalLB's chart, which may be a subchart. */
 export interface HelmRelease {
@@ -10,6 +11,8 @@ export interface HelmRelease {
   readonly revision: number
   /** True if Helm 4 applies the release on the server. It then refuses to change a field that another program has written. */
   readonly isServerSide: boolean
+  /** True if a deployment tool runs Helm, so that the user changes values in its files. */
+  readonly isManaged: boolean
   /** Name of the top-level chart. */
   readonly chart: string
   /** The path from the top-level chart to MetalLB's chart, as subchart names or aliases. Empty if they are the same chart. */
@@ -25,13 +28,20 @@ export interface HelmRelease {
 /** The maximum decompressed size of a Helm release. The Secret that stores the compressed release holds at most 1 MiB. */
 const maxBytes = 64 * 1024 * 1024
 
-/** Reads the newest deployed revision of a Helm release. Returns undefined if there is none, or if it deploys no speaker. */
-export function findHelmRelease(secrets: readonly Secret[], name: string): HelmRelease | undefined {
-  const [newest] = secrets
-    .filter(({ type }) => type === "helm.sh/release.v1")
+/** Reads the newest deployed revision of MetalLB's release. Returns undefined if there is none, or if it deploys no speaker. */
+export function findHelmRelease(
+  objects: readonly JsonObject[],
+  installed: DetectedInstallation,
+): HelmRelease | undefined {
+  if (typeof installed.by !== "object") return undefined
+  const name = installed.by.release
+  const namespace = findStorageNamespace(objects, installed)
+  const [newest] = indexByKind(objects)("Secret")
+    .filter(({ type, metadata }) => type === "helm.sh/release.v1" && metadata?.namespace === namespace)
     .map((secret) => ({ secret, labels: secret.metadata?.labels ?? {} }))
     .filter(({ labels }) => labels["name"] === name && labels["status"] === "deployed")
     .sort((a, b) => Number(b.labels["version"]) - Number(a.labels["version"]))
+
   const record = decodeRecord(newest?.secret.data?.["release"] ?? "")
   const rendered = parseManifests(
     asString(record["manifest"])
@@ -40,6 +50,7 @@ export function findHelmRelease(secrets: readonly Secret[], name: string): HelmR
   ).manifests
   const speaker = rendered.find(({ object }) => findDaemonContainer(object, "speaker") !== undefined)
   if (speaker === undefined) return undefined
+
   const [directory = ""] = speaker.file.split("/templates/")
   const [chart = "", ...subchartPath] = directory.split("/charts/")
   const { own = [], parent = [] } = Object.groupBy(rendered, ({ file }) =>
@@ -53,6 +64,7 @@ export function findHelmRelease(secrets: readonly Secret[], name: string): HelmR
     name,
     revision: Number(newest?.labels["version"]),
     isServerSide: record["apply_method"] === "ssa",
+    isManaged: installed.tool !== undefined,
     chart,
     subchartPath,
     values: mergeValues(inherited, getObjectAt(record, "config", ...subchartPath)),

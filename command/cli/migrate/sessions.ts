@@ -39,10 +39,14 @@ export function* checkFamilies(
     )
     .map(({ name }) => name)
   if (names.length === 0) return
+
+  const { tool } = installed
+  const drift =
+    tool && addField.length > 0 ? ` Turn off drift correction in ${tool.name}, or it restores the old CRD.` : ""
   yield createMigrationFinding(
     "first",
     `BGPPeer ${names.join(", ")}`,
-    `MetalLB sends IPv4 and IPv6 routes over one session to this peer. Troupe does that only with ${familyField}: true. Set the field before the upgrade, also in your own manifests. MetalLB ignores the field, so no session restarts:`,
+    `MetalLB sends IPv4 and IPv6 routes over one session to this peer. Troupe does that only with ${familyField}: true. Set the field before the upgrade, also in your own manifests.${drift} MetalLB ignores the field, so no session restarts:`,
     [
       ...addField,
       shell`kubectl -n ${installed.namespace} patch ${peerResource} ${names} --type=merge \\`,

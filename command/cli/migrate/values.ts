@@ -8,9 +8,15 @@ import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import { metallbComponents } from "./installed.ts"
 import type { HelmRelease } from "./release.ts"
 
-/** Returns the Helm option `--set key=value`. If MetalLB is a subchart in the release, the key gets the subchart's prefix. */
-export function formatHelmSetOption({ subchartPath }: HelmRelease, key: string, value: string): string {
-  const assignment = `${[...subchartPath, key].join(".")}=${value.replaceAll(",", "\\,")}`
+/** Introduces the result of `formatHelmSetOption`. A tool would apply a value that is set earlier to MetalLB's chart. */
+export const describeSetOption = ({ isManaged }: HelmRelease): string =>
+  isManaged ? "set this Helm value in the commit that changes the chart:" : "add this option to helm upgrade:"
+
+/** Returns the Helm option `--set key=value`, or `key: value` for a deployment tool. A subchart's key gets its prefix. */
+export function formatHelmSetOption({ subchartPath, isManaged }: HelmRelease, key: string, value: string): string {
+  const path = [...subchartPath, key].join(".")
+  if (isManaged) return `${path}: ${value}`
+  const assignment = `${path}=${value.replaceAll(",", "\\,")}`
   return `--set ${/^[\w./=-]+$/.test(assignment) ? assignment : `'${assignment.replaceAll("'", "'\\''")}'`}`
 }
 
@@ -18,13 +24,18 @@ export function formatHelmSetOption({ subchartPath }: HelmRelease, key: string, 
 export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFinding> {
   const { values } = release
   const reportRejected = (key: string, text: string, replacement: string) =>
-    createMigrationFinding("first", `value ${key}`, text, formatHelmSetOption(release, key, replacement))
+    createMigrationFinding(
+      "first",
+      `value ${key}`,
+      `${text} Then ${describeSetOption(release)}`,
+      formatHelmSetOption(release, key, replacement),
+    )
   const reportIgnored = (key: string, text: string) => createMigrationFinding("ignored", `value ${key}`, text)
 
   if (values["configInline"] && isValueSet(values["configInline"]))
     yield reportRejected(
       "configInline",
-      "Convert configInline to custom resources with MetalLB's tool configmaptocrs. Then add this option to helm upgrade:",
+      "Convert configInline to custom resources with MetalLB's tool configmaptocrs.",
       "false",
     )
   const { frr, bgpDebounceTimeout } = getObjectAt(values, "speaker")
@@ -46,7 +57,7 @@ export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFindin
     if (!isUpstream && /metallb[/-](controller|speaker)$/.test(repository))
       yield reportRejected(
         `${component}.image.repository`,
-        `The repository ${repository} holds MetalLB's image, not Troupe's. Copy Troupe's image to your registry. Then add this option to helm upgrade:`,
+        `The repository ${repository} holds MetalLB's image, not Troupe's. Copy Troupe's image to your registry.`,
         "REGISTRY/troupe",
       )
   }

@@ -16,7 +16,7 @@ import {
   type WorkloadSettings,
   getHelmValueKeys,
 } from "./settings.ts"
-import { isValueSet, formatHelmSetOption } from "./values.ts"
+import { describeSetOption, isValueSet, formatHelmSetOption } from "./values.ts"
 import { type ApiObject, getPodTemplate, listContainers } from "../../../kubernetes/objects.ts"
 
 /** The Deployment or DaemonSet of a daemon, before and after the migration. */
@@ -146,7 +146,7 @@ export function* checkSettings(
       yield createMigrationFinding(
         "first",
         subject,
-        `${change} To keep the current value of ${setting}, add this option to helm upgrade:`,
+        `${change} To keep the current value of ${setting}, ${describeSetOption(release)}`,
         option,
       )
     }
@@ -155,7 +155,7 @@ export function* checkSettings(
     yield createMigrationFinding(
       "different",
       "Gossip (memberlist)",
-      "The upgrade turns gossip on. The nodes must reach each other on port 7946.",
+      `The upgrade turns gossip on. The nodes must reach each other on port ${after.get("--ml-bindport")}.`,
     )
   if (unchanged > 0)
     yield createMigrationFinding(
@@ -231,7 +231,7 @@ export function* checkResourceLimits(
     yield createMigrationFinding(
       "first",
       `${component} memory limit`,
-      `The memory limit is ${memory}. For a cluster of this size, ${neededMib}Mi is recommended. ${release ? "Add this option to helm upgrade:" : "Raise the limit."}`,
+      `The memory limit is ${memory}. For a cluster of this size, ${neededMib}Mi is recommended. ${release ? `To raise the limit, ${describeSetOption(release)}` : "Raise the limit."}`,
       release && formatHelmSetOption(release, `${component}.resources.limits.memory`, `${neededMib}Mi`),
     )
   if (cpu !== undefined)

@@ -501,3 +501,15 @@ test("without speakers, the commands say what is installed, and nothing about th
   }
   t.is(replay("native", "pool-full", withoutSpeakers).cause, "pool-full")
 })
+
+test("serviceSelectors are blamed for a shared address only since MetalLB 0.16.2", (t) => {
+  const select = replacing('"ipAddressPools":["segment"]', '"ipAddressPools":["segment"],"serviceSelectors":[{}]')
+  const share = replacing(
+    '"metallb.io/ip-allocated-from-pool":',
+    '"metallb.io/allow-shared-ip":"a","metallb.io/ip-allocated-from-pool":',
+  )
+  const diagnoseWith = (version: string) =>
+    replay("native", "healthy", (recording) => replacing(":v0.16.2", version)(share(select(recording)))).text
+  t.regex(diagnoseWith(":v0.16.2"), /serviceSelectors/)
+  t.notRegex(diagnoseWith(":v0.16.1"), /serviceSelectors/)
+})

@@ -57,3 +57,21 @@ test("notes are listed", (t) => {
   t.deepEqual(findings(named("CustomResourceDefinition", "ciliumbgpclusterconfigs.cilium.io")), ["different Cilium"])
   t.deepEqual(findings(...installedMetalLB()), [])
 })
+
+test("only the ports that the speakers will use must be free", (t) => {
+  const listBusy = (ways: Parameters<typeof installedMetalLB>[0], protocol = "TCP") => {
+    const ports = [7472, 7946, 7947, 9120, 9121, 17472, 17473].map((hostPort) => ({ hostPort, protocol }))
+    const pod = named("Pod", "agent", { spec: { containers: [{ ports }] } })
+    return findings(pod, ...installedMetalLB(ways))
+      .join(" ")
+      .replaceAll("first port ", "")
+  }
+  const moved = { args: ["--port=7472"], env: [{ name: "METALLB_ML_BIND_PORT", value: "7947" }] }
+  const speaker = { memberlist: { mlBindPort: 7947 }, livenessProbe: { port: 17473 } }
+
+  t.is(listBusy({ values: { speaker, prometheus: { metricsPort: 9121 } } }), "7947 9121 17473")
+  t.is(listBusy({ values: { speaker: { memberlist: { enabled: false } } } }), "9120 17472")
+  t.is(listBusy({ speaker: moved }), "7947 9120 17472")
+  t.is(listBusy({ speaker: moved, rendered: true }), "7947 9120 17472")
+  t.is(listBusy({}, "UDP"), "7946")
+})
