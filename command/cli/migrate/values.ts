@@ -10,14 +10,23 @@ import type { HelmRelease } from "./release.ts"
 
 /** Introduces the result of `formatHelmSetOption`. A tool would apply a value that is set earlier to MetalLB's chart. */
 export const describeSetOption = ({ isManaged }: HelmRelease): string =>
-  isManaged ? "set this Helm value in the commit that changes the chart:" : "add this option to helm upgrade:"
+  isManaged
+    ? "merge this into the Helm values, in the commit that changes the chart:"
+    : "add this option to helm upgrade:"
 
-/** Returns the Helm option `--set key=value`, or `key: value` for a deployment tool. A subchart's key gets its prefix. */
+/** Returns the Helm option `--set key=value`, or one line of YAML for a deployment tool. A subchart's key gets its prefix. */
 export function formatHelmSetOption({ subchartPath, isManaged }: HelmRelease, key: string, value: string): string {
-  const path = [...subchartPath, key].join(".")
-  if (isManaged) return `${path}: ${value}`
-  const assignment = `${path}=${value.replaceAll(",", "\\,")}`
+  if (isManaged) return formatNested([...subchartPath, ...key.split(".")], value)
+  const assignment = `${[...subchartPath, key].join(".")}=${value.replaceAll(",", "\\,")}`
   return `--set ${/^[\w./=-]+$/.test(assignment) ? assignment : `'${assignment.replaceAll("'", "'\\''")}'`}`
+}
+
+/** In a file of values, Helm takes a key with dots for one unknown key, and ignores it. */
+function formatNested([key = "", ...rest]: readonly string[], value: string): string {
+  const scalar = /^[\w./]+$/.test(value) ? value : JSON.stringify(value)
+  const inner = rest.length === 0 ? scalar : `{${formatNested(rest, value)}}`
+  const [name, index] = key.split("[")
+  return index === undefined ? `${name}: ${inner}` : `${name}: [${inner}]`
 }
 
 /** Reports the Helm values that Troupe's chart rejects or ignores. Mirrors the chart's own checks. */
@@ -63,11 +72,7 @@ export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFindin
   }
   for (const key of findUnknownKeys(values, schema))
     if (refusedKeys.includes(key) && release.subchartPath.length === 0)
-      yield reportRejected(
-        key,
-        "Neither chart creates resources from this value. Add this option to helm upgrade:",
-        "null",
-      )
+      yield reportRejected(key, "Neither chart creates resources from this value.", "null")
     else yield reportIgnored(key, "This Helm value has no effect, because Troupe's chart does not define it.")
   for (const violation of findViolations(schema, values, ""))
     yield createMigrationFinding("first", `value ${violation.path}`, `This Helm value ${describeViolation(violation)}.`)
