@@ -225,7 +225,9 @@ test("speakers that have started with an invalid pool blame the pool, and not go
 })
 
 test("a source that looks ready gets a warning if the controller no longer renews its leases", (t) => {
-  const status = { conditions: [{ type: "Ready", status: "True", reason: "UpToDate", message: "" }] }
+  const status = {
+    conditions: [{ type: "Ready", status: "True", reason: "UpToDate", message: "", lastTransitionTime: ago(9) }],
+  }
   const source = own("troupe.dev/v1beta1", "AddressSource", "initial", { spec: { dhcp: {} }, status })
   const say = (...args: readonly string[]) => {
     const controller = { ...pod("controller", "n1", true), spec: { containers: [{ name: "controller", args }] } }
