@@ -174,6 +174,7 @@ export class ResourceStore {
       )
     const refused = kind.rules.allocate?.(ready, undefined) ?? []
     if (refused.length > 0) throw invalidObjectError(kind, name, refused)
+    target.warnings.push(...(kind.rules.warn?.(ready) ?? []))
     return toServedVersion(kind, target.isDryRun ? ready : this.#store.put(key, ready))
   }
 
@@ -189,6 +190,7 @@ export class ResourceStore {
     if (target.subresource === "") {
       const refused = kind.rules.allocate?.(ready, stored) ?? []
       if (refused.length > 0) throw invalidObjectError(kind, name, refused)
+      target.warnings.push(...(kind.rules.warn?.(ready) ?? []))
     }
     ready.metadata.resourceVersion = stored.metadata.resourceVersion ?? ""
     if (isNoOpUpdate(ready, stored)) return toServedVersion(kind, stored)
@@ -209,7 +211,7 @@ export class ResourceStore {
     this.#matchUrl(target, object)
     if (metadata.uid !== undefined && metadata.uid !== old.metadata.uid) {
       const fixed = invalidValue("metadata.uid", metadata.uid, "field is immutable")
-      if (!isReplace) throw invalidObjectError(kind, name, [fixed, fixed])
+      if (!isReplace) throw invalidObjectError(kind, name, [fixed])
       const message = `Precondition failed: UID in precondition: ${metadata.uid}, UID in object meta: ${old.metadata.uid}`
       throw conflictError(kind, name, message)
     }

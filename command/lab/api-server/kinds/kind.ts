@@ -44,6 +44,8 @@ export interface KindRules {
   /** Sets server-controlled fields in place, before validation. `old` is set for updates. */
   readonly prepare?: (object: KubeObject, old: KubeObject | undefined, subresource: string) => void
   readonly validate?: (object: KubeObject, old: KubeObject | undefined, subresource: string) => readonly StatusCause[]
+  /** Returns the warnings for an object that is accepted. */
+  readonly warn?: (object: KubeObject) => readonly string[]
   /** Assigns cluster IPs and node ports to a Service. It modifies the object, and runs after validation. */
   readonly allocate?: (object: KubeObject, old: KubeObject | undefined) => readonly StatusCause[]
   /** If true, `metadata.generation` increases when anything except metadata and status changes. */

@@ -29,6 +29,7 @@ export function createServiceRules(allocator: ServiceAllocator): KindRules {
     applyDefaults,
     prepare,
     validate: (object, old, subresource) => validateService(object, old, subresource, allocator.portRange),
+    warn: listDeprecations,
     allocate: (object, old) => allocate(allocator, object, old),
     // Since Kubernetes 1.36, the name may start with a digit.
     names: "label",
@@ -40,6 +41,15 @@ export function createServiceRules(allocator: ServiceAllocator): KindRules {
       "spec.type": getType,
     },
   }
+}
+
+function listDeprecations(service: KubeObject): readonly string[] {
+  const warnings: string[] = []
+  if (getArrayAt(service, "spec", "externalIPs").length > 0 && hasClusterIp(service) && !isHeadless(service))
+    warnings.push("spec.externalIPs is deprecated and may no longer be implemented in some clusters")
+  if (getStringAt(service, "spec", "trafficDistribution") === "PreferClose")
+    warnings.push('spec.trafficDistribution: "PreferClose" is deprecated; use "PreferSameZone"')
+  return warnings
 }
 
 function ensureSpec(service: KubeObject): JsonObject {
