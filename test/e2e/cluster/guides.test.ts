@@ -11,6 +11,7 @@ import { type DevCluster, startCluster } from "../../dev-cluster/cluster.ts"
 import { getProgramPath } from "../../dev-cluster/programs/build.ts"
 import { findMissingRequirements } from "../../dev-cluster/requirements.ts"
 import { buildDemoDeployment } from "../../dev-cluster/troupe.ts"
+import { readChanging } from "../../support/changing-commands.ts"
 import { readBlocks } from "../../support/docs.ts"
 import { kubernetesBuild } from "../../support/prerequisites.ts"
 import { isNightly, requires } from "../../support/requires.ts"
@@ -73,6 +74,9 @@ const apply = (input: string) => cluster.kubectl(["apply", "--filename=-"], { in
 const findBlock = (page: string, part: string): string =>
   readBlocks(page).find(({ text }) => text.includes(part))?.text ?? assert.fail(`${page} has no block with ${part}`)
 
+/** The guide's command for an image that is on the nodes. */
+const install = findBlock("guides/install.md", "--wait \\\n  --set 'initialAddresses")
+
 const findCommand = (text: string, verb: string): string =>
   new RegExp(`kubectl -n metallb-system ${verb} .*`).exec(text)?.[0] ?? assert.fail(`no ${verb} in:\n${text}`)
 
@@ -83,14 +87,16 @@ async function expectUndisturbed(t: ExecutionContext, title: string, ip: string,
 
 test("a wrong range is corrected with the one command that Helm prints", async (t) => {
   cluster = await startCluster({ name: `guides${process.pid}`, nodes: 2 })
-  await sh(findBlock("guides/install.md", "helm install"))
+  await sh(install)
   await cluster.apply([buildDemoDeployment(2, { name: "web" })])
   await sh("kubectl expose deployment web --type=LoadBalancer --port=80; troupe status --wait")
   await waitForHttpResponse(cluster, "192.0.2.240", limitMs)
+
   let command = ""
   await expectUndisturbed(t, "another value", "192.0.2.240", async () => {
     command = findCommand(await sh(`${upgrade} --wait --set 'initialAddresses={192.0.2.200-192.0.2.209}'`), "edit")
   })
+
   await sh(`KUBE_EDITOR='sed -i s/192.0.2.240-192.0.2.250/192.0.2.200-192.0.2.209/' ${command}; troupe status --wait`)
   await waitForHttpResponse(cluster, "192.0.2.200", limitMs)
   await sh("kubectl delete service web; kubectl -n metallb-system delete ipaddresspool,l2advertisement initial")
@@ -109,15 +115,35 @@ for (const page of ["layer2", "services", "pools"])
     }
   })
 
+test("a pool outside the nodes' subnet works with the router's route of layer2.md", async (t) => {
+  const pool = findBlock("guides/layer2.md", "kind: IPAddressPool")
+    .replaceAll(/\blan\b/g, "outside")
+    .replace("192.0.2.240-192.0.2.250", "10.30.0.0/28")
+  await apply(pool)
+  await sh("kubectl expose deployment web --name=outside --type=LoadBalancer --port=80 --load-balancer-ip=10.30.0.1")
+  const { client, subnets } = cluster.layout
+  await sh(`ip -n ${client.namespace} route add 10.30.0.0/28 via ${subnets.wan.router}`)
+  await expectOutput("troupe get services outside", "Announced")
+  t.not((await run("curl 10.30.0.1")).code, 0)
+
+  await sh(`router ${readChanging("docs/guides/layer2.md").find((command) => command.startsWith("ip route"))}`)
+  await waitForHttpResponse(cluster, "10.30.0.1", limitMs)
+  await sh("kubectl delete service outside; kubectl -n metallb-system delete ipaddresspool,l2advertisement outside")
+})
+
+test("the first steps of bgp.md lead to a Service that answers", async () => {
+  for (const kind of ["IPAddressPool", "Service"]) await apply(findBlock("guides/bgp.md", `kind: ${kind}`))
+  // The guide has one more node.
+  await expectOutput("troupe status bgp", findBlock("guides/bgp.md", "PREFIXES").replace(/^node-3.*/m, ""))
+  await expectOutput(findBlock("guides/bgp.md", "curl"), "200 OK")
+  await sh("kubectl delete service web-bgp")
+})
+
 test("the advertisements of bgp.md change the router's routes as it says", async () => {
   const applyExample = (part: string) => apply(findBlock("guides/bgp.md", part))
-  const [pool, advertisement] = findBlock("guides/bgp.md", "kind: IPAddressPool").split("---\n")
-  await apply(`${pool}---\n${advertisement}`)
-  const metadata = { name: "router", namespace: "metallb-system" }
-  const spec = { myASN: 64512, peerASN: 64513, peerAddress: "192.0.2.1" }
-  await cluster.apply([{ apiVersion: "metallb.io/v1beta2", kind: "BGPPeer", metadata, spec }])
   await sh("kubectl annotate --overwrite service web metallb.io/loadBalancerIPs=198.51.100.1")
   await waitForEcmpRoute(cluster, "198.51.100.1/32", ["node-1", "node-2"])
+
   await applyExample("aggregationLength")
   await waitForRoute(cluster, "198.51.100.0/24", ["node-1", "node-2"])
   await sh("kubectl label node node-2 edge-")
@@ -137,6 +163,7 @@ if (isNightly)
       sh(`kubectl expose deployment web --name=${name} ${flags} --type=LoadBalancer --port=80; troupe status --wait`)
     const readAddresses = () =>
       sh("kubectl get service one two web -o jsonpath='{.items[*].status.loadBalancer.ingress[0].ip}'")
+
     await sh("kubectl -n shop delete service cart")
     for (const name of ["one", "two"]) await expose(name)
     const before = await readAddresses()
@@ -145,15 +172,11 @@ if (isNightly)
     await cluster.stop()
 
     cluster = await startCluster({ name: `restore${process.pid}`, nodes: 2 })
-    await sh(
-      findBlock("guides/install.md", "helm install").replace(
-        /--set '?initialAddresses=\S+/,
-        `-f ${folder}/values.yaml --set initialAddresses=null`,
-      ),
-    )
+    await sh(install.replace(/--set '?initialAddresses=\S+/, `-f ${folder}/values.yaml --set initialAddresses=null`))
     await sh(`troupe addresses import -f ${folder}/addresses.txt; kubectl apply -f ${folder}/configuration.yaml`)
     await sh("kubectl label node node-1 edge=true")
     await cluster.apply([buildDemoDeployment(2, { name: "web" })])
+
     // In this order, the lowest free addresses would be the wrong ones.
     for (const name of ["two", "one"]) await expose(name)
     await expose("web", `--overrides='{"metadata":{"annotations":{"metallb.io/address-pool":"public"}}}'`)

@@ -28,11 +28,15 @@ test("the tutorial's commands work as written, and print what it shows", async (
   })
   await cluster.waitForOutput("end the cluster")
   const setup = /^Paste this.*\n\n([^]*?)\n\n/m.exec(cluster.output())?.[1] ?? t.fail(cluster.output())
-  const blocks = readBlocks("tutorial.md")
+
+  // With this cluster, the reader begins at step 1.
+  const all = readBlocks("tutorial.md")
+  const blocks = all.slice(all.findIndex(({ text }) => text.startsWith("helm install")))
   const steps = blocks.map(({ language, text }) => `${language === "sh" ? text : ""}echo '${separator}'`)
   const script = [setup, ...steps].join("\n")
   const { code, out, error } = await runProgram("bash", ["-ec", script], { timeoutMs: 6 * 60_000 })
   t.is(code, 0, out + error)
+
   const outputs = out.split(`${separator}\n`)
   for (const [i, { language, text }] of blocks.entries()) {
     if (language !== "text") continue

@@ -13,19 +13,37 @@ import { birdRouter, frrRouter } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 
 const test = requires(birdRouter, frrRouter, "curl").serial
-const snippet = (name: string): string =>
-  readBlocks("guides/bgp.md").find(({ language }) => language === name)?.text ?? ""
+const readExamples = (name: string): readonly string[] =>
+  readBlocks("guides/bgp.md").flatMap(({ language, text }) => (language === name ? text : []))
+
+const [bird = "", birdTemplate = ""] = readExamples("bird")
+const [frr = "", frrAdditions = ""] = readExamples("frr")
+const [resources = "", , productionPeer = ""] = readExamples("yaml")
+
+/** The guide's configuration after step 2, and after step 4. */
+const setups = [
+  { title: "the first setup", bird, frr, yaml: resources, hasBfd: false },
+  {
+    title: "the setup for production",
+    bird: bird.replace(/^template [^]*?^}\n/m, birdTemplate),
+    frr: frr + frrAdditions,
+    yaml: `${resources}---\n${productionPeer}`,
+    hasBfd: true,
+  },
+]
+
+type Prepare = (directory: string, setup: (typeof setups)[number]) => Promise<readonly (readonly string[])[]>
 
 /** Writes a router's configuration to the directory, and returns the commands that run it. */
-const routers: Readonly<Record<string, (directory: string) => Promise<readonly (readonly string[])[]>>> = {
-  async BIRD(directory) {
-    fs.writeFileSync(`${directory}/bird.conf`, snippet("bird"))
+const routers: Readonly<Record<string, Prepare>> = {
+  async BIRD(directory, setup) {
+    fs.writeFileSync(`${directory}/bird.conf`, setup.bird)
     return [["bird", "-f", "-c", `${directory}/bird.conf`, "-s", `${directory}/bird.ctl`]]
   },
-  async FRR(directory) {
+  async FRR(directory, setup) {
     const daemons = { zebra: [], bfdd: ["--bfdctl", `${directory}/bfdd.sock`], bgpd: [] }
     for (const name of Object.keys(daemons))
-      fs.writeFileSync(`${directory}/${name}.conf`, name === "bgpd" ? snippet("frr") : "")
+      fs.writeFileSync(`${directory}/${name}.conf`, name === "bgpd" ? setup.frr : "")
     await runProgram("chown", ["-R", "frr:frrvty", directory])
     const sockets = ["--vty_socket", directory, "-z", `${directory}/zserv`, "-P", "0"]
     return Object.entries(daemons).map(([name, more]) => {
@@ -36,30 +54,33 @@ const routers: Readonly<Record<string, (directory: string) => Promise<readonly (
 }
 
 for (const [router, prepare] of Object.entries(routers)) {
-  test(`the BGP guide works with ${router}: three paths, a password and BFD`, async (t) => {
-    t.timeout(180_000)
-    const lab = await startTestLab(createLabLayout(`guide${process.pid}`, 3), { report: () => undefined })
-    t.teardown(() => lab.stop())
-    await lab.processes.kill("router")
-    const directory = `${lab.layout.directory}/guide`
-    fs.mkdirSync(directory)
-    fs.chmodSync(lab.layout.directory, 0o711)
-    for (const [command = "", ...args] of await prepare(directory)) {
-      const name = command.split("/").at(-1) ?? ""
-      lab.processes.start({ name, namespace: lab.layout.router.namespace, command, args })
-      const socket = `${directory}/${name}.${name === "bird" ? "ctl" : "vty"}`
-      await pollUntil(`waiting for ${name}`, 30_000, async () => fs.existsSync(socket))
-    }
-    for (const document of parseAllDocuments(snippet("yaml"))) await lab.kube.apply(document.toJS() as LabObject)
+  for (const setup of setups)
+    test(`${setup.title} of the BGP guide gives ${router} three paths`, async (t) => {
+      t.timeout(180_000)
+      const lab = await startTestLab(createLabLayout(`guide${process.pid}`, 3), { report: () => undefined })
+      t.teardown(() => lab.stop())
 
-    const ip = await addService(lab, "web")
-    const nodes = lab.layout.nodes.map(({ name }) => name)
-    await waitForEcmpRoute(lab, `${ip}/32`, nodes)
-    await waitForHttpResponse(lab, ip)
-    for (const node of nodes) {
-      const isUp = async () => (await fetchSpeakerStatus(getDebugSocketPath(lab.layout, node)))?.bfd[0]?.state === "up"
-      await pollUntil(`waiting for BFD on ${node}`, 30_000, isUp)
-    }
-    t.pass()
-  })
+      await lab.processes.kill("router")
+      const directory = `${lab.layout.directory}/guide`
+      fs.mkdirSync(directory)
+      fs.chmodSync(lab.layout.directory, 0o711)
+      for (const [command = "", ...args] of await prepare(directory, setup)) {
+        const name = command.split("/").at(-1) ?? ""
+        lab.processes.start({ name, namespace: lab.layout.router.namespace, command, args })
+        const socket = `${directory}/${name}.${name === "bird" ? "ctl" : "vty"}`
+        await pollUntil(`waiting for ${name}`, 30_000, async () => fs.existsSync(socket))
+      }
+      for (const document of parseAllDocuments(setup.yaml)) await lab.kube.apply(document.toJS() as LabObject)
+
+      const ip = await addService(lab, "web")
+      const nodes = lab.layout.nodes.map(({ name }) => name)
+      await waitForEcmpRoute(lab, `${ip}/32`, nodes)
+      await waitForHttpResponse(lab, ip)
+      for (const node of setup.hasBfd ? nodes : []) {
+        const isUp = async () =>
+          (await fetchSpeakerStatus(getDebugSocketPath(lab.layout, node)))?.bfd[0]?.state === "up"
+        await pollUntil(`waiting for BFD on ${node}`, 30_000, isUp)
+      }
+      t.pass()
+    })
 }
