@@ -58,6 +58,7 @@ export const apiActor: Actor<ApiConfig, ApiState, never> = {
     const nodes = new Set<string>()
     const track = <K>(set: Set<K>, key: K, exists: boolean) => (exists ? set.add(key) : set.delete(key))
     const send = (message: ApiMessage) => context.send(subscriber, message)
+
     const watch = api.watch(watched, {
       service(key, service) {
         track(services, key, service !== undefined)

@@ -125,6 +125,7 @@ async function handOver(
     })
   }
   if (handoverCount === 0) return
+
   const { clock } = context.environment
   const fromMs = clock.monotonicMs()
   const done = await context.ask<Layer2Command, HandoverReply>(
@@ -133,6 +134,7 @@ async function handOver(
     leaveMs,
   )
   const durationMs = Math.round(clock.monotonicMs() - fromMs)
+
   if (done.ok)
     context.log.info("other nodes have taken over this node's addresses", {
       ...logFields,

@@ -38,14 +38,17 @@ function encodeMetaSections(
   const bytes: number[] = []
   const add = (type: number, content: readonly number[]) =>
     void bytes.push(type, content.length >> 8, content.length & 255, ...content)
+
   const flagBits =
     (drained === true ? flags.drained : 0) |
     (isLivenessOff === true ? flags.isLivenessOff : 0) |
     (isRestarting === true ? flags.isRestarting : 0)
   if (flagBits !== 0) add(types.flags, [flagBits])
+
   if (lastResort !== undefined) add(types.lastResort, [lastResortReasons.indexOf(lastResort)])
   if (missingInterfaces !== undefined)
     add(types.missingInterfaces, encodeTags(missingInterfaces.slice(0, maxDown.interfaces)))
+
   if (downLinks !== undefined) {
     const tags = downLinks.interfaces.slice(0, maxDown.interfaces)
     const prefixes = downLinks.subnets.slice(0, maxDown.subnets).flatMap((subnet) => encodeSubnet(subnet) ?? [])
@@ -53,6 +56,7 @@ function encodeMetaSections(
     // A subnet list starts with a flag byte, where 1 means "not truncated".
     add(types.downLinks, [tags.length, ...encodeTags(tags), 1, ...prefixes])
   }
+
   if (subnets !== undefined) {
     // The first byte is 1 if the list of subnets is complete, and 0 if it is truncated.
     const content = [1]
@@ -68,6 +72,7 @@ function encodeMetaSections(
     if (!subnets.complete) content[0] = 0
     add(types.subnets, content)
   }
+
   const encoded = encodeAddresses(addresses ?? [], budgetBytes - bytes.length - headBytes)
   if (encoded.length > 0) add(types.addresses, encoded)
   return bytes
@@ -83,6 +88,7 @@ function decodeMetaSections(bytes: Uint8Array): Sections | undefined {
     const length = ((bytes[at + 1] ?? 0) << 8) | (bytes[at + 2] ?? 0)
     const content = bytes.subarray(at + headBytes, at + headBytes + length)
     if (at + headBytes > bytes.length || content.length < length) return undefined
+
     if (bytes[at] === types.flags) {
       const [flagBits = 0] = content
       if ((flagBits & flags.drained) !== 0) sections = { ...sections, drained: true }
@@ -104,6 +110,7 @@ function decodeMetaSections(bytes: Uint8Array): Sections | undefined {
       if (downLinks === undefined) return undefined
       sections = { ...sections, downLinks }
     }
+
     // Move to the next section. Unknown section types are skipped, so that different Troupe versions interoperate.
     at += headBytes + length
   }

@@ -91,12 +91,14 @@ export class GossipStreams {
     const { on, inboundTimeoutMs, ring } = this.#options
     const { address } = connection.remote
     this.#enforceLimits(address)
+
     const exchange = `in/${++this.accepted}`
     const counts = { heldBytes: 0, excessBytes: 0 }
     const stream: InboundStream = { exchange, address, connection, isInbound: true, hasReceived: false, ...counts }
     const decoder = new StreamDecoder(this.#getSecurity(address), "request", computeStreamLimits(ring.size))
     this.#inbound.set(exchange, stream)
     this.#add(exchange, stream, inboundTimeoutMs)
+
     return {
       opened() {},
       data: (bytes) => {
@@ -107,11 +109,13 @@ export class GossipStreams {
           if (stream.excessBytes > maxExcessBytes) connection.destroy()
           return
         }
+
         const result = decoder.push(bytes)
         this.#hold(stream, decoder.heldBytes)
         if (!result) return
         stream.hasReceived = true
         if (result.ok) return on.request(exchange, result.value)
+
         on.onError(`stream-${result.error.kind}`, `from ${address}`)
         const errorText = formatErrorReply(result.error)
         if (errorText === undefined) connection.end()
@@ -160,6 +164,7 @@ export class GossipStreams {
     this.opened++
     const stream: Stream = { connection: undefined, isInbound: false, hasReceived: false }
     this.#add(exchange, stream, timeoutMs)
+
     const settle = (report: () => void): void => {
       if (stream.hasReceived || this.#isClosed) return
       stream.hasReceived = true
@@ -168,6 +173,7 @@ export class GossipStreams {
       // connection is destroyed when `timeoutMs` expires.
       stream.connection?.end()
     }
+
     const target = omitUndefined<TcpTarget>({ ...to, timeoutMs: Math.max(1, timeoutMs), sourceAddress })
     const connect = (attempt: 1 | 2): TcpConnection => {
       // Allow a reply as large as the largest supported member list. This is safe, because this node chose whom to connect to.
@@ -200,6 +206,7 @@ export class GossipStreams {
         },
       })
     }
+
     stream.connection = connect(1)
   }
 

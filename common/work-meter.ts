@@ -70,6 +70,7 @@ export function createWorkQueueMeter(nowMs: () => number): WorkQueueMeter {
       waiting.delete(key)
       running.set(key, now)
     },
+
     end(key, result) {
       const since = running.get(key)
       if (since === undefined) return
@@ -79,11 +80,13 @@ export function createWorkQueueMeter(nowMs: () => number): WorkQueueMeter {
       work.observe(seconds)
       reconcile.observe(seconds)
     },
+
     drop(key) {
       for (const keys of [waiting, running])
         if (key === undefined) keys.clear()
         else keys.delete(key)
     },
+
     read() {
       const now = nowMs()
       const seconds = [...running.values()].map((since) => (now - since) / 1000)

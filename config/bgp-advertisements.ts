@@ -90,10 +90,12 @@ function readAdvertisement(
   addError: AddError,
 ): BGPAdvertisement {
   const { aggregationLength = 32, aggregationLengthV6 = 128, communities = [], peers = [], localPref = 0 } = spec
+
   checkDuplicates("ipAddressPools", "ipAddressPools", spec.ipAddressPools ?? [], addError)
   checkDuplicates("communities", "community", communities, addError)
   checkDuplicates("peers", "peers", peers, addError)
   checkDuplicateSelectors(spec, addError)
+
   const lengths = [
     { field: "aggregationLength", value: aggregationLength, bits: 32, family: "IPv4" },
     { field: "aggregationLengthV6", value: aggregationLengthV6, bits: 128, family: "IPv6" },
@@ -104,6 +106,7 @@ function readAdvertisement(
       addError(field, `serviceSelectors and ${field} are mutually exclusive, both cannot be set in ${name}`)
   for (const { field, value, bits, family } of lengths)
     if (value > bits) addError(field, `invalid aggregation length ${value} for ${family}`)
+
   const resolved = new Map<string, BgpCommunity>()
   for (const text of communities) {
     const community = resolveCommunity(text, aliases)
@@ -113,11 +116,13 @@ function readAdvertisement(
       addError("communities", error, mayBeCommunityAlias(text) ? "referenced-object-missing" : undefined)
     }
   }
+
   const med = readIntegerAnnotation(annotations, `${apiGroup}/med`, { from: 0, to: 4_294_967_295 }, addError)
   const unsupported = `${apiGroup}/as-path-prepend`
   // Ignoring it would make a backup path as good as the main one.
   if (annotations?.[unsupported] !== undefined)
     addError("metadata.annotations", `${unsupported} is not supported in ${name}: set spec.asPathPrepend instead`)
+
   const eligible = selectNodes(name, spec, nodes, addError)
   return omitUndefined({
     name,

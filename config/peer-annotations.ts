@@ -103,17 +103,20 @@ function readImport(
     addError,
   )
   const beyondMaximum = readEnum(actions, annotations, `${apiGroup}/import-maximum-action`, addError)
+
   const table = readIntegerAnnotation(annotations, `${apiGroup}/import-table`, { from: 1, to: 4_294_967_295 }, addError)
   if (table !== undefined && hostTables.has(table)) {
     addError(field, `invalid ${apiGroup}/import-table "${table}": the routing tables 253 to 255 are reserved`)
   }
   const sources = readSources(annotations[`${apiGroup}/import-sources`], addError)
+
   if (text === undefined) {
     const unexpected = Object.keys(annotations).find((name) => name.startsWith(`${apiGroup}/import-`))
     if (unexpected !== undefined) addError(field, `${unexpected} has no effect without ${apiGroup}/import-prefixes`)
     return undefined
   }
   if (vrf) addError(field, `${apiGroup}/import-prefixes cannot be combined with vrf`)
+
   const prefixes = text.split(/[\s,]+(?![^{]*\})/).filter((part) => part !== "")
   if (prefixes.length === 0 || prefixes.length > maxPrefixes) {
     addError(field, `invalid ${apiGroup}/import-prefixes ${quoteGoString(text)}: must be 1 to ${maxPrefixes} prefixes`)
@@ -122,6 +125,7 @@ function readImport(
     const parsed = parsePrefixFilter(prefix)
     if (!parsed.ok) addError(field, `invalid ${apiGroup}/import-prefixes: ${parsed.error}`)
   }
+
   return omitUndefined({
     prefixes,
     maximum: maximum ?? defaultMaximum,

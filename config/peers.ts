@@ -48,6 +48,7 @@ function readPeer(
   const { name, annotations } = resource
   const spec = readLikeFrr(resource.spec)
   const { myASN, peerASN = 0, dynamicASN = "", peerAddress = "", interface: device = "", nodeSelectors = [] } = spec
+
   if (myASN === 0) addError("myASN", "missing local ASN")
   if (peerASN === 0 && dynamicASN === "") addError("peerASN", "missing peer ASN and dynamicASN")
   if (peerASN !== 0 && dynamicASN !== "") addError("dynamicASN", "both peer ASN and dynamicASN specified")
@@ -56,7 +57,9 @@ function readPeer(
     addError("ebgpMultiHop", "invalid ebgp-multihop parameter set for an ibgp peer")
   if (peerAddress === "" && device === "") addError("peerAddress", "peer has no Address or Interface specified")
   if (peerAddress !== "" && device !== "") addError("interface", "peer has both Address and Interface specified")
+
   const timers = parsePeerTimers(spec, (field, text) => addError(field, `invalid BGPPeer timers: ${text}`))
+
   const readIp = (field: "peerAddress" | "routerID" | "sourceAddress", label: string): Ip | undefined => {
     const text = spec[field] ?? ""
     const parsed = parseIp(text)
@@ -66,6 +69,7 @@ function readPeer(
   const address = readIp("peerAddress", "BGPPeer address")
   const routerId = readIp("routerID", "router ID")
   const sourceAddress = readIp("sourceAddress", "source IP")
+
   checkNodeSelectors(name, nodeSelectors, addError)
   if (spec.password && spec.passwordSecret?.name)
     addError(
@@ -78,6 +82,7 @@ function readPeer(
   const from = parsePeerSources(resource, addError)
   const password = getPassword(spec, secrets)
   if (address === undefined && device === "") return undefined
+
   const session: PeerSession = omitUndefined({
     // `localASN` replaces `myASN` in the OPEN and in AS paths, like FRR's `local-as … no-prepend replace-as`.
     myASN: spec.localASN || myASN,
@@ -98,6 +103,7 @@ function readPeer(
     gracefulRestart: spec.enableGracefulRestart === true ? { seconds: restartSeconds } : undefined,
     ...extras,
   })
+
   return omitUndefined({
     name,
     nodeSelectors,

@@ -190,6 +190,7 @@ function readAllocation(
   const toFieldPath = (name: string) => `serviceAllocation.${name}`
   if (findDuplicate(named) !== undefined)
     addError(toFieldPath("namespaces"), "duplicate definition in namespaces field")
+
   const check = (name: string, problem: string, selectors: readonly LabelSelector[]) => {
     const duplicate = findDuplicateSelector(selectors, name)
     if (duplicate !== undefined) addError(toFieldPath(name), duplicate)
@@ -204,6 +205,7 @@ function readAllocation(
   }
   check("namespaceSelectors", "namespace", namespaceSelectors)
   check("serviceSelectors", "service", serviceSelectors)
+
   const selected = namespaces
     .filter(({ labels }) => matchesAnySelector(namespaceSelectors, labels))
     .map(({ name }) => name)

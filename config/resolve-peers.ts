@@ -81,6 +81,7 @@ function toUnresolved(peer: Peer, unresolved: string): Peer {
 
 function resolvePeer(peer: Peer, host: HostFacts | undefined, last: LastValues | undefined): Result<Peer, string> {
   if (peer.from === undefined) return ok(peer)
+
   let resolved: ResolvedFields = {}
   for (const [field, source] of listSources(peer.from)) {
     const family = field === "routerID" ? "ipv4" : getPeerFamily(peer)
@@ -91,11 +92,13 @@ function resolvePeer(peer: Peer, host: HostFacts | undefined, last: LastValues |
       ? readNode(field, source, family)
       : readHost(peer, field, source, family, host, before)
     if (!found.ok) return found
+
     // A DHCP renewal can remove a route or an address for a moment, and the session outlives that.
     const values = found.value ?? (last?.isUp === true ? before : undefined)
     if (values === undefined) return err(describeMissing(source, family, peer.session.vrf))
     resolved = { ...resolved, ...values }
   }
+
   const { session, frr } = peer
   const { peerAddress: address = session.address, routerID, ...same } = resolved
   // FRR 8.4 never dials a link-local address, and frr-k8s has no field for its interface. Unnumbered BGP makes FRR send Router
@@ -105,6 +108,7 @@ function resolvePeer(peer: Peer, host: HostFacts | undefined, last: LastValues |
     return err(
       `FRR reaches the link-local gateway ${address} only by unnumbered BGP. If ${device} leads to no other host, use default-gateway:${device}`,
     )
+
   const next: PeerSession = {
     ...session,
     ...same,

@@ -34,10 +34,12 @@ export function createCaptureHandler(
   const config: CaptureThreadConfig = { gossip, logLevel, descriptors: createDescriptorTable() }
   const thread = { kind: "module", url: getThreadModule("capture"), config } as const
   const actor = isAllowed ? system.spawn({ id: "capture", actor: captureActor, config: { thread } }) : undefined
+
   return async ({ method, path, query }) => {
     if (path !== "/debug/capture") return undefined
     if (method !== "POST") return textResponse("use POST", 405)
     if (actor === undefined) return jsonResponse(disabledReply)
+
     const id = query.get("id") ?? ""
     const address = parseIp(query.get("address") ?? "")
     if (!/^[\w-]{1,40}$/.test(id))
@@ -46,6 +48,7 @@ export function createCaptureHandler(
         400,
       )
     if (address === undefined) return textResponse("the parameter `address` must be an IP address", 400)
+
     const createRequest = (replyTo: ActorRef<CapturedFrames>): CaptureCommand => ({
       kind: "capture",
       id,

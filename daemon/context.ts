@@ -60,10 +60,12 @@ export function initializeDaemon<F extends Flag>(
     console.log(`${description}\n\nFlags (-x and --x are the same):\n${formatFlagHelp(definitions)}`)
     return undefined
   }
+
   const parsed = parseFlags(definitions, args, process.env)
   if (!parsed.ok) throw new UserError(`${role}: ${parsed.error}. Run troupe ${role} --help to list the flags.`)
   // Each daemon's list includes the shared flags.
   const flags = parsed.value as FlagValues<F> & SharedFlags
+
   const logLevel = flags.text("log-level")
   if (!isLogLevel(logLevel)) {
     throw new UserError(`failed to initialize logging: failed to parse log level: ${logLevel}`)
@@ -71,6 +73,7 @@ export function initializeDaemon<F extends Flag>(
   const log = createJsonLogger(logLevel)
   setFatalLog(log)
   log.info(`Troupe ${role} starting ${pkg.version}`, { version: pkg.version, node: process.version })
+
   const tls = readTlsSettings(flags, log)
   const namespace = resolveNamespace(flags.text("namespace"))
   const ports = new HttpPorts(log)

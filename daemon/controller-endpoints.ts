@@ -48,12 +48,14 @@ export function createControllerEndpoints({ system, api }: Daemon, parts: Contro
     const writerMetrics = allocatorMetrics && (await queryActor(system, writer, requestMetrics<StatusWriterMetrics>))
     return allocatorMetrics && writerMetrics && { allocator: allocatorMetrics, writer: writerMetrics }
   }
+
   const readDeadNodes = async (node?: string) => {
     if (!isAllocator) return undefined
     return queryActor<DeadNodesCommand, DeadNodesStatus>(system, createActorRef("/dead-nodes"), (replyTo) =>
       omitUndefined({ kind: "status", replyTo, node }),
     )
   }
+
   let isReady = false
   return {
     async getNotReadyReason() {
@@ -71,6 +73,7 @@ export function createControllerEndpoints({ system, api }: Daemon, parts: Contro
         : "waiting for the initial sync with the API server"
     },
     getReadyText: () => (isAllocator && leadership.role() === "standby" ? "standby" : "ok"),
+
     async exportMetrics(to) {
       // A leader that is cut off may have a successor, whose numbers are newer.
       const leaderState = leadership.isLeading() ? await readLeaderMetrics() : undefined
@@ -88,6 +91,7 @@ export function createControllerEndpoints({ system, api }: Daemon, parts: Contro
       await exportSourceMetrics?.(to)
       webhooks?.exportMetrics(to)
     },
+
     handlers: [
       async ({ path, query }) =>
         path === "/debug/dead-nodes"

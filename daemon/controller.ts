@@ -37,9 +37,11 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
   const mode = readWebhookMode(flags)
   const deadNodes = readDeadNodeOptions(flags)
   const retentionMs = parseRetentionMs(flags.text("address-retention"))
+
   const cluster = await connectToCluster(context)
   const gossipKey = ensureGossipKey(cluster, context)
   const api = createClusterApi(cluster, { namespace, podName: flags.text("pod-name"), log })
+
   const system = startActorSystem({
     name: "controller",
     environment: createRealEnvironment(),
@@ -52,6 +54,7 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
     isLeader: () => leadership.role() === "leader",
   })
   const daemon = { context, system, cluster, api, history }
+
   const isAllocator = mode !== "onlywebhook"
   let isSynced = false
   const leadership = createLeadership(cluster, context, () => isSynced)
@@ -60,6 +63,7 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
     setTimeout(checkConnection, apiHealthCheckMs[leadership.role()]).unref()
   }
   checkConnection()
+
   const addresses = flags.text("initial-addresses")
   const initialPool =
     addresses === ""
@@ -74,11 +78,13 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
           log,
           time: systemTime,
         })
+
   if (isAllocator) {
     // Standby controllers watch too, so that their cache is already filled when they become the leader.
     const synced = new Promise<void>((resolve) => {
       api.watch({ services: true, configuration: true }, { synced: resolve })
     }).then(() => (isSynced = true))
+
     let allocatorStarts = 0
     const isLeader = () => leadership.role() === "leader"
     system.spawn({
@@ -86,6 +92,7 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
       actor: deadNodesActor,
       config: { api, ...deadNodes, isLeader: leadership.isLeading },
     })
+
     const retention = {
       durationMs: retentionMs,
       store: restrictStore(openConfigMapStore(cluster, namespace, retentionConfigMap, log), leadership.maySave),
@@ -104,6 +111,7 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
         loadBalancerClass: flags.text("lb-class") || undefined,
       }),
     })
+
     const beginWork = async () => {
       // The first list may be older than the predecessor's last write. The allocator lists again only after it has ended.
       if (leadership.term() > 0) await synced
@@ -121,12 +129,14 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
       },
     })
   }
+
   const exportSourceMetrics =
     isAllocator && flags.boolean("address-sources")
       ? (await import("./pool-keeper.ts")).startPoolKeeper(daemon, flags.text("lb-class"), leadership)
       : undefined
   // A webhook-only controller still creates its ConfigurationState status object, but reports no validation result in it.
   if (!isAllocator) api.keepConfigurationState()
+
   const webhooks = startWebhooks(mode, cluster, context)
   const endpoints = createControllerEndpoints(daemon, {
     isAllocator,
@@ -136,6 +146,7 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
     isSynced: () => isSynced,
     isCreatingPool: () => initialPool?.isCreating() === true,
   })
+
   try {
     return await runUntilStopped(daemon, endpoints, async () => {
       await leadership.stop()

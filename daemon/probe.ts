@@ -49,6 +49,7 @@ export class ProbeEndpoint {
   readonly handler: HttpHandler = async ({ method, path, query }) => {
     if (path !== "/debug/probe") return undefined
     if (method !== "POST") return textResponse("use POST", 405)
+
     const service = query.get("service") ?? ""
     const requested = [...new Set((query.get("probes") ?? "").split(","))]
     const unknown = requested.find((name) => !isProbeName(name))
@@ -60,9 +61,11 @@ export class ProbeEndpoint {
         `Unknown probe ${JSON.stringify(unknown)}. Available: ${probeNames.join(", ")}.`,
       )
     }
+
     if (!this.#admitted.tryAdd(this.#nowMs(), maxPerSecond)) {
       return this.#refuse("too-many", 429, `this speaker accepts at most ${maxPerSecond} probe requests per second`)
     }
+
     const targets: ProbeTargets = omitUndefined({
       leader: query.get("leader") ?? undefined,
       interfaces: query.get("interfaces")?.split(","),
@@ -74,6 +77,7 @@ export class ProbeEndpoint {
     if (probed.kind === "unknown-service") {
       return this.#refuse("unknown-service", 404, `this speaker does not announce the Service ${service}`)
     }
+
     this.#count("answered")
     return jsonResponse(probed.observations)
   }

@@ -74,6 +74,7 @@ export function createSpeakerEndpoints({ context, system, cluster, api }: Daemon
     ])
     return status && omitUndefined<DrainStatus>({ ...status, connections })
   }
+
   const probeEndpoint = new ProbeEndpoint((service, probeNames, targets) =>
     querySpeaker<ProbeReply>(
       system,
@@ -81,6 +82,7 @@ export function createSpeakerEndpoints({ context, system, cluster, api }: Daemon
       probedWithinMs,
     ),
   )
+
   const findGossipError = ({ gossip }: SpeakerStatus) => (gossip === "unknown" ? parts.getGossipError() : undefined)
   const complete = (status: SpeakerStatus | undefined): SpeakerStatus | null =>
     status === undefined ? null : omitUndefined({ ...status, nowMs: Date.now(), gossipError: findGossipError(status) })
@@ -88,17 +90,20 @@ export function createSpeakerEndpoints({ context, system, cluster, api }: Daemon
   return {
     async getNotReadyReason() {
       if (bgpReadiness.isReady() && !lacksNetRaw) return undefined
+
       // Unlike a published value, a reply shows that the announcer has worked through its mailbox.
       const status = await queryStatus(system)
       lacksNetRaw ||= status?.lacksNetRaw === true
       needsLayer2 = status === undefined ? needsLayer2 : status.layer2Duty !== undefined
       if (lacksNetRaw && needsLayer2)
         return "an L2Advertisement selects this node, but the speaker lacks the capability NET_RAW, so it cannot answer ARP or NDP"
+
       if (bgpReadiness.isReady()) return undefined
       if (!status?.synced) return "waiting for the initial sync with the API server"
       const { configuration, gossip, awaitedPeers, sessions } = status
       // Staying unready halts a rolling update, so the old speakers keep running with the last valid configuration.
       if (!configuration.loaded) return "the configuration is invalid, and this speaker has never loaded a valid one"
+
       // A rolling update must not stop the next speaker before this one can take over its addresses.
       const hasJoined = gossip === "off" || (gossip !== "unknown" && gossip.settled)
       if (!hasJoined)
@@ -107,9 +112,11 @@ export function createSpeakerEndpoints({ context, system, cluster, api }: Daemon
           parts.secret?.getWaitReason() ??
           "the speaker has not joined the gossip cluster yet"
         )
+
       if (status.layer2Duty === "starting") return "waiting for the layer 2 thread"
       return bgpReadiness.getWaitReason(awaitedPeers, sessions)
     },
+
     async exportMetrics(to) {
       probeEndpoint.metrics(to)
       const metrics = await queryMetrics(system)
@@ -122,6 +129,7 @@ export function createSpeakerEndpoints({ context, system, cluster, api }: Daemon
         to,
         Object.entries(parts.stepDowns).map(([thread, counter]) => [[thread], readStepDowns(counter)]),
       )
+
       const writes = api.writeCounts()
       exportWorkQueueMetrics(to, [
         ...(metrics ? listSpeakerQueues(metrics) : []),
@@ -130,6 +138,7 @@ export function createSpeakerEndpoints({ context, system, cluster, api }: Daemon
         toWorkQueueMetrics("ConfigurationStateController", writes.configurationstates),
       ])
     },
+
     guards: [requireDebugToken(cluster, context.namespace)],
     handlers: [
       async ({ path, query }) =>

@@ -67,6 +67,7 @@ export function startWebhooks(
     )
     return undefined
   }
+
   const bgpType = process.env["METALLB_BGP_TYPE"]
   const bgpMode = bgpType === "frr" || bgpType === "frr-k8s" ? bgpType : "native"
   const handlers = createWebhookHandler({ cluster, namespace, mode: bgpMode, log })
@@ -79,11 +80,13 @@ export function startWebhooks(
     (request) => handlers.handle({ ...toWebhookHead(request), body: request.body, source: request.source }),
     (head) => handlers.refuseByHead(toWebhookHead(head)),
   )
+
   const { use, isListening } = createWebhookPort(context, instrumented)
   const rotation = flags.boolean("disable-cert-rotation")
     ? undefined
     : startRotation(cluster, flags, namespace, use, log)
   const certificates = rotation ?? watchCertificateFiles(flags.text("cert-dir"), undefined, use, log)
+
   return {
     isListening,
     exportMetrics(exporter) {

@@ -77,15 +77,18 @@ export function decideDeadNode(evidence: DeadNodeEvidence): DeadNodeVerdict {
     decision: "not-dead",
     reasons,
   })
+
   const known = nodes.get(node)
   // Once Kubernetes marks a node as not ready, Kubernetes handles the failure, and Troupe no longer tracks the node as
   // dead.
   if (known === undefined || known.isNotReady) return decideNotDead({ rule: "node-not-ready" })
   if (evidence.isLeaseRenewed) return decideNotDead({ rule: "lease-renewed" })
   if (evidence.answersController === "yes") return decideNotDead({ rule: "responds-to-controller" })
+
   const reports = [...evidence.reports].filter(([speaker]) => speaker !== node)
   for (const [speaker, { answered }] of reports)
     if (answered.includes(node)) return decideNotDead({ rule: "responds-to-speaker", to: speaker })
+
   // If no node answers a speaker's probes, that speaker's own link is probably down. Ignore its report of unresponsive nodes.
   const connected = reports.filter(([, { answered }]) => answered.length > 0)
   const silences = connected.flatMap(([to, { silentForMs }]) => {
@@ -98,18 +101,22 @@ export function decideDeadNode(evidence: DeadNodeEvidence): DeadNodeVerdict {
     to: silences.map(({ to }) => to).toSorted(),
     forMs,
   }
+
   // A node that was declared dead stays dead without new reports, because reports can expire while speakers restart.
   if (dead.has(node)) return { decision: "dead", reasons: silences.length > 0 ? [silent] : [] }
   if (silences.length === 0) return decideNotDead({ rule: "no-reports" })
+
   const late = silences.filter(({ to }) => evidence.late.has(to)).map(({ to }) => to)
   if (silences.length - late.length < 2)
     return decideNotDead(
       silent,
       late.length > 0 ? { rule: "reported-late", by: late.toSorted() } : { rule: "single-report" },
     )
+
   if (known.isCordoned) return decideNotDead(silent, { rule: "cordoned" })
   if (forMs < limits.afterMs) return decideNotDead(silent, { rule: "too-short", afterMs: limits.afterMs })
   if (evidence.connectedForMs < minConnectedMs) return decideNotDead(silent, { rule: "recent-api-outage" })
+
   const others = new Set(reports.flatMap(([, { silentForMs }]) => [...silentForMs.keys()]))
   const lost = [...others].filter(
     (other) => other !== node && !dead.has(other) && nodes.get(other)?.isNotReady === false,
@@ -117,6 +124,7 @@ export function decideDeadNode(evidence: DeadNodeEvidence): DeadNodeVerdict {
   if (lost.length > 0) return decideNotDead(silent, { rule: "others-unresponsive", others: lost.toSorted() })
   const max = Math.min(limits.atOnce, Math.floor(nodes.size / 3))
   if (dead.size >= max) return decideNotDead(silent, { rule: "too-many-dead", dead: [...dead].toSorted(), max })
+
   if (evidence.answersController === "not-known-yet") return decideNotDead(silent, { rule: "probe-pending" })
   return { decision: "dead", reasons: [silent] }
 }

@@ -25,12 +25,14 @@ export function openHandshakeTap(
   const opened = openSocket(loop.descriptors, addressFamily.packet, type, 0)
   if (!opened.ok) return opened
   const fd = opened.value
+
   enlargeReceiveBuffer(fd)
   const failed = attachFilter(fd, compileHandshakeFilter(address)) ?? bindTo(fd, allInterfaces, etherType.all)
   if (failed !== undefined) {
     loop.descriptors.close(fd)
     return failed
   }
+
   const bytes = new Uint8Array(headerBytes)
   // A struct sockaddr_ll, and its length.
   const [from, fromLength] = [Buffer.alloc(20), Buffer.alloc(4)]
@@ -47,6 +49,7 @@ export function openHandshakeTap(
     }
   }
   const unwatch = loop.add(fd, read)
+
   function close() {
     const counts = readStatistics(fd)
     read()

@@ -41,9 +41,11 @@ export function withIcmpv6Socket(
     socketProtocol.icmpv6,
   )
   if (fd < 0) return syscallError("cannot open an ICMPv6 socket", fd)
+
   try {
     const bound = setTcpOptions(fd, { device }, "::")
     if (!bound.ok) return bound
+
     // A hop limit of 255 proves that the message comes from this link (RFC 4861 §6.1).
     const hops = setIntegerOption(
       fd,
@@ -53,6 +55,7 @@ export function withIcmpv6Socket(
       "cannot set the hop limit of an ICMPv6 socket",
     )
     if (!hops.ok) return hops
+
     // This host must not receive its own Router Advertisements.
     const loop = setIntegerOption(
       fd,
@@ -62,6 +65,7 @@ export function withIcmpv6Socket(
       "cannot disable multicast loopback on an ICMPv6 socket",
     )
     if (!loop.ok) return loop
+
     return use({
       bindTo(address) {
         const at = encodeScopedAddress(address, index)

@@ -69,29 +69,35 @@ export function buildPassRules(
     nft.loadHeader("transport", 0, 2, nft.registerAfter(2 * header.bytes)),
     nft.loadHeader("transport", 2, 2, nft.registerAfter(2 * header.bytes + 4)),
   ]
+
   const loadTtl = nft.loadHeader("network", header.ttl, 1)
   const ttl = (operator: Parameters<typeof nft.compare>[0], value: number) => [
     loadTtl,
     nft.compare(operator, byte(value)),
   ]
   const begin = nft.setHeaderByte(header.ttl, firstTtl, header.checksum)
+
   const [accept, drop] = [nft.decide("accept"), nft.decide("drop")]
   const [pass, back] = [nft.decide("goto", "pass"), nft.decide("jump", "back")]
   const needsLease = [nft.loadMeta("iifname"), nft.isNotIn("lease"), accept]
+
   const isProbe = [
     source,
     nft.compare("==", parseAddressBytes(probeAddresses[family].source) ?? new Uint8Array()),
     ...isTcp,
     ...hasField(0, 2, probePort),
   ]
+
   const isTranslated = [nft.loadConntrackStatus, nft.testBits("any", nft.toHostOrder(dnatStatus))]
   const isPodGone = [destination, nft.loadReplySource(family, second), nft.isNotIn("endpoints")]
   const hasLostPod = [...hasState("established"), ...isTranslated, destination, nft.isIn("addresses"), ...isPodGone]
+
   const isFromLoopback = [nft.loadMeta("iif"), nft.compare("==", nft.toHostOrder(loopbackIndex))]
   const isOwnProbe = [...isFromLoopback, ...isTcp, ...hasField(4, 4, interfaceIndex)]
   const isVisitor = [...ttl(">", firstTtl - 2 * maxHops), loadTtl, nft.testBits("none", byte(1))]
   const sendTo = (map: string) => [nft.lookUp(map), nft.duplicate, drop]
   const hasServicePort = [destination, nft.loadHeader("transport", 2, 2, second), nft.isIn("ports")]
+
   return {
     prerouting: [
       // A stranger can make conntrack know the probes' ports, so its state does not count for them.

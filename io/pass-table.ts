@@ -116,6 +116,7 @@ function encodeTable(id: TableId, interfaceIndex: number, probePort: number): re
   const mac = { 4: keyTypes.mac, 5: 6 }
   const toAddress = { 3: setFlags.map, 6: type, 7: bytes }
   const filledByRules = (timeoutMs: number) => ({ 3: setFlags.timeout | setFlags.dynamic, 11: BigInt(timeoutMs) })
+
   const sets: Record<string, Attributes> = {
     lease: {
       3: setFlags.timeout,
@@ -136,6 +137,7 @@ function encodeTable(id: TableId, interfaceIndex: number, probePort: number): re
     flows: { ...concatenate(address, address, port, port), ...filledByRules(flows.timeoutMs), 9: { 1: flows.size } },
     flooded: { ...address, ...filledByRules(floodMs) },
   }
+
   const chains = Object.entries(buildPassRules(id.family, interfaceIndex, probePort))
   const hook = { 4: { 1: 0, 2: priority }, 7: "filter" }
   return [

@@ -27,6 +27,7 @@ export function setTcpOptions(
   const [atLevel, hops, minimum, trafficClass] = isIpv6
     ? [socketLevel.ipv6, ipv6Option.unicastHops, ipv6Option.minimumHopCount, ipv6Option.trafficClass]
     : [socketLevel.ip, ipv4Option.ttl, ipv4Option.minimumTtl, ipv4Option.typeOfService]
+
   const steps: readonly (() => SyscallResult<void>)[] = [
     () => (device === undefined ? syscallSuccess : bindToDevice(fd, device)),
     () =>
@@ -44,6 +45,7 @@ export function setTcpOptions(
         : setIntegerOption(fd, socketLevel.tcp, tcpOption.userTimeout, userTimeoutMs, "cannot set TCP_USER_TIMEOUT"),
     () => (md5Password === undefined ? syscallSuccess : setTcpMd5Key(fd, peer, md5Password)),
   ]
+
   for (const step of steps) {
     const result = step()
     if (!result.ok) return result

@@ -155,6 +155,7 @@ export class ActorRuntime {
     return new Promise((resolve) => {
       const uid = this.nextUid()
       const message = createRequest({ thread: this.thread, path: from + replySuffix, uid })
+
       let cleanups: CancelFunction[] = []
       const settle = (outcome: AskResult<R>) => {
         if (!this.#asks.delete(uid)) return
@@ -170,6 +171,7 @@ export class ActorRuntime {
           reason: "gone",
           error: `the actor ${from} stopped while it was waiting for a reply from ${to.path}`,
         })
+
       this.#asks.set(uid, (reply) => settle(ok(reply as R)))
       pending.add(abandon)
       const cancelWatch = this.watch(to, fail, true)

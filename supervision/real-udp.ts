@@ -9,6 +9,7 @@ export const openUdp: SocketApi["openUdp"] = (bindAddress, callbacks) =>
   new Promise((resolve) => {
     const validationError = validateEndpoint(bindAddress)
     if (validationError !== undefined) return resolve(err(validationError))
+
     const version = isIPv6(bindAddress.address) ? 6 : 4
     const socket = dgram.createSocket({ type: version === 6 ? "udp6" : "udp4", lookup: lookUpLiteral })
     let isOpen = false
@@ -18,6 +19,7 @@ export const openUdp: SocketApi["openUdp"] = (bindAddress, callbacks) =>
       isClosed = true
       socket.close()
     }
+
     socket.on("error", (error: NodeJS.ErrnoException) => {
       if (isClosed) return
       if (isOpen) return callbacks.error(toNetworkError(error))
@@ -27,6 +29,7 @@ export const openUdp: SocketApi["openUdp"] = (bindAddress, callbacks) =>
     socket.on("message", (bytes, from) => {
       if (!isClosed) callbacks.datagram(bytes, { address: unmapIpv4(from.address), port: from.port })
     })
+
     const onListening = () => {
       isOpen = true
       if (bindAddress.ttl !== undefined) socket.setTTL(bindAddress.ttl)
@@ -51,6 +54,7 @@ export const openUdp: SocketApi["openUdp"] = (bindAddress, callbacks) =>
       }
       resolve(ok(port))
     }
+
     try {
       socket.bind({ port: bindAddress.port, address: bindAddress.address }, onListening)
     } catch (error) {

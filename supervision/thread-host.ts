@@ -148,6 +148,7 @@ class ThreadHost {
     const config = isPromise(this.#thread.config)
       ? await this.#awaitUnlessCancelled(this.#thread.config)
       : this.#thread.config
+
     const hung = hungWorkers.get(url)
     if (hung !== undefined && hung.size >= maxHungWorkers) {
       this.#runtime.log.error(
@@ -159,6 +160,7 @@ class ThreadHost {
       )
       await this.#awaitUnlessCancelled(Promise.race(hung))
     }
+
     // Give the worker a random range of actor `uid`s, so that two workers are unlikely to use the same `uid`.
     const uidBase = (1 + (this.#runtime.environment.random.u32() >>> 12)) * 2 ** 32
     const startData: ThreadStartData = {
@@ -191,6 +193,7 @@ class ThreadHost {
     this.link = link
     this.#runtime.threads.set(instance.location, link)
     for (const message of instance.takeUnread()) link.send(instance.ref(), message)
+
     worker.on("message", (batch: readonly ThreadEnvelope[]) => {
       this.#silentMs = this.#hungMs = 0
       this.#cpuMs = undefined
@@ -203,6 +206,7 @@ class ThreadHost {
       this.#reason ??= describeThrown(error)
     })
     worker.on("exit", (code) => this.#finish(`the worker thread exited with code ${code}`))
+
     this.#ping()
     await new Promise<void>((resolve) => {
       this.#resolveStart = resolve

@@ -26,10 +26,12 @@ export function serveThread<Config, State, Message>(
   const port = parentPort
   if (isMainThread || port === null)
     throw new Error("internal error: serveThread was called in the main thread, but it requires a worker thread")
+
   const startData = workerData as ThreadStartData
   const { thread, path, uid, uidBase, shutdownMs } = startData
   // This thread has loaded too slowly, and may have a replacement already. Its environment would close that one's sockets.
   if (Atomics.load(startData.terminated, 0) === 1) return port.postMessage([{ kind: "hello" }])
+
   const config = startData.config as Config
   const runtime = new ActorRuntime({
     thread,
@@ -37,6 +39,7 @@ export function serveThread<Config, State, Message>(
     log: options.log(thread, config),
     uidBase,
   })
+
   const link = new ThreadPort({
     runtime,
     post: (batch) => port.postMessage(batch),
@@ -49,6 +52,7 @@ export function serveThread<Config, State, Message>(
   runtime.uplink = { link, rootPath: path }
   port.on("message", (batch: readonly ThreadEnvelope[]) => link.receiveBatch(batch))
   link.control({ kind: "hello", threadId: readThreadId() })
+
   // The root has no parent here: its supervisor is in the parent thread, and restarts the whole worker.
   const spec = { id: thread, actor, config, shutdownMs, ready: () => link.control({ kind: "ready" }) }
   const root = runtime.register(new ActorInstance(runtime, undefined, spec, path, uid))

@@ -98,6 +98,7 @@ export const poolKeeperActor: Actor<PoolKeeperConfig, KeeperState, PoolKeeperMes
       phase: "idle",
       failures: 0,
     }
+
     const notify = (change: Partial<Watched> = {}) => context.send(context.self, { kind: "changed", change })
     const onService = (key: ServiceKey, service: ParsedService | undefined) => {
       const isManaged =
@@ -106,6 +107,7 @@ export const poolKeeperActor: Actor<PoolKeeperConfig, KeeperState, PoolKeeperMes
       setOrDelete(state.services, key, isManaged ? service : undefined)
       setOrDelete(state.clusterIps, key, service?.clusterIPs)
     }
+
     state.watches.push(
       config.store.watch((sourceCount) => notify({ sourceCount })),
       config.exchange.watch((stored) => notify({ hasRequests: (stored?.data["requests"] ?? "[]") !== "[]" })),
@@ -120,6 +122,7 @@ export const poolKeeperActor: Actor<PoolKeeperConfig, KeeperState, PoolKeeperMes
     )
     return state
   },
+
   receive(state, message, context) {
     const schedule = (delayMs: number) => context.timers.set("pass", delayMs, { kind: "due" })
     switch (message.kind) {
@@ -135,11 +138,13 @@ export const poolKeeperActor: Actor<PoolKeeperConfig, KeeperState, PoolKeeperMes
         const { resources, isSynced, sourceCount, hasRequests, memory, config } = state
         state.phase = "idle"
         if (!isSynced || resources === undefined || (sourceCount + memory.size === 0 && !hasRequests)) break
+
         if (!config.isLeader()) {
           Object.assign(state, { memory: new Map(), metrics: [] })
           schedule(leaderPollMs)
           break
         }
+
         state.phase = "running"
         void syncSources(state, resources, context)
           .catch(String)
@@ -151,6 +156,7 @@ export const poolKeeperActor: Actor<PoolKeeperConfig, KeeperState, PoolKeeperMes
         if (error !== undefined && error !== "conflict" && state.failures === 0)
           context.log.warn("cannot update the AddressSources. Their pools stay as they are", { error })
         state.failures = error === undefined ? 0 : state.failures + 1
+
         const isDirty = error !== undefined || state.phase === "outdated"
         state.phase = isDirty && state.failures < 4 ? "scheduled" : "idle"
         const restMs = state.memory.values().some(({ timers }) => timers?.move?.isDelayed) ? movePollMs : resyncMs
@@ -178,6 +184,7 @@ async function syncSources(
   if (!objects.ok) return objects.error
   if (!shared.ok) return shared.error
   if (!records.ok) return records.error
+
   const { sources, pools, clusterId, namespace } = objects.value
   const data = shared.value?.data ?? {}
   const retained = parseAddressRecords(records.value?.data["assignments"] ?? "").records.values()
@@ -193,10 +200,12 @@ async function syncSources(
     hosts: [...findConfiguredAddresses(resources).keys()].sort(),
     clusterIps: new Set([...state.clusterIps.values()].flat()),
   }
+
   state.memory = new Map(sources.map(({ name }) => [name, state.memory.get(name) ?? {}]))
   const results = []
   for (const source of sources) results.push(await syncSource(state, source, pass, context))
   state.metrics = results
+
   const requests = JSON.stringify(results.flatMap(({ request }) => request ?? []))
   const orphans = Object.keys(data).filter(
     (key) => key.startsWith(reportKeyPrefix) && !state.memory.has(key.slice(reportKeyPrefix.length)),

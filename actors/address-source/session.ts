@@ -74,16 +74,19 @@ export class SourceSession {
   configure(request: SourceRequest, nodeAddresses: readonly Ip[]): void {
     this.#request = request
     this.#nodeAddresses = nodeAddresses
+
     const wasDown = !this.#link.ok
     this.#link = this.#connect(selectInterface(request.interface, nodeAddresses, this.#context.environment))
     const { dhcp, routerPrefix } = request
     const isLinkBack = wasDown && this.#link.ok
+
     const subnets = this.#link.ok ? listSubnets(this.#link.value) : []
     this.#subnets = subnets
     const leased = (dhcp?.leases ?? []).flatMap(({ address = "" }) => parseIp(address) ?? [])
     // Through a relay, the same server would move all leases into the subnet of whichever node is elected.
     const isElsewhere = leased.length > 0 && !leased.some((ip) => subnets.some((subnet) => prefixContains(subnet, ip)))
     const within = completeWithin(parsePrefixes(request.within), isElsewhere ? [] : subnets)
+
     const [prefix, router] = [parsePrefix(routerPrefix?.prefix ?? ""), parseIp(routerPrefix?.router ?? "")]
     const known = prefix && router && { prefix, router }
     // Silence on a link that was down says nothing about the router.
@@ -98,6 +101,7 @@ export class SourceSession {
           isRouterGone: routerPrefix.routerGone,
         }),
       })
+
     const wanted = (dhcp?.leases ?? []).map((lease) =>
       omitUndefined<WantedLease>({ ...lease, address: parseIp(lease.address ?? "") }),
     )
@@ -210,6 +214,7 @@ export class SourceSession {
     const { clock } = this.#context.environment
     const epochMs = clock.wallMs() - clock.monotonicMs()
     if (Math.abs(epochMs - this.#epochMs) > 5_000) this.#epochMs = epochMs
+
     const [link, { current }] = [this.#link, this.#tracker]
     const leases = this.#client.slots
       .filter(({ phase }) => phase.kind !== "releasing")
@@ -220,11 +225,13 @@ export class SourceSession {
           problem,
         }),
       )
+
     const prefixProblem = this.#request.routerPrefix && findPrefixProblem(this.#tracker, clock.monotonicMs())
     const hasFailed = prefixProblem !== undefined && prefixProblem !== "asking"
     const advertised = (hasFailed ? listAdvertised(this.#tracker, clock.monotonicMs()) : undefined)
       ?.slice(0, maxAdvertised)
       .map((found) => omitUndefined<AdvertisedPrefix>({ ...found, prefix: found.prefix.text }))
+
     const report = omitUndefined<Report>({
       ...(link.ok ? { interface: link.value.name } : { interfaceError: link.error }),
       subnets: this.#subnets
@@ -237,6 +244,7 @@ export class SourceSession {
       prefixProblem,
       advertised,
     })
+
     if (isDeepStrictEqual(report, this.#reported)) return
     this.#reported = report
     this.#onReport(report)

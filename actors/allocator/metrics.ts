@@ -37,6 +37,7 @@ export function collectAllocatorMetrics(state: AllocatorState): AllocatorMetrics
     for (const ip of shown) addresses.push({ service: key, ip })
     for (const pool of last?.assignment?.byPool.keys() ?? []) holders.set(pool, (holders.get(pool) ?? 0) + 1)
   }
+
   const { byAddress, evictions } = state.reservations.retention
   const pools = [...state.pools].sort(([a], [b]) => (a < b ? -1 : 1))
   return {

@@ -178,6 +178,7 @@ async function adopt(
     const next = { ...state, assignment: undefined, isCertain }
     return [next, toResult("done", next)]
   }
+
   const { terms } = wanted
   const adopted = new Map<string, readonly Ip[]>()
   for (const [{ name }, addresses] of byPool.value) {
@@ -193,6 +194,7 @@ async function adopt(
     }
     adopted.set(name, addresses)
   }
+
   const next = { ...state, assignment: { ...wanted, byPool: adopted } }
   return [next, toResult("done", next)]
 }
@@ -226,6 +228,7 @@ async function decideAndApply(
     current = handled.state
     step = steps.next(handled.response)
   }
+
   const overwrittenBy = findOverwriter(state, observed)
   const held = sendEvents(state, observed.service, step.value, overwrittenBy, context)
   const hasPendingWrite = applyVerdict(current, observed, step.value, overwrittenBy, context)

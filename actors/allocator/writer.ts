@@ -112,6 +112,7 @@ export const statusWriterActor: Actor<StatusWriterConfig, WriterState, Message> 
       default:
         return message satisfies never
     }
+
     startWrites(state, context)
     return state
   },

@@ -28,10 +28,12 @@ function buildView(state: AnnouncerState): ClusterView | undefined {
   const { config, configuration, cache, members, layer2, drain, health, spreadPolicy } = state
   const { snapshot } = configuration
   if (snapshot === undefined || health === undefined || health.phase === "unknown") return undefined
+
   const { drained, withoutDrainSupport } = findDrainedNodes(drain, members, config.nodeName)
   // True if any node is being drained. Otherwise it does not matter which speakers support `troupe drain`.
   const isRelevant = drained !== undefined || cache.nodes.values().some(hasDrainingTaint)
   const isLivenessOn = decideLiveness(config, members) === "on"
+
   return omitUndefined({
     nodeName: config.nodeName,
     snapshot,
@@ -298,10 +300,12 @@ export function onServiceDecided(
   const { key, outcome, input } = message
   const { announcement } = outcome
   const { records } = cache
+
   pending.deciding.end(key, "success")
   const record = records.get(key)
   if (record === undefined) return
   if (record.requested === input) record.requested = undefined
+
   for (const decided of [record.decided, outcome]) {
     for (const ip of decided?.ips ?? []) pending.addresses.add(ip)
     if (announcement !== record.decided?.announcement)
@@ -309,6 +313,7 @@ export function onServiceDecided(
   }
   pending.reports.add(key)
   pending.isDirty = true
+
   const before = record.decided?.announcement
   if (config.history !== undefined && announcement !== before) {
     const atMs = context.environment.clock.wallMs()
@@ -316,8 +321,10 @@ export function onServiceDecided(
     const changed = { atMs, service: key, before, after: announcement, verdict, nodeName: input.view.nodeName }
     context.send(config.history, { kind: "announcement-changed", ...changed })
   }
+
   updateCachedService(cache, key, record, { decided: outcome })
   pending.undecided.delete(key)
+
   const { loadBalancerClass } = config
   if (
     announcement === undefined &&

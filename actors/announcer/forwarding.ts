@@ -34,9 +34,11 @@ export function findForwardingFaults(
     // kube-proxy in IPVS mode assigns the Services' addresses, as host addresses.
     return subnet === undefined || /^127\.|\.\d+\/32$|\/128$/.test(link.cidr ?? "") ? [] : { ...link, subnet }
   })
+
   const devices = [...new Set(links.map(({ device }) => device))]
   const listOff = (family: IpFamily) => new Set(devices.filter((name) => host.isForwarding(name, family) === false))
   const off = { ipv4: listOff("ipv4"), ipv6: listOff("ipv6") }
+
   const nodeIps = new Set<string>(cache.nodes.values().flatMap(({ internalIPs }) => internalIPs))
   const ownIps = new Set(links.map(({ address }) => address))
   const hasKubeProxy = health?.isKubeProxyUp !== undefined
@@ -50,6 +52,7 @@ export function findForwardingFaults(
       return hasKubeProxy || (nodeName !== undefined && !nodeIps.has(address))
     })
   }
+
   const routers = bgp.sessions.flatMap(({ name, address, state }) => (state === "established" ? { name, address } : []))
   const faults = new Map<string, ForwardingFault & { services: ServiceKey[] }>()
   for (const [key, announcement] of collectAnnouncements(cache.records)) {

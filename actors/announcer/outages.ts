@@ -63,6 +63,7 @@ type Unannounced = NonNullable<SpeakerMetrics["unannounced"]>
 export function listUnannounced(state: OutageInput, view: ClusterView): Unannounced {
   const { speakers, nodeName } = view
   if (speakers === "unknown") return []
+
   const snapshot = getWholeSnapshot(state.configuration, view)
   const countBgpNodes = createBgpNodeCounter({ ...view, snapshot })
   return [...state.cache.records].flatMap(([key, { service, decided }]): Unannounced => {
@@ -70,14 +71,17 @@ export function listUnannounced(state: OutageInput, view: ClusterView): Unannoun
     const { ips, layer2Ips, leader, announcement } = decided
     const own = state.cache.endpoints.get(key)
     if (!own?.endpoints.length) return ips.map((ip) => ({ service: key, ip, reason: "no-endpoints" }))
+
     // Only the leader knows whether it can answer.
     if (leader !== undefined && leader !== nodeName) return []
     const pool = snapshot.pools.get(announcement?.pool ?? "") ?? findServicePool(ips, snapshot, service)
     if (pool === undefined) return []
+
     const selecting = pool.l2Advertisements.filter((each) => selectorsAllow(each.serviceSelectors, service.labels))
     // Only the nodes that an L2Advertisement selects hold the election, so the answer is left to them.
     const electors = leader === undefined ? selecting.flatMap(({ nodes }) => [...nodes]) : []
     if (!electors.includes(nodeName) && electors.some((node) => speakers === "off" || speakers.has(node))) return []
+
     const canAnswer = leader !== undefined && findLayer2Blocker(state, announcement) === undefined
     return ips.flatMap((ip, i) => {
       const usesLayer2 = selecting.length > 0 && layer2Ips.includes(ip)

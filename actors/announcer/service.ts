@@ -177,6 +177,7 @@ function reportStep(
   const { key } = config
   const { nodeName } = input.view
   const record = createEventRecorder(config, input)
+
   switch (step.kind) {
     case "announced": {
       const { protocol, announcement } = step

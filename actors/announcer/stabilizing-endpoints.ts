@@ -46,6 +46,7 @@ export function selectStableEndpoints(
   const known = listEndpointNodes(listServingEndpoints(previousResult.counted))
   const established = listServingEndpoints(allEndpoints).filter(({ nodeName = "" }) => known.has(nodeName))
   if (established.length === 0) return { counted: allEndpoints }
+
   // With `externalTrafficPolicy: Local`, a node drops requests until kube-proxy has synced its new endpoint.
   const waitMs = established.every(isEndpointReady) ? delayMs : keepsConnections ? 0 : shortDelayMs
   // All speakers have the same delay, and so elect the same node. If connection draining fails on only some, they differ for a second.
@@ -55,6 +56,7 @@ export function selectStableEndpoints(
       .filter(([, atMs]) => nowMs < atMs + waitMs),
   )
   if (sinceMs.size === 0) return { counted: allEndpoints }
+
   // A node whose Pod starts to terminate keeps its rank until the wait ends, so that the address moves only once.
   const wasReady = listEndpointNodes(listServingEndpoints(previousResult.counted).filter(isEndpointReady))
   const keepRank = (endpoint: EndpointSliceEntry): EndpointSliceEntry =>

@@ -18,6 +18,7 @@ export function findWarnings({ decision, reasons }: ServiceVerdict): readonly An
   const warnings: AnnouncementWarning[] = []
   const addWarning = (level: AnnouncementWarning["level"], message: string, fields: AnnouncementWarning["fields"]) =>
     void warnings.push({ level, message, fields })
+
   for (const reason of reasons) {
     if (reason.rule === "invalid-address") {
       addWarning("error", "invalid IP allocated by controller", { error: describeServiceReason(reason) })
@@ -28,6 +29,7 @@ export function findWarnings({ decision, reasons }: ServiceVerdict): readonly An
     }
   }
   if (decision.kind !== "considered") return warnings
+
   for (const reason of decision.bgp.reasons) {
     if (reason.rule === "conflicting-local-pref") {
       addWarning("error", describeBgpReason(reason), { event: "skipping should announce bgp" })
@@ -40,6 +42,7 @@ export function findWarnings({ decision, reasons }: ServiceVerdict): readonly An
       })
     }
   }
+
   for (const reason of decision.layer2.reasons) {
     if (reason.rule === "leader-lacks-endpoint") {
       addWarning("warn", describeLayer2Reason(reason), { event: "skipping should announce l2" })

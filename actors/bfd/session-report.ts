@@ -34,6 +34,7 @@ export function buildBfdSessionReport({
 }: BfdReportInput): BfdSessionReport {
   const { profile: _, ...id } = desired
   const common = { ...id, key: toBfdSessionKey(desired), sinceMs, counters, lastDown }
+
   if (session === undefined) {
     const reason = error ?? "not started"
     return omitUndefined({
@@ -45,6 +46,7 @@ export function buildBfdSessionReport({
       echo: "off",
     })
   }
+
   const timeUs = computeDetectionTimeUs(session)
   return omitUndefined({
     ...common,

@@ -43,6 +43,7 @@ export function resolveBfdSession(desired: DesiredBfdSession): Result<ResolvedBf
       return err(`the BFD profile's ${field} must be between ${low} and ${high}, but is ${value}`)
     }
   }
+
   const peer = parseIp(desired.peer)
   if (peer === undefined) return err(`BFD peer ${JSON.stringify(desired.peer)} is not an IP address`)
   const local = desired.local === undefined ? undefined : parseIp(desired.local)
@@ -53,6 +54,7 @@ export function resolveBfdSession(desired: DesiredBfdSession): Result<ResolvedBf
   }
   if (isIpv6LinkLocal(peer) && desired.interface === undefined)
     return err(`link-local BFD peer ${peer} needs an interface`)
+
   const withoutEcho = checkEchoSupport(profile, multihop, peer)
   const echo = profile.echoMode === true && withoutEcho === undefined
   return ok(

@@ -118,10 +118,12 @@ function startCapture(
   const problems: string[] = []
   // Timestamps are the monotonic time plus this offset to wall time. The wall clock alone has only millisecond resolution.
   const wallMs = clock.wallMs() - clock.monotonicMs()
+
   const interfaces = packets.interfaces()
   const chosen = interfaces.ok ? selectInterfaces(address, interfaces.value) : []
   if (!interfaces.ok) problems.push(interfaces.error.message)
   else if (chosen.length === 0) problems.push("no interface is up")
+
   const capture: Capture = { sockets, problem: undefined, polledAtMs: 0, frames: [], bytes: 0, dropped: 0 }
   for (const { index, name } of chosen) {
     const opened = packets.capture?.(
@@ -141,6 +143,7 @@ function startCapture(
     if (opened?.ok === true) sockets.push(opened.value)
     else problems.push(`${name}: ${opened?.error.message ?? "packet capture is not supported on this system"}`)
   }
+
   return Object.assign(capture, { problem: problems.length === 0 ? undefined : problems.join("; ") })
 }
 

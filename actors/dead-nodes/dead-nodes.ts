@@ -184,6 +184,7 @@ export const deadNodesActor: Actor<DeadNodesConfig, DeadNodesState, Message> = {
         // Ignore these messages. The dead node detector does not subscribe to them.
         return state
     }
+
     evaluate(state, nowMs, context)
     return state
   },

@@ -78,6 +78,7 @@ function buildNeighbor({ session, frr, routes, from }: DesiredBgpPeer): FrrNeigh
     hasBothFamilies: families?.length === 2,
     disableMP: frr?.disableMP === true,
   })
+
   const activeFamilies = listNeighborFamilies(neighbor)
   const isInternal = session.peerASN === "internal" || session.peerASN === session.myASN
   return {

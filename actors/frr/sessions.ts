@@ -65,6 +65,7 @@ export function buildFrrSessionReports(
       prefixesSent = wanted.filter((candidate) => status.announced.has(candidate)).length,
     } = findFrrSession(peer, status) ?? {}
     const disabled = (["ipv4", "ipv6"] as const).filter((family) => !listSessionFamilies(session).includes(family))
+
     return omitUndefined<BgpSessionReport>({
       name,
       address,

@@ -23,6 +23,7 @@ export function reconstructState(entries: readonly SourcedHistoryEntry[], atMs: 
   const change = (ips: readonly string[], update: (address: AnnouncedAddress) => AnnouncedAddress) => {
     for (const ip of ips) addresses.set(ip, update(addresses.get(ip) ?? { services: [], bgp: [] }))
   }
+
   for (const entry of entries) {
     if (entry.atMs > atMs) break
     const { by } = entry
@@ -83,6 +84,7 @@ export function reconstructState(entries: readonly SourcedHistoryEntry[], atMs: 
         break
     }
   }
+
   return { addresses, sessions: [...sessions.values()] }
 }
 

@@ -12,6 +12,7 @@ export function markStandIns(entries: readonly SourcedHistoryEntry[]): readonly 
   // Both are by node and address.
   const elections = new Map<string, SourcedHistoryEntry[]>()
   const owners = new Map<string, string>()
+
   for (const entry of entries) {
     if (entry.type === "started") for (const [key, owner] of owners) if (owner === entry.by) owners.delete(key)
     for (const ip of "ips" in entry ? entry.ips : []) {
@@ -37,5 +38,6 @@ export function markStandIns(entries: readonly SourcedHistoryEntry[]): readonly 
       }
     }
   }
+
   return entries.map((entry) => (marked.has(entry) ? { ...entry, isStandIn: true } : entry))
 }

@@ -195,6 +195,7 @@ function applyDesired(before: InterfaceState, message: InterfaceDesiredState, co
   const { config, watched, answers } = before
   const { link, taken } = message
   const livenessConfig = message.watch === "frozen" ? undefined : message.watch
+
   const readsAll = before.desired === undefined || toSelectionKey(before.desired) !== toSelectionKey(message)
   // The table may have arrived since this message. Without a watch, this node would announce before it has listened.
   const listed = message.hasTable ? config.table.keys() : []
@@ -203,6 +204,7 @@ function applyDesired(before: InterfaceState, message: InterfaceDesiredState, co
   const changed = readsAll
     ? [...new Set([...listed, ...answers.keys(), ...watched, ...message.changed])]
     : message.changed
+
   const results = new Map<Ip, AnnouncementLocation>()
   for (const ip of changed) {
     const address = config.table.get(ip)
@@ -212,9 +214,11 @@ function applyDesired(before: InterfaceState, message: InterfaceDesiredState, co
     else watched.delete(ip)
   }
   if (changed.length === 0) before.responders.ndp?.retryGroups()
+
   const generation = before.generation + 1
   const waiting = [...before.waiting, { generation, answers: results }]
   const state = { ...before, desired: { ...message, changed: [] }, waiting, generation }
+
   const isWatching =
     watched.size > 0 ||
     (livenessConfig?.liveness === true && includesInterface(livenessConfig.watchesNodesOn ?? [], link.name))
@@ -225,11 +229,13 @@ function applyDesired(before: InterfaceState, message: InterfaceDesiredState, co
       isWatching: isWatching || message.watch === "frozen",
     })
   }
+
   if (!isWatching) {
     if (state.watch !== undefined) context.stop(state.watch)
     const overrides = message.watch === "frozen" ? state.overrides : noOverrides
     return commit({ ...state, watch: undefined, isWatchStarted: false }, overrides, context)
   }
+
   const next = { ...state, watch: state.watch ?? spawnWatch(state, context) }
   // Limit how long new layer 2 election results can wait before they are applied.
   if (before.waiting.length === 0) context.timers.set("liveness-late", livenessTimeoutMs, { kind: "liveness-late" })
@@ -340,14 +346,17 @@ function reconcile(
 ): InterfaceState {
   const { desired, answers, announced } = state
   if (desired === undefined) return state
+
   const arp = ensureResponder("arp", state, desired, context)
   const ndp = ensureResponder("ndp", state, desired, context)
   const responders: InterfaceState["responders"] = omitUndefined({ arp, ndp })
+
   const effective = {
     get: (ip: Ip) => applyOverrides(answers.get(ip), ip, overrides),
     getOwnerMac: (ip: Ip) => (overrides.standIns?.has(ip) ? parseMac(overrides.standIns.get(ip) ?? "") : undefined),
   }
   for (const responder of Object.values(responders)) responder.answers = effective
+
   const hasSameSockets = arp === state.responders.arp && ndp === state.responders.ndp
   const all = hasSameSockets ? [] : [...answers.keys(), ...diffOverrides(noOverrides, overrides)]
   const [ended, started] = [new Set<Ip>(), new Set<Ip>()]
@@ -363,6 +372,7 @@ function reconcile(
       started.add(ip)
     }
   }
+
   const next = { ...state, overrides, responders }
   if (ended.size + started.size === 0) return reportHandoverEnd(next, context)
   const bursts = updateBursts(state.bursts, ended, started, context.environment.clock.monotonicMs())
@@ -393,6 +403,7 @@ function ensureResponder(
   const isReusable = current?.open === true && current.index === link.index && areBytesEqual(current.mac, link.mac)
   if (!desired[protocol] || !isReusable) current?.stop()
   if (!desired[protocol]) return undefined
+
   const { environment, log } = context
   const { receive } = state.config.settings
   const onFailure = (error: Error) => context.send(context.self, { kind: "failed", error })
@@ -408,6 +419,7 @@ function ensureResponder(
         failed: onFailure,
       })
   if (!isReusable) responder.start()
+
   // No frame will arrive to cause the report that shows this.
   if (state.config.resources.isDenied)
     context.send(state.config.parent, { kind: "frame-counts", counts: noFrameCounts })

@@ -37,10 +37,12 @@ export function buildSessionStates(
   return new Map(
     peers.map(({ name, session: { address, vrf }, resolved }) => {
       const { state = "idle", sinceMs, lastError, failure, blockedFamilies, bfd: reportedBfd } = byName.get(name) ?? {}
+
       const path = bfdSessions?.get(name)
       const bfdState =
         reportedBfd ??
         (path === undefined ? undefined : bfdReports.find(({ key }) => key === toBfdSessionKey(path))?.state)
+
       const status: SessionState = omitUndefined({
         peer: address,
         vrf,

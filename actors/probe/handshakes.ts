@@ -88,6 +88,7 @@ export class HandshakeProber {
     const frame = isUdp
       ? buildEmptyUdpFrame(mac, this.#link.mac, segment)
       : buildTcpFrame(mac, this.#link.mac, segment, new Uint8Array(dataBytes ?? 0))
+
     const sentMs = clock.monotonicMs()
     const result = await new Promise<HandshakeResult>((resolve) => {
       const end = (outcome: Omit<HandshakeResult, "afterMs">) => {
@@ -98,6 +99,7 @@ export class HandshakeProber {
       }
       const waiting = { segment, isUdp, dataBytes, end }
       this.#waiting.add(waiting)
+
       const transmit = () => {
         this.#socket.send(frame, "direct")
         return timers.after(timeoutMs, () => {
@@ -111,6 +113,7 @@ export class HandshakeProber {
       }
       transmit()
     })
+
     // Send a RST, so that the server does not keep the half-open connection, nor the proxy its choice of an endpoint.
     if (result.outcome === "accepted" || (result.outcome === "silent" && !isUdp)) {
       const reset = { ...segment, sequence: (segment.sequence + 1) >>> 0, syn: false, rst: true }

@@ -25,16 +25,19 @@ export async function samplePort(
   const family = getIpFamily(target.destination)
   const opened = openHandshakeProber(link, family, environment)
   if (!opened.ok) return {}
+
   const send = (count: number, dataBytes: number) =>
     Promise.all(Array.from({ length: count }, () => opened.value.probe({ ...target, dataBytes })))
   const countFailed = (results: readonly Pick<PortProbeResult, "outcome">[]) =>
     results.filter(({ outcome }) => outcome !== "accepted").length
   const hasChoice = new Set(subject.endpoints.map(({ address }) => address)).size > 1
+
   try {
     const sample = hasChoice
       ? { sent: sampleSize + 1, failed: countFailed([first, ...(await send(sampleSize, 0))]) }
       : undefined
     if (first.mss === undefined || sample?.failed) return omitUndefined({ sample })
+
     const full = Math.min(first.mss, Math.min(link.mtu ?? ethernetMtu, ethernetMtu) - headerBytes[family])
     const count = hasChoice ? sampleSize : 1
     // An ICMP error is no loss, because the client then sends smaller packets.

@@ -19,12 +19,14 @@ export function buildProbeSubject(
   requestOptions: ProbeTargets,
 ): ProbeSubject {
   const { members, nodes } = cluster
+
   // A sole endpoint on no node may be a placeholder with a stranger's address, as for Cilium's Gateways.
   // If it is real, every probe of the Service's address tests it.
   const isPlaceholder = service.endpoints.length === 1 && service.endpoints[0]?.nodeName === undefined
   // Put this node's endpoints first, so that they are kept when the list is truncated to `maxEndpoints`.
   const rankLocal = (endpoint: EndpointSliceEntry) => Number(endpoint.nodeName === nodeName)
   const entries = (isPlaceholder ? [] : service.endpoints).toSorted((a, b) => rankLocal(b) - rankLocal(a))
+
   const endpoints: EndpointTarget[] = []
   let omittedEndpoints = 0
   // kube-proxy uses only the first address of an endpoint.
@@ -39,6 +41,7 @@ export function buildProbeSubject(
     endpoints.push(...ports.map((port): EndpointTarget => omitUndefined({ address, port, ready, node })))
     omittedEndpoints += tcpPorts.length - ports.length
   }
+
   return omitUndefined({
     addresses: service.addresses.slice(0, maxAddresses),
     ports: service.ports.filter(({ protocol }) => protocol === "TCP" || protocol === "UDP").slice(0, maxPorts),

@@ -97,6 +97,7 @@ export function markRefresh(
 export function sendUpdateBatch(ribOut: AdjRibOut, connection: BgpConnection): UpdateBatchResult {
   const { pending, sent, endOfRibDue, refreshEndDue } = ribOut
   if (pending === undefined || ribOut.isBlocked) return { ribOut, updatesSent: 0, hasMore: false }
+
   let updatesSent = 0
   while (updatesSent < updatesPerBatch) {
     const next = pending.next()
@@ -105,6 +106,7 @@ export function sendUpdateBatch(ribOut: AdjRibOut, connection: BgpConnection): U
       for (const family of refreshEndDue) {
         connection.send({ kind: "route-refresh", ...afiSafiByFamily[family], subtype: refreshSubtype.end })
       }
+
       const baseline = ribOut.baseline ?? ribOut.sentBaseline
       const done = omitUndefined<AdjRibOut>({
         ...ribOut,
@@ -115,6 +117,7 @@ export function sendUpdateBatch(ribOut: AdjRibOut, connection: BgpConnection): U
       })
       return { ribOut: done, updatesSent: updatesSent + endOfRibDue.length, hasMore: false }
     }
+
     const canWrite = connection.write(next.value.bytes)
     updatesSent++
     for (const { text } of next.value.prefixes) {

@@ -46,6 +46,7 @@ function advertise(state: AdvertiserState, context: ActorContext<RouterAdvertise
   const { network, random } = context.environment
   const outcome = network.sendToAllNodes?.(device, encodeRouterAdvertisement())
   if (outcome === undefined) return state
+
   const scheduleNext = (delayMs: number): void => context.timers.set("retry", delayMs, { kind: "advertise" })
   if (!outcome.ok) {
     const error = describeNetworkError(outcome.error)
@@ -60,12 +61,14 @@ function advertise(state: AdvertiserState, context: ActorContext<RouterAdvertise
     // Reset the count. The next Router Advertisements then use the short initial interval, so routers find this node quickly.
     return { device, sent: 0, error }
   }
+
   if (state.sent === 0) {
     context.log.info("sending Router Advertisements so that unnumbered BGP peers can discover this node", {
       op: "advertiseRouter",
       device,
     })
   }
+
   const sent = Math.min(state.sent + 1, initialAdvertisements)
   const spreadMs = (random.u32() / 2 ** 32) * (maxIntervalMs - minIntervalMs)
   scheduleNext(sent < initialAdvertisements ? initialIntervalMs : minIntervalMs + spreadMs)

@@ -125,6 +125,7 @@ function createConnection(
       if (event === undefined) fail(noLocalAddressError)
       else handlers.events([event])
     },
+
     data(bytes) {
       if (ignoresInput) return
       const frames = reader.push(bytes)
@@ -140,17 +141,21 @@ function createConnection(
         if (!isRepeat) events.push(event)
         if (event.kind === "protocol-error") return deliverLastEvents(events)
       }
+
       if (frames.error !== undefined)
         return deliverLastEvents([...events, { kind: "protocol-error", error: frames.error }])
       if (events.length === 0) return
+
       pendingChunks++
       if (pendingChunks === maxPendingChunks) tcp.pause?.()
       handlers.events(events)
     },
+
     drained() {
       stopSendHold()
       if (!ignoresInput) handlers.drained()
     },
+
     closed(error) {
       isClosed = true
       stopSendHold()
@@ -218,6 +223,7 @@ function createConnection(
       counters.malformed++
       return isUpdate ? { kind: "update" } : type === messageType.keepalive ? { kind: "keepalive" } : undefined
     }
+
     if (message.value.kind === "open") {
       fourOctet = offersFourOctet && supportsFourOctetAs(message.value)
       hasPeerOpen = true
@@ -242,6 +248,7 @@ function createConnection(
     get interfaceAddresses() {
       return tcp.interfaceAddresses ?? []
     },
+
     send(message) {
       // Both OPENs must have the capability (RFC 6793 §4.1), and a bare one has not.
       if (message.kind === "open") offersFourOctet = supportsFourOctetAs(message)
@@ -249,10 +256,12 @@ function createConnection(
       return writeBytes(encodeBgpMessage(message, { fourOctet }))
     },
     write: writeBytes,
+
     acknowledge() {
       if (pendingChunks === maxPendingChunks) tcp.resume?.()
       pendingChunks = Math.max(0, pendingChunks - 1)
     },
+
     finish() {
       ignoresInput = true
       if (isClosed) return
@@ -261,6 +270,7 @@ function createConnection(
       tcp.end()
       stopLinger = environment.timers.after(lingerMs, () => tcp.destroy())
     },
+
     destroy() {
       ignoresInput = true
       stopLinger()

@@ -48,6 +48,7 @@ export function receiveConnection(
       if (buffered.length > 0 || closure !== undefined) environment.immediate(flush)
       return tcp
     },
+
     refuse(notification) {
       stopWaiting()
       if (notification === undefined) return tcp.destroy()
@@ -56,6 +57,7 @@ export function receiveConnection(
       environment.timers.after(lingerMs, () => tcp.destroy())
     },
   }
+
   return {
     opened: () => onOpen(incoming),
     data(bytes) {

@@ -80,6 +80,7 @@ export function planKernelRoutes(
   const hops = new Map<PathCandidate, NextHop>()
   let unreachable = 0
   let unreachableError: string | undefined
+
   for (const { peer, table, isExternal, peerRouterId, device, routes } of imports) {
     for (const route of routes) {
       const hop = resolveNextHop(route.nextHop, device)
@@ -96,6 +97,7 @@ export function planKernelRoutes(
       candidates.set(key, known)
     }
   }
+
   const routes = new Map<string, KernelRoute>()
   for (const { table, prefix, paths } of candidates.values()) {
     const best = selectBestPaths(paths).map((candidate) => hops.get(candidate))

@@ -125,6 +125,7 @@ async function open(state: ListenerState, context: ActorContext<ListenerMessage>
     ...(hasOptions && bgpSocketOptions),
     onlyIpv6: (hasOptions && at.address === "::") || undefined,
   })
+
   const deviceIndex = getDeviceIndex(state, context)
   const opened = await environment.network.listenTcp(options, {
     connection: (tcp) =>
@@ -141,11 +142,13 @@ async function open(state: ListenerState, context: ActorContext<ListenerMessage>
       ),
     error: ({ message }) => context.send(self, { kind: "failed", error: message }),
   })
+
   const { error: _, listener: _old, ...rest } = state
   if (opened.ok) {
     context.log.info("listening for BGP peers", { op: "listen", ...buildLogFields(state) })
     return { ...rest, listener: opened.value, deviceIndex, keyed: new Set() }
   }
+
   const error = describeNetworkError(opened.error)
   if (error !== state.error)
     context.log.error("cannot listen for BGP peers", { op: "listen", ...buildLogFields(state), error })

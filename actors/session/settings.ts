@@ -29,6 +29,7 @@ export function resolveBgpSession(
   const target = resolveTcpTarget(settings, network)
   if (!target.ok) return target
   if (routerId !== undefined && !isIpv4(routerId)) return err(`router ID "${routerId}" is not an IPv4 address`)
+
   // If a connect time is configured, it is used as a constant ConnectRetryTime (RFC 4271 §8.2.1.4) instead of the back-off.
   const connectMs = connectSeconds === undefined ? undefined : connectSeconds * 1000
   const isPassive = settings.passive === true

@@ -23,6 +23,7 @@ export function resolveTcpTarget(settings: BgpPeerSettings, network: SocketApi):
   const { address, port, sourceAddress, interface: device, vrf, password, ttlSecurityHops } = settings
   const hasNoAddress = isUnnumbered(settings)
   const family = getCanonicalFamily(address)
+
   if (!hasNoAddress && family === undefined) return err(`peer address "${address}" is not an IP address`)
   if (!hasNoAddress && isIpv6LinkLocal(address) && device === undefined) {
     return err(`link-local peer address ${address} needs an interface`)
@@ -30,25 +31,30 @@ export function resolveTcpTarget(settings: BgpPeerSettings, network: SocketApi):
   if (sourceAddress !== undefined && getCanonicalFamily(sourceAddress) !== (family ?? "ipv6")) {
     return err(`source address "${sourceAddress}" must be in the same address family as peer ${address}`)
   }
+
   if (password !== undefined && network.supportsTcpMd5 !== true) {
     return err("a TCP MD5 password (RFC 2385) is configured, but TCP MD5 signatures are not supported on this host")
   }
   if (password !== undefined && new TextEncoder().encode(password).length > maxPasswordOctets) {
     return err(`the password exceeds Linux's limit of ${maxPasswordOctets} octets for TCP MD5`)
   }
+
   if (ttlSecurityHops !== undefined && !(ttlSecurityHops >= 1 && ttlSecurityHops < maxTtl)) {
     return err(`TTL security needs 1 to ${maxTtl - 1} hops, got ${ttlSecurityHops}`)
   }
+
   if (settings.listenPort !== undefined && hasNoAddress) {
     return err("an unnumbered peer cannot use a listen port, because inbound connections are matched by address")
   }
   if (settings.passive === true && settings.listenPort === undefined) {
     return err("a passive BGP session requires a port to listen on")
   }
+
   const bound = device ?? vrf
   if ((bound !== undefined || ttlSecurityHops !== undefined) && network.supportsTcpRouting !== true) {
     return err("this host lacks the TCP socket options needed for the peer's interface, VRF or TTL security")
   }
+
   return ok(
     omitUndefined({
       address,

@@ -180,12 +180,14 @@ export function applyProbeResults(
 ): UpdatedNodeProbeSchedule & { readonly report?: NodeSilence } {
   const { probeRound, answered, stalled, requestedAtMs, nowMs } = roundResult
   const { nodes, isThorough } = probeRound
+
   const answeredMs = new Map(previous.answeredMs)
   for (const node of nodes) if (answered.has(node)) answeredMs.set(node, nowMs)
   const isLate = nowMs - requestedAtMs > nodeProbeTimeoutMs + maxLatenessMs
   const silent = nodes.filter((node) => !answered.has(node) && answeredMs.has(node) && !stalled.has(node))
   const probedAllMs = nodes.length >= Math.min(previous.others.length, maxProbed) ? nowMs : previous.probedAllMs
   const schedule = { ...previous, answeredMs, probedAllMs }
+
   if (!isThorough || isLate) {
     // One lost probe, or a pause of this process, can make a healthy node look dead.
     // Probe again before reporting the node.
@@ -195,6 +197,7 @@ export function applyProbeResults(
       nextRound: hasNewSilence ? planImmediateRound(schedule) : planProbeRound(schedule, nowMs),
     }
   }
+
   const silentSinceMs = new Map(silent.map((node) => [node, previous.silentSinceMs.get(node) ?? requestedAtMs]))
   // The silence is proven up to the round's last probe.
   const limitMs = requestedAtMs + probeRetryMs - previous.detectionMs
@@ -204,6 +207,7 @@ export function applyProbeResults(
       sinceMs <= limitMs && !previous.responsive.has(node) ? [[node, nowMs - sinceMs - previous.detectionMs]] : [],
     ),
   )
+
   const after = { ...schedule, silentSinceMs, hasReported: silentForMs.size > 0 }
   const nextRound = planProbeRound(after, nowMs)
   if (!after.hasReported && !previous.hasReported) return { schedule: after, nextRound }

@@ -136,6 +136,7 @@ export function mergeRemoteState(context: StepContext, nodes: readonly PushPullN
   // Check whether this node fetched the member list from the address of a known speaker Pod.
   // The list can include an entry about this node, and only such a speaker is trusted to supply that entry.
   const isConfiguredPeer = remote !== undefined && peers.some(isRemote)
+
   for (const { name, addr, port, meta, incarnation, state, vsn } of nodes) {
     // Decide whether to trust the entry's incarnation number (the version of the member's state), which could be
     // forged. An entry about another member is trusted only if this node fetched the list directly from that member.

@@ -84,6 +84,7 @@ export function onProbeTimeout(context: StepContext): void {
   const { probe } = draft
   const target = probe && draft.nodes.get(probe.target)
   if (!probe || !target) return
+
   const { seqNo, deadlineMs } = probe
   const others = [...draft.nodes.values()].filter(
     (node) => node.state === "alive" && node.name !== draft.name && node.name !== target.name,
@@ -104,6 +105,7 @@ export function onProbeTimeout(context: StepContext): void {
     })
   }
   draft.probe = { ...probe, nacksExpected }
+
   if (!draft.settings.disableTcpPings && getMaxProtocolVersion(target) >= 3) {
     const ping: GossipPing = { kind: "ping", node: target.name, seqNo, ...getPingSource(context) }
     openStream(context, { kind: "ping", seqNo }, getNodeEndpoint(target), ping, deadlineMs - nowMs)

@@ -60,6 +60,7 @@ export function stepSwim(
   random: RandomSource,
 ): [SwimState, readonly SwimEffect[]] {
   const context = createStepContext(state, nowMs, random)
+
   switch (event.kind) {
     case "start":
       start(context)
@@ -104,6 +105,7 @@ export function stepSwim(
     default:
       return throwUnhandled(event)
   }
+
   scheduleGossip(context)
   return [context.draft, context.effects]
 }

@@ -63,6 +63,7 @@ export function parseFlags<F extends Flag>(
     }
     provided.set(flag.name, value ?? "true")
   }
+
   const values = new Map<string, string>()
   for (const flag of flags) {
     const fromEnv = flag.env === undefined ? undefined : env[flag.env]
@@ -76,6 +77,7 @@ export function parseFlags<F extends Flag>(
     }
     values.set(flag.name, value)
   }
+
   const text = (name: string) => {
     const value = values.get(name)
     if (value === undefined) throw new Error(`no such flag: ${name}`)

@@ -39,6 +39,7 @@ export async function takeOverFromFrrK8s(
   while (!found.ok && !(found.error.kind === "refused" && [403, 404].includes(found.error.status)))
     found = await sleep(1_000, undefined, { ref: false }).then(read)
   if (!found.ok) return { peers: [], finish: () => undefined }
+
   const finish = () => host.desire(undefined)
   const neighbors = asObjectArray(getObjectAt(found.value, "spec", "bgp")["routers"])
     .flatMap((router) => asObjectArray(router["neighbors"]))
@@ -47,10 +48,12 @@ export async function takeOverFromFrrK8s(
   const recorded = metadata?.annotations?.[peersAnnotation]
   // After a rollback, MetalLB fills the object again and leaves the annotation.
   if (recorded && neighbors.length === 0) return { peers: recorded.split(","), finish }
+
   const ports = neighbors.map(({ port }) => port)
   const before = await listConnections(ports)
   const connected = new Set(before.values())
   const peers = neighbors.flatMap(({ address }) => (address !== undefined && connected.has(address) ? [address] : []))
+
   const body = { ...found.value, metadata: { ...metadata, annotations: { [peersAnnotation]: peers.join() } }, spec: {} }
   // An update needs the webhook of frr-k8s, and a deletion does not.
   if (peers.length === 0 || !(await requestObject(cluster, configurations, { verb: "update", name, body })).ok) finish()

@@ -25,13 +25,16 @@ export function queryFrr(directory: string, daemon: FrrDaemon, command: string):
       resolve(result)
     }
     const sendNext = () => socket.write(`${commands.shift()}\0`)
+
     socket.setTimeout(timeoutMs, () => end(err(`FRR's ${daemon} does not answer on ${socketPath}`)))
     socket.on("error", ({ message }) => end(err(message)))
     socket.on("close", () => end(err(`FRR's ${daemon} closed the connection to ${socketPath}`)))
+
     socket.on("data", (data) => {
       parts.push(data)
       length += data.length
       if (length > maxResponseBytes) return end(err(`the response of ${socketPath} exceeds ${maxResponseBytes} octets`))
+
       const tail = Buffer.concat(parts.slice(-4)).subarray(-4)
       if (tail.length < 4 || tail.readUIntBE(0, 3) !== 0) return
       const text = Buffer.concat(parts).subarray(0, -4).toString()
@@ -41,6 +44,7 @@ export function queryFrr(directory: string, daemon: FrrDaemon, command: string):
       parts = []
       sendNext()
     })
+
     sendNext()
   })
 }

@@ -72,6 +72,7 @@ export class BodyReader {
         this.#onRefused("body-late")
         abort()
       }, timeoutMs)
+
       const release = () => {
         if (this.#pending.delete(body)) this.#heldBytes -= body.bytes
       }
@@ -82,6 +83,7 @@ export class BodyReader {
         resolve(undefined)
         request.destroy()
       }
+
       this.#pending.add(body)
       request.on("data", (part: Buffer) => {
         if (!this.#pending.has(body)) return
@@ -92,12 +94,14 @@ export class BodyReader {
         this.#onRefused("bodies")
         abort()
       })
+
       request.on("end", () => {
         clearTimeout(timeout)
         if (!this.#pending.has(body)) return
         body.drop = undefined
         resolve({ text: Buffer.concat(parts).toString(), release })
       })
+
       request.on("error", () => undefined)
       request.on("close", () => {
         if (body.drop !== undefined) abort()

@@ -47,6 +47,7 @@ export function watchCertificateFiles(
 ): CertificateWatcher {
   let current = known
   let lastLoggedError = ""
+
   const poll = () => {
     const read = readCertificateFiles(directory)
     if (!read.ok) {
@@ -60,12 +61,14 @@ export function watchCertificateFiles(
       lastLoggedError = read.error
       return
     }
+
     lastLoggedError = ""
     const pair = read.value
     if (current?.cert === pair.cert && current.key.equals(pair.key.reveal())) return
     current = pair
     onChange(pair)
   }
+
   const timer = setInterval(poll, intervalMs)
   timer.unref()
   if (known === undefined) poll()

@@ -50,10 +50,12 @@ export async function startMetricsServer({
       ...(port.others ?? []),
     ])
   if (certDirectory === "") return listen({ settings, pair: createLazyIssuer(port.log, time) })
+
   const pair = readCertificateFiles(certDirectory)
   if (!pair.ok) return pair
   const served = await listen({ settings, pair: pair.value })
   if (!served.ok) return served
+
   const server = served.value
   const onRenewed = (renewed: KeyPair) => {
     server.use(renewed)

@@ -41,6 +41,7 @@ export function encodeProfile(profile: PprofProfile): Uint8Array {
     timeNanos: profile.startNs,
     durationNanos: profile.durationNs,
   })
+
   // V8 reports only one line per function, so each pprof Function has exactly one Location, and both can use the same ID.
   const ids = new Map<string, number>()
   function addFrame(frame: StackFrame): number {
@@ -54,6 +55,7 @@ export function encodeProfile(profile: PprofProfile): Uint8Array {
     encoded.location.push(new pprof.Location({ id, line: [{ functionId: id, line: frame.line }] }))
     return id
   }
+
   for (const { frames, values } of profile.samples) {
     encoded.sample.push(new pprof.Sample({ locationId: frames.map(addFrame), value: [...values] }))
   }

@@ -69,6 +69,7 @@ async function recordCpuProfile(session: Session, durationMs: number): Promise<P
   await setTimeout(durationMs)
   const { profile } = await session.post("Profiler.stop")
   await session.post("Profiler.disable")
+
   const { nodes, samples = [], timeDeltas = [] } = profile
   const parents = new Map(nodes.flatMap(({ id, children = [] }) => children.map((child) => [child, id] as const)))
   const byId = new Map(nodes.map((node) => [node.id, node]))
@@ -80,6 +81,7 @@ async function recordCpuProfile(session: Session, durationMs: number): Promise<P
     total.us += Math.max(0, timeDeltas[i + 1] ?? 0)
     measured.set(id, total)
   }
+
   const stacks: StackSample[] = []
   for (const [id, { count, us }] of measured) {
     const frames: StackFrame[] = []
@@ -88,6 +90,7 @@ async function recordCpuProfile(session: Session, durationMs: number): Promise<P
     // Omit the samples in which the thread was idle, as Go's CPU profiles do.
     if (frames[0] !== undefined && frames[0].function !== "(idle)") stacks.push({ frames, values: [count, us * 1000] })
   }
+
   return {
     valueTypes: [
       ["samples", "count"],

@@ -157,12 +157,14 @@ export async function serveHttp(
   const server = created.value
   server.on("connection", (socket: Socket) => connections.add(socket))
   server.on(tls ? "secureConnection" : "connection", allowSkipping)
+
   if ("socket" in listenAddress) await removeStaleSocket(listenAddress.socket)
   const address = "socket" in listenAddress ? listenAddress.socket : `${listenAddress.host}:${listenAddress.port}`
   return new Promise((resolve) => {
     server.once("error", (error: NodeJS.ErrnoException) =>
       resolve(err(`cannot listen on ${address}: ${formatListenError(error)}`)),
     )
+
     const onListening = () => {
       server.removeAllListeners("error")
       server.on("error", () => undefined)
@@ -183,6 +185,7 @@ export async function serveHttp(
         }),
       )
     }
+
     if ("socket" in listenAddress) server.listen(listenAddress.socket, onListening)
     else server.listen(listenAddress.port, toNodeHost(listenAddress.host), onListening)
   })

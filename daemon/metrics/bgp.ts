@@ -18,8 +18,10 @@ export function exportBgpMetrics(exporter: MetricsExporter, all: readonly BgpSes
     ["name"],
     all.filter(isUnresolved).map(({ name }) => [[name], 1]),
   )
+
   const sessions = all.filter((session) => !isUnresolved(session))
   exportBgpSessionMetrics(exporter, sessions)
+
   const { samples, sum } = groupByPeer(sessions)
   exporter.gauge(
     "metallb_bgp_pending_prefixes_total",
@@ -36,6 +38,7 @@ export function exportBgpMetrics(exporter: MetricsExporter, all: readonly BgpSes
       return counts.length === 0 ? undefined : counts.reduce((a, b) => a + b, 0)
     }),
   )
+
   exporter.counter(
     "troupe_bgp_session_ups_total",
     "Times that the BGP session came up",
@@ -71,6 +74,7 @@ export function exportBgpSessionMetrics(exporter: MetricsExporter, sessions: rea
     labels,
     sum(({ prefixesSent }) => prefixesSent),
   )
+
   // Omit the BGP message metrics if no session counts its messages. With the frr-k8s backend, frr-k8s exports these metrics.
   const sumIfCounted = (value: (session: BgpSessionCounters) => number): MetricSamples =>
     sessions.some(({ messages }) => messages !== undefined) ? sum(value) : []

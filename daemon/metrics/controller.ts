@@ -71,6 +71,7 @@ export function exportAllocatorMetrics(
   ]
   for (const [name, help, value] of gauges)
     exporter.gauge(`metallb_allocator_${name}`, help, ["pool"], toPoolSamples(value))
+
   exporter.gauge(
     "troupe_retained_addresses",
     "Addresses of deleted Services that Troupe keeps in case the Service is created again",
@@ -95,6 +96,7 @@ export function exportAllocatorMetrics(
     ["host_part"],
     toSamplesByKey(renumbered),
   )
+
   exporter.gauge(
     "troupe_services",
     "Number of Services. The label state shows the progress of assigning their IP addresses",

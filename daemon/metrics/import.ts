@@ -25,6 +25,7 @@ export function exportRouteImportMetrics(
       importRejections.map((reason) => [[...labels, reason], imported.rejected[reason]] as const),
     ),
   )
+
   const labels = ["address", "port", "vrf"]
   const toListenerSamples = (value: (listener: (typeof listeners)[number]) => number): MetricSamples =>
     listeners.map((listener) => [[listener.address, String(listener.port), listener.vrf ?? "default"], value(listener)])
@@ -46,6 +47,7 @@ export function exportRouteImportMetrics(
     labels,
     toListenerSamples(({ refused }) => refused),
   )
+
   if (kernel === undefined) return
   exporter.gauge(
     "troupe_kernel_routes",

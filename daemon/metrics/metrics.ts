@@ -37,6 +37,7 @@ export function exportClientMetrics(
     [],
     toSingleSample(client.updateErrors),
   )
+
   if (client.configuration === undefined) return
   exporter.gauge(
     "metallb_k8s_client_config_loaded_bool",
@@ -65,6 +66,7 @@ export function exportCommonMetrics(
     [],
     toSingleSample(countDroppedLines()),
   )
+
   exporter.gauge(
     "troupe_actors",
     "Number of internal parts (actors) that run in this process. For example, each BGP session has one actor",
@@ -89,5 +91,6 @@ export function exportCommonMetrics(
     ["reason"],
     toSamplesByKey(system.deadLetters(), deadLetterReasons),
   )
+
   exportRequestMetrics(exporter, new URL(cluster.server).host, cluster.counters())
 }

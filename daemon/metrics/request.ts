@@ -20,6 +20,7 @@ export function exportRequestMetrics(
       return [[code === "unreachable" ? "<error>" : code, host, method], sum(group.map(({ count }) => count))]
     }),
   )
+
   exporter.histogram(
     "rest_client_request_duration_seconds",
     "Request latency in seconds. Broken down by verb, and host.",
@@ -29,6 +30,7 @@ export function exportRequestMetrics(
       return first === undefined ? [] : [[[method, host], others.reduce(mergeHistograms, first)] as const]
     }),
   )
+
   exporter.counter(
     "troupe_api_requests_total",
     "Requests to the Kubernetes API server",

@@ -47,6 +47,7 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
     ["member"],
     members.map(({ name, isUp }) => [[name], Number(isUp)]),
   )
+
   exporter.gauge(
     "troupe_unannounced_address",
     "1 for each Service address that lacks an announcement, according to this speaker. The label reason is no-node (no node announces it, an outage), no-endpoints (the Service has no Pods at all), no-layer2 (only BGP works) or no-bgp (only layer 2 works)",
@@ -68,6 +69,7 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
     ["service", "protocol", "node", "ip"],
     announced.values().map(({ service, protocol, ip }) => [[service, protocol, node, ip], 1]),
   )
+
   exporter.counter(
     "metallb_layer2_requests_received",
     "Number of layer2 requests received for owned IPs",
@@ -92,6 +94,7 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
     ["reason"],
     toSamplesByKey(layer2.dropped ?? {}, frameDropReasons),
   )
+
   exporter.gauge(
     "troupe_draining",
     "1 while this node is being drained, otherwise 0. The label cause is drain-command, drain-taint, out-of-service or leaving",
@@ -116,11 +119,13 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
     ["outcome"],
     toSamplesByKey(metrics.handovers),
   )
+
   const { liveness } = layer2
   if (liveness !== undefined) exportLivenessMetrics(exporter, liveness)
   if (metrics.policies !== undefined) exportPolicyMetrics(exporter, metrics.policies)
   exportWitnessMetrics(exporter, metrics.witness)
   exportDrainingMetrics(exporter, metrics.draining)
+
   exportBgpMetrics(exporter, sessions)
   exportRouteImportMetrics(exporter, sessions, metrics)
   exportBfdMetrics(exporter, metrics.bfd)
@@ -130,6 +135,7 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
     ["reason"],
     toSamplesByKey(metrics.bfdDropped ?? {}, metrics.bfd.length === 0 ? [] : bfdDropReasons),
   )
+
   exportClientMetrics(exporter, {
     updates: metrics.updates,
     updateErrors: metrics.updateErrors,
@@ -170,6 +176,7 @@ function exportLivenessMetrics(
     ["reason"],
     toSamplesByKey(counts.takeovers, failureCauses),
   )
+
   const counters = [
     [
       "troupe_layer2_yields_total",
@@ -204,6 +211,7 @@ function exportLivenessMetrics(
     ],
   ] as const
   for (const [name, count, help] of counters) exporter.counter(name, help, [], toSingleSample(count))
+
   exporter.gauge(
     "troupe_layer2_taken_addresses",
     "Addresses that this node announces because the node that should announce them has failed",

@@ -49,11 +49,13 @@ export function instrumentWebhooks(
         addInFlight(request.path, -1)
       }
     },
+
     refuse(head) {
       const refused = refuse(head)
       if (refused !== undefined && refused.status !== 404) count(head.path, refused.status, 0)
       return refused
     },
+
     exportMetrics(exporter) {
       exporter.counter(
         "controller_runtime_webhook_requests_total",

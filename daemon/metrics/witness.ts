@@ -9,6 +9,7 @@ export function exportWitnessMetrics(exporter: MetricsExporter, status: WitnessS
     exporter.gauge(`troupe_witness_${name}`, help, [], toSingleSample(value))
   const exportCounter = (name: string, help: string, value: number) =>
     exporter.counter(`troupe_witness_${name}`, help, [], toSingleSample(value))
+
   exportGauge("up", "1 if the Redis server that detects split brains is reachable, 0 if it is not", Number(up === true))
   exportGauge(
     "claims",
@@ -25,6 +26,7 @@ export function exportWitnessMetrics(exporter: MetricsExporter, status: WitnessS
     "Addresses that both this node and another node announce, according to the Redis server that detects split brains",
     conflicts.length,
   )
+
   exportCounter(
     "split_brains_total",
     "Split brains detected through Redis, in which another node announced one of this node's addresses",

@@ -25,6 +25,7 @@ export function exportWorkQueueMetrics(exporter: MetricsExporter, allQueues: rea
   const labels = ["name", "controller"]
   const toQueueSamples = (value: (counts: WorkQueueCounts) => number): MetricSamples =>
     queues.map(({ name, counts }) => [[name, name], value(counts)])
+
   exporter.gauge(
     "workqueue_depth",
     "Current depth of workqueue by workqueue and priority",
@@ -44,6 +45,7 @@ export function exportWorkQueueMetrics(exporter: MetricsExporter, allQueues: rea
     labels,
     toQueueSamples(({ results }) => results.error + results.requeue_after),
   )
+
   exporter.gauge(
     "workqueue_unfinished_work_seconds",
     "Total seconds spent so far on this work queue's reconciliations that are still running. A growing value means that one is stuck",
@@ -56,6 +58,7 @@ export function exportWorkQueueMetrics(exporter: MetricsExporter, allQueues: rea
     labels,
     toQueueSamples(({ longestRunningSeconds }) => longestRunningSeconds),
   )
+
   exporter.histogram(
     "workqueue_queue_duration_seconds",
     "How long in seconds an item stays in workqueue before being requested",
@@ -68,6 +71,7 @@ export function exportWorkQueueMetrics(exporter: MetricsExporter, allQueues: rea
     labels,
     queues.map(({ name, counts }) => [[name, name], counts.workSeconds]),
   )
+
   exportReconcileMetrics(exporter, allQueues)
 }
 
@@ -80,6 +84,7 @@ function exportReconcileMetrics(exporter: MetricsExporter, all: readonly WorkQue
       Object.entries(counts.results).map(([result, count]) => [[name, result], count] as const),
     ),
   )
+
   const toControllerSamples = (value: (work: WorkQueueMetrics) => number): MetricSamples =>
     all.map((work) => [[work.name], value(work)])
   exporter.counter(
@@ -100,6 +105,7 @@ function exportReconcileMetrics(exporter: MetricsExporter, all: readonly WorkQue
     ["controller"],
     toControllerSamples(({ workers }) => workers),
   )
+
   exporter.histogram(
     "controller_runtime_reconcile_time_seconds",
     "Length of time per reconciliation per controller",

@@ -30,20 +30,24 @@ export function parseRedisUrl(
   if (!/^[!-~]{0,64}$/.test(prefix))
     return err("--witness-prefix must be at most 64 printable characters without spaces")
   if (!URL.canParse(text)) return err(`--witness must be ${example}`)
+
   const url = new URL(text)
   const secret = password ?? decodeCredential(url.password)
   const login = omitUndefined({
     username: url.username !== "" ? (decodeCredential(url.username) ?? "") : undefined,
     password: secret,
   })
+
   if (url.protocol === "unix:") {
     if (url.host !== "" || url.pathname.length < 2) return err(`--witness must be ${example}`)
     return ok({ displayUrl: `unix://${url.pathname}`, prefix, path: url.pathname, ...login })
   }
+
   if (url.protocol !== "redis:" && url.protocol !== "rediss:") return err(`--witness must be ${example}`)
   const db = /^\/?(\d{0,3})$/.exec(url.pathname)?.[1]
   if (url.hostname === "" || db === undefined || url.search !== "" || url.hash !== "")
     return err(`--witness must be ${example}`)
+
   const host = url.hostname.replace(/^\[(.*)\]$/, "$1")
   const port = url.port === "" ? 6379 : Number(url.port)
   return ok(

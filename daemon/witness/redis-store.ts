@@ -42,16 +42,19 @@ export async function openRedisStore({ displayUrl, prefix, ...connection }: Witn
     // Reconnect if the Redis primary has become a read-only replica. A new connection may reach the new primary.
     reconnectOnError: ({ message }: Error) => message.startsWith("READONLY"),
   } satisfies RedisOptions
+
   const redis: Redis = new Redis(options)
   let lastError = "not connected"
   // Remember the error, to report it when a request fails. An `error` event without a listener would end the process.
   redis.on("error", (error: Error) => void (lastError = redactError(error, connection.password)))
+
   let connecting: Promise<void> | undefined
   const ensureConnected = async () => {
     if (redis.status === "wait") connecting = redis.connect().catch(() => undefined)
     await connecting
     if (redis.status !== "ready") throw new Error(lastError)
   }
+
   const runScripts = async (
     claimant: ClaimingNode,
     queries: readonly WitnessRequest[],
@@ -67,6 +70,7 @@ export async function openRedisStore({ displayUrl, prefix, ...connection }: Witn
     })
     return (await Promise.all(batches)).flat()
   }
+
   return {
     displayUrl,
     close: () => redis.disconnect(),

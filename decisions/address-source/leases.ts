@@ -103,6 +103,7 @@ export function planLeases(
         lease: omitUndefined<SourceLease>({ ...lease, mac, hostname, leaseSeconds, expires }),
       })
     })
+
   const addresses = new Set(held.values().map(({ address }) => address))
   const leases = wanted
     .flatMap(({ lease }) => lease ?? [])
@@ -113,12 +114,14 @@ export function planLeases(
       }),
     )
   if (leases.length === 0) reasons.push({ kind: "asking" })
+
   const request = omitUndefined<NonNullable<SourceRequest["dhcp"]>>({
     leases: wanted.map(({ mac, lease }) => omitUndefined({ mac, address: lease?.address, hostname: lease?.hostname })),
     servers,
     taken: taken.map(({ text }) => text),
     sendFromSlotMac: dhcp.sendFromSlotMac,
   })
+
   const isOverdue = leases.some(
     ({ leaseSeconds }) =>
       leaseSeconds !== undefined && input.nowMs - renewedMs > overdueFraction * leaseSeconds * 1_000,
@@ -166,8 +169,10 @@ function chooseSlots(
     new Set([...services.flatMap(parseCurrentAddresses), ...services.flatMap(getRequestedIps)]),
   )
   const free = omit(unused, new Set(retained))
+
   const waiting = services.filter((service) => isWaitingFor(source.pool, service)).length
   if (known.length >= maximum && waiting > unused.length) reasons.push({ kind: "full", maximum })
+
   // A pool without addresses is invalid.
   const countWanted = (stock: number) => Math.max(1, Math.min(maximum, known.length - stock + waiting + spare))
   // The allocator takes the lowest free address, so the highest ones go.
@@ -177,6 +182,7 @@ function chooseSlots(
   const sinceMs = timers.surplusSinceMs ?? nowMs
   const mayShrink = nowMs - sinceMs >= surplusMs
   const kept = known.filter((lease) => !mayShrink || !surplus.includes(lease))
+
   const slots = new Set(kept.map(({ slot }) => slot))
   // A retained address keeps its lease, but counts as stock. Otherwise, short-lived Services would empty the server's range.
   for (let slot = 0; slots.size < countWanted(unused.length); slot++) if (!skipped.includes(slot)) slots.add(slot)

@@ -39,17 +39,20 @@ export function planSource(given: SourceInput): Verdict<SourcePlan, SourceReason
   const { name, spec } = source
   const stored = pools.find((pool) => pool.name === name)
   const learned = readLearned(stored) ?? given.status
+
   const heard = { ...given, report: omitForeignRouters(given) }
   const { report, move } = delayMoves(heard, learned)
   const input = { ...given, report }
   const within = findAllowedRanges(input, learned)
   const blocks = [source.template, ...pools.filter((pool) => pool !== stored)].flatMap(listBlocks)
+
   const reasons: SourceReason[] = []
   if (report === undefined) reasons.push({ kind: "no-report" })
   else if (report.interfaceError !== undefined) reasons.push({ kind: "no-interface", error: report.interfaceError })
   const dhcp = spec.dhcp && planLeases(input, learned.leases ?? [], blocks, within, reasons)
   const prefix = choosePrefix(input, learned, blocks, within, reasons)
   const leases = dhcp?.leases ?? []
+
   const routerLostMs = findRouterLoss(input)
   const routerGone = isGone(routerLostMs, minSilenceMs, input.nowMs)
   const isHeard =
@@ -57,6 +60,7 @@ export function planSource(given: SourceInput): Verdict<SourcePlan, SourceReason
   const heardBy = isHeard
     ? { node: report.node, subnets: report.subnets ?? [] }
     : input.lastRequest?.routerPrefix?.heardBy
+
   const request = omitUndefined<SourceRequest>({
     name,
     nodeSelectors: spec.nodeSelectors ?? [],
@@ -75,6 +79,7 @@ export function planSource(given: SourceInput): Verdict<SourcePlan, SourceReason
     },
   })
   const { failedNodes, turn } = planHandover(input, request, dhcp?.isOverdue === true)
+
   const pool = buildPool(source, { leases, ...prefix })
   const moves = leases.flatMap(({ slot, address: to }) => {
     const from = learned.leases?.find((lease) => lease.slot === slot)?.address ?? to

@@ -37,12 +37,14 @@ export function choosePrefix(
   if (hosts === undefined) return undefined
   const allowed = within.filter(({ family }) => family === "ipv6")
   const limits = { within: allowed.map(({ text }) => text) }
+
   const { prefixProblem, advertised = [] } = report ?? {}
   // A new router with the same prefix harms no address.
   const isServed = advertised.some(({ prefix, refusal }) => prefix === report?.prefix && refusal === undefined)
   if (prefixProblem === "silent" && report?.router !== undefined && !isServed)
     reasons.push({ kind: "router-silent", router: report.router, advertised, ...limits })
   else if (advertised.length > 0 && !isServed) reasons.push({ kind: "prefix-refused", advertised, ...limits })
+
   const [offered, router] = [parsePrefix(report?.prefix ?? ""), parseIp(report?.router ?? "")]
   if (offered !== undefined && router !== undefined) {
     const [first = 0n, last = 0n] = joinHosts(offered, hosts).map(ipToNumber)
@@ -55,6 +57,7 @@ export function choosePrefix(
     else if (isPrefixAllowed({ length: hosts.prefixLength, within: allowed }, offered)) return found
     else reasons.push({ kind: "prefix-refused", advertised: [{ ...found, refusal: "outside" }], ...limits })
   }
+
   const known = parsePrefix(learned.prefix ?? "")
   if (known === undefined || learned.router === undefined) return void reasons.push({ kind: "no-prefix" })
   return { prefix: toEnclosingPrefix(known.address, hosts.prefixLength).text, router: learned.router }

@@ -85,6 +85,7 @@ function describeReason(reason: SourceReason, place: string): Finding {
   const notReady = (word: string, message: string) => ({ type: "Ready", status: "False", reason: word, message })
   const notRenewed = (word: string, message: string) => ({ ...notReady(word, message), type: "Renewed" })
   const waiting = (message: string) => ({ ...notReady("Waiting", message), status: "Unknown" })
+
   switch (reason.kind) {
     case "invalid":
       return notReady("Invalid", reason.error)

@@ -35,6 +35,7 @@ export function findConfiguredAddresses(resources: ConfigResources): AddressesIn
   const uses = new Map<Ip, AddressUse>()
   for (const { node, addresses } of gateways.toSorted((a, b) => (a.node < b.node ? 1 : -1)))
     addUse(uses, "router", addresses, `the gateway of node ${node}`)
+
   for (const peer of peers) {
     // The speakers report the routers that only they know with their gateways.
     const listValues = (field: "peerAddress" | "sourceAddress") => {
@@ -45,9 +46,11 @@ export function findConfiguredAddresses(resources: ConfigResources): AddressesIn
     addUse(uses, "router", listValues("peerAddress"), `the address of BGPPeer ${peer.name}`)
     addUse(uses, "host", listValues("sourceAddress"), `the source address of BGPPeer ${peer.name}`)
   }
+
   // Nodes come last, because a node that is also a gateway or BGP peer is no router.
   for (const { name, internalIPs, externalIPs = [] } of nodes)
     addUse(uses, "host", [...internalIPs, ...externalIPs], `the address of node ${name}`)
+
   // Find the network and broadcast addresses of the nodes' subnets.
   // Node objects have no netmasks, so guess from the pools' CIDRs.
   for (const subnet of pools.flatMap(({ spec }) => spec.addresses.flatMap((text) => parsePrefix(text) ?? []))) {

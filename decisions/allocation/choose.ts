@@ -218,6 +218,7 @@ function* chooseFromAnyPool(
   const { service, terms, pools, reasons } = context
   const { pinned, open, skipped } = rankPools(service, pools)
   reasons.push(...skipped)
+
   const getMethod = (pool: string) => (pinned.some(({ name }) => name === pool) ? "pool-selects-service" : "automatic")
   // The pools that could serve the Service only with the address of a host. They are not asked again for one family, because
   // the Service would then get that address as its second one.
@@ -226,12 +227,14 @@ function* chooseFromAnyPool(
     const granted = yield* assignFallback(context, offers)
     return granted && withMethod(getMethod(granted.ok ? granted.value.pool : ""), granted)
   }
+
   for (const tier of [pinned, open])
     for (const families of options)
       for (const equals of Map.groupBy(tier, getPriorityRank).values()) {
         const names = equals.map(({ name }) => name).filter((name) => !lastResorts.has(name))
         const restored = yield* restoreSome(context, names, families, own)
         if (restored !== undefined) return restored
+
         const offers: (readonly AddressCandidate[])[] = []
         for (const pool of names) {
           const response = yield { kind: "take", pool, terms, families, keep: [] }
@@ -241,8 +244,10 @@ function* chooseFromAnyPool(
           if (offer?.some(({ use }) => use?.kind === "host")) lastResorts.set(pool, offer)
           else if (offer !== undefined) offers.push(offer)
         }
+
         const granted = yield* assignBest(offers)
         if (granted !== undefined) return granted
       }
+
   return (yield* assignBest([...lastResorts.values()].slice(0, 1))) ?? err({ kind: "none-available" })
 }

@@ -184,6 +184,7 @@ function describeSkippedPools(
     } else skipReasons.set(name, describeRefusal(cause))
   }
   for (const [name, families] of lacking) skipReasons.set(name, [...families].sort().join(" and "))
+
   const poolsByReason = new Map<string, string[]>()
   for (const name of pools.keys()) {
     const text = skipReasons.get(name) ?? "serviceAllocation matches no namespace"

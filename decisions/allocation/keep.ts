@@ -45,6 +45,7 @@ export function* keepAddresses(context: DecisionContext): AllocationSteps<KeepAd
     pool.split(",").some((name) => !getRequestedPools(service).includes(name))
   if (isMovingPool) reasons.push({ kind: "other-pool-requested", pool: wantedPool, current: pool })
   const isUnchanged = pool !== undefined && !isMovingPool
+
   if (!requested.ok) {
     reasons.push({ kind: "request-invalid", error: requested.error })
     const text = `invalid requested loadbalancer IPs: ${describeRefusal(requested.error)}`
@@ -54,6 +55,7 @@ export function* keepAddresses(context: DecisionContext): AllocationSteps<KeepAd
     return settle({ state: "waiting", ingress: [], isWaitingForRelease: false })
   }
   if (!isUnchanged) return { kind: "allocate-new-ips" }
+
   if (requested.value.length > 0 && !hasSameAddresses(requested.value, current)) {
     reasons.push({ kind: "other-addresses-requested", addresses: requested.value, current })
     if (!dropsOneFamily(service, requested.value, current)) return { kind: "allocate-new-ips" }
@@ -63,6 +65,7 @@ export function* keepAddresses(context: DecisionContext): AllocationSteps<KeepAd
     addNormalEvent(context, "IPAllocated", `Assigned IP ${quoteGoList(requested.value)}`)
     return settle({ state: "assigned", ingress: requested.value, pool: kept.value.pool, isWaitingForRelease: false })
   }
+
   reasons.push({ kind: "kept", addresses: current, pool })
   addConflictWarnings(context, current)
   if (canAddFamily(service, current)) return { kind: "add-family", addresses: current, pool }

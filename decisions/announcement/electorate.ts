@@ -18,6 +18,7 @@ export function selectCandidates(
     eligibilities.flatMap(({ node, reason }) =>
       reason === undefined || node === without ? [] : [{ rule: "candidate-excluded", node, reason } as const],
     )
+
   const drained = new Map(
     eligibilities.flatMap(({ node, reason }) => (isIgnoredByMetallb(reason) ? [[node, reason]] : [])),
   )
@@ -26,6 +27,7 @@ export function selectCandidates(
   const first = incompatibleNodes.length === 0 ? undefined : electLeaderAmong([...eligible, ...drained.keys()])
   const drainReason = first === undefined ? undefined : drained.get(first)
   if (first === undefined || drainReason === undefined) return { candidates: eligible, reasons: listExclusions() }
+
   // Keep the address on the drained node if that node can still answer ARP and NDP and no node would take over.
   // No node would take over if all eligible nodes run speakers that ignore drains, such as MetalLB's.
   // Those speakers still consider the drained node the winner of the election.
@@ -35,6 +37,7 @@ export function selectCandidates(
       reasons: [...listExclusions(first), { rule: "drain-waits", node: first, for: incompatibleNodes }],
     }
   }
+
   // Exclude the nodes whose speakers ignore drains, such as MetalLB's.
   // Those speakers still consider the drained node the winner of the election.
   // So if one of their nodes were elected, it would not announce the address.

@@ -65,8 +65,10 @@ export function computeFailoverRank(
   const elected = layer2.reasons.find((reason) => reason.rule === "election")?.candidates.map(({ node }) => node) ?? []
   const { speakers } = view
   if (first === undefined || speakers === "unknown" || speakers === "off") return undefined
+
   const isExcluded = !elected.includes(me)
   if (isExcluded && !mayHandOver(layer2, me)) return undefined
+
   const advertisements = selectAdvertisements(service, poolAdvertisements)
   const context = buildElectionContext(
     service,
@@ -76,6 +78,7 @@ export function computeFailoverRank(
     view,
     electionOptions.shared,
   )
+
   const { policies, preferred } = context
   const nodes = listConsideredNodes(view, speakers, electionOptions).filter(
     (node) => node === me || view.speakerNodes?.has(node) !== false,
@@ -88,6 +91,7 @@ export function computeFailoverRank(
   // Nodes that gossip reports as dead may still be running and announcing.
   const order = eligible.length === elected.length ? elected : rank()
   const ahead = listAhead(order, me, speakers)
+
   const listCovering = (name: string) => advertisements.filter(({ nodes }) => nodes.has(name))
   const limited = ahead.flatMap((name) => {
     const interfaces = mergeInterfaces(listCovering(name))

@@ -62,6 +62,7 @@ export function decideService(
   if (service.type !== "LoadBalancer") {
     return stop("notLoadBalancer", { rule: "not-load-balancer", type: service.type })
   }
+
   const ips: Ip[] = []
   for (const { ip: text } of service.ingress) {
     const ip = parseIp(text)
@@ -71,8 +72,10 @@ export function decideService(
   }
   const [first, ...others] = ips
   if (first === undefined) return stop("noIPAllocated", { rule: "no-address" })
+
   const pool = findServicePool(ips, view.snapshot, service)
   if (pool === undefined) return stop("ipNotAllowed", { rule: "address-not-allowed", ips })
+
   const { name, layer2Ips, l2Advertisements } = pool
   const bgp = decideBgp(service, ips, pool, endpoints, view)
   const layer2 = decideLayer2(

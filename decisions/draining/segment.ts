@@ -54,10 +54,12 @@ export function listSegments(
 ): readonly Segment[] {
   const isOfFamily = (ip: Ip) => getIpFamily(ip) === family
   const internalIp = nodes.find(({ name }) => name === self)?.internalIps.find(isOfFamily)
+
   const links = interfaces.map((link) => ({ link, own: listLinkAddresses(link).filter(({ ip }) => isOfFamily(ip)) }))
   const internal = internalIp && interfaces.find((link) => link.addresses.some(({ address }) => address === internalIp))
   const usable = links.filter(({ link, own }) => link === internal || own.some(({ subnet }) => !isSingle(subnet)))
   const addresses = usable.flatMap(({ own }) => own.map(({ ip }) => ip))
+
   return usable.map(({ link, own }) => {
     // A local bridge, such as Docker's, has the same address on each node.
     const isNeighbor = (ip: Ip) => !addresses.includes(ip) && own.some(({ subnet }) => prefixContains(subnet, ip))

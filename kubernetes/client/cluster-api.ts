@@ -77,6 +77,7 @@ export function createClusterApi(cluster: ApiClient, options: ClusterApiOptions)
     log,
     time,
   })
+
   const events = createEventRecorder(cluster, time)
   const writer = createStatusWriter(cluster, time, (key) => watches.services.get(key)?.object)
   const getOwnPod = createPodOwnerLookup(cluster, namespace, podName, log)
@@ -88,6 +89,7 @@ export function createClusterApi(cluster: ApiClient, options: ClusterApiOptions)
     log,
     time,
   }
+
   const poolStatuses = createPoolStatusWriter(cluster, namespace, log, time)
   const states = createConfigStateWriter(context)
   const statuses = {
@@ -99,6 +101,7 @@ export function createClusterApi(cluster: ApiClient, options: ClusterApiOptions)
   const silentNodes = createSilentNodeWriter(context)
   const conditions = createConditionWriter(writer, log, time)
   const readiness = createReadinessWriter(cluster, () => watches.services, log, time)
+
   const reports = [findings, silentNodes]
   const writers = [poolStatuses, states, statuses.layer2, statuses.bgp, sessions, ...reports, conditions, readiness]
   const frrK8sReconcilers: Reconciler[] = []
@@ -127,6 +130,7 @@ export function createClusterApi(cluster: ApiClient, options: ClusterApiOptions)
     clearDesiredState() {
       for (const writer of writers) writer.forget()
     },
+
     eventCounts: () => events.counts(),
     keepConfigurationState: () => states.keepWithoutReport(),
     reportValuesError: (error) => states.reportValuesError(error),
@@ -141,6 +145,7 @@ export function createClusterApi(cluster: ApiClient, options: ClusterApiOptions)
       "pods/status": readiness.reconciler.counts(),
       "services/status": conditions.reconciler.counts(),
     }),
+
     frrK8s(target) {
       const host = createFrrK8sBackend(target.nodeName, { ...context, namespace: target.namespace })
       frrK8sReconcilers.push(host.reconciler)

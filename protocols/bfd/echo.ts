@@ -35,9 +35,11 @@ export function encodeEcho(path: EchoPath, echo: EchoPayload): Uint8Array {
   const bytes = new Uint8Array(frameLength)
   const view = new DataView(bytes.buffer)
   const own = ipToBytes(path.own)
+
   bytes.set(path.neighborMac, 0)
   bytes.set(path.ownMac, 6)
   view.setUint16(12, 0x0800)
+
   const ip = ethernetLength
   view.setUint8(ip, 0x45)
   // Set the Type of Service byte to 0xc0 (Internetwork Control, DSCP CS6), as routing protocols usually do.
@@ -49,6 +51,7 @@ export function encodeEcho(path: EchoPath, echo: EchoPayload): Uint8Array {
   bytes.set(own, ip + 12)
   bytes.set(own, ip + 16)
   view.setUint16(ip + 10, computeInternetChecksum(0, bytes.subarray(ip, ip + ipLength)))
+
   const at = ip + ipLength
   view.setUint16(at, path.sourcePort)
   view.setUint16(at + 2, bfdPorts.echo)
@@ -56,6 +59,7 @@ export function encodeEcho(path: EchoPath, echo: EchoPayload): Uint8Array {
   bytes.set(magic, at + udpLength)
   view.setUint32(at + udpLength + 8, echo.discriminator)
   view.setUint32(at + udpLength + 12, echo.sequence)
+
   // The checksum includes a pseudo-header, and a sum of zero is sent as all ones (RFC 768).
   const checksum = computeInternetChecksum(udp + udpLength + payloadLength, own, own, bytes.subarray(at))
   view.setUint16(at + 6, checksum || 0xffff)

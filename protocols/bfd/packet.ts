@@ -72,24 +72,29 @@ export function decodeBfdPacket(bytes: Uint8Array): Result<BfdPacket, BfdDecodeE
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const first = view.getUint8(0)
   if (first >> 5 !== version) return err({ kind: "bad-version", actual: first >> 5 })
+
   const second = view.getUint8(1)
   const has = (bit: number): boolean => (second & bit) !== 0
   const length = view.getUint8(3)
   const minLength = has(flag.authentication) ? packetLength + 2 : packetLength
   if (length < minLength || length > bytes.length) return err({ kind: "bad-length", length, payload: bytes.length })
+
   const detectMultiplier = view.getUint8(2)
   if (detectMultiplier === 0) return err({ kind: "zero-multiplier" })
   if (has(flag.multipoint)) return err({ kind: "multipoint" })
   const myDiscriminator = view.getUint32(4)
   if (myDiscriminator === 0) return err({ kind: "zero-discriminator" })
+
   const state = bfdStates[second >> 6] ?? "down"
   const yourDiscriminator = view.getUint32(8)
   // "If the Your Discriminator field is zero and the State field is not Down or AdminDown, the packet MUST be discarded."
   if (yourDiscriminator === 0 && state !== "down" && state !== "admin-down") {
     return err({ kind: "unknown-session", state })
   }
+
   // Troupe does not support BFD authentication.
   if (has(flag.authentication)) return err({ kind: "authenticated" })
+
   return ok({
     diagnostic: first & 0x1f,
     state,

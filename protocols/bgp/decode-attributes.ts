@@ -54,6 +54,7 @@ export function decodeAttributes(bytes: Uint8Array, context: AttributeContext): 
   const unknown: UnknownAttribute[] = []
   const errors: AttributeError[] = []
   const seen = new Set<number>()
+
   for (const raw of splitAttributes(bytes, errors)) {
     if (seen.has(raw.code)) {
       if (onceOnly.has(raw.code)) return rejectAttributeList(`path attribute ${raw.code} appears twice`)
@@ -61,6 +62,7 @@ export function decodeAttributes(bytes: Uint8Array, context: AttributeContext): 
       continue
     }
     seen.add(raw.code)
+
     const name = byCode.get(raw.code)
     if (name === undefined || attributeCodecs[name].isSupported?.(raw.value) === false) {
       // An unrecognized well-known attribute resets the session (RFC 4271 §6.3). RFC 7606 does not change that.
@@ -68,11 +70,13 @@ export function decodeAttributes(bytes: Uint8Array, context: AttributeContext): 
       unknown.push({ flags: raw.flags, code: raw.code, value: raw.value.slice() })
       continue
     }
+
     const codec = attributeCodecs[name] as AttributeCodec<unknown>
     const hasWrongFlags = ((raw.flags ^ codec.flags) & (OPTIONAL | TRANSITIVE)) !== 0
     const value = codec.decode(raw.value, context)
     if (!value.ok && codec.malformed === "reset") return rejectMalformed(raw, value.error)
     if (value.ok && (!hasWrongFlags || codec.malformed === "reset")) found[name] = value.value
+
     // Wrong flags cause treat-as-withdraw for any attribute (RFC 7606 §3 (c)).
     if (hasWrongFlags) {
       errors.push({
@@ -84,6 +88,7 @@ export function decodeAttributes(bytes: Uint8Array, context: AttributeContext): 
       errors.push({ code: raw.code, treatment: codec.malformed, reason: value.error })
     }
   }
+
   if (unknown.length > 0) found["unknown"] = unknown
   return ok({ attributes: joinAsPaths(found, context), errors })
 }
@@ -99,6 +104,7 @@ function* splitAttributes(bytes: Uint8Array, errors: AttributeError[]): Generato
       errors.push({ code: 0, treatment: "withdraw", reason: "the last path attribute has a truncated header" })
       return
     }
+
     const code = view.getUint8(at + 1)
     const length = header === 3 ? view.getUint8(at + 2) : view.getUint16(at + 2)
     if (length > bytes.length - at - header) {
@@ -109,6 +115,7 @@ function* splitAttributes(bytes: Uint8Array, errors: AttributeError[]): Generato
       })
       return
     }
+
     const end = at + header + length
     yield {
       flags: flags & (OPTIONAL | TRANSITIVE | PARTIAL),

@@ -67,6 +67,7 @@ export function buildOpenMessage(
     capabilities.push({ kind: "graceful-restart", restarting, notifications: true, seconds, families: kept })
   }
   capabilities.push({ kind: "four-octet-as", asn })
+
   return {
     kind: "open",
     version: 4,

@@ -87,6 +87,7 @@ export function decodeBgpMessage(
   const header = checkHeader(bytes)
   if (!header.ok) return header
   if (header.value !== bytes.length) return rejectLength(bytes.length)
+
   const body = bytes.subarray(bgpHeaderLength)
   const type = toDataView(bytes).getUint8(18)
   switch (type) {

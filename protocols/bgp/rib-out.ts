@@ -132,6 +132,7 @@ function diffAllRoutes(groups: readonly RibOutGroup[], sent: SentRoutes, context
   /** Prefixes that are not advertised. */
   const omitted = new Map<string, Omission>()
   let kept = 0
+
   wanted.forEach((text, keyed) => {
     const previous = sent.get(text)
     if (previous !== undefined) kept++
@@ -144,6 +145,7 @@ function diffAllRoutes(groups: readonly RibOutGroup[], sent: SentRoutes, context
     if ("prefixes" in group && prefix !== undefined) group.prefixes.push(prefix)
     else if (!("prefixes" in group)) omitted.set(text, group)
   })
+
   const refused = [...omitted].flatMap(([prefix, { reason }]) => (reason === undefined ? [] : { prefix, reason }))
   const count = wanted.size - omitted.size + refused.length
   const hasNoDuplicates = wanted.size === countPrefixes(groups)

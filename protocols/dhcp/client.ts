@@ -227,10 +227,12 @@ function transmit(slot: Slot, at: Moment): [Slot | undefined, (ClientEffect | un
   const startedMs = phase.kind === "bound" ? at.nowMs : slot.startedMs
   // The servers of a failover pair share the clients by their MACs, but both answer one that has waited (RFC 3074).
   const elapsedSeconds = Math.ceil((at.nowMs - (startedMs ?? at.nowMs)) / 1_000)
+
   const send = (type: DhcpMessage["type"], fields: { [Field in keyof DhcpMessage]?: DhcpMessage[Field] | undefined }) =>
     ({ kind: "send", message: omitUndefined<DhcpMessage>({ ...fields, type, xid, mac }) }) as const
   const wait = (next: Phase, ms: number): Slot => ({ ...slot, xid, startedMs, phase: next, dueMs: at.nowMs + ms })
   const retryMs = computeBackoffMs(retryBackoff, attempts) - at.random * 1_000
+
   const ask = (): [Slot, ClientEffect] => {
     // A server may answer only one of the two kinds of packet, so it takes more to outdate what it has said.
     const isSilent = attempts - slot.answered >= (slot.problem === undefined ? 2 : 4)
@@ -241,12 +243,14 @@ function transmit(slot: Slot, at: Moment): [Slot | undefined, (ClientEffect | un
     return [next, send(type, { requestedAddress: address, hostname, elapsedSeconds })]
   }
   if (!("offer" in phase)) return ask()
+
   const { offer, isSent } = phase
   const { server } = offer
   const request = (kind: "insisting" | "requesting", requestedAddress: Ip | undefined): [Slot, ClientEffect] => [
     wait({ kind, offer, isSent: true }, retryMs),
     send("request", { requestedAddress, server, hostname, elapsedSeconds }),
   ]
+
   switch (phase.kind) {
     case "insisting":
       return isSent ? ask() : request("insisting", address)
@@ -337,15 +341,18 @@ function bind(
   at: Moment,
 ): Slot {
   if (!leaseSeconds) return slot
+
   const leaseMs = leaseSeconds * 1_000
   const maxRenewMs = Math.min(refreshMs.max, Math.max(refreshMs.min, slots.length * refreshMs.perSlot))
   const renewMs = Math.min(leaseMs / 2, (renewSeconds || leaseSeconds) * 1_000, maxRenewMs)
   // dnsmasq grants the old address even after a reservation of another one, but refuses to renew it. An early renewal shows that.
   const dispute = slot.phase.kind === "insisting" ? "insisted" : undefined
   const dueMs = at.nowMs + Math.max(minRenewMs, dispute ? 0 : renewMs * (1 - 0.1 * at.random))
+
   const fresh = { server, expiresMs: at.nowMs + leaseMs, leaseSeconds }
   const old = address === slot.address && slot.grant?.server === server ? slot.grant : undefined
   const grant = old && Math.abs(fresh.expiresMs - old.expiresMs) < leaseMs / 3 ? old : fresh
+
   return {
     ...slot,
     address,

@@ -103,6 +103,7 @@ function encodeMessage(message: DhcpMessage): Uint8Array {
     [codes.parameterList, isAsking ? [codes.subnetMask, codes.router, codes.leaseTime, codes.renewalTime] : undefined],
   ]
   const options = values.flatMap(([code, value]) => (value ? [code, value.length, ...Array.from(value)] : []))
+
   const bytes = new Uint8Array(Math.max(minMessageLength, optionsOffset + options.length + 1))
   const view = viewOf(bytes)
   bytes.set([isFromServer(type) ? 2 : 1, 1, mac.length])
@@ -145,6 +146,7 @@ function decodeMessage(bytes: Uint8Array): Result<DhcpMessage, DhcpError> {
   if (bytes.length < optionsOffset) return err({ kind: "truncated", need: optionsOffset, actual: bytes.length })
   const view = viewOf(bytes)
   if (view.getUint32(offsets.cookie) !== magicCookie || bytes[2] !== 6) return err({ kind: "not-dhcp" })
+
   const options = new Map<number, Uint8Array>()
   const isOverloaded = (bit: number) => ((options.get(codes.overload)?.[0] ?? 0) & bit) !== 0
   // RFC 2131 §4.1: the options may continue in `file`, and then in `sname`.
@@ -153,9 +155,11 @@ function decodeMessage(bytes: Uint8Array): Result<DhcpMessage, DhcpError> {
     (isOverloaded(1) ? readOptions(bytes.subarray(offsets.file, offsets.cookie), options) : undefined) ??
     (isOverloaded(2) ? readOptions(bytes.subarray(offsets.sname, offsets.file), options) : undefined)
   if (error !== undefined) return err(error)
+
   const code = options.get(codes.messageType)?.[0]
   const type = messageTypes[(code ?? 0) - 1]
   if (type === undefined) return err({ kind: "message-type", actual: code })
+
   const hostname = options.get(codes.hostname)
   return ok(
     omitUndefined<DhcpMessage>({

@@ -148,6 +148,7 @@ function renderFilters(neighbor: FrrNeighborConfig, name: string, routerAsn: num
       }),
     ),
   ]
+
   let entry = 0
   const renderEntry = (family: IpFamily, list: string) =>
     `route-map ${name}-out permit ${++entry}\n  match ${getIpKeyword(family)} address prefix-list ${list}`
@@ -157,6 +158,7 @@ function renderFilters(neighbor: FrrNeighborConfig, name: string, routerAsn: num
       `${renderEntry(family, list)}\n  set ${set}\n  on-match next`,
     )
   }
+
   const all = sortUnique(routes.flatMap(({ prefixes }) => prefixes))
   for (const family of families) {
     const prefixes = all.filter((prefix) => getPrefixFamily(prefix) === family)

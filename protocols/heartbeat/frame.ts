@@ -103,6 +103,7 @@ export function encodeHeartbeats(
 ): Uint8Array {
   const { from = "", mac = "", address, detectionMs = 0 } = messages[0] ?? {}
   scratch.write(`${destinationMac ?? "ff:ff:ff:ff:ff:ff"}${mac}`.replaceAll(":", ""), "hex")
+
   const body = scratchBody
   let length = fixedBytes
   const add = (type: number, code: number, value: Uint8Array | string) => {
@@ -115,9 +116,11 @@ export function encodeHeartbeats(
     else body.set(value, length + fieldHeaderBytes)
     length += fieldHeaderBytes + size
   }
+
   // The first field of a heartbeat frame is the sender's node name.
   add(fields.from, 0, from)
   if (address !== undefined) add(fields.machine, 0, ipToBytes(address))
+
   for (const message of messages) {
     messageView.setUint8(0, Number(message.isReplaced))
     messageView.setUint32(1, message.session)
@@ -129,11 +132,13 @@ export function encodeHeartbeats(
     for (const claim of message.addresses) add(fields.claim, ...encodeClaim(claim))
     for (const { name, isConfirmed = false } of message.suspects) add(fields.suspect, Number(isConfirmed), name)
   }
+
   bodyView.setUint32(0, magic)
   bodyView.setUint16(4, length)
   bodyView.setUint8(6, keys.length)
   scratch.copyWithin(ethernetHeaderLength + 7, 6, 12)
   bodyView.setUint16(13, detectionMs)
+
   // Sign the frame with each HMAC key, so that a receiver needs to know only one of the keys.
   for (const [i, key] of keys.entries()) body.set(computeTag(key, body.subarray(0, length)), length + i * tagBytes)
   return Buffer.from(scratch.buffer.slice(0, ethernetHeaderLength + length + keys.length * tagBytes))
@@ -179,10 +184,12 @@ function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> 
   const messages: Decoded[] = []
   let from = ""
   let address: Ip | undefined
+
   for (let at = fixedBytes; at < body.length; ) {
     const [type, code, start] = [body[at], body[at + 1] ?? 0, at + fieldHeaderBytes]
     at = start + (body[at + 2] ?? 0)
     if (at > body.length) return err("malformed")
+
     const message = messages.at(-1)
     if (type === fields.from) from = body.toString("utf8", start, at)
     else if (type === fields.machine) address = ipFromBytes(body.subarray(start, at))

@@ -59,6 +59,7 @@ export function buildSolicitationFrame(request: {
   // The nonce follows the Source Link-Layer Address option, which must be left out if the source is `::` (RFC 4861 §4.3).
   const nonceOffset = solicitationBaseLength + (request.senderIp === "::" ? 0 : 8)
   const messageLength = nonceOffset + (request.nonce === undefined ? 0 : 8)
+
   const packet = new Uint8Array(ipv6HeaderLength + messageLength)
   const view = new DataView(packet.buffer)
   view.setUint8(0, 6 << 4)
@@ -68,6 +69,7 @@ export function buildSolicitationFrame(request: {
   const [from, to] = [ipToBytes(request.senderIp), ipToBytes(request.to === undefined ? group : request.target)]
   packet.set(from, 8)
   packet.set(to, 24)
+
   const message = packet.subarray(ipv6HeaderLength)
   message[0] = ndpMessageTypes.neighborSolicitation
   message.set(ipToBytes(request.target), 8)
@@ -81,6 +83,7 @@ export function buildSolicitationFrame(request: {
     message[nonceOffset + 1] = 1
     message.set(request.nonce, nonceOffset + 2)
   }
+
   view.setUint16(ipv6HeaderLength + 2, computeIcmpv6Checksum(from, to, message))
   return encodeFrame({
     destination: request.to ?? toMulticastMac(group),

@@ -64,6 +64,7 @@ export function extractNdpMessage(
   if (version !== 6) return err({ kind: "ip-version", actual: version })
   const end = ipv6HeaderLength + view.getUint16(4)
   if (packet.length < end) return err({ kind: "truncated", need: end, actual: packet.length })
+
   let [nextHeader, start] = [view.getUint8(6), ipv6HeaderLength]
   // Extension headers can hide a forged Router Advertisement from a switch's RA Guard (RFC 7113 §2.1).
   while (
@@ -77,11 +78,13 @@ export function extractNdpMessage(
   if (nextHeader !== icmpv6NextHeader) return err({ kind: "next-header", actual: nextHeader })
   const hopLimit = view.getUint8(7)
   if (hopLimit !== 255) return err({ kind: "hop-limit", actual: hopLimit })
+
   const message = packet.subarray(start, end)
   const [type = 0, code = 0] = message
   if (type !== expectedType) return err({ kind: "type", actual: type })
   if (code !== 0) return err({ kind: "code", actual: code })
   if (message.length < minLength) return err({ kind: "truncated", need: minLength, actual: message.length })
+
   const checksum = computeIcmpv6Checksum(packet.subarray(8, 24), packet.subarray(24, 40), message)
   return checksum === 0 ? ok(message) : err({ kind: "checksum" })
 }

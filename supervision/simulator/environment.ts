@@ -84,6 +84,7 @@ export function simulate(seed: number, options: SimulatorOptions = {}): Simulato
         shouldInterleave: true,
       }
     },
+
     network: {
       partition: (a, b, plane) => fabric.cut(a, b, plane),
       heal: (a, b) => fabric.restore(a, b),
@@ -111,6 +112,7 @@ export function simulate(seed: number, options: SimulatorOptions = {}): Simulato
       },
       setLink: (name, networkInterface, isUp) => segments.setLink(name, networkInterface, isUp),
     },
+
     async settle(promise, within) {
       let isSettled = false
       const finish = () => {

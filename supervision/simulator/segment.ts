@@ -79,6 +79,7 @@ export class SimulatedSegments {
         const nic = listNics().find(({ index }) => index === at.interfaceIndex)
         if (nic === undefined)
           return toNetworkFailure("ENODEV", `${host.name} has no interface with index ${at.interfaceIndex}`)
+
         const socket: Socket = { nic, process: host.process, filter: at.frames, on, groups: new Set() }
         this.#sockets.add(socket)
         return {

@@ -49,6 +49,7 @@ function connect(
       resolve({ ...outcome, afterMs: roundMs(clock.monotonicMs() - fromMs) })
       connection.destroy()
     }
+
     // Time out with `timers.after`. The socket's own timeout uses a Node.js timer, which is less accurate in this thread.
     let cancel = timers.after(attemptTimeoutMs, () => end({ outcome: "silent" }))
     const connection = network.connectTcp(

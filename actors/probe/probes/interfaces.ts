@@ -28,6 +28,7 @@ export function probeInterfaces(context: ProbeContext): ProbeResult<NodeLinkLaye
     0,
     maxInterfaces,
   )
+
   const interfaces: ObservedInterface[] = []
   for (const link of reported) {
     const settings = host.settings(link.name)
@@ -39,6 +40,7 @@ export function probeInterfaces(context: ProbeContext): ProbeResult<NodeLinkLaye
       omitUndefined({ ...describeLink(link, own), ...settings.value, restriction: link.restriction, master }),
     )
   }
+
   const neighbors = host.neighbors(maxNeighborsRead)
   if (!neighbors.ok) return toProbeSystemError(neighbors.error)
   const names = new Map(reported.map(({ index, name }) => [index, name]))

@@ -37,14 +37,17 @@ export async function probeReturnPath({
 }: ProbeContext): Promise<ProbeResult<ReturnPathObservation>> {
   if (subject.addresses.every((address) => address.includes(":")))
     return toProbeFailure("not-applicable", "rp_filter applies only to IPv4, and the Service has no IPv4 address")
+
   const before = host.tcpCounters().get(dropCounter) ?? 0
   const routes = host.listRoutes(maxRoutes)
   if (!routes.ok) return toProbeSystemError(routes.error)
+
   const names = new Map(links.map(({ index, name }) => [index, name]))
   // The `rp_filter` test simulates a client, so it must not use this node's own addresses as the source.
   // With kube-proxy in IPVS mode, those include every Service address.
   const ownAddresses = new Set(links.flatMap((link) => link.addresses.map(({ address }) => address)))
   const arriving: IngressInterface[] = []
+
   const findIpv4 = (link: ProbeLink) => link.addresses.find(({ address }) => !address.includes(":"))?.address
   const ingress = links.filter((link) => link.canAnnounce || hasSession(link, subject))
   // A node has many interfaces without an address, and clients use only those that an advertisement or a session names.
@@ -55,6 +58,7 @@ export async function probeReturnPath({
     .map(findIpv4)
     .find(Boolean)
   const numbered = ingress.filter((link) => findIpv4(link) !== undefined)
+
   for (const link of [...new Set([...ingress.filter(isNamed), ...numbered])].slice(0, maxInterfaces)) {
     const settings = host.settings(link.name)
     const own = findIpv4(link) ?? anyOwn
@@ -71,6 +75,7 @@ export async function probeReturnPath({
   }
   if (arriving.length === 0)
     return toProbeFailure("not-applicable", "the node's layer 2 and BGP interfaces have no IPv4 address")
+
   await sleepInProbe(environment, watchedMs)
   const reversePathDrops = host.tcpCounters().get(dropCounter) ?? 0
   return toProbeSuccess({ arriving, reversePathDrops, reversePathDropsNow: reversePathDrops - before })

@@ -57,15 +57,18 @@ async function probePeer(
     fromOtherAddress: reason,
     toClosedPort: reason,
   })
+
   if (!("observation" in path)) return failAll(path)
   const mac = await resolveNextHopMac(path.observation, context)
   if (!("observation" in mac)) return failAll(mac)
+
   const { link, peer, gateway } = path.observation
   const source = selectSourceAddress(link, getIpFamily(peer), gateway ?? peer)
   if (source === undefined)
     return failAll(
       toProbeFailure("not-known", `interface ${link.name} has no source address from which to probe the BGP peer`),
     )
+
   const tryPort = (from: AddressPair, destinationPort: number) =>
     tryHandshake(link, { ...from, port: destinationPort, mac: mac.observation }, context.environment)
   const [unsigned, toClosedPort, fromOtherAddress] = await Promise.all([
@@ -81,6 +84,7 @@ async function probePeer(
       return "observation" in result ? toProbeSuccess({ ...result.observation, from: pair.source }) : result
     }),
   ])
+
   return {
     unsigned,
     toClosedPort:

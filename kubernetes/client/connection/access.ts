@@ -64,6 +64,7 @@ export function createAccessCheck({ cluster, time = systemTime, ...rule }: Acces
     if (token === undefined || token.length > maxTokenLength) {
       return { kind: "unauthenticated", text: "Unauthorized: the request has no bearer token" }
     }
+
     const key = createHash("sha256").update(token).digest("base64")
     const known = cache.get(key)
     if (known !== undefined && known.untilMs > time.monotonicMs()) {
@@ -72,6 +73,7 @@ export function createAccessCheck({ cluster, time = systemTime, ...rule }: Acces
     }
     const pending = inFlight.get(key)
     if (pending !== undefined) return pending
+
     const isNew = known?.access.kind !== "allowed"
     if (isNew && newClientReviews >= maxInFlight) {
       counts.refusedAsBusy++
@@ -82,6 +84,7 @@ export function createAccessCheck({ cluster, time = systemTime, ...rule }: Acces
         reason,
       }
     }
+
     counts.reviews++
     if (isNew) newClientReviews++
     const reviewing = review(token)
@@ -120,17 +123,20 @@ export function createAccessCheck({ cluster, time = systemTime, ...rule }: Acces
       },
     })
     if (!reviewed.ok) return toUnavailableResult("Authentication", reviewed.error)
+
     const { user, authenticated, audiences } = reviewed.value.status ?? {}
     const name = asString(user?.username)
     if (authenticated !== true || name === "") {
       return { kind: "unauthenticated", text: "Unauthorized: the API server does not accept the bearer token" }
     }
+
     if ("audience" in rule) {
       const isAllowed = name === rule.user && asStringArray(audiences).includes(rule.audience)
       return isAllowed
         ? { kind: "allowed", user: name }
         : { kind: "forbidden", text: `Authorization denied for user ${name}` }
     }
+
     const { nonResourceURL } = rule
     const authorized = await requestObject(cluster, accessReviews, {
       verb: "create",
@@ -147,6 +153,7 @@ export function createAccessCheck({ cluster, time = systemTime, ...rule }: Acces
         },
       },
     })
+
     if (!authorized.ok) return toUnavailableResult(`Authorization for user ${name}`, authorized.error)
     if (authorized.value.status?.allowed === true) return { kind: "allowed", user: name }
     return {

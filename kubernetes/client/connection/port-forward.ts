@@ -19,6 +19,7 @@ export async function forwardPort(
 ): Promise<Result<Duplex, ApiFailure>> {
   const { namespace, pod, port } = podPort
   const fail = (reason: string) => err(toUnreachableFailure(`port ${port} of Pod ${namespace}/${pod}: ${reason}`))
+
   const input = new PassThrough()
   const output = new PassThrough()
   const errors = new PassThrough()
@@ -29,6 +30,7 @@ export async function forwardPort(
   })
   // Without a listener, a stream error that occurs before the caller starts reading would crash the process.
   output.on("error", () => undefined)
+
   const config = toLibraryConfig(server, credentials)
   const opening = new PortForward(config).portForward(namespace, pod, [port], output, errors, input).then(
     (socket) => ok(typeof socket === "function" ? socket() : socket),
@@ -40,18 +42,21 @@ export async function forwardPort(
       return refuse(403, "Forbidden", message)
     },
   )
+
   const opened = await waitWithTimeout(time, openWithinMs, opening)
   if (opened === undefined) {
     void opening.then((late) => late.ok && late.value?.close())
     return fail(`the API server did not answer the port-forward request within ${openWithinMs / 1000} s`)
   }
   if (!opened.ok) return opened
+
   const socket = opened.value
   if (!socket) return fail("the port-forward request did not open a connection")
   if (firstError !== undefined) {
     socket.close()
     return fail(firstError)
   }
+
   socket.addEventListener("close", () => output.end(), { once: true })
   const stream = Duplex.from({ writable: input, readable: output })
   stream.once("close", () => socket.close())

@@ -57,6 +57,7 @@ export function startInformer<T, Kind extends string>({ log, ...options }: Infor
         notifyAll((listener) => listener.listed?.())
       },
       restored: () => notifyAll((listener) => listener.restored?.()),
+
       missing() {
         isCrdMissing = true
         if (hasWarnedOfCrd) return
@@ -64,17 +65,20 @@ export function startInformer<T, Kind extends string>({ log, ...options }: Infor
         const install = installedBy === undefined ? "Apply the CRDs of this release" : `Install ${installedBy}`
         log.warn(`The cluster has no CRD for ${kind} (${apiVersion}). ${install}.`, { resource })
       },
+
       unwatchable(reason) {
         if (hasWarnedOfWatch) return
         hasWarnedOfWatch = true
         log.warn(`RBAC does not allow watching ${resource}, so they are polled once a minute`, { reason })
       },
+
       connected() {
         if (connection.kind === "connected") return
         if (connection.kind === "lost") log.info(`watching ${resource} again`)
         connection = { kind: "connected" }
         notifyAll((listener) => listener.connection?.())
       },
+
       disconnected(reason) {
         // The API server can list a new CRD's objects before it can watch them.
         const isStarting = time.monotonicMs() < quietUntilMs

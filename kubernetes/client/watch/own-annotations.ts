@@ -13,6 +13,7 @@ export function trackOwnAnnotations(nodeName: string | undefined) {
   const listeners: InformerListener<ParsedNode>[] = []
   let all: Readonly<Record<string, string>> = {}
   let keys: readonly string[] = []
+
   return {
     observe(node: ApiObject): void {
       if (getName(node) !== nodeName) return
@@ -21,6 +22,7 @@ export function trackOwnAnnotations(nodeName: string | undefined) {
       if (keys.some((key) => before[key] !== all[key]))
         for (const listener of listeners) listener.changed?.(nodeName, undefined)
     },
+
     /** Returns an informer whose listeners also learn when a named annotation changes. */
     extend: (nodes: Informer<ParsedNode>): Informer<unknown> =>
       Object.create(nodes, {
@@ -31,6 +33,7 @@ export function trackOwnAnnotations(nodeName: string | undefined) {
           },
         },
       }),
+
     addTo(resources: ConfigResources): ConfigResources {
       keys = listAnnotationKeys(resources.peers)
       if (keys.length === 0) return resources

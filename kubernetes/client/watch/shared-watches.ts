@@ -129,6 +129,7 @@ export class SharedClusterWatches {
       this.#changeFeeds.set(name, feed)
       feeds.push(feed)
     }
+
     // Services start before endpoints, because a speaker filters the endpoints by its cached Services.
     if (selection.services) add("services", () => this.#startServiceChangeFeed())
     if (selection.endpoints) add("endpoints", () => this.#startEndpointsFeed())
@@ -138,6 +139,7 @@ export class SharedClusterWatches {
       add(passwordSecrets ? "configuration with secrets" : "configuration", () =>
         this.#startConfigFeed(passwordSecrets),
       )
+
     if (selection.serviceReports)
       add("service reports", () =>
         this.#startListChangeFeed(serviceReportCollection(namespace), parseServiceReport, (on, all) =>

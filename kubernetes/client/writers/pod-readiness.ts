@@ -42,6 +42,7 @@ export function createReadinessWriter(
   async function reconcile(node: string, signal: AbortSignal): Promise<ReconcileResult> {
     const desired = desiredByNode.get(node)
     if (desired === undefined) return { kind: "done", hasWritten: false }
+
     const query = { fieldSelector: `spec.nodeName=${node}`, resourceVersion: 0 }
     const listed = await requestList(cluster, defineCollection("v1", "pods", "Pod"), { query, signal })
     if (!listed.ok) return toReconcileResult(listed.error)
@@ -49,6 +50,7 @@ export function createReadinessWriter(
     const { urgent = [], others = [] } = Object.groupBy(listed.value.items, (pod) =>
       isBehindLoadBalancer(pod, known) ? "urgent" : "others",
     )
+
     const change = desired === "not-ready" ? markNotReady : restoreReady
     // Update the Pods behind LoadBalancer Services first, because kube-proxy applies only the first endpoint change at
     // once. It delays further changes by a second.
@@ -59,13 +61,16 @@ export function createReadinessWriter(
     // Another controller replica may have just done so. Even if nothing is written here, kube-proxy may therefore
     // still need time to apply the change.
     const earlySlices = await writeEndpoints(urgent, isReady, signal)
+
     // Pause before marking the rest of the dead node's Pods as not ready.
     // The pause lets kube-proxy first stop sending traffic to the Pods that are behind LoadBalancer Services.
     if (desired === "not-ready" && urgent.length > 0) await sleep(time, headStartMs, signal)
     if (desiredByNode.get(node) !== desired) return early
+
     const late = await writeAll(others, change, signal)
     if (late.kind !== "done") return late
     const lateSlices = await writeEndpoints(others, isReady, signal)
+
     const failure = [earlySlices, lateSlices].find(({ kind }) => kind !== "done")
     // Only log a permanent error, such as a missing permission. Retrying would delay later updates of this node's Pods.
     if (failure?.kind === "failed" && failure.isPermanent)

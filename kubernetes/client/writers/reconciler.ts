@@ -171,6 +171,7 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
       undoneUntilMs: 0,
     }
     const nowMs = time.monotonicMs()
+
     if (result.kind === "done") {
       backOff.failures = 0
       logRecovery(key)
@@ -195,6 +196,7 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
         logFailure(key, result.reason, nowMs < quietUntilMs && !result.isPermanent ? "info" : "warn")
       requeueAfter(key, backOff.failedUntilMs - nowMs)
     }
+
     if (backOff.failures > 0 || backOff.restored > 0) setLruEntry(backOffs, key, backOff, maxBackOffKeys)
     else backOffs.delete(key)
   }

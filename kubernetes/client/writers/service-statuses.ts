@@ -150,10 +150,12 @@ export class ServiceStatusWriter {
     const { apiVersion, kind } = this.#collection
     const send: SendRequest = (request) =>
       requestObject(this.#context.cluster, this.#collection, { ...request, signal })
+
     for (const object of plan.delete) {
       const removed = await this.#remove(object, signal)
       if (!removed.ok) return removed
     }
+
     let object = plan.keep
     if (plan.shouldCreate) {
       const metadata: ApiObject["metadata"] = {
@@ -166,6 +168,7 @@ export class ServiceStatusWriter {
       if (!created.ok) return created
       object = this.#rememberWritten(wanted.service, created.value)
     }
+
     if (object !== undefined && plan.ownerReferences !== undefined) {
       const { name, resourceVersion } = object
       const body: ApiObject = { metadata: { resourceVersion, ownerReferences: plan.ownerReferences } }
@@ -173,6 +176,7 @@ export class ServiceStatusWriter {
       if (!owned.ok) return owned
       object = this.#rememberWritten(wanted.service, owned.value)
     }
+
     if (object === undefined || !(plan.shouldCreate || plan.shouldWriteStatus)) return ok(undefined)
     // The API server ignores `status` when it creates an object, so the status needs its own request.
     const patched = await send({

@@ -31,6 +31,7 @@ export function createPerNodeWriter<Report extends { readonly nodeName: string }
     if (first === undefined) return { kind: "done", hasWritten: false }
     const owner = await getOwnPod(signal)
     if (!owner.ok) return toReconcileResult(owner.error)
+
     const send = (signal: AbortSignal) =>
       requestObject(cluster, collection, {
         verb: "patch",
@@ -49,6 +50,7 @@ export function createPerNodeWriter<Report extends { readonly nodeName: string }
     // Repeat an urgent write without waiting for a slow response, because a write can hang while etcd elects a leader.
     const response = await (isUrgent ? sendHedged(send, time, signal) : send(signal))
     if (response.ok) return { kind: "done", hasWritten: true }
+
     const { error } = response
     if (isNotFound(error))
       return {

@@ -100,13 +100,16 @@ async function readOutput(
   if (command === "") throw new Error("needs a command")
   const program = command.includes(path.sep) ? path.resolve(directory, command) : findInPath(command)
   const args = asArray(exec["args"]).map(String)
+
   const child = spawn(program, args, { env, stdio: [hasInput ? "inherit" : "ignore", "pipe", "inherit"] })
   const stop = () => void child.kill()
   process.once("exit", stop)
+
   let output = ""
   child.stdout.setEncoding("utf8").on("data", (text: string) => {
     if (output.length < maxOutputBytes) output += text
   })
+
   try {
     await once(child, "close")
   } catch (thrown) {
@@ -117,6 +120,7 @@ async function readOutput(
   } finally {
     process.removeListener("exit", stop)
   }
+
   if (child.exitCode !== 0) throw new Error(`failed with ${child.signalCode ?? `exit code ${child.exitCode}`}`)
   return output
 }

@@ -25,6 +25,7 @@ export function parseService(service: Service): ParsedService {
   const externalIPs = asStringArray(asArray(spec.externalIPs).slice(0, maxExternalIPs))
   const ingress = asObjectArray(service.status?.loadBalancer?.ingress)
   const conditions = readConditions(service)
+
   return omitUndefined({
     key: `${namespace}/${name}`,
     namespace,
