@@ -143,15 +143,37 @@ function configure(tracker: PrefixTracker, settings: TrackerSettings): PrefixTra
   return { ...tracker, settings, current: known, entries, checkMs: 0, solicitations: 0 }
 }
 
-function receive(tracker: PrefixTracker, { router, prefixes }: RouterAdvertisement, nowMs: number): PrefixTracker {
-  const { settings, current } = tracker
-  const heard = new Map<string, Entry>()
+function receive(tracker: PrefixTracker, advertisement: RouterAdvertisement, nowMs: number): PrefixTracker {
+  const { router } = advertisement
+  const heard = readPrefixes(tracker, advertisement, nowMs)
+  const all = [...keepUnheard(tracker, router, heard), ...heard.values()]
+
+  all.sort((a, b) => rankEntry(tracker, a, nowMs) - rankEntry(tracker, b, nowMs))
+  let entries = all.slice(0, maxEntries)
+  const dropped = tracker.dropped + all.length - entries.length
+
+  // While any router advertises the prefix in use, no other prefix collects the answers that would let it take over.
+  const used = tracker.current && heard.get(tracker.current.prefix.text)
+  if (used !== undefined && isAlive(tracker, used, nowMs))
+    entries = entries.map((entry) => (entry.prefix.text === used.prefix.text ? entry : { ...entry, answers: 0 }))
+
+  return { ...tracker, entries, dropped, ...planSolicitations(tracker, router, entries, nowMs) }
+}
+
+/** Returns a fresh entry for each advertised prefix, by the prefix's text. */
+function readPrefixes(
+  tracker: PrefixTracker,
+  { router, prefixes }: RouterAdvertisement,
+  nowMs: number,
+): ReadonlyMap<string, Entry> {
   // Of the prefixes that are cut to the same one, the best comes last.
   const sorted = prefixes.toSorted(
     (a, b) => Number(a.isOnLink) - Number(b.isOnLink) || a.preferredSeconds - b.preferredSeconds,
   )
+
+  const heard = new Map<string, Entry>()
   for (const { prefix: whole, preferredSeconds, isOnLink } of sorted) {
-    const prefix = toEnclosingPrefix(whole.address, Math.min(whole.length, settings.length))
+    const prefix = toEnclosingPrefix(whole.address, Math.min(whole.length, tracker.settings.length))
     const old = tracker.entries.find((entry) => isSame(entry, { prefix, router }))
     heard.set(prefix.text, {
       prefix,
@@ -162,30 +184,46 @@ function receive(tracker: PrefixTracker, { router, prefixes }: RouterAdvertiseme
       answers: old === undefined ? 0 : old.answers + Number(old.unanswered > 0),
     })
   }
-  const others = tracker.entries.flatMap((entry) => {
+  return heard
+}
+
+/** Returns the entries that stay although the router did not advertise them: those of other routers, and the one in use. */
+function keepUnheard(
+  { entries, current }: PrefixTracker,
+  router: Ip,
+  heard: ReadonlyMap<string, Entry>,
+): readonly Entry[] {
+  return entries.flatMap((entry) => {
     if (entry.router !== router) return entry
     if (heard.has(entry.prefix.text) || !isSame(entry, current)) return []
     // An unsolicited advertisement may hold only some prefixes (RFC 4861 §6.2.3). So it only starts the solicitations.
     return { ...entry, unanswered: 0, misses: (entry.misses ?? 0) + Number(entry.unanswered > 0) }
   })
-  const rank = (entry: Entry) => {
-    if (isSame(entry, current)) return 0
-    if (!isAlive(tracker, entry, nowMs)) return 3
-    return entry.router === current?.router ? 1 : 2
-  }
-  const all = [...others, ...heard.values()].sort((a, b) => rank(a) - rank(b))
-  const used = current && heard.get(current.prefix.text)
-  const isKept = used !== undefined && isAlive(tracker, used, nowMs)
-  const entries = all
-    .slice(0, maxEntries)
-    .map((entry) => (isKept && entry.prefix.text !== used.prefix.text ? { ...entry, answers: 0 } : entry))
-  const next = { ...tracker, entries, dropped: tracker.dropped + all.length - entries.length }
+}
+
+/** If there are too many entries, those with the highest number are dropped. */
+function rankEntry(tracker: PrefixTracker, entry: Entry, nowMs: number): number {
+  const { current } = tracker
+  if (isSame(entry, current)) return 0
+  if (!isAlive(tracker, entry, nowMs)) return 3
+  return entry.router === current?.router ? 1 : 2
+}
+
+/** Decides when to ask again, after the router's advertisement has changed the tracker's entries to `entries`. */
+function planSolicitations(
+  tracker: PrefixTracker,
+  router: Ip,
+  entries: readonly Entry[],
+  nowMs: number,
+): Pick<PrefixTracker, "solicitations" | "checkMs"> {
+  const { current } = tracker
   // After a new prefix, the known router is asked quickly again, however long it was away.
   const hasNews = entries.some((entry) => entry.router === router && !tracker.entries.some((old) => isSame(old, entry)))
   const hasChoice = current !== undefined || entries.some((entry) => isAlive(tracker, entry, nowMs))
   const solicitations = hasNews && hasChoice ? 0 : tracker.solicitations
-  if (router === current?.router) return { ...next, solicitations, checkMs: nowMs + checkIntervalMs }
-  return hasNews ? { ...next, solicitations, checkMs: nowMs } : next
+
+  if (router === current?.router) return { solicitations, checkMs: nowMs + checkIntervalMs }
+  return { solicitations, checkMs: hasNews ? nowMs : tracker.checkMs }
 }
 
 /** A second prefix beside a living one changes nothing (RFC 6104). Without a candidate, the prefix stays. */
