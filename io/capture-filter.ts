@@ -12,10 +12,25 @@ interface LabeledInstruction {
   readonly no?: string
 }
 
+// The offsets of fields from the start of their own header. `bytes` is the length of a header that has a fixed one.
+const ethernetHeader = { etherType: 12, bytes: 14 }
+const arpHeader = { senderIp: 14, targetIp: 24 }
+const ipv4Header = { fragment: 6, protocol: 9, source: 12, destination: 16 }
+const ipv6Header = { protocol: 6, source: 8, destination: 24, bytes: 40 }
+const ndpHeader = { type: 0, target: 8 }
+const portFields = { source: 0, destination: 2 }
+const tcpHeader = { flags: 13 }
+const udpHeader = { length: 4, bytes: 8 }
+
+const behindEthernet = (offset: number) => ethernetHeader.bytes + offset
+const behindIpv6 = (offset: number) => ethernetHeader.bytes + ipv6Header.bytes + offset
+
+/** The last two add the index register to their offset. It holds the length of the IP header. */
 const load = { word: 0x20, halfWord: 0x28, byte: 0x30, halfWordBehindHeader: 0x48, byteBehindHeader: 0x50 } as const
 const loadAt = (size: keyof typeof load, operand: number, name?: string): LabeledInstruction =>
   omitUndefined({ code: load[size], operand, name })
-const headerLength: LabeledInstruction = { code: 0xb1, operand: 14 }
+/** Loads the length of the IPv4 header at the offset into the index register. */
+const loadIpv4Length = (operand: number): LabeledInstruction => ({ code: 0xb1, operand })
 const jumpIfEqual = (operand: number, yes?: string, no?: string): LabeledInstruction =>
   omitUndefined({ code: 0x15, operand, yes, no })
 const jumpIfAnyBit = 0x45
@@ -24,8 +39,11 @@ const end: readonly LabeledInstruction[] = [
   { name: "refuse", code: 0x06, operand: 0 },
   { name: "accept", code: 0x06, operand: 0x40000 },
 ]
+
 const [arp, ipv4, ipv6] = [0x0806, 0x0800, 0x86dd]
 const [icmpv6, tcp, udp] = [58, 6, 17]
+const ndpTypes = { routerSolicitation: 133, routerAdvertisement: 134, solicitation: 135, advertisement: 136 }
+const fragmentOffsetMask = 0x1fff
 const bgpPort = 179
 const bfdPorts = [3784, 3785, 4784]
 
@@ -39,7 +57,6 @@ export function compileCaptureFilter({ address, gossip }: PacketCaptureFilter): 
 /** SKF_AD_OFF + SKF_AD_PROTOCOL: a load from this offset gives the EtherType. */
 const etherTypeOffset = 0xfffff000
 const finSynOrRst = 0x07
-const udpHeaderBytes = 8
 
 /**
  * Compiles a filter for TCP segments with SYN, FIN or RST and for empty UDP datagrams, from or to the address. The packets
@@ -48,23 +65,24 @@ const udpHeaderBytes = 8
 export function compileHandshakeFilter(address: string): Buffer | undefined {
   const bytes = parseAddressBytes(address)
   if (bytes === undefined) return undefined
-  const { type, protocol, source, loadHeaderLength } =
+
+  const { type, header, loadHeaderLength } =
     bytes.length === 4
-      ? { type: ipv4, protocol: 9, source: 12, loadHeaderLength: { ...headerLength, operand: 0 } }
-      : { type: ipv6, protocol: 6, source: 8, loadHeaderLength: { code: loadIndex, operand: 40 } }
+      ? { type: ipv4, header: ipv4Header, loadHeaderLength: loadIpv4Length(0) }
+      : { type: ipv6, header: ipv6Header, loadHeaderLength: { code: loadIndex, operand: ipv6Header.bytes } }
   return resolveLabels([
     loadAt("word", etherTypeOffset),
     jumpIfEqual(type, undefined, "refuse"),
     loadHeaderLength,
-    loadAt("byte", protocol),
+    loadAt("byte", header.protocol),
     jumpIfEqual(tcp, "flags"),
     jumpIfEqual(udp, undefined, "refuse"),
-    loadAt("halfWordBehindHeader", 4),
-    jumpIfEqual(udpHeaderBytes, "source", "refuse"),
-    loadAt("byteBehindHeader", 13, "flags"),
+    loadAt("halfWordBehindHeader", udpHeader.length),
+    jumpIfEqual(udpHeader.bytes, "source", "refuse"),
+    loadAt("byteBehindHeader", tcpHeader.flags, "flags"),
     { code: jumpIfAnyBit, operand: finSynOrRst, no: "refuse" },
-    ...acceptIfEqual(bytes, source, "source", "destination"),
-    ...acceptIfEqual(bytes, source + bytes.length, "destination", "refuse"),
+    ...acceptIfEqual(bytes, header.source, "source", "destination"),
+    ...acceptIfEqual(bytes, header.destination, "destination", "refuse"),
     ...end,
   ])
 }
@@ -92,15 +110,24 @@ interface Layout {
 }
 const ipv4Layout: Layout = {
   addressBytes: 4,
-  protocol: 23,
-  source: { address: 26, port: loadAt("halfWordBehindHeader", 14) },
-  destination: { address: 30, port: loadAt("halfWordBehindHeader", 16) },
+  protocol: behindEthernet(ipv4Header.protocol),
+  source: {
+    address: behindEthernet(ipv4Header.source),
+    port: loadAt("halfWordBehindHeader", behindEthernet(portFields.source)),
+  },
+  destination: {
+    address: behindEthernet(ipv4Header.destination),
+    port: loadAt("halfWordBehindHeader", behindEthernet(portFields.destination)),
+  },
 }
 const ipv6Layout: Layout = {
   addressBytes: 16,
-  protocol: 20,
-  source: { address: 22, port: loadAt("halfWord", 54) },
-  destination: { address: 38, port: loadAt("halfWord", 56) },
+  protocol: behindEthernet(ipv6Header.protocol),
+  source: { address: behindEthernet(ipv6Header.source), port: loadAt("halfWord", behindIpv6(portFields.source)) },
+  destination: {
+    address: behindEthernet(ipv6Header.destination),
+    port: loadAt("halfWord", behindIpv6(portFields.destination)),
+  },
 }
 
 /** Returns BPF code that matches the speaker's gossip packets by both IP address and port, as other programs may use the port. */
@@ -140,35 +167,36 @@ const matchPorts = (layout: Layout, gossip: PacketCaptureFilter["gossip"]): read
 ]
 
 const buildIpv4Program = (bytes: Uint8Array, gossip: PacketCaptureFilter["gossip"]): readonly LabeledInstruction[] => [
-  loadAt("halfWord", 12),
+  loadAt("halfWord", ethernetHeader.etherType),
   jumpIfEqual(arp, "sender"),
   jumpIfEqual(ipv4, undefined, "refuse"),
   // Load the IPv4 fragment offset, and reject all fragments but the first. Later fragments contain no ports.
-  loadAt("halfWord", 20),
-  { code: jumpIfAnyBit, operand: 0x1fff, yes: "refuse" },
-  headerLength,
+  loadAt("halfWord", behindEthernet(ipv4Header.fragment)),
+  { code: jumpIfAnyBit, operand: fragmentOffsetMask, yes: "refuse" },
+  loadIpv4Length(ethernetHeader.bytes),
   ...matchPorts(ipv4Layout, gossip),
-  ...acceptIfEqual(bytes, 26, "source", "destination"),
-  ...acceptIfEqual(bytes, 30, "destination", "refuse"),
-  ...acceptIfEqual(bytes, 28, "sender", "target"),
-  ...acceptIfEqual(bytes, 38, "target", "refuse"),
+  ...acceptIfEqual(bytes, ipv4Layout.source.address, "source", "destination"),
+  ...acceptIfEqual(bytes, ipv4Layout.destination.address, "destination", "refuse"),
+  ...acceptIfEqual(bytes, behindEthernet(arpHeader.senderIp), "sender", "target"),
+  ...acceptIfEqual(bytes, behindEthernet(arpHeader.targetIp), "target", "refuse"),
   ...end,
 ]
 
 /** Builds the BPF capture filter for an IPv6 address, including NDP (RFC 4861 §4). Extension headers are not supported. */
 const buildIpv6Program = (bytes: Uint8Array, gossip: PacketCaptureFilter["gossip"]): readonly LabeledInstruction[] => [
-  loadAt("halfWord", 12),
+  loadAt("halfWord", ethernetHeader.etherType),
   jumpIfEqual(ipv6, undefined, "refuse"),
-  loadAt("byte", 20),
+  loadAt("byte", ipv6Layout.protocol),
   jumpIfEqual(icmpv6, "icmpv6"),
   ...matchPorts(ipv6Layout, gossip),
-  loadAt("byte", 54, "icmpv6"),
-  ...[133, 134].map((type) => jumpIfEqual(type, "source")),
-  jumpIfEqual(135, "target"),
-  jumpIfEqual(136, "target", "refuse"),
-  ...acceptIfEqual(bytes, 62, "target", "source"),
-  ...acceptIfEqual(bytes, 22, "source", "destination"),
-  ...acceptIfEqual(bytes, 38, "destination", "refuse"),
+  loadAt("byte", behindIpv6(ndpHeader.type), "icmpv6"),
+  jumpIfEqual(ndpTypes.routerSolicitation, "source"),
+  jumpIfEqual(ndpTypes.routerAdvertisement, "source"),
+  jumpIfEqual(ndpTypes.solicitation, "target"),
+  jumpIfEqual(ndpTypes.advertisement, "target", "refuse"),
+  ...acceptIfEqual(bytes, behindIpv6(ndpHeader.target), "target", "source"),
+  ...acceptIfEqual(bytes, ipv6Layout.source.address, "source", "destination"),
+  ...acceptIfEqual(bytes, ipv6Layout.destination.address, "destination", "refuse"),
   ...end,
 ]
 
