@@ -135,18 +135,9 @@ async function handOver(
   )
   const durationMs = Math.round(clock.monotonicMs() - fromMs)
 
-  if (done.ok)
-    context.log.info("other nodes have taken over this node's addresses", {
-      ...logFields,
-      services: handoverCount,
-      durationMs,
-    })
-  else
-    context.log.warn("timed out waiting for other nodes to take over this node's addresses", {
-      ...logFields,
-      services: handoverCount,
-      durationMs,
-    })
+  const fields = { ...logFields, services: handoverCount, durationMs }
+  if (done.ok) context.log.info("other nodes have taken over this node's addresses", fields)
+  else context.log.warn("timed out waiting for other nodes to take over this node's addresses", fields)
 }
 
 /** Closes BGP before BFD, because a router may treat the end of BFD as a path failure. */

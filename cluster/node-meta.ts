@@ -48,34 +48,36 @@ function encodeMetaSections(
   if (lastResort !== undefined) add(types.lastResort, [lastResortReasons.indexOf(lastResort)])
   if (missingInterfaces !== undefined)
     add(types.missingInterfaces, encodeTags(missingInterfaces.slice(0, maxDown.interfaces)))
+  if (downLinks !== undefined) add(types.downLinks, encodeDownLinks(downLinks))
 
-  if (downLinks !== undefined) {
-    const tags = downLinks.interfaces.slice(0, maxDown.interfaces)
-    const prefixes = downLinks.subnets.slice(0, maxDown.subnets).flatMap((subnet) => encodeSubnet(subnet) ?? [])
-    // Write the number of failed interfaces, a two-byte hash of each name, and then the unreachable subnets.
-    // A subnet list starts with a flag byte, where 1 means "not truncated".
-    add(types.downLinks, [tags.length, ...encodeTags(tags), 1, ...prefixes])
-  }
-
-  if (subnets !== undefined) {
-    // The first byte is 1 if the list of subnets is complete, and 0 if it is truncated.
-    const content = [1]
-    for (const subnet of subnets.list) {
-      const encoded = encodeSubnet(subnet)
-      if (encoded === undefined) continue
-      if (content.length + encoded.length > Math.min(maxSubnetBytes, budgetBytes - bytes.length - headBytes)) {
-        content[0] = 0
-        break
-      }
-      content.push(...encoded)
-    }
-    if (!subnets.complete) content[0] = 0
-    add(types.subnets, content)
-  }
-
+  if (subnets !== undefined) add(types.subnets, encodeSubnets(subnets, budgetBytes - bytes.length - headBytes))
   const encoded = encodeAddresses(addresses ?? [], budgetBytes - bytes.length - headBytes)
   if (encoded.length > 0) add(types.addresses, encoded)
   return bytes
+}
+
+function encodeDownLinks(downLinks: NonNullable<Sections["downLinks"]>): readonly number[] {
+  const tags = downLinks.interfaces.slice(0, maxDown.interfaces)
+  const prefixes = downLinks.subnets.slice(0, maxDown.subnets).flatMap((subnet) => encodeSubnet(subnet) ?? [])
+  // Write the number of failed interfaces, a two-byte hash of each name, and then the unreachable subnets.
+  // A subnet list starts with a flag byte, where 1 means "not truncated".
+  return [tags.length, ...encodeTags(tags), 1, ...prefixes]
+}
+
+function encodeSubnets(subnets: NodeMetaSubnets, budgetBytes: number): readonly number[] {
+  // The first byte is 1 if the list of subnets is complete, and 0 if it is truncated.
+  const content = [1]
+  for (const subnet of subnets.list) {
+    const encoded = encodeSubnet(subnet)
+    if (encoded === undefined) continue
+    if (content.length + encoded.length > Math.min(maxSubnetBytes, budgetBytes)) {
+      content[0] = 0
+      break
+    }
+    content.push(...encoded)
+  }
+  if (!subnets.complete) content[0] = 0
+  return content
 }
 
 /**

@@ -180,11 +180,13 @@ export class GossipStreams {
       const decoder = new StreamDecoder(this.#getSecurity(to.address), "reply", computeStreamLimits(maxRingSize))
       const key = peerKeys.getKey(to.address)
       let isReplaced = false
+
       return network.connectTcp(target, {
         opened: () => {
           this.hasConnected = true
           stream.connection?.send(this.#encode(message, "request", to.address))
         },
+
         data: (bytes) => {
           const result = stream.hasReceived || isReplaced ? undefined : decoder.push(bytes)
           // The peer may have rejected the request because it uses a different encryption key.
@@ -196,6 +198,7 @@ export class GossipStreams {
           } else if (result?.ok) settle(() => on.reply(exchange, result.value))
           else if (result) settle(() => on.noReply(exchange, `invalid reply: ${result.error.kind}`))
         },
+
         closed: (error) => {
           if (isReplaced) return
           const closeReason = decoder.hasStarted

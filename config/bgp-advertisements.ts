@@ -107,16 +107,7 @@ function readAdvertisement(
   for (const { field, value, bits, family } of lengths)
     if (value > bits) addError(field, `invalid aggregation length ${value} for ${family}`)
 
-  const resolved = new Map<string, BgpCommunity>()
-  for (const text of communities) {
-    const community = resolveCommunity(text, aliases)
-    if (community.ok) resolved.set(community.value.text, community.value)
-    else {
-      const error = `${community.error}\ninvalid community ${quoteGoString(text)} in BGP advertisement`
-      addError("communities", error, mayBeCommunityAlias(text) ? "referenced-object-missing" : undefined)
-    }
-  }
-
+  const resolved = resolveCommunities(communities, aliases, addError)
   const med = readIntegerAnnotation(annotations, `${apiGroup}/med`, { from: 0, to: 4_294_967_295 }, addError)
   const unsupported = `${apiGroup}/as-path-prepend`
   // Ignoring it would make a backup path as good as the main one.
@@ -130,12 +121,26 @@ function readAdvertisement(
     aggregationLength,
     aggregationLengthV6,
     localPref,
-    communities: [...resolved.values()].sort(compareCommunities).map(({ text }) => text),
+    communities: resolved,
     med,
     prepend: spec.asPathPrepend || undefined,
     peers,
     serviceSelectors: parseServiceSelectors(name, spec, addError),
   })
+}
+
+/** Returns the valid communities, sorted and without duplicates. */
+function resolveCommunities(communities: readonly string[], aliases: CommunityAliases, addError: AddError): string[] {
+  const resolved = new Map<string, BgpCommunity>()
+  for (const text of communities) {
+    const community = resolveCommunity(text, aliases)
+    if (community.ok) resolved.set(community.value.text, community.value)
+    else {
+      const error = `${community.error}\ninvalid community ${quoteGoString(text)} in BGP advertisement`
+      addError("communities", error, mayBeCommunityAlias(text) ? "referenced-object-missing" : undefined)
+    }
+  }
+  return [...resolved.values()].sort(compareCommunities).map(({ text }) => text)
 }
 
 /** Returns the pool's entries that are smaller than the aggregate. Its route would attract traffic for addresses outside the pool. */

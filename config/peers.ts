@@ -47,17 +47,9 @@ function readPeer(
 ): Peer | undefined {
   const { name, annotations } = resource
   const spec = readLikeFrr(resource.spec)
-  const { myASN, peerASN = 0, dynamicASN = "", peerAddress = "", interface: device = "", nodeSelectors = [] } = spec
+  const { myASN, peerASN = 0, dynamicASN = "", interface: device = "", nodeSelectors = [] } = spec
 
-  if (myASN === 0) addError("myASN", "missing local ASN")
-  if (peerASN === 0 && dynamicASN === "") addError("peerASN", "missing peer ASN and dynamicASN")
-  if (peerASN !== 0 && dynamicASN !== "") addError("dynamicASN", "both peer ASN and dynamicASN specified")
-  if (!isDynamic(dynamicASN) && dynamicASN !== "") addError("dynamicASN", `invalid dynamicASN ${dynamicASN}`)
-  if (spec.ebgpMultiHop === true && peerASN === myASN)
-    addError("ebgpMultiHop", "invalid ebgp-multihop parameter set for an ibgp peer")
-  if (peerAddress === "" && device === "") addError("peerAddress", "peer has no Address or Interface specified")
-  if (peerAddress !== "" && device !== "") addError("interface", "peer has both Address and Interface specified")
-
+  checkIdentity(spec, addError)
   const timers = parsePeerTimers(spec, (field, text) => addError(field, `invalid BGPPeer timers: ${text}`))
 
   const readIp = (field: "peerAddress" | "routerID" | "sourceAddress", label: string): Ip | undefined => {
@@ -112,6 +104,20 @@ function readPeer(
     isPasswordUnread: (password === undefined && Boolean(spec.passwordSecret?.name)) || undefined,
     multihop: spec.ebgpMultiHop || undefined,
   })
+}
+
+/** Checks the fields that say who the two sides are: their AS numbers, and the peer's address or interface. */
+function checkIdentity(spec: BgpPeerResource["spec"], addError: AddError): void {
+  const { myASN, peerASN = 0, dynamicASN = "", peerAddress = "", interface: device = "" } = spec
+  if (myASN === 0) addError("myASN", "missing local ASN")
+  if (peerASN === 0 && dynamicASN === "") addError("peerASN", "missing peer ASN and dynamicASN")
+  if (peerASN !== 0 && dynamicASN !== "") addError("dynamicASN", "both peer ASN and dynamicASN specified")
+  if (!isDynamic(dynamicASN) && dynamicASN !== "") addError("dynamicASN", `invalid dynamicASN ${dynamicASN}`)
+  if (spec.ebgpMultiHop === true && peerASN === myASN)
+    addError("ebgpMultiHop", "invalid ebgp-multihop parameter set for an ibgp peer")
+
+  if (peerAddress === "" && device === "") addError("peerAddress", "peer has no Address or Interface specified")
+  if (peerAddress !== "" && device !== "") addError("interface", "peer has both Address and Interface specified")
 }
 
 /** A session carries only the family of its peer's address, unless it is unnumbered or the BGPPeer asks for both. */

@@ -99,12 +99,17 @@ function resolvePeer(peer: Peer, host: HostFacts | undefined, last: LastValues |
     resolved = { ...resolved, ...values }
   }
 
+  return applyResolved(peer, resolved)
+}
+
+/** Returns the peer with this node's values in its session, or why they cannot be used. */
+function applyResolved(peer: Peer, resolved: ResolvedFields): Result<Peer, string> {
   const { session, frr } = peer
   const { peerAddress: address = session.address, routerID, ...same } = resolved
   // FRR 8.4 never dials a link-local address, and frr-k8s has no field for its interface. Unnumbered BGP makes FRR send Router
   // Advertisements, which would mislead the other hosts of a shared segment, so the user must ask for it.
   const device = frr && same.interface
-  if (device !== undefined && peer.from.peerAddress?.name === "")
+  if (device !== undefined && peer.from?.peerAddress?.name === "")
     return err(
       `FRR reaches the link-local gateway ${address} only by unnumbered BGP. If ${device} leads to no other host, use default-gateway:${device}`,
     )

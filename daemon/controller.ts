@@ -13,8 +13,8 @@ import { createControllerEndpoints } from "./controller-endpoints.ts"
 import { startHistory } from "./history.ts"
 import { ensureGossipKey } from "./gossip-key.ts"
 import { readDeadNodeOptions } from "./dead-nodes.ts"
-import { restrictStore, restrictToLeader, createLeadership } from "./leadership.ts"
-import { runUntilStopped, connectToCluster } from "./run.ts"
+import { restrictStore, restrictToLeader, createLeadership, type Leadership } from "./leadership.ts"
+import { runUntilStopped, connectToCluster, type Daemon } from "./run.ts"
 import { startWebhooks, readWebhookMode } from "./webhooks.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import { retentionConfigMap } from "../config/address-records.ts"
@@ -64,53 +64,18 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
   }
   checkConnection()
 
-  const addresses = flags.text("initial-addresses")
-  const initialPool =
-    addresses === ""
-      ? undefined
-      : createInitialPoolWriter({
-          cluster,
-          namespace,
-          addresses,
-          hasSources: flags.boolean("address-sources"),
-          mayWrite: leadership.mayWrite,
-          reportError: (error) => api.reportValuesError(error),
-          log,
-          time: systemTime,
-        })
-
+  const initialPool = configureInitialPool(daemon, flags, leadership)
   if (isAllocator) {
     // Standby controllers watch too, so that their cache is already filled when they become the leader.
     const synced = new Promise<void>((resolve) => {
       api.watch({ services: true, configuration: true }, { synced: resolve })
     }).then(() => (isSynced = true))
-
-    let allocatorStarts = 0
-    const isLeader = () => leadership.role() === "leader"
     system.spawn({
       id: "dead-nodes",
       actor: deadNodesActor,
       config: { api, ...deadNodes, isLeader: leadership.isLeading },
     })
-
-    const retention = {
-      durationMs: retentionMs,
-      store: restrictStore(openConfigMapStore(cluster, namespace, retentionConfigMap, log), leadership.maySave),
-    }
-    const controller = system.spawn({
-      id: "controller",
-      actor: controllerActor,
-      config: omitUndefined({
-        api: restrictToLeader(api, leadership),
-        renewLease: leadership.renew,
-        namespace,
-        isLeader,
-        hasPredecessor: () => allocatorStarts++ > 0 || leadership.term() > 0,
-        history: history.ref,
-        retention,
-        loadBalancerClass: flags.text("lb-class") || undefined,
-      }),
-    })
+    const controller = spawnController(daemon, flags, leadership, retentionMs)
 
     const beginWork = async () => {
       // The first list may be older than the predecessor's last write. The allocator lists again only after it has ended.
@@ -160,6 +125,54 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
     await api.stop()
     await cluster.close()
   }
+}
+
+/** Returns the writer of the pool that `--initial-addresses` asks for, if any. */
+function configureInitialPool({ context, cluster, api }: Daemon, flags: ControllerFlags, leadership: Leadership) {
+  const { log, namespace } = context
+  const addresses = flags.text("initial-addresses")
+  if (addresses === "") return undefined
+
+  return createInitialPoolWriter({
+    cluster,
+    namespace,
+    addresses,
+    hasSources: flags.boolean("address-sources"),
+    mayWrite: leadership.mayWrite,
+    reportError: (error) => api.reportValuesError(error),
+    log,
+    time: systemTime,
+  })
+}
+
+/** Starts the actor that assigns addresses while this controller is the leader. */
+function spawnController(
+  { context, system, cluster, api, history }: Daemon,
+  flags: ControllerFlags,
+  leadership: Leadership,
+  retentionMs: number,
+) {
+  const { log, namespace } = context
+  const retention = {
+    durationMs: retentionMs,
+    store: restrictStore(openConfigMapStore(cluster, namespace, retentionConfigMap, log), leadership.maySave),
+  }
+
+  let allocatorStarts = 0
+  return system.spawn({
+    id: "controller",
+    actor: controllerActor,
+    config: omitUndefined({
+      api: restrictToLeader(api, leadership),
+      renewLease: leadership.renew,
+      namespace,
+      isLeader: () => leadership.role() === "leader",
+      hasPredecessor: () => allocatorStarts++ > 0 || leadership.term() > 0,
+      history: history.ref,
+      retention,
+      loadBalancerClass: flags.text("lb-class") || undefined,
+    }),
+  })
 }
 
 /** Parses a Go duration or a number of days such as `7d`. */

@@ -66,7 +66,6 @@ export const queryStatus = (system: ActorSystem, query: StatusQuery = { services
 
 /** Returns the speaker's readiness check, metrics and debug routes. */
 export function createSpeakerEndpoints({ context, system, cluster, api }: Daemon, parts: SpeakerParts): Endpoints {
-  const bgpReadiness = createBgpReadiness(systemTime, parts.takenOver)
   const queryDrainStatus = async () => {
     const [status, connections] = await Promise.all([
       querySpeaker<DrainStatus>(system, (replyTo) => ({ kind: "drain-status", replyTo })),
@@ -83,39 +82,13 @@ export function createSpeakerEndpoints({ context, system, cluster, api }: Daemon
     ),
   )
 
-  const findGossipError = ({ gossip }: SpeakerStatus) => (gossip === "unknown" ? parts.getGossipError() : undefined)
   const complete = (status: SpeakerStatus | undefined): SpeakerStatus | null =>
-    status === undefined ? null : omitUndefined({ ...status, nowMs: Date.now(), gossipError: findGossipError(status) })
-  let [lacksNetRaw, needsLayer2] = [false, false]
+    status === undefined
+      ? null
+      : omitUndefined({ ...status, nowMs: Date.now(), gossipError: findGossipError(status, parts) })
+
   return {
-    async getNotReadyReason() {
-      if (bgpReadiness.isReady() && !lacksNetRaw) return undefined
-
-      // Unlike a published value, a reply shows that the announcer has worked through its mailbox.
-      const status = await queryStatus(system)
-      lacksNetRaw ||= status?.lacksNetRaw === true
-      needsLayer2 = status === undefined ? needsLayer2 : status.layer2Duty !== undefined
-      if (lacksNetRaw && needsLayer2)
-        return "an L2Advertisement selects this node, but the speaker lacks the capability NET_RAW, so it cannot answer ARP or NDP"
-
-      if (bgpReadiness.isReady()) return undefined
-      if (!status?.synced) return "waiting for the initial sync with the API server"
-      const { configuration, gossip, awaitedPeers, sessions } = status
-      // Staying unready halts a rolling update, so the old speakers keep running with the last valid configuration.
-      if (!configuration.loaded) return "the configuration is invalid, and this speaker has never loaded a valid one"
-
-      // A rolling update must not stop the next speaker before this one can take over its addresses.
-      const hasJoined = gossip === "off" || (gossip !== "unknown" && gossip.settled)
-      if (!hasJoined)
-        return (
-          findGossipError(status) ??
-          parts.secret?.getWaitReason() ??
-          "the speaker has not joined the gossip cluster yet"
-        )
-
-      if (status.layer2Duty === "starting") return "waiting for the layer 2 thread"
-      return bgpReadiness.getWaitReason(awaitedPeers, sessions)
-    },
+    getNotReadyReason: createReadinessCheck(system, parts),
 
     async exportMetrics(to) {
       probeEndpoint.metrics(to)
@@ -167,6 +140,43 @@ export function createSpeakerEndpoints({ context, system, cluster, api }: Daemon
     ],
   }
 }
+
+function createReadinessCheck(system: ActorSystem, parts: SpeakerParts): Endpoints["getNotReadyReason"] {
+  const bgpReadiness = createBgpReadiness(systemTime, parts.takenOver)
+  let [lacksNetRaw, needsLayer2] = [false, false]
+
+  return async () => {
+    if (bgpReadiness.isReady() && !lacksNetRaw) return undefined
+
+    // Unlike a published value, a reply shows that the announcer has worked through its mailbox.
+    const status = await queryStatus(system)
+    lacksNetRaw ||= status?.lacksNetRaw === true
+    needsLayer2 = status === undefined ? needsLayer2 : status.layer2Duty !== undefined
+    if (lacksNetRaw && needsLayer2)
+      return "an L2Advertisement selects this node, but the speaker lacks the capability NET_RAW, so it cannot answer ARP or NDP"
+
+    if (bgpReadiness.isReady()) return undefined
+    if (!status?.synced) return "waiting for the initial sync with the API server"
+    const { configuration, gossip, awaitedPeers, sessions } = status
+    // Staying unready halts a rolling update, so the old speakers keep running with the last valid configuration.
+    if (!configuration.loaded) return "the configuration is invalid, and this speaker has never loaded a valid one"
+
+    // A rolling update must not stop the next speaker before this one can take over its addresses.
+    const hasJoined = gossip === "off" || (gossip !== "unknown" && gossip.settled)
+    if (!hasJoined)
+      return (
+        findGossipError(status, parts) ??
+        parts.secret?.getWaitReason() ??
+        "the speaker has not joined the gossip cluster yet"
+      )
+
+    if (status.layer2Duty === "starting") return "waiting for the layer 2 thread"
+    return bgpReadiness.getWaitReason(awaitedPeers, sessions)
+  }
+}
+
+const findGossipError = ({ gossip }: SpeakerStatus, parts: SpeakerParts) =>
+  gossip === "unknown" ? parts.getGossipError() : undefined
 
 const parseStatusQuery = (query: URLSearchParams): StatusQuery =>
   omitUndefined({

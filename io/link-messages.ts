@@ -43,28 +43,8 @@ export function withIcmpv6Socket(
   if (fd < 0) return syscallError("cannot open an ICMPv6 socket", fd)
 
   try {
-    const bound = setTcpOptions(fd, { device }, "::")
-    if (!bound.ok) return bound
-
-    // A hop limit of 255 proves that the message comes from this link (RFC 4861 §6.1).
-    const hops = setIntegerOption(
-      fd,
-      socketLevel.ipv6,
-      ipv6Option.multicastHops,
-      255,
-      "cannot set the hop limit of an ICMPv6 socket",
-    )
-    if (!hops.ok) return hops
-
-    // This host must not receive its own Router Advertisements.
-    const loop = setIntegerOption(
-      fd,
-      socketLevel.ipv6,
-      ipv6Option.multicastLoop,
-      0,
-      "cannot disable multicast loopback on an ICMPv6 socket",
-    )
-    if (!loop.ok) return loop
+    const configured = restrictToLink(fd, device)
+    if (!configured.ok) return configured
 
     return use({
       bindTo(address) {
@@ -86,6 +66,30 @@ export function withIcmpv6Socket(
   } finally {
     closeDescriptor(fd)
   }
+}
+
+function restrictToLink(fd: number, device: string): SyscallResult<void> {
+  const bound = setTcpOptions(fd, { device }, "::")
+  if (!bound.ok) return bound
+
+  // A hop limit of 255 proves that the message comes from this link (RFC 4861 §6.1).
+  const hops = setIntegerOption(
+    fd,
+    socketLevel.ipv6,
+    ipv6Option.multicastHops,
+    255,
+    "cannot set the hop limit of an ICMPv6 socket",
+  )
+  if (!hops.ok) return hops
+
+  // This host must not receive its own Router Advertisements.
+  return setIntegerOption(
+    fd,
+    socketLevel.ipv6,
+    ipv6Option.multicastLoop,
+    0,
+    "cannot disable multicast loopback on an ICMPv6 socket",
+  )
 }
 
 function encodeScopedAddress(address: string, index: number): Uint8Array | undefined {

@@ -110,14 +110,33 @@ const concatenate = (...parts: readonly { 4: number; 5: number }[]) => ({
 /** Replaces the table by one with the rules and empty sets. */
 function encodeTable(id: TableId, interfaceIndex: number, probePort: number): readonly Uint8Array[] {
   const add = (type: number, attributes?: Attributes) => encode(id, type, attributes, addFlags)
-  const { type, bytes } = families[id.family]
+  const chains = Object.entries(buildPassRules(id.family, interfaceIndex, probePort))
+  const hook = { 4: { 1: 0, 2: priority }, 7: "filter" }
+  return [
+    ...encodeRemoval(id),
+    add(nftType.newTable),
+    ...["passed", "limited"].map((counter) => add(nftType.newObject, { 2: counter, 3: counterType, 4: {} })),
+    ...Object.entries(defineSets(id.family)).map(([set, attributes], index) =>
+      add(nftType.newSet, { 2: set, 10: index, ...attributes }),
+    ),
+    ...chains.map(([chain]) => add(nftType.newChain, { 3: chain, ...(chain === "prerouting" && hook) })),
+    ...chains.flatMap(([chain, rules]) => rules.map((rule) => add(nftType.newRule, { 2: chain, 4: rule.flat() }))),
+  ]
+}
+
+/**
+ * Returns the attributes of each set, by the set's name. They are numbered as NFTA_SET_*: 3 is the flags, 4 and 5 the key's type
+ * and length, 6 and 7 those of a map's value, 9 the size, 11 the timeout, and 13 a note for `nft list`.
+ */
+function defineSets(family: TableId["family"]): Record<string, Attributes> {
+  const { type, bytes } = families[family]
   const address = { 4: type, 5: bytes }
   const port = { 4: keyTypes.port, 5: 2 }
   const mac = { 4: keyTypes.mac, 5: 6 }
   const toAddress = { 3: setFlags.map, 6: type, 7: bytes }
   const filledByRules = (timeoutMs: number) => ({ 3: setFlags.timeout | setFlags.dynamic, 11: BigInt(timeoutMs) })
 
-  const sets: Record<string, Attributes> = {
+  return {
     lease: {
       3: setFlags.timeout,
       4: keyTypes.interfaceName,
@@ -137,19 +156,6 @@ function encodeTable(id: TableId, interfaceIndex: number, probePort: number): re
     flows: { ...concatenate(address, address, port, port), ...filledByRules(flows.timeoutMs), 9: { 1: flows.size } },
     flooded: { ...address, ...filledByRules(floodMs) },
   }
-
-  const chains = Object.entries(buildPassRules(id.family, interfaceIndex, probePort))
-  const hook = { 4: { 1: 0, 2: priority }, 7: "filter" }
-  return [
-    ...encodeRemoval(id),
-    add(nftType.newTable),
-    ...["passed", "limited"].map((counter) => add(nftType.newObject, { 2: counter, 3: counterType, 4: {} })),
-    ...Object.entries(sets).map(([set, attributes], index) =>
-      add(nftType.newSet, { 2: set, 10: index, ...attributes }),
-    ),
-    ...chains.map(([chain]) => add(nftType.newChain, { 3: chain, ...(chain === "prerouting" && hook) })),
-    ...chains.flatMap(([chain, rules]) => rules.map((rule) => add(nftType.newRule, { 2: chain, 4: rule.flat() }))),
-  ]
 }
 
 function encodeChanges(id: TableId, { deleted, added }: ElementChanges): readonly Uint8Array[] {

@@ -178,7 +178,19 @@ class ThreadHost {
     const worker = new Worker(new URL(url), { name: id, workerData: startData, trackUnmanagedFds: false })
     this.#worker = worker
     this.#newThreadIds = [...listThreadIds().difference(oldThreadIds)]
+    this.#connect(worker, instance)
 
+    this.#ping()
+    await new Promise<void>((resolve) => {
+      this.#resolveStart = resolve
+    })
+    // Node.js delivers a worker's last messages together with its exit, so it may be ready and gone at once.
+    if (this.#exit !== undefined) throw new Error(this.#exit.error ?? `the worker thread "${id}" exited during startup`)
+  }
+
+  /** Routes messages to and from the worker, and listens for its errors and its exit. */
+  #connect(worker: Worker, instance: ThreadProxy): void {
+    const { id } = this.#thread
     const link = new ThreadPort({
       runtime: this.#runtime,
       post: (batch) => worker.postMessage(batch, []),
@@ -206,13 +218,6 @@ class ThreadHost {
       this.#reason ??= describeThrown(error)
     })
     worker.on("exit", (code) => this.#finish(`the worker thread exited with code ${code}`))
-
-    this.#ping()
-    await new Promise<void>((resolve) => {
-      this.#resolveStart = resolve
-    })
-    // Node.js delivers a worker's last messages together with its exit, so it may be ready and gone at once.
-    if (this.#exit !== undefined) throw new Error(this.#exit.error ?? `the worker thread "${id}" exited during startup`)
   }
 
   async #awaitUnlessCancelled(config: PromiseLike<unknown>): Promise<unknown> {

@@ -87,20 +87,10 @@ export class SourceSession {
     const isElsewhere = leased.length > 0 && !leased.some((ip) => subnets.some((subnet) => prefixContains(subnet, ip)))
     const within = completeWithin(parsePrefixes(request.within), isElsewhere ? [] : subnets)
 
-    const [prefix, router] = [parsePrefix(routerPrefix?.prefix ?? ""), parseIp(routerPrefix?.router ?? "")]
-    const known = prefix && router && { prefix, router }
     // Silence on a link that was down says nothing about the router.
     if (routerPrefix === undefined || isLinkBack) this.#tracker = idleTracker
     if (routerPrefix !== undefined)
-      this.#track({
-        kind: "configure",
-        settings: omitUndefined<TrackerSettings>({
-          length: routerPrefix.length,
-          within,
-          known,
-          isRouterGone: routerPrefix.routerGone,
-        }),
-      })
+      this.#track({ kind: "configure", settings: toTrackerSettings(routerPrefix, within) })
 
     const wanted = (dhcp?.leases ?? []).map((lease) =>
       omitUndefined<WantedLease>({ ...lease, address: parseIp(lease.address ?? "") }),
@@ -279,4 +269,13 @@ function selectInterface(
       ? "no Ethernet interface has the default route or the node's address. Set spec.interface."
       : `it has no Ethernet interface ${name}. Change spec.interface or spec.nodeSelectors.`,
   )
+}
+
+function toTrackerSettings(
+  request: NonNullable<SourceRequest["routerPrefix"]>,
+  within: TrackerSettings["within"],
+): TrackerSettings {
+  const [prefix, router] = [parsePrefix(request.prefix ?? ""), parseIp(request.router ?? "")]
+  const known = prefix && router && { prefix, router }
+  return omitUndefined<TrackerSettings>({ length: request.length, within, known, isRouterGone: request.routerGone })
 }

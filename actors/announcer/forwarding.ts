@@ -29,12 +29,7 @@ export function findForwardingFaults(
   host: Pick<HostNetworkConfigReader, "addresses" | "isForwarding">,
   only?: ServiceKey,
 ): readonly ForwardingFault[] {
-  const links = host.addresses().flatMap((link) => {
-    const subnet = parsePrefix(link.cidr ?? "")
-    // kube-proxy in IPVS mode assigns the Services' addresses, as host addresses.
-    return subnet === undefined || /^127\.|\.\d+\/32$|\/128$/.test(link.cidr ?? "") ? [] : { ...link, subnet }
-  })
-
+  const links = listLinks(host.addresses())
   const devices = [...new Set(links.map(({ device }) => device))]
   const listOff = (family: IpFamily) => new Set(devices.filter((name) => host.isForwarding(name, family) === false))
   const off = { ipv4: listOff("ipv4"), ipv6: listOff("ipv6") }
@@ -67,6 +62,13 @@ export function findForwardingFaults(
   }
   return [...faults.values()]
 }
+
+const listLinks = (addresses: readonly HostAddress[]): readonly Link[] =>
+  addresses.flatMap((link) => {
+    const subnet = parsePrefix(link.cidr ?? "")
+    // kube-proxy in IPVS mode assigns the Services' addresses, as host addresses.
+    return subnet === undefined || /^127\.|\.\d+\/32$|\/128$/.test(link.cidr ?? "") ? [] : { ...link, subnet }
+  })
 
 /** For each way in, lists the interfaces on which the traffic may arrive: those in the subnet of the address or of a router. */
 function listEntrances(

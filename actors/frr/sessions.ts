@@ -64,7 +64,11 @@ export function buildFrrSessionReports(
       notification,
       prefixesSent = wanted.filter((candidate) => status.announced.has(candidate)).length,
     } = findFrrSession(peer, status) ?? {}
+
     const disabled = (["ipv4", "ipv6"] as const).filter((family) => !listSessionFamilies(session).includes(family))
+    // FRR does not report how its latest attempt ended.
+    const failure: BgpSessionReport["failure"] =
+      state === "established" ? undefined : notification && { kind: "other", notification }
 
     return omitUndefined<BgpSessionReport>({
       name,
@@ -75,13 +79,7 @@ export function buildFrrSessionReports(
       state,
       sinceMs,
       lastError,
-      // FRR does not report how its latest attempt ended.
-      failure:
-        session.unresolved !== undefined
-          ? { kind: "unresolved" }
-          : state === "established"
-            ? undefined
-            : notification && { kind: "other", notification },
+      failure: session.unresolved === undefined ? failure : { kind: "unresolved" },
       blockedFamilies:
         state === "established" && disabled.length > 0
           ? disabled.map((family) => ({ family, reason: "disabled" as const }))

@@ -19,7 +19,21 @@ export function buildProbeSubject(
   requestOptions: ProbeTargets,
 ): ProbeSubject {
   const { members, nodes } = cluster
+  const { endpoints, omittedEndpoints } = selectEndpoints(service, nodeName)
 
+  return omitUndefined({
+    addresses: service.addresses.slice(0, maxAddresses),
+    ports: service.ports.filter(({ protocol }) => protocol === "TCP" || protocol === "UDP").slice(0, maxPorts),
+    endpoints,
+    omittedEndpoints,
+    leader: findAnnouncingNode(service, requestOptions, members, nodes, nodeName),
+    nextHopAddresses: nodes.get(requestOptions.nextHop ?? "")?.internalIPs ?? [],
+    watch: requestOptions.watch,
+    sessions,
+  })
+}
+
+function selectEndpoints(service: ProbedService, nodeName: string) {
   // A sole endpoint on no node may be a placeholder with a stranger's address, as for Cilium's Gateways.
   // If it is real, every probe of the Service's address tests it.
   const isPlaceholder = service.endpoints.length === 1 && service.endpoints[0]?.nodeName === undefined
@@ -41,17 +55,7 @@ export function buildProbeSubject(
     endpoints.push(...ports.map((port): EndpointTarget => omitUndefined({ address, port, ready, node })))
     omittedEndpoints += tcpPorts.length - ports.length
   }
-
-  return omitUndefined({
-    addresses: service.addresses.slice(0, maxAddresses),
-    ports: service.ports.filter(({ protocol }) => protocol === "TCP" || protocol === "UDP").slice(0, maxPorts),
-    endpoints,
-    omittedEndpoints,
-    leader: findAnnouncingNode(service, requestOptions, members, nodes, nodeName),
-    nextHopAddresses: nodes.get(requestOptions.nextHop ?? "")?.internalIPs ?? [],
-    watch: requestOptions.watch,
-    sessions,
-  })
+  return { endpoints, omittedEndpoints }
 }
 
 function findAnnouncingNode(

@@ -117,60 +117,59 @@ function createConnection(
   /** Cancels the Send Hold Timer, which runs only while the socket's buffer is full. Undefined at other times. */
   let cancelSendHold: (() => void) | undefined
 
-  const tcp = startTcp({
-    opened() {
-      isConnected = true
-      if (ignoresInput) return
-      const event = buildOpenedEvent()
-      if (event === undefined) fail(noLocalAddressError)
-      else handlers.events([event])
-    },
+  const tcp: TcpConnection = startTcp({ opened: onOpened, data: onData, drained: onDrained, closed: onClosed })
 
-    data(bytes) {
-      if (ignoresInput) return
-      const frames = reader.push(bytes)
-      const events: BgpEvent[] = []
-      for (const message of frames.messages) {
-        const event = decodeEvent(message)
-        if (event === undefined) continue
-        // Merge a run of KEEPALIVEs, or of discarded UPDATEs, into one event. They only restart the hold timer, and a full
-        // routing table takes thousands of UPDATEs.
-        const onlyResetsHoldTimer =
-          event.kind === "keepalive" || (event.kind === "update" && event.update === undefined)
-        const isRepeat = onlyResetsHoldTimer && events.at(-1)?.kind === event.kind
-        if (!isRepeat) events.push(event)
-        if (event.kind === "protocol-error") return deliverLastEvents(events)
-      }
+  function onOpened(): void {
+    isConnected = true
+    if (ignoresInput) return
+    const event = buildOpenedEvent()
+    if (event === undefined) fail(noLocalAddressError)
+    else handlers.events([event])
+  }
 
-      if (frames.error !== undefined)
-        return deliverLastEvents([...events, { kind: "protocol-error", error: frames.error }])
-      if (events.length === 0) return
+  function onData(bytes: Uint8Array): void {
+    if (ignoresInput) return
+    const frames = reader.push(bytes)
+    const events: BgpEvent[] = []
+    for (const message of frames.messages) {
+      const event = decodeEvent(message)
+      if (event === undefined) continue
+      // Merge a run of KEEPALIVEs, or of discarded UPDATEs, into one event. They only restart the hold timer, and a full
+      // routing table takes thousands of UPDATEs.
+      const onlyResetsHoldTimer = event.kind === "keepalive" || (event.kind === "update" && event.update === undefined)
+      const isRepeat = onlyResetsHoldTimer && events.at(-1)?.kind === event.kind
+      if (!isRepeat) events.push(event)
+      if (event.kind === "protocol-error") return deliverLastEvents(events)
+    }
 
-      pendingChunks++
-      if (pendingChunks === maxPendingChunks) tcp.pause?.()
-      handlers.events(events)
-    },
+    if (frames.error !== undefined)
+      return deliverLastEvents([...events, { kind: "protocol-error", error: frames.error }])
+    if (events.length === 0) return
 
-    drained() {
-      stopSendHold()
-      if (!ignoresInput) handlers.drained()
-    },
+    pendingChunks++
+    if (pendingChunks === maxPendingChunks) tcp.pause?.()
+    handlers.events(events)
+  }
 
-    closed(error) {
-      isClosed = true
-      stopSendHold()
-      stopLinger()
-      if (!ignoresInput)
-        deliverLastEvents([
-          omitUndefined({
-            kind: "tcp-closed",
-            error: error && (isConnected ? describeLoss : explainConnect)(error),
-            errno: error?.code,
-          }),
-        ])
-      handlers.onClosed()
-    },
-  })
+  function onDrained(): void {
+    stopSendHold()
+    if (!ignoresInput) handlers.drained()
+  }
+
+  function onClosed(error?: NetworkError): void {
+    isClosed = true
+    stopSendHold()
+    stopLinger()
+    if (!ignoresInput)
+      deliverLastEvents([
+        omitUndefined({
+          kind: "tcp-closed",
+          error: error && (isConnected ? describeLoss : explainConnect)(error),
+          errno: error?.code,
+        }),
+      ])
+    handlers.onClosed()
+  }
 
   function deliverLastEvents(events: readonly BgpEvent[]): void {
     ignoresInput = true

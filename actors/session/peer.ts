@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from "node:util"
 import { ceaseSubcode } from "../../protocols/bgp/iana.ts"
 import { createCease, type BgpNotification } from "../../protocols/bgp/notification.ts"
 import { emptyRejectionCounts } from "../../protocols/bgp/rib-in.ts"
-import { createBgpSession } from "../../protocols/bgp/session.ts"
+import { type BgpEvent, createBgpSession } from "../../protocols/bgp/session.ts"
 import type { Actor } from "../../supervision/actor.ts"
 import { createMessageCounters } from "./counters.ts"
 import type { DesiredBgpPeer } from "./messages.ts"
@@ -90,16 +90,7 @@ function handle(state: PeerState, message: PeerMessage, context: PeerContext): P
       return dispatchEvent(state, { kind: `${message.timer}-timer` }, context)
     case "received":
       state.open.get(message.connection)?.acknowledge()
-      return message.events.reduce(
-        // Pass each received BGP event to its connection's state machine. Drop the event if that connection has closed.
-        (next, event) =>
-          next.connection === message.connection
-            ? dispatchEvent(next, event, context)
-            : next.second?.connectionId === message.connection
-              ? dispatchCollidingEvent(next, event, context)
-              : next,
-        state,
-      )
+      return message.events.reduce((next, event) => dispatchReceived(next, message.connection, event, context), state)
     case "gone": {
       const open = new Map(state.open)
       open.delete(message.connection)
@@ -111,6 +102,13 @@ function handle(state: PeerState, message: PeerMessage, context: PeerContext): P
     case "pump":
       return flushUpdates(state, context)
   }
+}
+
+/** Passes a received BGP event to its connection's state machine. Drops the event if that connection has closed. */
+function dispatchReceived(state: PeerState, connection: number, event: BgpEvent, context: PeerContext): PeerState {
+  if (state.connection === connection) return dispatchEvent(state, event, context)
+  if (state.second?.connectionId === connection) return dispatchCollidingEvent(state, event, context)
+  return state
 }
 
 function configure(state: PeerState, peer: DesiredBgpPeer, context: PeerContext): PeerState {

@@ -24,33 +24,33 @@ export function resolveBgpSession(
   retry: ConnectBackoff,
   network: SocketApi,
 ): Result<ResolvedBgpSession, string> {
-  const { myASN, peerASN, holdSeconds, keepaliveSeconds, connectSeconds, routerId, fallbackRouterId } = settings
+  const { myASN, peerASN, holdSeconds, keepaliveSeconds, routerId, fallbackRouterId } = settings
   if (settings.unresolved !== undefined) return err(settings.unresolved)
   const target = resolveTcpTarget(settings, network)
   if (!target.ok) return target
   if (routerId !== undefined && !isIpv4(routerId)) return err(`router ID "${routerId}" is not an IPv4 address`)
 
-  // If a connect time is configured, it is used as a constant ConnectRetryTime (RFC 4271 §8.2.1.4) instead of the back-off.
-  const connectMs = connectSeconds === undefined ? undefined : connectSeconds * 1000
-  const isPassive = settings.passive === true
   return ok({
     session: omitUndefined({
       myASN,
       peerASN,
       holdSeconds,
-      // Limit the retry delay of a passive BGP session, because the peer cannot reconnect during that delay.
-      retry: isPassive
-        ? { firstMs: retry.firstMs, maxMs: Math.min(retry.maxMs, maxPassiveIdleMs) }
-        : connectMs === undefined
-          ? retry
-          : { firstMs: connectMs, maxMs: connectMs },
-      passive: isPassive || undefined,
+      retry: selectBackoff(settings, retry),
+      passive: settings.passive === true || undefined,
       keepaliveSeconds,
       routerId: routerId as Ip | undefined,
       fallbackId: fallbackRouterId as Ip | undefined,
     }),
     target: target.value,
   })
+}
+
+function selectBackoff({ passive, connectSeconds }: BgpPeerSettings, retry: ConnectBackoff): ConnectBackoff {
+  // Limit the retry delay of a passive BGP session, because the peer cannot reconnect during that delay.
+  if (passive === true) return { firstMs: retry.firstMs, maxMs: Math.min(retry.maxMs, maxPassiveIdleMs) }
+  if (connectSeconds === undefined) return retry
+  // If a connect time is configured, it is used as a constant ConnectRetryTime (RFC 4271 §8.2.1.4) instead of the back-off.
+  return { firstMs: connectSeconds * 1000, maxMs: connectSeconds * 1000 }
 }
 
 function isIpv4(text: string): boolean {

@@ -47,22 +47,9 @@ export function parseFlags<F extends Flag>(
   args: readonly string[],
   env: Readonly<Record<string, string | undefined>>,
 ): Result<FlagValues<F>, string> {
-  const byName = new Map(flags.flatMap((flag) => [flag.name, flag.alias ?? flag.name].map((name) => [name, flag])))
-  const provided = new Map<string, string>()
-  for (let i = 0; i < args.length; i++) {
-    const arg = args[i] ?? ""
-    const parts = /^--?([^-=][^=]*)(?:=(.*))?$/s.exec(arg)
-    if (!parts) return err(`unexpected argument ${JSON.stringify(arg)}: flags begin with - or --`)
-    const name = parts[1] ?? ""
-    const flag = byName.get(name)
-    if (!flag) return err(`flag provided but not defined: -${name}${suggestFlag(name, flags)}`)
-    let value = parts[2]
-    if (value === undefined && flag.kind !== "boolean") {
-      value = args[++i]
-      if (value === undefined) return err(`flag needs an argument: -${name}`)
-    }
-    provided.set(flag.name, value ?? "true")
-  }
+  const parsed = parseArguments(flags, args)
+  if (!parsed.ok) return parsed
+  const provided = parsed.value
 
   const values = new Map<string, string>()
   for (const flag of flags) {
@@ -88,6 +75,28 @@ export function parseFlags<F extends Flag>(
     number: (name) => Number(text(name)),
     boolean: (name) => parseBoolean(text(name)) ?? false,
   })
+}
+
+/** Returns the text of each flag on the command line, by the flag's main name. */
+function parseArguments(flags: readonly Flag[], args: readonly string[]): Result<ReadonlyMap<string, string>, string> {
+  const byName = new Map(flags.flatMap((flag) => [flag.name, flag.alias ?? flag.name].map((name) => [name, flag])))
+  const provided = new Map<string, string>()
+  for (let i = 0; i < args.length; i++) {
+    const arg = args[i] ?? ""
+    const parts = /^--?([^-=][^=]*)(?:=(.*))?$/s.exec(arg)
+    if (!parts) return err(`unexpected argument ${JSON.stringify(arg)}: flags begin with - or --`)
+    const name = parts[1] ?? ""
+    const flag = byName.get(name)
+    if (!flag) return err(`flag provided but not defined: -${name}${suggestFlag(name, flags)}`)
+
+    let value = parts[2]
+    if (value === undefined && flag.kind !== "boolean") {
+      value = args[++i]
+      if (value === undefined) return err(`flag needs an argument: -${name}`)
+    }
+    provided.set(flag.name, value ?? "true")
+  }
+  return ok(provided)
 }
 
 function parseBoolean(text: string): boolean | undefined {

@@ -1,4 +1,4 @@
-import type { Runtime } from "node:inspector"
+import type { Profiler, Runtime } from "node:inspector"
 import { Session } from "node:inspector/promises"
 import { setTimeout } from "node:timers/promises"
 import { gzipSync } from "node:zlib"
@@ -70,9 +70,21 @@ async function recordCpuProfile(session: Session, durationMs: number): Promise<P
   const { profile } = await session.post("Profiler.stop")
   await session.post("Profiler.disable")
 
-  const { nodes, samples = [], timeDeltas = [] } = profile
-  const parents = new Map(nodes.flatMap(({ id, children = [] }) => children.map((child) => [child, id] as const)))
-  const byId = new Map(nodes.map((node) => [node.id, node]))
+  return {
+    valueTypes: [
+      ["samples", "count"],
+      ["cpu", "nanoseconds"],
+    ],
+    samples: collectCpuStacks(profile),
+    periodType: ["cpu", "nanoseconds"],
+    period: cpuPeriodUs * 1000,
+    startNs,
+    durationNs: BigInt(Math.round(durationMs * 1e6)),
+  }
+}
+
+/** Adds up V8's samples by call stack. */
+function collectCpuStacks({ nodes, samples = [], timeDeltas = [] }: Profiler.Profile): StackSample[] {
   const measured = new Map<number, { count: number; us: number }>()
   for (const [i, id] of samples.entries()) {
     const total = measured.get(id) ?? { count: 0, us: 0 }
@@ -82,6 +94,8 @@ async function recordCpuProfile(session: Session, durationMs: number): Promise<P
     measured.set(id, total)
   }
 
+  const parents = new Map(nodes.flatMap(({ id, children = [] }) => children.map((child) => [child, id] as const)))
+  const byId = new Map(nodes.map((node) => [node.id, node]))
   const stacks: StackSample[] = []
   for (const [id, { count, us }] of measured) {
     const frames: StackFrame[] = []
@@ -90,18 +104,7 @@ async function recordCpuProfile(session: Session, durationMs: number): Promise<P
     // Omit the samples in which the thread was idle, as Go's CPU profiles do.
     if (frames[0] !== undefined && frames[0].function !== "(idle)") stacks.push({ frames, values: [count, us * 1000] })
   }
-
-  return {
-    valueTypes: [
-      ["samples", "count"],
-      ["cpu", "nanoseconds"],
-    ],
-    samples: stacks,
-    periodType: ["cpu", "nanoseconds"],
-    period: cpuPeriodUs * 1000,
-    startNs,
-    durationNs: BigInt(Math.round(durationMs * 1e6)),
-  }
+  return stacks
 }
 
 async function readHeapProfile(session: Session): Promise<PprofProfile> {

@@ -37,40 +37,7 @@ export function exportAllocatorMetrics(
   exporter: MetricsExporter,
   { pools, services, addresses, reconciles, retention, renumbered }: AllocatorMetrics,
 ): void {
-  type Pool = AllocatorMetrics["pools"][number]
-  const toPoolSamples = (value: (pool: Pool) => bigint): MetricSamples =>
-    pools.map((pool) => [[pool.pool], Number(value(pool))])
-  const gauges: readonly (readonly [string, string, (pool: Pool) => bigint])[] = [
-    ["addresses_total", "Number of usable IP addresses, per pool", ({ total }) => total],
-    [
-      "ipv4_addresses_total",
-      "Number of usable IPv4 addresses, per pool",
-      ({ counters: { assigned, available } }) => assigned.ipv4 + available.ipv4,
-    ],
-    [
-      "ipv6_addresses_total",
-      "Number of usable IPv6 addresses, per pool",
-      ({ counters: { assigned, available } }) => assigned.ipv6 + available.ipv6,
-    ],
-    ["addresses_in_use_total", "Number of IP addresses in use, per pool", ({ inUse }) => inUse],
-    [
-      "ipv4_addresses_in_use_total",
-      "Number of IPv4 addresses in use, per pool",
-      ({ counters }) => counters.assigned.ipv4,
-    ],
-    [
-      "ipv6_addresses_in_use_total",
-      "Number of IPv6 addresses in use, per pool",
-      ({ counters }) => counters.assigned.ipv6,
-    ],
-    [
-      "services_allocated_total",
-      "Number of services with addresses of the pool, per pool",
-      ({ services }) => BigInt(services),
-    ],
-  ]
-  for (const [name, help, value] of gauges)
-    exporter.gauge(`metallb_allocator_${name}`, help, ["pool"], toPoolSamples(value))
+  exportPoolMetrics(exporter, pools)
 
   exporter.gauge(
     "troupe_retained_addresses",
@@ -115,6 +82,44 @@ export function exportAllocatorMetrics(
     [],
     toSingleSample(reconciles),
   )
+}
+
+function exportPoolMetrics(exporter: MetricsExporter, pools: AllocatorMetrics["pools"]): void {
+  type Pool = AllocatorMetrics["pools"][number]
+  const gauges: readonly (readonly [string, string, (pool: Pool) => bigint])[] = [
+    ["addresses_total", "Number of usable IP addresses, per pool", ({ total }) => total],
+    [
+      "ipv4_addresses_total",
+      "Number of usable IPv4 addresses, per pool",
+      ({ counters: { assigned, available } }) => assigned.ipv4 + available.ipv4,
+    ],
+    [
+      "ipv6_addresses_total",
+      "Number of usable IPv6 addresses, per pool",
+      ({ counters: { assigned, available } }) => assigned.ipv6 + available.ipv6,
+    ],
+    ["addresses_in_use_total", "Number of IP addresses in use, per pool", ({ inUse }) => inUse],
+    [
+      "ipv4_addresses_in_use_total",
+      "Number of IPv4 addresses in use, per pool",
+      ({ counters }) => counters.assigned.ipv4,
+    ],
+    [
+      "ipv6_addresses_in_use_total",
+      "Number of IPv6 addresses in use, per pool",
+      ({ counters }) => counters.assigned.ipv6,
+    ],
+    [
+      "services_allocated_total",
+      "Number of services with addresses of the pool, per pool",
+      ({ services }) => BigInt(services),
+    ],
+  ]
+
+  const toPoolSamples = (value: (pool: Pool) => bigint): MetricSamples =>
+    pools.map((pool) => [[pool.pool], Number(value(pool))])
+  for (const [name, help, value] of gauges)
+    exporter.gauge(`metallb_allocator_${name}`, help, ["pool"], toPoolSamples(value))
 }
 
 /** Exports the gauge `troupe_leader`. If leader election is on, also exports client-go's `leader_election_master_status`. */

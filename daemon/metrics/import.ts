@@ -26,6 +26,11 @@ export function exportRouteImportMetrics(
     ),
   )
 
+  exportListenerMetrics(exporter, listeners)
+  if (kernel !== undefined) exportKernelMetrics(exporter, kernel)
+}
+
+function exportListenerMetrics(exporter: MetricsExporter, listeners: NonNullable<BgpReport["listeners"]>): void {
   const labels = ["address", "port", "vrf"]
   const toListenerSamples = (value: (listener: (typeof listeners)[number]) => number): MetricSamples =>
     listeners.map((listener) => [[listener.address, String(listener.port), listener.vrf ?? "default"], value(listener)])
@@ -47,8 +52,9 @@ export function exportRouteImportMetrics(
     labels,
     toListenerSamples(({ refused }) => refused),
   )
+}
 
-  if (kernel === undefined) return
+function exportKernelMetrics(exporter: MetricsExporter, kernel: NonNullable<BgpReport["kernel"]>): void {
   exporter.gauge(
     "troupe_kernel_routes",
     "Routes imported from BGP peers that are installed in the kernel",

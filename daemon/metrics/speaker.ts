@@ -39,7 +39,7 @@ const bfdDropReasons: readonly BfdDropReason[] = [
 
 /** Exports the speaker's metrics. Metrics that also exist in MetalLB have the same names and labels. */
 export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: SpeakerMetrics): void {
-  const { node, announced, layer2, sessions, members = [], unannounced = [] } = metrics
+  const { node, layer2, sessions, members = [] } = metrics
   exporter.gauge("troupe_speaker_info", "Always 1. Names the node of this speaker", ["node"], [[[node], 1]])
   exporter.gauge(
     "troupe_member_up",
@@ -48,6 +48,32 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
     members.map(({ name, isUp }) => [[name], Number(isUp)]),
   )
 
+  exportAnnouncements(exporter, metrics)
+  exportFrameMetrics(exporter, layer2)
+  exportNodeMetrics(exporter, metrics)
+  if (layer2.liveness !== undefined) exportLivenessMetrics(exporter, layer2.liveness)
+  if (metrics.policies !== undefined) exportPolicyMetrics(exporter, metrics.policies)
+  exportWitnessMetrics(exporter, metrics.witness)
+  exportDrainingMetrics(exporter, metrics.draining)
+
+  exportBgpMetrics(exporter, sessions)
+  exportRouteImportMetrics(exporter, sessions, metrics)
+  exportBfdMetrics(exporter, metrics.bfd)
+  exporter.counter(
+    "troupe_bfd_packets_dropped_total",
+    "Dropped BFD packets, by reason",
+    ["reason"],
+    toSamplesByKey(metrics.bfdDropped ?? {}, metrics.bfd.length === 0 ? [] : bfdDropReasons),
+  )
+
+  exportClientMetrics(exporter, {
+    updates: metrics.updates,
+    updateErrors: metrics.updateErrors,
+    configuration: { loaded: metrics.isConfigurationLoaded, stale: metrics.isConfigurationStale },
+  })
+}
+
+function exportAnnouncements(exporter: MetricsExporter, { node, announced, unannounced = [] }: SpeakerMetrics): void {
   exporter.gauge(
     "troupe_unannounced_address",
     "1 for each Service address that lacks an announcement, according to this speaker. The label reason is no-node (no node announces it, an outage), no-endpoints (the Service has no Pods at all), no-layer2 (only BGP works) or no-bgp (only layer 2 works)",
@@ -69,7 +95,9 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
     ["service", "protocol", "node", "ip"],
     announced.values().map(({ service, protocol, ip }) => [[service, protocol, node, ip], 1]),
   )
+}
 
+function exportFrameMetrics(exporter: MetricsExporter, layer2: SpeakerMetrics["layer2"]): void {
   exporter.counter(
     "metallb_layer2_requests_received",
     "Number of layer2 requests received for owned IPs",
@@ -94,7 +122,10 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
     ["reason"],
     toSamplesByKey(layer2.dropped ?? {}, frameDropReasons),
   )
+}
 
+/** Exports why this node gives up its addresses, and how the handovers went. */
+function exportNodeMetrics(exporter: MetricsExporter, metrics: SpeakerMetrics): void {
   exporter.gauge(
     "troupe_draining",
     "1 while this node is being drained, otherwise 0. The label cause is drain-command, drain-taint, out-of-service or leaving",
@@ -119,28 +150,6 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
     ["outcome"],
     toSamplesByKey(metrics.handovers),
   )
-
-  const { liveness } = layer2
-  if (liveness !== undefined) exportLivenessMetrics(exporter, liveness)
-  if (metrics.policies !== undefined) exportPolicyMetrics(exporter, metrics.policies)
-  exportWitnessMetrics(exporter, metrics.witness)
-  exportDrainingMetrics(exporter, metrics.draining)
-
-  exportBgpMetrics(exporter, sessions)
-  exportRouteImportMetrics(exporter, sessions, metrics)
-  exportBfdMetrics(exporter, metrics.bfd)
-  exporter.counter(
-    "troupe_bfd_packets_dropped_total",
-    "Dropped BFD packets, by reason",
-    ["reason"],
-    toSamplesByKey(metrics.bfdDropped ?? {}, metrics.bfd.length === 0 ? [] : bfdDropReasons),
-  )
-
-  exportClientMetrics(exporter, {
-    updates: metrics.updates,
-    updateErrors: metrics.updateErrors,
-    configuration: { loaded: metrics.isConfigurationLoaded, stale: metrics.isConfigurationStale },
-  })
 }
 
 /** Returns the metrics of the speaker's work queues. Each queue is named after the MetalLB controller that does the same work. */

@@ -1,7 +1,7 @@
 import { hash } from "node:crypto"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatTimestamp } from "../../common/timestamp.ts"
-import type { ReportedProblem, SourceRequest } from "../../config/address-source/exchange.ts"
+import type { ReportedProblem, SourceReport, SourceRequest } from "../../config/address-source/exchange.ts"
 import { parsePrefixes, type SourceLease } from "../../config/address-source/source.ts"
 import type { ParsedService } from "../../config/objects.ts"
 import { sourceDefaults } from "../../config/resources/address-source.ts"
@@ -22,6 +22,22 @@ interface LeasePlan {
   readonly timers: SourceTimers
   /** True if the speaker should have reported a renewal by now. */
   readonly isOverdue: boolean
+}
+
+type ReportedLease = SourceReport["leases"][number]
+
+/** What the slots share while they are planned one after the other. */
+interface LeasePass {
+  readonly input: SourceInput
+  /** The leases by slot, including those that this pass has accepted so far. */
+  readonly held: Map<number, SourceLease>
+  /** The trusted servers. An empty list means all. */
+  readonly servers: readonly string[]
+  readonly within: readonly Prefix[]
+  readonly taken: readonly Prefix[]
+  readonly renewedMs: number
+  readonly explain: (problem: ReportedProblem) => LeaseProblem
+  readonly reasons: SourceReason[]
 }
 
 /** A surplus must last this long. The record of a retained address is written a moment after its Service is gone. */
@@ -47,61 +63,37 @@ export function planLeases(
 ): LeasePlan {
   const { source, report, services } = input
   const dhcp = source.spec.dhcp ?? {}
-  const users = new Map<string, ParsedService>()
-  for (const service of services.toReversed()) for (const ip of parseCurrentAddresses(service)) users.set(ip, service)
   const skippedSlots = listSkippedSlots(input, known)
   const { kept, slots, surplusSinceMs } = chooseSlots(input, known, skippedSlots, reasons)
-  const held = new Map(kept.map((lease) => [lease.slot, lease]))
   const { servers, newSubnets, silenceMs, timers } = chooseServers(input, known)
   const renewedMs = findLastRenewal(input)
-  const explain = (problem: ReportedProblem) => ({ ...explainProblem(problem, input, blocks), servers, silenceMs })
   const taken = [...blocks, ...input.hosts.map((ip) => toEnclosingPrefix(ip, 32))].filter(
     ({ family }) => family === "ipv4",
   )
+
+  const held = new Map(kept.map((lease) => [lease.slot, lease]))
+  const explain = (problem: ReportedProblem) => ({ ...explainProblem(problem, input, blocks), servers, silenceMs })
+  const pass: LeasePass = { input, held, servers, within, taken, renewedMs, explain, reasons }
+  const users = new Map<string, ParsedService>()
+  for (const service of services.toReversed()) for (const ip of parseCurrentAddresses(service)) users.set(ip, service)
+
   const wanted = [...slots]
     .sort((a, b) => a - b)
-    .map((slot) => {
+    .map((slot): { mac: string; lease?: SourceLease } => {
       const mac = deriveLeaseMac(input, slot)
-      const {
-        address: text = "",
-        server: serverText = "",
-        expiresMs,
-        leaseSeconds: grantedSeconds,
-        problem,
-      } = report?.leases.find((lease) => lease.mac === mac) ?? {}
-      const [address, server, before] = [parseIp(text), parseIp(serverText), held.get(slot)]
-      if (address !== undefined && server !== undefined && (servers.length === 0 || servers.includes(server))) {
-        const isHeld = held.values().some((lease) => lease.address === address)
-        const isTaken = isHeld || input.clusterIps.has(address)
-        const refusal = isTaken ? "taken" : address.includes(":") ? "outside" : checkAddress({ within, taken }, address)
-        if (address === before?.address) held.set(slot, { ...before, server })
-        else if (refusal === undefined)
-          held.set(slot, omitUndefined<SourceLease>({ slot, address, previous: before?.address, server }))
-        else reasons.push({ kind: "not-leased", problem: explain({ kind: refusal, address, server }) })
-      }
+      const reported = report?.leases.find((lease) => lease.mac === mac) ?? { mac }
+      acceptLease(pass, slot, reported)
+
       const lease = held.get(slot)
       if (lease === undefined) {
-        if (problem !== undefined) reasons.push({ kind: "not-leased", problem: explain(problem) })
+        if (reported.problem !== undefined) reasons.push({ kind: "not-leased", problem: explain(reported.problem) })
         return { mac }
       }
-      const { expires, leaseSeconds } =
-        address === lease.address && expiresMs !== undefined
-          ? { expires: formatTimestamp(expiresMs), leaseSeconds: grantedSeconds }
-          : (input.status.leases?.find((other) => other.address === lease.address) ?? {})
-      // A server that is not trusted, or is in another subnet, may have replaced the one that knows these addresses.
-      if (problem?.kind === "unknown-server" || problem?.kind === "outside")
-        reasons.push({ kind: "not-leased", problem: explain(problem) })
-      if (problem !== undefined)
-        reasons.push({ kind: "not-renewed", address: lease.address, problem: explain(problem) })
-      else if (expires === undefined || leaseSeconds === undefined) reasons.push({ kind: "unconfirmed" })
-      else if (input.nowMs - renewedMs > leaseSeconds * 1_000)
-        reasons.push({ kind: "expired", address: lease.address, expires })
+
+      const { expires, leaseSeconds } = checkRenewal(pass, lease, reported)
       const user = users.get(lease.address)
       const hostname = user && getHostname(user)
-      return omitUndefined<{ mac: string; lease?: SourceLease }>({
-        mac,
-        lease: omitUndefined<SourceLease>({ ...lease, mac, hostname, leaseSeconds, expires }),
-      })
+      return { mac, lease: omitUndefined<SourceLease>({ ...lease, mac, hostname, leaseSeconds, expires }) }
     })
 
   const addresses = new Set(held.values().map(({ address }) => address))
@@ -127,6 +119,42 @@ export function planLeases(
       leaseSeconds !== undefined && input.nowMs - renewedMs > overdueFraction * leaseSeconds * 1_000,
   )
   return { leases, request, newSubnets, isOverdue, timers: { ...timers, surplusSinceMs, renewedMs, skippedSlots } }
+}
+
+/** Puts the reported address into its slot, if a trusted server has granted it and the pool may have it. */
+function acceptLease(pass: LeasePass, slot: number, reported: ReportedLease): void {
+  const { input, held, servers, within, taken, explain, reasons } = pass
+  const [address, server] = [parseIp(reported.address ?? ""), parseIp(reported.server ?? "")]
+  if (address === undefined || server === undefined) return
+  if (servers.length > 0 && !servers.includes(server)) return
+
+  const isHeld = held.values().some((lease) => lease.address === address)
+  const isTaken = isHeld || input.clusterIps.has(address)
+  const refusal = isTaken ? "taken" : address.includes(":") ? "outside" : checkAddress({ within, taken }, address)
+
+  const before = held.get(slot)
+  if (address === before?.address) held.set(slot, { ...before, server })
+  else if (refusal === undefined)
+    held.set(slot, omitUndefined<SourceLease>({ slot, address, previous: before?.address, server }))
+  else reasons.push({ kind: "not-leased", problem: explain({ kind: refusal, address, server }) })
+}
+
+/** Returns how long a held lease lasts, and adds a reason if its renewal is in doubt. */
+function checkRenewal({ input, renewedMs, explain, reasons }: LeasePass, lease: SourceLease, reported: ReportedLease) {
+  const { address = "", expiresMs, problem } = reported
+  const { expires, leaseSeconds } =
+    parseIp(address) === lease.address && expiresMs !== undefined
+      ? { expires: formatTimestamp(expiresMs), leaseSeconds: reported.leaseSeconds }
+      : (input.status.leases?.find((other) => other.address === lease.address) ?? {})
+
+  // A server that is not trusted, or is in another subnet, may have replaced the one that knows these addresses.
+  if (problem?.kind === "unknown-server" || problem?.kind === "outside")
+    reasons.push({ kind: "not-leased", problem: explain(problem) })
+  if (problem !== undefined) reasons.push({ kind: "not-renewed", address: lease.address, problem: explain(problem) })
+  else if (expires === undefined || leaseSeconds === undefined) reasons.push({ kind: "unconfirmed" })
+  else if (input.nowMs - renewedMs > leaseSeconds * 1_000)
+    reasons.push({ kind: "expired", address: lease.address, expires })
+  return { expires, leaseSeconds }
 }
 
 const toNumber = (address: string) => Number(ipToNumber(parseIp(address) ?? ("::" as Ip)))

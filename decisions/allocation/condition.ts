@@ -163,6 +163,22 @@ function describeSkippedPools(
   pools: ReadonlyMap<string, Pool>,
   reasons: readonly AllocationReason[],
 ): string {
+  const skipReasons = collectSkipReasons(service, pools, reasons)
+  const poolsByReason = new Map<string, string[]>()
+  for (const name of pools.keys()) {
+    const text = skipReasons.get(name) ?? "serviceAllocation matches no namespace"
+    poolsByReason.set(text, [...(poolsByReason.get(text) ?? []), name])
+  }
+  const lines = [...poolsByReason].map(([text, names]) => `${names.join(", ")}: ${text}`)
+  return `no pool can serve this Service. ${lines.join("; ")}`
+}
+
+/** Returns why each pool was skipped, by the pool's name. */
+function collectSkipReasons(
+  service: ParsedService,
+  pools: ReadonlyMap<string, Pool>,
+  reasons: readonly AllocationReason[],
+): ReadonlyMap<string, string> {
   const skipReasons = new Map<string, string>()
   const lacking = new Map<string, Set<string>>()
   for (const reason of reasons) {
@@ -183,15 +199,9 @@ function describeSkippedPools(
         if (!cause.free.includes(family)) families.add(describeShortage(pools.get(name), family))
     } else skipReasons.set(name, describeRefusal(cause))
   }
-  for (const [name, families] of lacking) skipReasons.set(name, [...families].sort().join(" and "))
 
-  const poolsByReason = new Map<string, string[]>()
-  for (const name of pools.keys()) {
-    const text = skipReasons.get(name) ?? "serviceAllocation matches no namespace"
-    poolsByReason.set(text, [...(poolsByReason.get(text) ?? []), name])
-  }
-  const lines = [...poolsByReason].map(([text, names]) => `${names.join(", ")}: ${text}`)
-  return `no pool can serve this Service. ${lines.join("; ")}`
+  for (const [name, families] of lacking) skipReasons.set(name, [...families].sort().join(" and "))
+  return skipReasons
 }
 
 /** Escapes and truncates a message. It can contain a tenant's text, and `kubectl describe` prints it verbatim. */

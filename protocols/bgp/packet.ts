@@ -101,21 +101,7 @@ export function decodeBgpMessage(
     case messageType.keepalive:
       return body.length === 0 ? ok({ kind: "keepalive" }) : rejectLength(bytes.length)
     case messageType.routeRefresh:
-      // A ROUTE-REFRESH with an invalid length has its own error code. The NOTIFICATION must quote the whole message (RFC 7313
-      // §5).
-      if (body.length !== 4)
-        return toProtocolFailure(
-          errorCode.routeRefresh,
-          1,
-          `the ROUTE-REFRESH message has an invalid length of ${bytes.length} octets`,
-          bytes.slice(),
-        )
-      return ok({
-        kind: "route-refresh",
-        afi: toDataView(body).getUint16(0),
-        subtype: body[2] ?? 0,
-        safi: body[3] ?? 0,
-      })
+      return decodeRouteRefresh(body, bytes)
     default:
       return toProtocolFailure(
         errorCode.header,
@@ -124,6 +110,24 @@ export function decodeBgpMessage(
         Uint8Array.of(type),
       )
   }
+}
+
+function decodeRouteRefresh(body: Uint8Array, bytes: Uint8Array): Result<ReceivedBgpMessage, ProtocolError> {
+  // A ROUTE-REFRESH with an invalid length has its own error code. The NOTIFICATION must quote the whole message (RFC 7313
+  // §5).
+  if (body.length !== 4)
+    return toProtocolFailure(
+      errorCode.routeRefresh,
+      1,
+      `the ROUTE-REFRESH message has an invalid length of ${bytes.length} octets`,
+      bytes.slice(),
+    )
+  return ok({
+    kind: "route-refresh",
+    afi: toDataView(body).getUint16(0),
+    subtype: body[2] ?? 0,
+    safi: body[3] ?? 0,
+  })
 }
 
 /** Validates a header and returns the message length (RFC 4271 §6.1). Extended lengths are accepted (RFC 8654 §4). */

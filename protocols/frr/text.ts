@@ -117,9 +117,37 @@ interface RouteMapEntry {
 
 /** Returns a neighbor's prefix lists and route maps. Each route map entry is one string. */
 function renderFilters(neighbor: FrrNeighborConfig, name: string, routerAsn: number): string[] {
-  const { routes, localAsn = routerAsn } = neighbor
+  const { routes } = neighbor
   const lines = [`route-map ${name}-in deny 20`]
-  const entries = [
+  let entry = 0
+  const renderEntry = (family: IpFamily, list: string) =>
+    `route-map ${name}-out permit ${++entry}\n  match ${getIpKeyword(family)} address prefix-list ${list}`
+
+  for (const { list, family, set, prefixes } of listAttributeEntries(neighbor, name, routerAsn)) {
+    lines.push(
+      ...renderPrefixList(family, list, prefixes),
+      `${renderEntry(family, list)}\n  set ${set}\n  on-match next`,
+    )
+  }
+
+  const all = sortUnique(routes.flatMap(({ prefixes }) => prefixes))
+  for (const family of families) {
+    const prefixes = all.filter((prefix) => getPrefixFamily(prefix) === family)
+    const list = `${name}-allowed-${family}`
+    lines.push(
+      ...(prefixes.length === 0
+        ? [`${getIpKeyword(family)} prefix-list ${list} seq 1 deny any`]
+        : renderPrefixList(family, list, prefixes)),
+    )
+  }
+  for (const family of families) lines.push(renderEntry(family, `${name}-allowed-${family}`))
+  return lines
+}
+
+/** Returns the route map entries that set the path attributes of the neighbor's routes. */
+function listAttributeEntries(neighbor: FrrNeighborConfig, name: string, routerAsn: number): readonly RouteMapEntry[] {
+  const { routes, localAsn = routerAsn } = neighbor
+  return [
     ...buildRouteMapEntries(
       routes,
       ({ localPref }) => (localPref === 0 ? [] : [localPref]),
@@ -148,29 +176,6 @@ function renderFilters(neighbor: FrrNeighborConfig, name: string, routerAsn: num
       }),
     ),
   ]
-
-  let entry = 0
-  const renderEntry = (family: IpFamily, list: string) =>
-    `route-map ${name}-out permit ${++entry}\n  match ${getIpKeyword(family)} address prefix-list ${list}`
-  for (const { list, family, set, prefixes } of entries) {
-    lines.push(
-      ...renderPrefixList(family, list, prefixes),
-      `${renderEntry(family, list)}\n  set ${set}\n  on-match next`,
-    )
-  }
-
-  const all = sortUnique(routes.flatMap(({ prefixes }) => prefixes))
-  for (const family of families) {
-    const prefixes = all.filter((prefix) => getPrefixFamily(prefix) === family)
-    const list = `${name}-allowed-${family}`
-    lines.push(
-      ...(prefixes.length === 0
-        ? [`${getIpKeyword(family)} prefix-list ${list} seq 1 deny any`]
-        : renderPrefixList(family, list, prefixes)),
-    )
-  }
-  for (const family of families) lines.push(renderEntry(family, `${name}-allowed-${family}`))
-  return lines
 }
 
 /**

@@ -84,35 +84,7 @@ export function simulate(seed: number, options: SimulatorOptions = {}): Simulato
         shouldInterleave: true,
       }
     },
-
-    network: {
-      partition: (a, b, plane) => fabric.cut(a, b, plane),
-      heal: (a, b) => fabric.restore(a, b),
-      setLoss: (from, to, share) => fabric.setLoss(from, to, share),
-      shape(conditions) {
-        fabric.conditions = { ...fabric.conditions, ...conditions }
-      },
-      kill(name) {
-        const host = fabric.getHost(name)
-        host.process.isDead = true
-        host.isPoweredOn = false
-      },
-      killProcess(name) {
-        fabric.getHost(name).process.isDead = true
-      },
-      pause(name, scope = "machine") {
-        const host = fabric.getHost(name)
-        host.process.isPaused = true
-        host.isKernelRunning = scope === "process"
-      },
-      resume(name) {
-        const host = fabric.getHost(name)
-        host.isKernelRunning = true
-        schedule.resume(host.process)
-      },
-      setLink: (name, networkInterface, isUp) => segments.setLink(name, networkInterface, isUp),
-    },
-
+    network: createNetworkControls(schedule, fabric, segments),
     async settle(promise, within) {
       let isSettled = false
       const finish = () => {
@@ -123,5 +95,39 @@ export function simulate(seed: number, options: SimulatorOptions = {}): Simulato
       return promise
     },
     runFor: (ms) => schedule.stepAll(schedule.nowMs + ms),
+  }
+}
+
+function createNetworkControls(
+  schedule: SimulationScheduler,
+  fabric: SimulatedFabric,
+  segments: SimulatedSegments,
+): Simulator["network"] {
+  return {
+    partition: (a, b, plane) => fabric.cut(a, b, plane),
+    heal: (a, b) => fabric.restore(a, b),
+    setLoss: (from, to, share) => fabric.setLoss(from, to, share),
+    shape(conditions) {
+      fabric.conditions = { ...fabric.conditions, ...conditions }
+    },
+    kill(name) {
+      const host = fabric.getHost(name)
+      host.process.isDead = true
+      host.isPoweredOn = false
+    },
+    killProcess(name) {
+      fabric.getHost(name).process.isDead = true
+    },
+    pause(name, scope = "machine") {
+      const host = fabric.getHost(name)
+      host.process.isPaused = true
+      host.isKernelRunning = scope === "process"
+    },
+    resume(name) {
+      const host = fabric.getHost(name)
+      host.isKernelRunning = true
+      schedule.resume(host.process)
+    },
+    setLink: (name, networkInterface, isUp) => segments.setLink(name, networkInterface, isUp),
   }
 }

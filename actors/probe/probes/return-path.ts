@@ -46,7 +46,6 @@ export async function probeReturnPath({
   // The `rp_filter` test simulates a client, so it must not use this node's own addresses as the source.
   // With kube-proxy in IPVS mode, those include every Service address.
   const ownAddresses = new Set(links.flatMap((link) => link.addresses.map(({ address }) => address)))
-  const arriving: IngressInterface[] = []
 
   const findIpv4 = (link: ProbeLink) => link.addresses.find(({ address }) => !address.includes(":"))?.address
   const ingress = links.filter((link) => link.canAnnounce || hasSession(link, subject))
@@ -59,6 +58,7 @@ export async function probeReturnPath({
     .find(Boolean)
   const numbered = ingress.filter((link) => findIpv4(link) !== undefined)
 
+  const arriving: IngressInterface[] = []
   for (const link of [...new Set([...ingress.filter(isNamed), ...numbered])].slice(0, maxInterfaces)) {
     const settings = host.settings(link.name)
     const own = findIpv4(link) ?? anyOwn

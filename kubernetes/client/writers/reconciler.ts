@@ -175,15 +175,8 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
     if (result.kind === "done") {
       backOff.failures = 0
       logRecovery(key)
-      if (result.hasWritten) {
-        counts.writes++
-        if (isRepair) {
-          backOff.restored = nowMs - backOff.lastRestoredMs > quietMs ? 1 : backOff.restored + 1
-          backOff.lastRestoredMs = nowMs
-          const beyond = backOff.restored - freeRestores
-          if (beyond > 0) backOff.undoneUntilMs = nowMs + computeBackoffMs(apiBackoff, beyond, time.random())
-        }
-      }
+      if (result.hasWritten) counts.writes++
+      if (result.hasWritten && isRepair) recordRepair(backOff, nowMs)
       if (result.requeueAfterMs !== undefined) requeueAfter(key, result.requeueAfterMs)
     } else {
       counts.retries++
@@ -199,6 +192,14 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
 
     if (backOff.failures > 0 || backOff.restored > 0) setLruEntry(backOffs, key, backOff, maxBackOffKeys)
     else backOffs.delete(key)
+  }
+
+  /** Delays the next repair of an object that another client keeps overwriting. */
+  function recordRepair(backOff: BackOffState, nowMs: number): void {
+    backOff.restored = nowMs - backOff.lastRestoredMs > quietMs ? 1 : backOff.restored + 1
+    backOff.lastRestoredMs = nowMs
+    const beyond = backOff.restored - freeRestores
+    if (beyond > 0) backOff.undoneUntilMs = nowMs + computeBackoffMs(apiBackoff, beyond, time.random())
   }
 
   function logFailure(key: string, reason: string, level: "info" | "warn"): void {
