@@ -1,7 +1,7 @@
 import type { ServiceEndpoints, ParsedNode, ParsedService } from "../../config/objects.ts"
 import { selectorsAllow } from "../../config/selector.ts"
 import type { BGPAdvertisement } from "../../config/snapshot.ts"
-import { coversIp, coversPeer, coversService, listBlocking } from "../../decisions/announcement/advertisement-scope.ts"
+import { coversIp, coversService, listBlocking } from "../../decisions/announcement/advertisement-scope.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import {
   hasLocalTrafficPolicy,
@@ -10,6 +10,7 @@ import {
   listServingEndpoints,
 } from "../../decisions/announcement/endpoints.ts"
 import { findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import { coversPeer } from "../../decisions/announcement/route.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 
 /** Counts the nodes that advertise a Service by BGP, including this node. */

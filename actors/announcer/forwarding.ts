@@ -1,6 +1,7 @@
 import type { HostAddress, HostNetworkConfigReader } from "../../common/host-network.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import { hasLocalTrafficPolicy, listServingEndpoints } from "../../decisions/announcement/endpoints.ts"
+import { coversPeer } from "../../decisions/announcement/route.ts"
 import { type Announcement, listAnnouncedAddresses } from "../../decisions/announcement/transition.ts"
 import { getIpFamily, type IpFamily, parseIp } from "../../protocols/ip.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix.ts"
@@ -82,9 +83,7 @@ function listEntrances(
     const near = usable.filter(({ subnet }) => ip !== undefined && prefixContains(subnet, ip))
     return (near.length > 0 ? near : usable).map(({ device }) => device)
   }
-  const used = routers.filter(({ name }) =>
-    announcement.bgp?.routes.some(({ peers }) => peers.length === 0 || peers.includes(name)),
-  )
+  const used = routers.filter(({ name }) => announcement.bgp?.routes.some((route) => coversPeer(route, name)))
   return [
     ...(listAnnouncedAddresses(announcement, "layer2") ?? []).map((ip) => ({
       family: getIpFamily(ip),

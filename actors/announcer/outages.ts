@@ -5,6 +5,7 @@ import { selectorsAllow } from "../../config/selector.ts"
 import type { ConfigSnapshot } from "../../config/snapshot.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { listServingEndpoints } from "../../decisions/announcement/endpoints.ts"
+import { coversPeer } from "../../decisions/announcement/route.ts"
 import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 import {
   type Announcement,
@@ -35,8 +36,7 @@ export function listAnnounced(state: OutageInput, { sessions }: PeersStatus): Sp
   const usable = state.configuration.snapshot?.peers.flatMap(({ name }) => (unresolved.has(name) ? [] : name)) ?? []
   const hasPeer = ({ bgp }: Announcement, ip: string) =>
     bgp?.routes.some(
-      ({ prefix, peers }) =>
-        prefix.includes(":") === ip.includes(":") && usable.some((name) => peers.length === 0 || peers.includes(name)),
+      (route) => route.prefix.includes(":") === ip.includes(":") && usable.some((name) => coversPeer(route, name)),
     )
   const announced: SpeakerMetrics["announced"][number][] = []
   const add = (service: ServiceKey, protocol: AnnouncementProtocol, ip: Ip, blocker: Blocker | undefined) =>

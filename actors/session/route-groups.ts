@@ -1,6 +1,6 @@
 import { lowerBound, setOrDelete } from "../../common/collections.ts"
 import type { RouteGroup } from "./messages.ts"
-import { type AdvertisedRoute, compareCommunities } from "../../decisions/announcement/route.ts"
+import { type AdvertisedRoute, compareCommunities, coversPeer } from "../../decisions/announcement/route.ts"
 
 type Attributes = Omit<RouteGroup, "prefixes">
 
@@ -11,8 +11,8 @@ type Attributes = Omit<RouteGroup, "prefixes">
 export function groupPeerRoutes(peer: string, advertised: Iterable<AdvertisedRoute>): readonly RouteGroup[] {
   const byPrefix = new Map<string, Attributes>()
   for (const route of advertised) {
-    const { prefix, peers } = route
-    if (peers.length > 0 && !peers.includes(peer)) continue
+    if (!coversPeer(route, peer)) continue
+    const { prefix } = route
     const known = byPrefix.get(prefix)
     byPrefix.set(prefix, known === undefined ? route : mergeAttributes(known, route))
   }

@@ -18,9 +18,6 @@ export const coversService = ({ serviceSelectors, isInvalid }: BGPAdvertisement,
   selectorsAllow(serviceSelectors, service.labels) ||
   (isInvalid === true && getSharingConstraints(service).sharing !== "")
 
-export const coversPeer = ({ peers }: BGPAdvertisement, peer: string): boolean =>
-  peers.length === 0 || peers.includes(peer)
-
 /** Returns the length of the prefix that the advertisement sends for an address. */
 export const getPrefixLength = (advertisement: BGPAdvertisement, ip: Ip): number =>
   getIpFamily(ip) === "ipv4" ? advertisement.aggregationLength : advertisement.aggregationLengthV6

@@ -15,6 +15,10 @@ export interface AdvertisedRoute {
   readonly peers: readonly string[]
 }
 
+/** Returns true if a route or a BGPAdvertisement is meant for the BGPPeer of this name. */
+export const coversPeer = ({ peers }: Pick<AdvertisedRoute, "peers">, peer: string): boolean =>
+  peers.length === 0 || peers.includes(peer)
+
 /** The highest MED that no router reads as "unreachable". */
 const worstMed = 2 ** 32 - 2
 const lastResortPrepends = 3
