@@ -23,6 +23,6 @@ export const needsBarrier = (service: ParsedService): boolean =>
  */
 export function buildBarrier(ingress: readonly string[], resourceVersion: string) {
   const message = `the controller is choosing addresses, and has voided all writes to resourceVersion ${resourceVersion}`
-  const condition: ServiceCondition = { status: "True", reason: "Fenced", message }
+  const condition: ServiceCondition = { status: "True", reason: "ChoosingAddresses", message }
   return { ingress, annotations: {}, conditions: { [barrierConditionType]: condition } }
 }

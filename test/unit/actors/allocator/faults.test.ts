@@ -209,6 +209,7 @@ test("a move begins with a barrier, so that a late write of this leader cannot r
   api.changeService("ns/web", { loadBalancerIP: "10.0.0.2" })
   await create("plain", { type: "ClusterIP" })
   t.deepEqual(api.writes.map(describeWrite), ["10.0.0.1", "barrier 10.0.0.1", "10.0.0.2"])
+  t.is(api.writes[1]?.conditions?.[barrierConditionType]?.reason, "ChoosingAddresses")
   t.is(JSON.stringify(log.lines).match(/updated service object/g)?.length, 2)
   t.is((await metrics()).updateErrors, 0)
 })
