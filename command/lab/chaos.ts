@@ -19,6 +19,7 @@ export async function runLabChaos(
   const { name, nodes, client } = lab.layout
   await actions.applyConfiguration(lab)
   await actions.waitForConvergence(lab)
+
   const web = await actions.addDualStackService(lab, "web")
   const ips = [web.ipv4, web.ipv6]
   if (lab.hasRouter) {
@@ -28,6 +29,7 @@ export async function runLabChaos(
     ips.push(ipv4, ipv6)
   }
   for (const ip of ips) await actions.waitForHttpResponse(lab, ip)
+
   report(`Killing actors for 30s with --seed ${seed}`)
   const run = await withCluster({ lab: name }, async (cluster) =>
     runChaos({
@@ -44,6 +46,7 @@ export async function runLabChaos(
       stopped,
     }),
   )
+
   const verdict = judgeChaos(run)
   report(`\n${formatChaos(run, verdict)}`)
   return verdict.exitCode

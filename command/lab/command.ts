@@ -43,22 +43,9 @@ export async function runLabCommand(options: LabOptions): Promise<number> {
   // The lab starts its programs from their source files, which a release and the image lack.
   if (!import.meta.filename.endsWith(".ts"))
     throw new UserError("The test lab needs Troupe's sources. In a checkout, run: npm ci && npm start")
-  if (!isLabName(options.name))
-    throw new UserError(`--name "${options.name}" is invalid. Use lowercase letters, digits and dashes.`)
-  if (!(options.nodes >= 1 && options.nodes <= 9)) throw new UserError("--nodes must be a number from 1 to 9.")
-  if (options.script !== undefined && !["demo", "chaos"].includes(options.script)) {
-    throw new UserError(`Unknown script "${options.script}". Available: demo, chaos.`)
-  }
-  const { seed = randomInt(1_000_000) } = options
-  if (!Number.isInteger(seed) || seed < 0 || seed >= 2 ** 31)
-    throw new UserError(`--seed must be a number from 0 to ${2 ** 31 - 1}.`)
-  const { bgp } = options
-  if (bgp !== "native" && bgp !== "frr") throw new UserError(`Unknown BGP mode "${bgp}". Available: native, frr.`)
-  if (bgp === "frr" && !(await isFrrInstalled()))
-    throw new UserError("--bgp frr needs FRR: install Debian's packages frr and frr-pythontools")
-  if (options.script === "demo" && options.nodes < 2)
-    throw new UserError("The demo shows a failover and needs at least 2 nodes.")
+  const { seed, bgp } = await checkOptions(options)
   const speakerFlags = buildSpeakerFlags(options)
+
   // Debian installs BIRD outside the PATH of ordinary users.
   if (process.getuid?.() !== 0) process.env["PATH"] += ":/usr/sbin:/sbin"
   const advice = await prepareNetwork(options)
@@ -67,19 +54,17 @@ export async function runLabCommand(options: LabOptions): Promise<number> {
   if (hasDhcp && !(await isInstalled("dnsmasq"))) throw new UserError("--dhcp needs dnsmasq (Debian: dnsmasq-base).")
   if (advice === undefined && options.nodes > 1 && (await canDrainConnections()))
     speakerFlags.push("--connection-draining")
-  const plan = createLabLayout(options.name, options.nodes)
+
   const stopped = new AbortController()
   const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const
   for (const signal of signals) process.on(signal, () => stopped.abort())
+
   let reporter: Reporter = console.log
   const report: Reporter = (line) => reporter(line)
+  const plan = createLabLayout(options.name, options.nodes)
   const lab = await startTestLab(plan, { report }, { bgp, speakerFlags, hasDhcp, isSimulated: advice !== undefined })
-  const notices =
-    advice !== undefined
-      ? ["The test lab uses a simulated network, so BGP and HTTP are not available.", `For real packets, ${advice}.`]
-      : lab.hasRouter
-        ? []
-        : ["The test lab has no BGP router. To get one, install BIRD (Debian: bird2)."]
+  const notices = listNotices(lab, advice)
+
   try {
     for (const notice of notices) report(notice)
     if (options.script === "demo")
@@ -97,6 +82,35 @@ export async function runLabCommand(options: LabOptions): Promise<number> {
     reporter = console.log
     await lab.stop()
   }
+}
+
+async function checkOptions(options: LabOptions): Promise<{ seed: number; bgp: TestLab["bgp"] }> {
+  if (!isLabName(options.name))
+    throw new UserError(`--name "${options.name}" is invalid. Use lowercase letters, digits and dashes.`)
+  if (!(options.nodes >= 1 && options.nodes <= 9)) throw new UserError("--nodes must be a number from 1 to 9.")
+  if (options.script !== undefined && !["demo", "chaos"].includes(options.script)) {
+    throw new UserError(`Unknown script "${options.script}". Available: demo, chaos.`)
+  }
+
+  const { seed = randomInt(1_000_000) } = options
+  if (!Number.isInteger(seed) || seed < 0 || seed >= 2 ** 31)
+    throw new UserError(`--seed must be a number from 0 to ${2 ** 31 - 1}.`)
+
+  const { bgp } = options
+  if (bgp !== "native" && bgp !== "frr") throw new UserError(`Unknown BGP mode "${bgp}". Available: native, frr.`)
+  if (bgp === "frr" && !(await isFrrInstalled()))
+    throw new UserError("--bgp frr needs FRR: install Debian's packages frr and frr-pythontools")
+
+  if (options.script === "demo" && options.nodes < 2)
+    throw new UserError("The demo shows a failover and needs at least 2 nodes.")
+  return { seed, bgp }
+}
+
+/** Says what this lab lacks. `advice` tells how to get real packets, if the network is simulated. */
+function listNotices(lab: TestLab, advice: string | undefined): string[] {
+  if (advice !== undefined)
+    return ["The test lab uses a simulated network, so BGP and HTTP are not available.", `For real packets, ${advice}.`]
+  return lab.hasRouter ? [] : ["The test lab has no BGP router. To get one, install BIRD (Debian: bird2)."]
 }
 
 /** @throws {UserError} if a speaker would refuse them. */

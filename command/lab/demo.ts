@@ -147,6 +147,7 @@ async function runBgpSteps(lab: TestLab, step: StepRunner, victim: string) {
         )
       },
     )
+
   // With the native BGP backend, each crash causes one graceful restart. With FRR it causes none, because FRR keeps the sessions
   // up while the speaker is down.
   const restartsPerCrash = lab.bgp === "native" ? 1 : 0
@@ -163,6 +164,7 @@ async function runBgpSteps(lab: TestLab, step: StepRunner, victim: string) {
       return waitForGracefulRestarts((at + 1) * restartsPerCrash)
     })
   }
+
   return {
     shop,
     /**
@@ -177,6 +179,7 @@ async function runBgpSteps(lab: TestLab, step: StepRunner, victim: string) {
         await step(`check that the router still routes ${prefix} to the nodes`, () =>
           actions.waitForRoute(lab, prefix, names),
         )
+
       // This step also proves that the router logs route changes. The earlier checks rely on that log.
       await step('delete the Service "shop" and check that its BGP routes are withdrawn', async () => {
         await lab.kube.remove(buildService("shop"))

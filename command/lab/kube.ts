@@ -74,14 +74,17 @@ export function createKubeClient(url: string): KubeClient {
     }
     return { status: response.status, answer }
   }
+
   const check = (description: string, { status, answer }: Awaited<ReturnType<typeof call>>) => {
     if (status >= 300) throw new UserError(`${description}: ${answer.message ?? `HTTP ${status}`}`)
     return answer
   }
+
   const getObjectPath = (object: LabObject) => {
     const { namespace, name } = object.metadata
     return `${getCollectionPath({ ...object, namespace })}/${name}`
   }
+
   return {
     url,
     async apply(object) {
@@ -91,33 +94,39 @@ export function createKubeClient(url: string): KubeClient {
       const patched = await call("PATCH", getObjectPath(object), object, "application/merge-patch+json")
       check(`cannot change ${object.kind} ${name}`, patched)
     },
+
     async status(object) {
       const { status } = object
       const patched = await call("PATCH", `${getObjectPath(object)}/status`, { status }, "application/merge-patch+json")
       check(`cannot write the status of ${object.kind} ${object.metadata.name}`, patched)
     },
+
     async remove(object) {
       check(`cannot delete ${object.kind} ${object.metadata.name}`, await call("DELETE", getObjectPath(object)))
     },
+
     watch(path, on, signal) {
-      void (async () => {
-        while (!signal.aborted) {
-          try {
-            const response = await fetch(`${url}${path}?watch=true`, { signal })
-            for await (const line of readLines(response)) {
-              const { type, object } = JSON.parse(line) as { type: string; object: LabObject }
-              if (type === "ADDED" || type === "MODIFIED" || type === "DELETED") on(type, object)
-            }
-          } catch {
-            // Ignore the error. A failed watch request is sent again, unless the caller has stopped watching.
-          }
-          if (!signal.aborted) await setTimeout(200)
-        }
-      })()
+      void keepWatching(url + path, on, signal)
     },
+
     async list(path) {
       return check(`cannot list ${path}`, await call("GET", path)).items ?? []
     },
+  }
+}
+
+async function keepWatching(url: string, on: Parameters<KubeClient["watch"]>[1], signal: AbortSignal): Promise<void> {
+  while (!signal.aborted) {
+    try {
+      const response = await fetch(`${url}?watch=true`, { signal })
+      for await (const line of readLines(response)) {
+        const { type, object } = JSON.parse(line) as { type: string; object: LabObject }
+        if (type === "ADDED" || type === "MODIFIED" || type === "DELETED") on(type, object)
+      }
+    } catch {
+      // Ignore the error. A failed watch request is sent again, unless the caller has stopped watching.
+    }
+    if (!signal.aborted) await setTimeout(200)
   }
 }
 

@@ -70,6 +70,7 @@ export async function startTestLab(
     const simulation = isSimulated ? await startSimulation(layout) : undefined
     undo.push(() => simulation?.network.stop())
     const network = simulation?.network ?? (await startRealNetwork(layout))
+
     const api = await startEmbeddedApi({
       listen: [{ host: "127.0.0.1", port: 0 }, { socket: getApiSocketPath(layout) }],
       definitions: crds,
@@ -77,6 +78,7 @@ export async function startTestLab(
       serviceCidrs: ["10.96.0.0/16", "fd00:10:96::/112"],
     })
     undo.push(() => api.close())
+
     const cluster = createKubeClient(api.url)
     fs.writeFileSync(getKubeconfigPath(layout), formatKubeconfig(api.url))
     fs.writeFileSync(
@@ -84,23 +86,14 @@ export async function startTestLab(
       formatKubeconfig(isSimulated ? api.url : `http://127.0.0.1:${nodeApiPort}`),
     )
     await seed(cluster, layout)
+
     const endpoints = new AbortController()
     undo.push(() => endpoints.abort())
     startEndpointController(cluster, layout.nodes, endpoints.signal)
 
-    let lastStatusWrite = Promise.resolve()
-    const processes: ProcessSupervisor = createProcessSupervisor(layout.directory, {
-      exited: (name, exitStatus) => progress.report(`${name} exited (${exitStatus}) and is being restarted`),
-      // Write the speaker Pod's status as a kubelet would, one write at a time. Writes fail only during shutdown.
-      changed: (name, isRunning, terminated) => {
-        const host = layout.nodes.find((node) => node.name === name)
-        if (host === undefined) return
-        lastStatusWrite = lastStatusWrite
-          .then(() => cluster.status(objects.buildSpeakerPod(host, isRunning, processes.restarts(name), terminated)))
-          .catch(() => {})
-      },
-    })
+    const processes = createLabSupervisor(layout, cluster, progress)
     undo.push(() => processes.stopAll())
+
     const hasRouter = !isSimulated && (await isBirdInstalled())
     if (hasRouter) processes.start(defineRouterProgram(layout))
     if (hasDhcp) processes.start(defineDhcpProgram(layout))
@@ -109,6 +102,7 @@ export async function startTestLab(
     if (bgp === "frr")
       for (const node of layout.nodes)
         for (const program of await defineFrrPrograms(layout, node)) processes.start(program)
+
     const startSpeaker = (node: string) => {
       const host = getTestLabNode(layout, node)
       const args = getSpeakerArguments(layout, host, speakerFlags)
@@ -117,6 +111,7 @@ export async function startTestLab(
       processes.start(bgp === "frr" ? withFrrMode(layout, program) : program)
     }
     for (const node of layout.nodes) startSpeaker(node.name)
+
     const hasDraining = speakerFlags.includes("--connection-draining")
     return {
       layout,
@@ -134,6 +129,22 @@ export async function startTestLab(
     await stop()
     throw error
   }
+}
+
+function createLabSupervisor(layout: LabLayout, cluster: KubeClient, progress: LabEvents): ProcessSupervisor {
+  let lastStatusWrite = Promise.resolve()
+  const processes: ProcessSupervisor = createProcessSupervisor(layout.directory, {
+    exited: (name, exitStatus) => progress.report(`${name} exited (${exitStatus}) and is being restarted`),
+    // Write the speaker Pod's status as a kubelet would, one write at a time. Writes fail only during shutdown.
+    changed: (name, isRunning, terminated) => {
+      const host = layout.nodes.find((node) => node.name === name)
+      if (host === undefined) return
+      lastStatusWrite = lastStatusWrite
+        .then(() => cluster.status(objects.buildSpeakerPod(host, isRunning, processes.restarts(name), terminated)))
+        .catch(() => {})
+    },
+  })
+  return processes
 }
 
 /** Creates the test cluster's simulated network. Imports the speaker's code lazily, because only a simulation needs it. */

@@ -45,8 +45,16 @@ export async function connectHosts(lab: LabLayout, hosts: readonly Host[]): Prom
       throw new UserError(`cannot create the network namespace ${host.namespace}: ${getFirstLine(added.error)}`)
     await setSysctls(host, namespaceSysctls)
   }
+
   await runIpBatch(lab.switch.namespace, ["link add lan type bridge stp_state 0", "link set lan up", "link set lo up"])
   for (const host of hosts) if (host !== lab.switch) await plugIn(lab, host)
+
+  await connectRouter(lab)
+  await setNeighborTimers(lab.client, "short")
+}
+
+/** Gives the client a link of its own to the router, over which it reaches the BGP pools. */
+async function connectRouter(lab: LabLayout): Promise<void> {
   const { wan, wan6, bgp, bgp6 } = lab.subnets
   await runIpBatch(lab.client.namespace, [
     `link add wan type veth peer name wan netns ${lab.router.namespace}`,
@@ -60,6 +68,7 @@ export async function connectHosts(lab: LabLayout, hosts: readonly Host[]): Prom
     "link set wan up",
   ])
   await runIpBatch(lab.client.namespace, [`route add ${bgp} via ${wan.router}`, `route add ${bgp6} via ${wan6.router}`])
+
   await setSysctls(lab.router, {
     "net.ipv4.ip_forward": 1,
     "net.ipv4.conf.all.send_redirects": 0,
@@ -68,7 +77,6 @@ export async function connectHosts(lab: LabLayout, hosts: readonly Host[]): Prom
     "net.ipv6.conf.all.forwarding": 1,
     "net.ipv6.fib_multipath_hash_policy": 1,
   })
-  await setNeighborTimers(lab.client, "short")
 }
 
 const neighborTimers = {

@@ -87,6 +87,7 @@ export function createProcessSupervisor(
     entry.startedMs = performance.now()
     const startedAt = formatTimestamp(Date.now())
     callbacks.changed?.(program.name, true, entry.terminated)
+
     const ended = (exitStatus: string) => {
       if (entry.child !== child) return
       entry.child = undefined
@@ -116,6 +117,7 @@ export function createProcessSupervisor(
       entries.set(program.name, entry)
       launch(entry)
     },
+
     async kill(name) {
       const entry = entries.get(name)
       if (!entry?.child) return false
@@ -125,15 +127,18 @@ export function createProcessSupervisor(
       await done
       return true
     },
+
     isRunning: (name) => entries.get(name)?.child !== undefined,
     pid: (name) => entries.get(name)?.child?.pid,
     restarts: (name) => entries.get(name)?.restarts ?? 0,
+
     async stopAll() {
       const all = [...entries.values()]
       for (const entry of all) {
         entry.shouldRun = false
         entry.child?.kill("SIGTERM")
       }
+
       const killTimer = setTimeout(() => {
         for (const entry of all) entry.child?.kill("SIGKILL")
       }, 3_000)

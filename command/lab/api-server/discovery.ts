@@ -155,31 +155,37 @@ function buildResourceList(group: string, version: string, kinds: readonly Serve
     kind: "APIResourceList",
     groupVersion: getApiVersion({ group, version }),
     resources: kinds.flatMap((kind) => [
-      omitUndefined({
-        name: kind.resource,
-        singularName: kind.singular,
-        namespaced: kind.isNamespaced,
-        kind: kind.kind,
-        verbs: kind.verbs,
-        shortNames: kind.shortNames.length === 0 ? undefined : kind.shortNames,
-        categories: kind.categories.length === 0 ? undefined : kind.categories,
-        storageVersionHash: kind.verbs.includes("watch")
-          ? storageVersionHash(kind.group, kind.version, kind.kind)
-          : undefined,
-      }),
-      ...kind.subresources.map((name) => {
-        const [subGroup, subVersion, subKindName] = getSubresourceKind(kind, name)
-        const hasOwnGroup = subVersion !== "" && !kind.isCustom
-        return omitUndefined({
-          name: `${kind.resource}/${name}`,
-          singularName: "",
-          namespaced: kind.isNamespaced,
-          group: hasOwnGroup ? subGroup : undefined,
-          version: hasOwnGroup ? subVersion : undefined,
-          kind: subKindName,
-          verbs: getSubresourceVerbs(name),
-        })
-      }),
+      describeResource(kind),
+      ...kind.subresources.map((name) => describeSubresource(kind, name)),
     ]),
   }
+}
+
+function describeResource(kind: ServedKind): JsonObject {
+  return omitUndefined({
+    name: kind.resource,
+    singularName: kind.singular,
+    namespaced: kind.isNamespaced,
+    kind: kind.kind,
+    verbs: kind.verbs,
+    shortNames: kind.shortNames.length === 0 ? undefined : kind.shortNames,
+    categories: kind.categories.length === 0 ? undefined : kind.categories,
+    storageVersionHash: kind.verbs.includes("watch")
+      ? storageVersionHash(kind.group, kind.version, kind.kind)
+      : undefined,
+  })
+}
+
+function describeSubresource(kind: ServedKind, name: string): JsonObject {
+  const [subGroup, subVersion, subKindName] = getSubresourceKind(kind, name)
+  const hasOwnGroup = subVersion !== "" && !kind.isCustom
+  return omitUndefined({
+    name: `${kind.resource}/${name}`,
+    singularName: "",
+    namespaced: kind.isNamespaced,
+    group: hasOwnGroup ? subGroup : undefined,
+    version: hasOwnGroup ? subVersion : undefined,
+    kind: subKindName,
+    verbs: getSubresourceVerbs(name),
+  })
 }

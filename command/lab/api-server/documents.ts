@@ -23,22 +23,26 @@ export function serveNonResourcePath(
     respondText(response, 200, "ok")
     return true
   }
+
   if (path === "/version") {
     respondJson(response, 200, serverVersion)
     return true
   }
+
   if (path === "/openapi/v2") {
     const { type, bytes } = buildOpenApiV2(registry, request.headers.accept)
     response.setHeader("content-type", type)
     finishResponse(response, 200, bytes)
     return true
   }
+
   if (path === "/openapi/v3") {
     response.setHeader("content-type", "text/plain; charset=utf-8")
     const index = registry.getOpenApiIndex(() => buildOpenApiIndex(registry))
     respondJson(response, 200, index)
     return true
   }
+
   if (path.startsWith("/openapi/v3/")) {
     const document = buildOpenApiDocument(registry, parts.slice(2))
     if (document === undefined) throw new PageNotFoundError()
@@ -46,6 +50,7 @@ export function serveNonResourcePath(
     respondJson(response, 200, document)
     return true
   }
+
   const isDiscoveryPath = (parts[0] === "api" && parts.length <= 2) || (parts[0] === "apis" && parts.length <= 3)
   if (!isDiscoveryPath) return false
   if (parts.length === 1 && (parts[0] === "api" || parts[0] === "apis")) {
@@ -57,6 +62,7 @@ export function serveNonResourcePath(
       return true
     }
   }
+
   const document = buildLegacyDiscovery(registry, parts)
   if (document === undefined) throw new PageNotFoundError()
   respondJson(response, 200, document)

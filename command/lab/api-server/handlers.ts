@@ -55,6 +55,7 @@ export class ResourceHandlers {
     if (subresource !== "" && call.method === "DELETE") throw methodNotAllowedError()
     if (subresource === "scale") return this.#handleScale(call)
     if (subresource === "token") return this.#handleToken(call)
+
     switch (call.method) {
       case "GET":
       case "HEAD":
@@ -135,10 +136,12 @@ export class ResourceHandlers {
     const { kind } = target
     if (call.query.has("force") && call.mediaType !== "application/apply-patch+yaml")
       throw invalidOptionsError("PatchOptions", [forbiddenField("force", "may not be specified for non-apply patch")])
+
     const change = (patch: (object: KubeObject, body: unknown) => unknown): ObjectWriteResult => {
       const body = parsePatch(call.body)
       return this.#resources.update(target, (old) => patch(old, body) as KubeObject, { isReplace: false })
     }
+
     switch (call.mediaType) {
       case "application/merge-patch+json":
         return change((old, body) => {
@@ -155,6 +158,7 @@ export class ResourceHandlers {
       default:
         break
     }
+
     throw mediaTypeError([
       "application/json-patch+json",
       "application/merge-patch+json",

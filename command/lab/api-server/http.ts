@@ -114,6 +114,7 @@ export class ApiListener {
     const { kind } = found
     if (kind.deprecationWarning !== undefined) warnings.push(kind.deprecationWarning)
     const mediaType = parseMediaType(request.headers["content-type"])
+
     const call: ResourceRequest = {
       method,
       target: {
@@ -128,17 +129,20 @@ export class ApiListener {
       body: method === "GET" || method === "HEAD" ? Buffer.alloc(0) : await readBody(request),
       format,
     }
+
     if (isWatchRequest) {
       if (!kind.verbs.includes("watch")) throw new PageNotFoundError()
       addWarningHeaders(response, warnings)
       this.#watch(call, response)
       return
     }
+
     const result = handlers.handle(call)
     if (shouldLoseResponse) {
       request.socket.resetAndDestroy()
       return
     }
+
     addWarningHeaders(response, warnings)
     if (format.isYaml) {
       response.setHeader("content-type", "application/yaml")
@@ -149,6 +153,7 @@ export class ApiListener {
   #watch(call: ResourceRequest, response: ServerResponse): void {
     const { store, handlers, bookmarkIntervalMs, watchBufferBytes, maxWatches } = this.#options
     if (this.#watches.size >= maxWatches) throw tooManyRequestsError()
+
     let stop: () => void = () => undefined
     let hasEnded = false
     const end = () => {
@@ -157,11 +162,13 @@ export class ApiListener {
       this.#watches.delete(end)
       response.end()
     }
+
     const open = () => {
       if (response.headersSent) return
       response.writeHead(200, { "content-type": "application/json", "cache-control": "no-cache, private" })
       response.flushHeaders()
     }
+
     const sink = {
       send: (event: { readonly type: string; readonly object: JsonObject }) => {
         if (hasEnded) return
@@ -176,6 +183,7 @@ export class ApiListener {
       },
       close: end,
     }
+
     this.#watches.add(end)
     response.on("close", end)
     try {
@@ -193,6 +201,7 @@ export class ApiListener {
       response.off("close", end)
       throw error
     }
+
     if (hasEnded) stop()
     else open()
   }

@@ -43,6 +43,7 @@ export function listObjects(store: Store, kind: ServedKind, namespace: string, q
   const matches = parseSelectors(kind, query)
   const hasSelector = (query.get("labelSelector") ?? "") !== "" || (query.get("fieldSelector") ?? "") !== ""
   const limit = parseLimit(query)
+
   const token = query.get("continue") ?? ""
   const page = token === "" ? { revision: parseExactVersion(store, query), after: "" } : decodeToken(token)
   const revision = page.revision ?? store.revision
@@ -57,6 +58,7 @@ export function listObjects(store: Store, kind: ServedKind, namespace: string, q
         : "The provided continue parameter is too old to display a consistent list result. You must start a new list without the continue parameter.",
     )
   }
+
   const rest = all.filter(
     (object) => matches(object) && (page.after === "" || formatNamespacedName(object.metadata) > page.after),
   )
@@ -64,6 +66,7 @@ export function listObjects(store: Store, kind: ServedKind, namespace: string, q
   const last = items.at(-1)
   const more = rest.length - items.length
   const next = more > 0 && last !== undefined ? encodeToken(revision, formatNamespacedName(last.metadata)) : ""
+
   return {
     items: items.map((object) => toServedVersion(kind, object)),
     metadata: omitUndefined({

@@ -31,6 +31,7 @@ type WireValue = bigint | Uint8Array | undefined
 /** Yields the number and value of each field in an encoded protobuf message. Yields nothing if the input is not a byte array. */
 function* iterateFields(bytes: WireValue): Generator<{ readonly number: number; readonly value: bigint | Uint8Array }> {
   if (!(bytes instanceof Uint8Array)) return
+
   let position = 0
   const readVarint = (): bigint => {
     let result = 0n
@@ -42,11 +43,13 @@ function* iterateFields(bytes: WireValue): Generator<{ readonly number: number; 
     }
     throw badRequestError("protobuf: a number is too long")
   }
+
   const take = (length: number): Uint8Array => {
     if (length < 0 || position + length > bytes.length) throw createTruncationError()
     position += length
     return bytes.subarray(position - length, position)
   }
+
   while (position < bytes.length) {
     const tag = Number(readVarint())
     const number = Math.floor(tag / 8)

@@ -105,6 +105,7 @@ export class ResourceStore {
     if (target.manager === "") {
       throw invalidOptionsError("PatchOptions", [requiredField("fieldManager", "is required for apply patch")])
     }
+
     const decoded = decodeBody(kind, body)
     if (getValueAt(decoded, "metadata", "managedFields") !== undefined)
       throw badRequestError("metadata.managedFields must be nil")
@@ -113,6 +114,7 @@ export class ResourceStore {
     applied.metadata.name ??= target.name
     this.#matchUrl(target, applied)
     this.#reportUnknownFields(target, checked.unknown, applied)
+
     const stored = this.#store.get(toStoreKey(target))
     const write = this.#describeWrite(target)
     if (stored === undefined) {
@@ -122,11 +124,13 @@ export class ResourceStore {
       this.#checkNamespace(target, object)
       return { object: this.#insert(target, object, merged.metadata.managedFields ?? []), isCreated: true }
     }
+
     const old = toServedVersion(kind, stored)
     const base = { ...cloneJson(kind.empty), ...old }
     const { resourceVersion: requestedVersion } = applied.metadata
     if (requestedVersion !== undefined && requestedVersion !== old.metadata.resourceVersion)
       throw conflictError(kind, target.name, objectModifiedMessage)
+
     const merged = serverSideApply(base, applied, write, shouldForce)
     if (target.manager === "kubectl") refreshLastApplied(merged, body)
     const { object } = normalizeObject(kind, merged)
@@ -150,6 +154,7 @@ export class ResourceStore {
     if (metadata.name === undefined && metadata.generateName !== undefined) {
       metadata.name = this.#generateFreeName(target, metadata.generateName)
     }
+
     if (kind.isNamespaced) metadata.namespace = target.namespace
     else delete metadata.namespace
     delete metadata.deletionTimestamp
@@ -158,11 +163,13 @@ export class ResourceStore {
     metadata.uid = randomUUID()
     metadata.creationTimestamp = formatTimestamp(this.#nowMs())
     if (kind.rules.hasGeneration === true) metadata.generation = 1
+
     const ready = toStorageVersion(kind, withManagedFields(object, managed), (working) => {
       kind.rules.prepare?.(working, undefined, target.subresource)
       const causes = validateObject(kind, working, undefined, "")
       if (causes.length > 0) throw invalidObjectError(kind, metadata.name ?? "", causes)
     })
+
     const name = metadata.name ?? ""
     const key: ObjectKey = { storageKey: kind.storageKey, namespace: metadata.namespace ?? "", name }
     if (this.#store.get(key) !== undefined) throw alreadyExistsError(kind, name)
@@ -172,6 +179,7 @@ export class ResourceStore {
         "InsufficientStorage",
         "the embedded API server already stores its maximum number of objects",
       )
+
     const refused = kind.rules.allocate?.(ready, undefined) ?? []
     if (refused.length > 0) throw invalidObjectError(kind, name, refused)
     target.warnings.push(...(kind.rules.warn?.(ready) ?? []))

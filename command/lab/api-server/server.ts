@@ -108,30 +108,12 @@ export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<Emb
     expiry.observe(event)
     const now = event.type === "DELETED" ? undefined : event.object
     if (storageKey === "/services") allocator.observe(event.old, now)
-    if (storageKey === CRDS) syncDefinition(name, now)
+    if (storageKey === CRDS) syncDefinition(registry, store, name, now)
     resources.deletion.observe(event)
   })
 
-  function syncDefinition(crdName: string, now: KubeObject | undefined): void {
-    if (now !== undefined) {
-      if (validateCrd(now).length === 0) registry.define(now as unknown as Crd)
-      return
-    }
-    for (const kind of registry.remove(crdName)) {
-      for (const object of store.list(kind.storageKey)) {
-        const { namespace = "", name = "" } = object.metadata
-        store.remove({ storageKey: kind.storageKey, namespace, name })
-      }
-    }
-  }
-
   const objects = createDirectClient(registry, resources, store)
-  for (const namespace of ["default", "kube-system", "kube-public", "kube-node-lease"]) {
-    createIfAbsent(objects, { apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
-  }
-  createIfAbsent(objects, buildKubernetesService(allocator))
-  for (const definition of options.definitions) objects.put(toDefinitionObject(definition))
-  for (const seed of options.seeds ?? []) createIfAbsent(objects, seed)
+  seedObjects(objects, allocator, options)
   store.history.compact(store.revision)
 
   const handlers = new ResourceHandlers(store, resources, nowMs)
@@ -145,17 +127,8 @@ export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<Emb
     watchBufferBytes: options.watchBufferBytes ?? 16 * 1024 * 1024,
     maxWatches: options.maxWatches ?? 2000,
   }
-  const listeners = await Promise.all(
-    options.listen.map(async (address) => {
-      const listener = new ApiListener(shared)
-      if ("socket" in address) {
-        await unlink(address.socket).catch(() => undefined)
-        listener.server.listen(address.socket)
-      } else listener.server.listen(address.port ?? 0, address.host ?? "127.0.0.1")
-      await once(listener.server, "listening")
-      return listener
-    }),
-  )
+  const listeners = await Promise.all(options.listen.map((address) => listen(new ApiListener(shared), address)))
+
   const sum = (count: (listener: ApiListener) => number) =>
     listeners.reduce((total, listener) => total + count(listener), 0)
   return {
@@ -184,6 +157,37 @@ export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<Emb
       }
     },
   }
+}
+
+function syncDefinition(registry: KindRegistry, store: Store, crdName: string, now: KubeObject | undefined): void {
+  if (now !== undefined) {
+    if (validateCrd(now).length === 0) registry.define(now as unknown as Crd)
+    return
+  }
+  for (const kind of registry.remove(crdName)) {
+    for (const object of store.list(kind.storageKey)) {
+      const { namespace = "", name = "" } = object.metadata
+      store.remove({ storageKey: kind.storageKey, namespace, name })
+    }
+  }
+}
+
+function seedObjects(objects: InProcessApiClient, allocator: ServiceAllocator, options: EmbeddedApiOptions): void {
+  for (const namespace of ["default", "kube-system", "kube-public", "kube-node-lease"]) {
+    createIfAbsent(objects, { apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
+  }
+  createIfAbsent(objects, buildKubernetesService(allocator))
+  for (const definition of options.definitions) objects.put(toDefinitionObject(definition))
+  for (const seed of options.seeds ?? []) createIfAbsent(objects, seed)
+}
+
+async function listen(listener: ApiListener, address: EmbeddedApiOptions["listen"][number]): Promise<ApiListener> {
+  if ("socket" in address) {
+    await unlink(address.socket).catch(() => undefined)
+    listener.server.listen(address.socket)
+  } else listener.server.listen(address.port ?? 0, address.host ?? "127.0.0.1")
+  await once(listener.server, "listening")
+  return listener
 }
 
 function getUrl(listener: ApiListener): string {
@@ -237,21 +241,26 @@ function createDirectClient(registry: KindRegistry, resources: ResourceStore, st
     const manager = "kube-apiserver"
     return { kind, namespace, name, subresource, manager, isDryRun: false, fieldValidation: "Warn", warnings: [] }
   }
+
   const getObjectTarget = (object: JsonObject, subresource = ""): RequestTarget => {
     const { apiVersion, kind, metadata } = object as KubeObject
     return toTarget(apiVersion, kind, metadata.name ?? "", metadata.namespace ?? "", subresource)
   }
+
   return {
     get: (apiVersion, kindName, name, namespace = "") => {
       const resolved = toTarget(apiVersion, kindName, name, namespace)
       const object = store.get(toStoreKey(resolved))
       return object === undefined ? undefined : cloneJson(toServedVersion(resolved.kind, object))
     },
+
     list: (apiVersion, kindName, namespace = "") => {
       const { kind } = toTarget(apiVersion, kindName, "", namespace)
       return store.list(kind.storageKey, namespace).map((object) => cloneJson(toServedVersion(kind, object)))
     },
+
     create: (object) => cloneJson(resources.create(getObjectTarget(object), object)),
+
     put: (object) => {
       const target = getObjectTarget(object)
       const present = store.get(toStoreKey(target))
@@ -267,6 +276,7 @@ function createDirectClient(registry: KindRegistry, resources: ResourceStore, st
       }
       return cloneJson(resources.get(target))
     },
+
     delete: (apiVersion, kindName, name, namespace = "") => {
       resources.delete(toTarget(apiVersion, kindName, name, namespace), {})
     },

@@ -39,26 +39,22 @@ export function serveWatch(options: WatchOptions): () => void {
   const allowsBookmarks = isTrue(query.get("allowWatchBookmarks"))
   const shouldSendInitialEvents = isTrue(query.get("sendInitialEvents"))
   const timeoutSeconds = parseTimeoutSeconds(query)
-  if (query.has("sendInitialEvents") && query.get("resourceVersionMatch") !== "NotOlderThan") {
-    throw new ApiError(
-      422,
-      "Invalid",
-      'ListOptions.meta.k8s.io "" is invalid: resourceVersionMatch: Forbidden: sendInitialEvents requires setting resourceVersionMatch to NotOlderThan',
-      { group: "meta.k8s.io", kind: "ListOptions" },
-    )
-  }
+  checkInitialEvents(query)
   if (from !== undefined && from > store.revision) throw tooLargeVersionError(from, store.revision)
+
   let isFirst = true
   const send = (type: string, object: KubeObject) => {
     sink.send({ type, object: options.render(toServedVersion(kind, object), isFirst) })
     isFirst = false
   }
+
   const sendBookmark = (annotations?: Record<string, string>) => {
     const metadata = omitUndefined({ resourceVersion: String(store.revision), annotations })
     const object = { kind: kind.kind, apiVersion: getApiVersion(kind), metadata, ...(kind.isCustom ? {} : kind.empty) }
     sink.send({ type: "BOOKMARK", object: options.render(object, isFirst) })
     isFirst = false
   }
+
   const startsWithList = shouldSendInitialEvents || from === undefined || from === 0
   if (startsWithList) {
     for (const object of store.list(kind.storageKey, namespace)) if (matches(object)) send("ADDED", object)
@@ -77,6 +73,7 @@ export function serveWatch(options: WatchOptions): () => void {
     }
     for (const event of missed) relay(event, kind, namespace, matches, send)
   }
+
   const unsubscribe = store.history.subscribe((event) => relay(event, kind, namespace, matches, send))
   const timers: NodeJS.Timeout[] = []
   if (allowsBookmarks) timers.push(setInterval(sendBookmark, options.bookmarkIntervalMs))
@@ -84,6 +81,7 @@ export function serveWatch(options: WatchOptions): () => void {
     unsubscribe()
     for (const timer of timers) clearTimeout(timer)
   }
+
   if (timeoutSeconds > 0) {
     const end = () => {
       stop()
@@ -93,6 +91,17 @@ export function serveWatch(options: WatchOptions): () => void {
     timers.push(setTimeout(end, timeoutSeconds * 1000))
   }
   return stop
+}
+
+function checkInitialEvents(query: URLSearchParams): void {
+  if (query.has("sendInitialEvents") && query.get("resourceVersionMatch") !== "NotOlderThan") {
+    throw new ApiError(
+      422,
+      "Invalid",
+      'ListOptions.meta.k8s.io "" is invalid: resourceVersionMatch: Forbidden: sendInitialEvents requires setting resourceVersionMatch to NotOlderThan',
+      { group: "meta.k8s.io", kind: "ListOptions" },
+    )
+  }
 }
 
 /**

@@ -48,11 +48,13 @@ export function createSimulatedClient(
       decode: decodeNdpClaim,
     },
   } as const
+
   return {
     async request(ip, timeoutSeconds) {
       const startMs = performance.now()
       const target = parseIp(ip)
       if (target === undefined) return { ok: false, text: "not an IP address", ms: 0 }
+
       const { name, frames, source, encode, decode } = protocols[getIpFamily(target)]
       const reply = Promise.withResolvers<string>()
       const frame = (bytes: Uint8Array) => {
@@ -65,12 +67,14 @@ export function createSimulatedClient(
         throw new Error(
           "internal error: the test lab's client host cannot send ARP or NDP requests without a packet socket and a valid source IP",
         )
+
       let owner: string | undefined
       while (owner === undefined && performance.now() - startMs < timeoutSeconds * 1000) {
         socket.value.send(encode({ mac, senderIp, target, to: undefined }))
         owner = await Promise.race([reply.promise, setTimeout(retransmitMs, undefined)])
       }
       socket.value.close()
+
       const ms = performance.now() - startMs
       if (owner === undefined) {
         neighbors.delete(ip)
@@ -79,6 +83,7 @@ export function createSimulatedClient(
       neighbors.set(ip, owner)
       return { ok: true, text: `${name} reply from ${macs.get(owner) ?? owner}`, ms }
     },
+
     getLearnedMac: async (ip) => neighbors.get(ip),
     // There is nothing to forget: the simulated client sends a new ARP or NDP request every time.
     forgetMac: async () => undefined,

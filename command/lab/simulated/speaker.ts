@@ -31,6 +31,7 @@ export function startSimulatedSpeaker(
   if (!flags.ok) throw new Error(flags.error)
   const tls = parseTlsSettings("", "", "")
   if (!tls.ok) throw new Error(tls.error)
+
   const descriptor = fs.openSync(logFile, "a")
   const log = createJsonLogger("info", descriptor)
   const ports = new HttpPorts(log)
@@ -53,6 +54,7 @@ export function startSimulatedSpeaker(
       fs.closeSync(descriptor)
       return outcome
     })
+
   return {
     ended,
     kill(signal) {

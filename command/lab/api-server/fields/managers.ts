@@ -103,12 +103,14 @@ export function serverSideApply(
     time: before?.time,
   }
   managers.set(key, own)
+
   const base = withoutManagedFields(live)
   let merged = mergeAppliedFields(write.schema, base, withoutManagedFields(applied))
   if (before !== undefined) {
     const owned = [...managers.values()].reduce((all, manager) => all.union(manager.fields), new FieldSet())
     merged = removeFields(write.schema, merged, before.fields.difference(owned), owned)
   }
+
   const changes = compareFields(write.schema, base, merged)
   const changed = changes.added.union(changes.modified)
   const clashes = new Map<Manager, FieldSet>()
@@ -117,10 +119,12 @@ export function serverSideApply(
     if (other !== key && !clash.isEmpty) clashes.set(manager, clash)
   }
   if (clashes.size > 0 && !shouldForce) throw toConflictError(clashes)
+
   for (const [other, manager] of managers) {
     if (other !== key) manager.fields = manager.fields.difference(clashes.get(manager)).difference(changes.removed)
   }
   if (!isJsonEqual(base, merged)) own.time = write.time
+
   const result = (isJsonObject(merged) ? merged : {}) as KubeObject
   return {
     ...result,

@@ -52,6 +52,7 @@ export function removeFields(
     }
     return result
   }
+
   if (!Array.isArray(value) || shape === "atomic") return value
   const step = (item: unknown) => toPathElement(schema, item)
   return value

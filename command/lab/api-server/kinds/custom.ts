@@ -35,6 +35,7 @@ function createCustomKind(
     apiVersion: `${group}/${to}`,
   })
   const warning = version.deprecationWarning ?? `${apiVersion} ${names.kind} is deprecated`
+
   return omitUndefined({
     group,
     version: version.name,

@@ -74,25 +74,29 @@ function checkPorts(
   for (const [i, port] of ports.entries()) {
     const path = `spec.ports[${i}]`
     const name = getStringAt(port, "name")
-    const protocol = getStringAt(port, "protocol")
     if (name === "" && ports.length > 1) out.push(requiredField(`${path}.name`))
     const error = name === "" ? undefined : validateObjectName("label", name, false)
     if (error !== undefined) out.push(invalidValue(`${path}.name`, name, error))
     else if (name !== "" && names.has(name)) out.push(duplicateValue(`${path}.name`, name))
     names.add(name)
+
+    const protocol = getStringAt(port, "protocol")
     if (!isPort(port["port"])) out.push(invalidValue(`${path}.port`, port["port"] ?? 0, portText))
     if (!["SCTP", "TCP", "UDP"].includes(protocol)) {
       out.push(unsupportedValue(`${path}.protocol`, protocol, ["SCTP", "TCP", "UDP"]))
     }
+
     const target = port["targetPort"]
     if (typeof target === "number" && !isPort(target)) out.push(invalidValue(`${path}.targetPort`, target, portText))
     if (typeof target === "string" && !/^(?=.*[a-z])[a-z0-9](?:-?[a-z0-9]){0,14}$/.test(target)) {
       const text = "must contain only alpha-numeric characters (a-z, 0-9), and hyphens (-)"
       out.push(invalidValue(`${path}.targetPort`, target, text))
     }
+
     const key = `${protocol}/${formatValue(port["port"])}`
     if (seen.has(key)) out.push(duplicateValue(path, { protocol, port: port["port"] }))
     seen.add(key)
+
     const node = port["nodePort"]
     if (typeof node !== "number") continue
     if (type === "ClusterIP" || type === "ExternalName") {

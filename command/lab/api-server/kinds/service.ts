@@ -207,11 +207,13 @@ function assignFamilies(
   for (const [i, address] of (clusterIps.length > 0 ? clusterIps : [getStringAt(spec, "clusterIP")]).entries()) {
     if (address !== "" && address !== "None") wanted[i] ??= address.includes(":") ? "IPv6" : "IPv4"
   }
+
   for (const [i, family] of wanted.entries()) {
     if (family !== primary && family !== secondary) {
       return [invalidValue(`spec.ipFamilies[${i}]`, family, "not configured on this cluster")]
     }
   }
+
   if (isHeadless(service) && !hasSelector(service)) return assignHeadlessFamilies(spec, wanted, primary)
   const policy = spec["ipFamilyPolicy"] ?? (clusterIps.length > 1 ? "RequireDualStack" : "SingleStack")
   if (policy === "RequireDualStack" && secondary === undefined) {
@@ -226,10 +228,12 @@ function assignFamilies(
     wanted.length = 1
     if (clusterIps.length > 1) spec["clusterIPs"] = clusterIps.slice(0, 1)
   }
+
   if (wanted.length === 0) wanted.push(primary)
   if (policy !== "SingleStack" && secondary !== undefined && wanted.length === 1) {
     wanted.push(wanted[0] === primary ? secondary : primary)
   }
+
   spec["ipFamilies"] = wanted
   spec["ipFamilyPolicy"] = policy
   return []
@@ -253,10 +257,11 @@ function assignClusterIps(
   const spec = ensureSpec(service)
   const wanted = getArrayAt(service, "spec", "clusterIPs").map(formatValue)
   if (wanted.length === 0 && getStringAt(spec, "clusterIP") !== "") wanted.push(getStringAt(spec, "clusterIP"))
-  const previous = getArrayAt(old, "spec", "clusterIPs")
-  const result: string[] = []
   const mismatches = findFamilyMismatches(service, wanted)
   if (mismatches.length > 0) return mismatches
+
+  const previous = getArrayAt(old, "spec", "clusterIPs")
+  const result: string[] = []
   for (const [i, family] of getArrayAt(service, "spec", "ipFamilies").map(formatValue).entries()) {
     const requested = wanted[i]
     if (requested !== undefined) {
@@ -270,11 +275,13 @@ function assignClusterIps(
       result.push(requested)
       continue
     }
+
     const free = allocator.findFreeAddress(family === "IPv6" ? "IPv6" : "IPv4")
     if (free === undefined)
       return [invalidValue(`spec.clusterIPs[${i}]`, "", "failed to allocate a serviceIP: range is full")]
     result.push(free)
   }
+
   spec["clusterIPs"] = result
   spec["clusterIP"] = result[0]
   return []
@@ -316,6 +323,7 @@ function assignNodePorts(
     }
     own.add(id)
   }
+
   for (const [i, port] of getPorts(service).entries()) {
     if (port["nodePort"] !== undefined || !hasNodePorts(service)) continue
     const protocol = getStringAt(port, "protocol")
@@ -330,5 +338,6 @@ function assignNodePorts(
     port["nodePort"] = free
     own.add(`${protocol}/${free}`)
   }
+
   return []
 }

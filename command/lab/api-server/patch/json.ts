@@ -32,11 +32,13 @@ function applyOperation(document: unknown, operation: Operation): unknown {
   const apply = (step: Operation) => jsonPatch.applyOperation(document, step, true).newDocument
   const read = (pointer: string): unknown => jsonPatch.getValueByPointer(document, pointer)
   const readParent = (pointer: string) => read(pointer.slice(0, pointer.lastIndexOf("/")))
+
   const { path } = operation
   // The library takes an empty or huge index for 0, and reads an array's `length`.
   for (const pointer of "from" in operation ? [path, operation.from] : [path])
     if (pointer !== "" && Array.isArray(readParent(pointer)) && !/\/(-|\d{1,9})$/.test(pointer))
       throw new Error("invalid index")
+
   // kube-apiserver departs from the RFC: an object's missing field can be replaced, and equals null.
   const isMissing = () => isJsonObject(readParent(path)) && read(path) === undefined
   switch (operation.op) {

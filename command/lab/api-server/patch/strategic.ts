@@ -70,11 +70,13 @@ function mergeMaps(schema: OpenApiSchema | undefined, target: JsonObject, patch:
   if (directive !== undefined && directive !== "merge") {
     throw badRequestError(`unknown patch type found: ${formatValue(directive)}`)
   }
+
   const result: JsonObject = cloneJson(target)
   const retained = getField(patch, "$retainKeys")
   if (Array.isArray(retained)) {
     for (const key of Object.keys(result)) if (!retained.includes(key)) delete result[key]
   }
+
   for (const [key, value] of Object.entries(patch)) {
     if (key === "$patch" || key === "$retainKeys") continue
     if (key.startsWith("$deleteFromPrimitiveList/")) {
@@ -87,6 +89,7 @@ function mergeMaps(schema: OpenApiSchema | undefined, target: JsonObject, patch:
       continue
     }
     if (key.startsWith("$setElementOrder/")) continue
+
     const below = getFieldSchema(schema, key)
     if (value === null) delete result[key]
     else if (isJsonObject(value)) {
@@ -95,6 +98,7 @@ function mergeMaps(schema: OpenApiSchema | undefined, target: JsonObject, patch:
     } else if (Array.isArray(value)) setField(result, key, mergeLists(below, schema, key, getField(result, key), value))
     else setField(result, key, value)
   }
+
   for (const [key, order] of Object.entries(patch)) {
     if (key.startsWith("$setElementOrder/")) reorder(schema, result, key.slice("$setElementOrder/".length), order)
   }
@@ -113,9 +117,11 @@ function mergeLists(
   if (!rule.shouldMerge || shouldReplace || !Array.isArray(old)) {
     return patch.filter((item) => !(isJsonObject(item) && typeof item["$patch"] === "string")).map(copyPatchValue)
   }
+
   if (rule.key === undefined) {
     return [...cloneJson(old), ...patch.filter((item) => !old.some((previous: unknown) => isJsonEqual(previous, item)))]
   }
+
   const { key } = rule
   const result: unknown[] = cloneJson(old)
   const added: unknown[] = []
@@ -130,6 +136,7 @@ function mergeLists(
     } else if (isJsonObject(previous)) result[position] = mergeMaps(schema?.items, previous, item)
     else added.push(mergeMaps(schema?.items, {}, item))
   }
+
   return sortInPatchOrder(result, added, patch, (item) => (isJsonObject(item) ? getField(item, key) : undefined))
 }
 
