@@ -59,25 +59,14 @@ export interface ViewModelOptions {
 export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): ViewModel {
   const { cluster, installNamespace, atMs, readErrors = new Map<string, string>(), isInScope } = options
   const listKind = indexByKind(objects.values())
-  // Only these kinds affect the parsed configuration. Services and their status objects are numerous, and are not needed for it.
-  const configurationKinds = [
-    "Node",
-    "Namespace",
-    ...Object.values(configurationCollections(installNamespace)).map(({ kind }) => kind),
-  ]
-  const configuration = configurationKinds.flatMap(listKind)
-  const asWritten = parseClusterObjects(
-    createObjectSet([...configuration, ...listKind("Pod")], installNamespace),
-    installNamespace,
-  )
-  const metallb = findMetallb(listKind("Pod"), installNamespace)
-  const parsedObjects = metallb === undefined ? asWritten : toMetallbView(asWritten, metallb)
+  const isMissing = (kind: string) => readErrors.has(kind) && listKind(kind).length === 0
+  const { configuration, metallb, parsedObjects } = readConfiguration(listKind, installNamespace)
+
   const silent = findSilentNodes(
     listKind("SilentNodeReport"),
     readPodHealth(listKind("Pod")),
     collectClocks(options.health ?? {}),
   )
-  const isMissing = (kind: string) => readErrors.has(kind) && listKind(kind).length === 0
   const speakers = getReadinessByNode(listKind("Pod"))
   const getSpeakerState = (node: string): NodeModel["speaker"] => {
     if (!speakers.has(node)) return isMissing("Pod") ? "not-known" : "none"
@@ -85,9 +74,11 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
   }
   const partial = findPartialSpeakers(listKind, parsedObjects.configuration).difference(silent)
   const mayRun = (node: string) => ["ready", "not-known"].includes(getSpeakerState(node)) || partial.has(node)
+
   const nodes = isMissing("Node")
     ? [...speakers.keys()].sort().map((name) => ({ name, addresses: [], speaker: getSpeakerState(name) }))
     : buildNodeModels(parsedObjects, getSpeakerState, options.subnets)
+
   const reported = listKind("BGPSessionState").map((object) => buildSessionModel(object, mayRun))
   const desired = listDesiredSpeakerNodes(options.health?.workloads ?? [], [...parsedObjects.nodes.values()])
   const stopped = isMissing("BGPSessionState")
@@ -96,7 +87,7 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
   const sessions = [...reported, ...listMissingSessions(parsedObjects, stopped, reported)].sort(
     compareBy(getSessionKey),
   )
-  const { announced } = readReportedStatus([...listKind("ServiceL2Status"), ...listKind("ServiceBGPStatus")])
+
   const down = new Set(sessions.flatMap((session) => (session.up ? [] : [getSessionKey(session)])))
   const unwritten = listUnwrittenKinds(metallb)
   const hasStatuses = ["ServiceL2Status", "ServiceBGPStatus"].every(
@@ -110,12 +101,10 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
     [...readErrors.keys()],
     hasStatuses,
   ])
-  const standIns = new Map(
-    options.health?.polled?.statuses.flatMap(
-      ({ node, liveness }) => liveness?.report?.standingIn?.map((ip) => [ip, node] as const) ?? [],
-    ),
-  )
+  const standIns = findStandIns(options.health)
   const context: ServiceContext = { answering: options.answering, standIns, mayRun, down, hasStatuses, cacheKey }
+
+  const { announced } = readReportedStatus([...listKind("ServiceL2Status"), ...listKind("ServiceBGPStatus")])
   const buildServiceModels = (services: readonly Service[]) =>
     services
       .map(readServiceFields)
@@ -124,6 +113,7 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
       .sort(compareBy(({ key }) => key))
   const all = buildServiceModels(listKind("Service"))
   const services = isInScope === undefined ? all : buildServiceModels(listKind("Service").filter(isInScope))
+
   const parts = { nodes, services, routers: buildRouterModels(parsedObjects), sessions }
   const findings = options.isListing === true ? [] : getFindings(objects, listKind, parts, options)
   return {
@@ -136,6 +126,33 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
     ),
     health: assessHealth(parts, findings),
   }
+}
+
+function readConfiguration(listKind: KindLister, installNamespace: string) {
+  // Only these kinds affect the parsed configuration. Services and their status objects are numerous, and are not needed for it.
+  const configurationKinds = [
+    "Node",
+    "Namespace",
+    ...Object.values(configurationCollections(installNamespace)).map(({ kind }) => kind),
+  ]
+  const configuration = configurationKinds.flatMap(listKind)
+
+  const asWritten = parseClusterObjects(
+    createObjectSet([...configuration, ...listKind("Pod")], installNamespace),
+    installNamespace,
+  )
+  const metallb = findMetallb(listKind("Pod"), installNamespace)
+  const parsedObjects = metallb === undefined ? asWritten : toMetallbView(asWritten, metallb)
+  return { configuration, metallb, parsedObjects }
+}
+
+/** Returns the node that stands in, by address. */
+function findStandIns(health: ViewModelOptions["health"]): ServiceContext["standIns"] {
+  return new Map(
+    health?.polled?.statuses.flatMap(
+      ({ node, liveness }) => liveness?.report?.standingIn?.map((ip) => [ip, node] as const) ?? [],
+    ),
+  )
 }
 
 interface CachedFindings {
@@ -161,12 +178,14 @@ function getFindings(
     readErrors = new Map<string, string>(),
     isInScope,
   } = options
+
   const suspects = parts.services.filter(({ problem }) => problem !== undefined)
   const others = objects.values().filter(({ kind }) => !serviceKinds.includes(asString(kind)))
   const from = [health, ...readErrors.values(), ...suspects, ...others]
   const before = findingCache.get(objects)
   if (isLarge(parts) && before?.from.length === from.length && from.every((item, i) => item === before.from[i]))
     return before.findings
+
   const unread = [...new Set(readErrors.values())].map(
     (error): HealthFinding => ({ kind: "unchecked", result: "unknown", message: `cannot read ${error}` }),
   )
@@ -182,6 +201,7 @@ function getFindings(
     findings: [...(health?.findings ?? []), ...unread],
     nowMs: atMs,
   })
+
   const inScope = listKind("Service")
     .filter(isInScope ?? Boolean)
     .map(readServiceFields)
@@ -190,6 +210,7 @@ function getFindings(
     ({ kind }) => !readErrors.has(kind),
   )
   const keys = canDiagnose ? (isLarge(parts) ? suspects : inScope).map(({ key }) => key).toSorted() : []
+
   const findings = listFindings(state, keys, parts)
   findingCache.set(objects, { from, findings })
   return findings
@@ -340,17 +361,20 @@ function buildServiceModel(
 ): ServiceModel {
   const { key, addresses, pool, ports, createdMs, pendingReason } = fields
   const { answering, down } = context
+
   // Find recent failovers of the Service's addresses, which the ServiceL2Status objects may not show yet.
   const moved = addresses.flatMap((ip) => answering.get(ip) ?? [])
   const standIns = addresses.flatMap((ip) => context.standIns.get(ip) ?? [])
   const layer2 = [...new Set([moved.map(({ node }) => node), written, standIns].find(({ length }) => length > 0))]
   const takeoverReason = moved[0]?.reason
+
   const connected = bgp
     .map(({ node, peers }) => ({ node, peers: peers.filter((router) => !down.has(getSessionKey({ node, router }))) }))
     .filter(({ peers }) => peers.length > 0)
   const speakers = [...layer2, ...standIns, ...moved.flatMap(({ standIn }) => standIn ?? [])]
   const problem =
     addresses.length === 0 ? pendingReason : findAnnouncementProblem(speakers, bgp.length, connected.length, context)
+
   return omitUndefined({
     key,
     addresses,

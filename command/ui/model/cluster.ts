@@ -48,6 +48,7 @@ export function watchCluster(
   const filters = [scope.namespace && `-n ${scope.namespace}`, scope.selector && `-l ${scope.selector}`].filter(Boolean)
   const title = [name, ...filters].join(" ")
   const isInScope = filters.length > 0 ? createScopeFilter(scope) : undefined
+
   const takeovers = new TakeoverTracker(onChange)
   const followed = watchObjects(cluster, installNamespace, (object, before) => {
     if (object?.["kind"] === "ServiceL2Status")
@@ -57,11 +58,13 @@ export function watchCluster(
     onChange()
   })
   const { objects, isComplete } = followed
+
   const daemons = () => findDaemons(cluster, place, { troupeNamespace: installNamespace })
   const past = watchHistory(daemons, (entries) => {
     takeovers.record(entries)
     onChange()
   })
+
   const polling = new AbortController()
   let health: PolledHealth | undefined
   const onPolled = (result: PolledHealth) => {
@@ -69,6 +72,7 @@ export function watchCluster(
     onChange()
   }
   void pollHealth(cluster, installNamespace, objects, daemons, onPolled, polling.signal)
+
   return {
     title,
     objects,

@@ -43,6 +43,7 @@ export function watchObjects(
     })
     return { feed, collection }
   })
+
   return {
     objects,
     readErrors() {

@@ -22,6 +22,7 @@ export function buildPastViewModel({ addresses, sessions }: HistoricalState, atM
         }),
       )
     }
+
   return {
     ...now,
     atMs,

@@ -41,6 +41,7 @@ export async function pollHealth(
       daemons,
       ({ component }) => component ?? "speaker",
     )
+
     const isWebhookDue: boolean = round % webhookRounds === 0 || findings.some(({ result }) => result !== "forbidden")
     findings = isWebhookDue ? await checkWebhook(cluster, installNamespace) : findings
     const [{ answers, silent, isForbidden }, { responses }, workloads, refusals, metallbReports] = await Promise.all([
@@ -50,6 +51,7 @@ export async function pollHealth(
       readRefusedWrites(cluster, objects.values()),
       readMetallbReports(cluster, [...objects.values()], installNamespace),
     ])
+
     const polled = { statuses: answers.map(({ status }) => status), silent, isForbidden }
     const hasController = responses.length + answers.length > 0 ? responses.length > 0 : undefined
     const histories = responses.map(({ history }) => history)
@@ -65,6 +67,7 @@ export async function pollHealth(
           leader: assessLeader(controller, responses),
         }),
       )
+
     const waitMs = Math.max(minIntervalMs, speakers.length * perSpeakerMs)
     await setTimeout(waitMs, undefined, { signal }).catch(() => undefined)
   }

@@ -50,6 +50,7 @@ export async function runTop(options: TopOptions, stopped: AbortSignal, extensio
     const oldestMs = Date.now() - maxEventAgeMs
     const quit = new AbortController()
     const ended = AbortSignal.any([quit.signal, stopped])
+
     const { banner = [], hints = [], keys: actions = {} } = extension ?? {}
     const keys = Object.entries(actions).map(([key, { label }]) => [key, label] as const)
     let content: ScreenContent = { model: undefined, events: [], keys, banner, hints }
@@ -70,20 +71,24 @@ export async function runTop(options: TopOptions, stopped: AbortSignal, extensio
       state = { ...state, from }
       terminal.draw(lines)
     }
+
     function update(change: Partial<ScreenContent>): void {
       content = { ...content, ...change }
       if (!ended.aborted) timer ??= globalThis.setTimeout(draw, redrawDelayMs)
     }
+
     function invalidate(): void {
       isStale = true
       update({})
     }
+
     async function keepObserving({ observe }: LabScreenExtension): Promise<void> {
       while (!ended.aborted) {
         update(await observe().catch(() => ({})))
         await setTimeout(observeIntervalMs)
       }
     }
+
     const showMessage = (text: string) => update({ banner: [...banner, text] })
     const followed = watchCluster(
       cluster,
@@ -91,6 +96,7 @@ export async function runTop(options: TopOptions, stopped: AbortSignal, extensio
       invalidate,
     )
     const refresh = setInterval(invalidate, refreshIntervalMs)
+
     const terminal = openTerminal({
       resized: draw,
       key(key) {
@@ -101,6 +107,7 @@ export async function runTop(options: TopOptions, stopped: AbortSignal, extensio
         draw()
       },
     })
+
     try {
       draw()
       extension?.listen(showMessage)

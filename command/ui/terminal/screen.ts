@@ -167,11 +167,26 @@ function renderServiceTable(
       lines: [dim(services.length === 0 ? "No LoadBalancer Services to show." : "No Service matches.")],
       from: 0,
     }
+
   const { visible, from, position } = scroll(all, state.from, Math.max(2, size.rows - 1))
-  const columns: readonly (ColumnLayout & {
-    readonly title: string
-    readonly cell: (service: ServiceModel, ip: string) => string | undefined
-  })[] = [
+  const columns = listServiceColumns(client, position, atMs)
+  const cells = visible.map(({ service, ip }) => columns.map(({ cell }) => cell(service, ip) || "-"))
+  const titles = columns.map(({ title }) => title)
+  const [head = "", ...lines] = formatTable([titles, ...cells], { width: size.columns, columns }).split("\n")
+
+  const painted = visible.map(({ service, ip }, i) =>
+    paint(service.problem !== undefined || client?.get(ip)?.ok === false ? "bad" : "plain", lines[i] ?? ""),
+  )
+  return { lines: [dim(head), ...painted], from }
+}
+
+interface ServiceColumn extends ColumnLayout {
+  readonly title: string
+  readonly cell: (service: ServiceModel, ip: string) => string | undefined
+}
+
+function listServiceColumns(client: ScreenContent["client"], position: string, atMs: number): readonly ServiceColumn[] {
+  return [
     {
       title: "NAMESPACE",
       minWidth: 10,
@@ -195,13 +210,6 @@ function renderServiceTable(
     { title: "AGE", isOptional: true, cell: (service) => formatServiceAge(service, atMs) },
     { title: "POOL", isOptional: true, cell: ({ pool }) => pool },
   ]
-  const cells = visible.map(({ service, ip }) => columns.map(({ cell }) => cell(service, ip) || "-"))
-  const titles = columns.map(({ title }) => title)
-  const [head = "", ...lines] = formatTable([titles, ...cells], { width: size.columns, columns }).split("\n")
-  const painted = visible.map(({ service, ip }, i) =>
-    paint(service.problem !== undefined || client?.get(ip)?.ok === false ? "bad" : "plain", lines[i] ?? ""),
-  )
-  return { lines: [dim(head), ...painted], from }
 }
 
 function scroll<T>(all: readonly T[], wanted: number, count: number) {

@@ -38,6 +38,7 @@ export function openTerminal(handlers: {
   const onInput = (data: Buffer) => {
     for (const key of parseKeys(data.toString("utf8"))) handlers.key(key)
   }
+
   let isOpen = true
   const close = () => {
     if (!isOpen) return
@@ -48,12 +49,14 @@ export function openTerminal(handlers: {
     process.off("exit", close)
     stdout.write("\x1b[?7h\x1b[?25h\x1b[?1049l")
   }
+
   stdin.setRawMode(true).resume()
   stdin.on("data", onInput)
   stdout.on("resize", handlers.resized)
   // Restore the terminal even if the process crashes.
   process.on("exit", close)
   stdout.write("\x1b[?1049h\x1b[?25l\x1b[?7l")
+
   return {
     size: () => ({ rows: stdout.rows || 24, columns: stdout.columns || 80 }),
     // Redraw line by line to avoid flicker. Erase first: erasing after a full line would remove its last character.

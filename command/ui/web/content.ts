@@ -9,7 +9,7 @@ import { type ClusterOptions, selectCluster } from "../../admin/connect/cluster.
 import { describeSession, listSessionViews } from "../../admin/status/bgp.ts"
 import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import { watchCluster } from "../model/cluster.ts"
+import { type WatchedCluster, watchCluster } from "../model/cluster.ts"
 import type { InjectableFault, ViewModel } from "../model/view-model.ts"
 import { startViewModelUpdates } from "./updates.ts"
 import type { DashboardContent } from "./server.ts"
@@ -55,6 +55,7 @@ export async function startDashboardContent(
     },
   )
   const { objects, past } = followed
+
   const getRules = () => ({
     installNamespace,
     loadBalancerClass: lbClass ?? findLoadBalancerClass(objects.values(), installNamespace),
@@ -63,16 +64,19 @@ export async function startDashboardContent(
     experiments === undefined ? followed.model() : { ...followed.model(), experiments: experiments.list() }
   const spared = new SparedPorts()
   const updates = startViewModelUpdates(buildModel)
+
   return {
     model: updates.after,
     past: past.getTimeline,
     modelAt: (atMs) => past.model(atMs, buildModel()),
     sessionHistories: past.sessions,
     fullInMs: () => past.fullInMs(buildModel()),
+
     explanation(service) {
       explain ??= createExplainer(objects, getRules())
       return explain(service)
     },
+
     async diagnosis(service, client) {
       const request = {
         ...clusterOptions,
@@ -84,18 +88,14 @@ export async function startDashboardContent(
       }
       return (await diagnoseServices(service, omitUndefined(request))).diagnoses[0]
     },
-    async session(node, router) {
-      const { daemons } = await followed.daemons()
-      const speaker = daemons.find(({ name, component }) => name === node && component === "speaker")
-      const status = speaker && (await fetchSpeakerStatus(speaker.at))
-      const view = status && listSessionViews(status).find(({ session }) => session.name === router)
-      if (!view) throw new UserError(`the speaker on ${node} reports no BGP session to ${router}`)
-      return describeSession(view, Date.now())
-    },
+
+    session: (node, router) => fetchSession(followed, node, router),
+
     plan(text) {
       const { manifests, errors } = parseManifests([{ name: "the page", text }])
       return errors.length > 0 ? { errors } : planChanges(objects, manifests, getRules())
     },
+
     async experiment(wanted) {
       if (experiments === undefined)
         throw new UserError("Faults can be injected only in the test lab that `troupe lab` starts.")
@@ -105,9 +105,19 @@ export async function startDashboardContent(
         updates.touch()
       }
     },
+
     async stop() {
       updates.stop()
       await followed.stop()
     },
   }
+}
+
+async function fetchSession(followed: WatchedCluster, node: string, router: string) {
+  const { daemons } = await followed.daemons()
+  const speaker = daemons.find(({ name, component }) => name === node && component === "speaker")
+  const status = speaker && (await fetchSpeakerStatus(speaker.at))
+  const view = status && listSessionViews(status).find(({ session }) => session.name === router)
+  if (!view) throw new UserError(`the speaker on ${node} reports no BGP session to ${router}`)
+  return describeSession(view, Date.now())
 }

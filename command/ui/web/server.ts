@@ -57,23 +57,8 @@ export async function serveDashboard(content: DashboardContent, port: number): P
   // The access token has 96 bits. That is too many to guess, but the dashboard's URL still fits in 80 columns.
   const token = randomBytes(12).toString("base64url")
   const { files, inlineScript } = loadPageFiles()
-  const headers = {
-    "content-security-policy": [
-      "default-src 'none'",
-      `script-src 'self' ${inlineScript}`,
-      "style-src 'self'",
-      "img-src 'self'",
-      "connect-src 'self'",
-      "base-uri 'none'",
-      "form-action 'none'",
-      "frame-ancestors 'none'",
-    ].join("; "),
-    "cache-control": "no-store",
-    "cross-origin-opener-policy": "same-origin",
-    "cross-origin-resource-policy": "same-origin",
-    "referrer-policy": "no-referrer",
-    "x-content-type-options": "nosniff",
-  }
+  const headers = buildSecurityHeaders(inlineScript)
+
   let boundPort = port
   const server = await serveHttp(
     {
@@ -96,9 +81,30 @@ export async function serveDashboard(content: DashboardContent, port: number): P
       },
     ],
   )
+
   if (!server.ok) throw new UserError(server.error)
   boundPort = server.value.port
   return { address: `http://127.0.0.1:${boundPort}/#token=${token}`, close: server.value.close }
+}
+
+function buildSecurityHeaders(inlineScript: string): Record<string, string> {
+  return {
+    "content-security-policy": [
+      "default-src 'none'",
+      `script-src 'self' ${inlineScript}`,
+      "style-src 'self'",
+      "img-src 'self'",
+      "connect-src 'self'",
+      "base-uri 'none'",
+      "form-action 'none'",
+      "frame-ancestors 'none'",
+    ].join("; "),
+    "cache-control": "no-store",
+    "cross-origin-opener-policy": "same-origin",
+    "cross-origin-resource-policy": "same-origin",
+    "referrer-policy": "no-referrer",
+    "x-content-type-options": "nosniff",
+  }
 }
 
 async function handleApiRequest(

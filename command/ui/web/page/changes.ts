@@ -68,6 +68,7 @@ function* diffService(
     }
   if (freed.length > 0)
     yield { severity: "plain", group: "Services released addresses", text: `${key} released ${freed.join(", ")}` }
+
   const [from, to] = [old?.layer2.join(", ") ?? "", layer2.join(", ")]
   const ips = addresses.join(", ")
   if (from === "" && to !== "")
@@ -79,6 +80,7 @@ function* diffService(
       text: `${ips} moved from ${from} to ${to}`,
       ...(reason !== undefined && { reason }),
     }
+
   // Add a Service's new problem to the dashboard's event list, unless a node is listed as its layer 2 announcer.
   // In that case, the problem is that the node's speaker is not ready, and the node gets its own event for that.
   if (problem !== undefined && problem !== old?.problem && to === "")

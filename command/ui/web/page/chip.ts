@@ -34,8 +34,10 @@ export function AddressChips({ services, focus, protocol, owner }: AddressesProp
   const [isExpanded, setExpanded] = useState(false)
   const all = services.flatMap(({ key, addresses, problem }) => addresses.map((ip) => ({ key, ip, problem })))
   if (all.length === 0) return html`<p class="muted count">No ${protocol} addresses</p>`
+
   const count = new Set(all.map(({ ip }) => ip)).size
   const shown = isExpanded || !focus.isCompact ? all : all.filter(({ key }) => isHighlighted(focus, key))
+
   return html`
     ${
       focus.isCompact &&

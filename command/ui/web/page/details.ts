@@ -142,11 +142,13 @@ function DiagnosisPanel({ service }: { readonly service: string }) {
   const query = new URLSearchParams({ service, from: client, attempt: String(attempt) })
   const { answer: found, failure } = useRequest<Diagnosis | null>(`diagnosis?${query}`)
   const isBusy = found === undefined && failure === undefined
+
   const submit = (event: Event) => {
     event.preventDefault()
     setClient(from.trim())
     setAttempt(attempt + 1)
   }
+
   return html`
     <section class="works" aria-busy=${isBusy}>
       <h3>Does it work? ${found && html`<span class=${`verdict ${verdicts[found.state].severity}`}>${verdicts[found.state].text}</span>`}</h3>

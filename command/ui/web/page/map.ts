@@ -53,6 +53,7 @@ export function MapView({ model, order = [], report, view, selected, highlighted
       ? html`<${NodeRow} key=${name} ...${props} isSelected=${listHeld(focused).length > 0}>${buttons}<//>`
       : html`<${NodeCard} key=${name} ...${props} layer2Services=${listHeld(services)} focus=${focus}>${buttons}<//>`
   }
+
   const renderSegments = (members: readonly NodeModel[], side = "") => html`
     <div class=${`segments ${side}`}>
       ${[...Map.groupBy(members, ({ segment }) => segment)].map(
@@ -65,6 +66,7 @@ export function MapView({ model, order = [], report, view, selected, highlighted
       )}
     </div>
   `
+
   const [left, right] = splitNodes(nodes)
   return html`
     <div class=${isLarge ? "map large" : "map"} style=${{ "--rows": Math.max(left.length, right.length) }} ref=${root}>

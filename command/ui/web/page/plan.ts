@@ -14,6 +14,7 @@ export function PlanView({ model }: { readonly model: ViewModel }) {
   const [text, setText] = useState("")
   const [answer, setAnswer] = useState<Answer | string | undefined>(undefined)
   const [isDragOver, setDragOver] = useState(false)
+
   const plan = async (manifests: string) => {
     setText(manifests)
     setAnswer(undefined)
@@ -24,6 +25,7 @@ export function PlanView({ model }: { readonly model: ViewModel }) {
       setAnswer(describeRequestError(thrown))
     }
   }
+
   const onDrop = async (event: DragEvent) => {
     event.preventDefault()
     setDragOver(false)
@@ -31,6 +33,7 @@ export function PlanView({ model }: { readonly model: ViewModel }) {
     const texts = await Promise.all(files.map((file) => file.text()))
     await plan(texts.length > 0 ? texts.join("\n---\n") : (event.dataTransfer?.getData("text") ?? ""))
   }
+
   return html`
     <div class="plan">
       <section

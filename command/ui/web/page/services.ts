@@ -87,32 +87,7 @@ interface RowsProps {
 }
 
 function Rows({ services, selected, search, widths, onKeyDown }: RowsProps) {
-  const box = useRef<HTMLDivElement>(null)
-  const [visible, setVisible] = useState({ from: 0, count: 60 })
-  const updateVisibleRows = () => {
-    const { scrollTop = 0, clientHeight = 0 } = box.current ?? {}
-    const height = getRowHeight()
-    const next = {
-      from: Math.max(0, Math.floor(scrollTop / height) - 10),
-      count: Math.ceil(clientHeight / height) + 20,
-    }
-    setVisible((before) => (before.from === next.from && before.count === next.count ? before : next))
-  }
-  useLayoutEffect(updateVisibleRows, [services.length])
-  useEffect(() => {
-    const resized = new ResizeObserver(updateVisibleRows)
-    if (box.current) resized.observe(box.current)
-    return () => resized.disconnect()
-  }, [])
-  useLayoutEffect(() => {
-    const at = services.findIndex(({ key }) => key === selected) * getRowHeight()
-    const element = box.current
-    if (at < 0 || element === null) return
-    if (at < element.scrollTop) element.scrollTop = at
-    else if (at + getRowHeight() > element.scrollTop + element.clientHeight)
-      element.scrollTop = at + getRowHeight() - element.clientHeight
-  }, [selected])
-  const { from, count } = visible
+  const { box, from, count, updateVisibleRows } = useVisibleRows(services, selected)
   return html`
     <div class="rows" style=${widths} ref=${box} tabindex="0" role="table" aria-label="Services" aria-rowcount=${services.length} onScroll=${updateVisibleRows} onKeyDown=${onKeyDown}>
       <div class="row head" role="row">
@@ -130,6 +105,39 @@ function Rows({ services, selected, search, widths, onKeyDown }: RowsProps) {
       </div>
     </div>
   `
+}
+
+/** Tracks which rows of the scrolling `box` are worth rendering, and scrolls the selected one into view. */
+function useVisibleRows(services: RowsProps["services"], selected: RowsProps["selected"]) {
+  const box = useRef<HTMLDivElement>(null)
+  const [visible, setVisible] = useState({ from: 0, count: 60 })
+
+  const updateVisibleRows = () => {
+    const { scrollTop = 0, clientHeight = 0 } = box.current ?? {}
+    const height = getRowHeight()
+    const next = {
+      from: Math.max(0, Math.floor(scrollTop / height) - 10),
+      count: Math.ceil(clientHeight / height) + 20,
+    }
+    setVisible((before) => (before.from === next.from && before.count === next.count ? before : next))
+  }
+  useLayoutEffect(updateVisibleRows, [services.length])
+  useEffect(() => {
+    const resized = new ResizeObserver(updateVisibleRows)
+    if (box.current) resized.observe(box.current)
+    return () => resized.disconnect()
+  }, [])
+
+  useLayoutEffect(() => {
+    const at = services.findIndex(({ key }) => key === selected) * getRowHeight()
+    const element = box.current
+    if (at < 0 || element === null) return
+    if (at < element.scrollTop) element.scrollTop = at
+    else if (at + getRowHeight() > element.scrollTop + element.clientHeight)
+      element.scrollTop = at + getRowHeight() - element.clientHeight
+  }, [selected])
+
+  return { box, ...visible, updateVisibleRows }
 }
 
 interface RowProps {

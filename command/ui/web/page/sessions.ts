@@ -12,9 +12,11 @@ export function SessionsView({ model: { sessions, routers } }: { readonly model:
   const nowMs = useNow()
   const { answer: histories } = useRequest<readonly BgpSessionHistory[]>("sessions-past", { everyMs: 5_000 })
   if (routers.length === 0) return html`<p class="empty">No BGP peers to show.</p>`
+
   const countDown = (name: string) => sessions.filter(({ router, up }) => router === name && !up).length
   const findHistory = ({ node, router }: SessionModel) =>
     histories?.find((history) => history.node === node && history.router === router)
+
   return html`
     <div class="sessions">
       ${routers

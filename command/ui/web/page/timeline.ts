@@ -24,6 +24,7 @@ export function TimelineView({ model, selected }: TimelineProps) {
   const [subject, setSubject] = useState("")
   const [spanMs, setSpanMs] = useState<number>(spans[0].ms)
   const [atMs, setAtMs] = useState<number | undefined>(undefined)
+
   const steady = { isSteady: true }
   const { answer: past, failure } = useRequest<Timeline>(`past?subject=${encodeURIComponent(subject.trim())}`, {
     everyMs: 2_000,
@@ -31,6 +32,7 @@ export function TimelineView({ model, selected }: TimelineProps) {
   })
   const { answer: then } = useRequest<ViewModel>(atMs === undefined ? undefined : `model-at?ms=${atMs}`, steady)
   const nowMs = Math.max(model.atMs, Date.now())
+
   return html`
     <form class="search" role="search" onSubmit=${(event: Event) => event.preventDefault()}>
       <input
@@ -84,10 +86,12 @@ function Slider({ events, fromMs, nowMs, atMs, setAtMs }: SliderProps) {
     if (severity === "bad") count.bad++
   }
   const maxCount = Math.max(4, ...counts.map(({ all }) => all))
+
   const onInput = ({ currentTarget }: { readonly currentTarget: HTMLInputElement }) => {
     const wanted = currentTarget.valueAsNumber
     setAtMs(wanted >= nowMs ? undefined : wanted)
   }
+
   return html`
     <section class="card slider">
       <p>
