@@ -145,6 +145,7 @@ function buildTable({ queries, columns = [] }: PanelSpec) {
   const fields = columns.map(
     ({ title, label }) => label ?? valueField(queries.findIndex(({ legend }) => legend === title)),
   )
+
   const table = new TableBuilder()
     .filterable(true)
     .sortBy(
@@ -159,19 +160,19 @@ function buildTable({ queries, columns = [] }: PanelSpec) {
         renameByName: Object.fromEntries(fields.map((field, i) => [field, columns[i]?.title])),
       },
     })
-  for (const column of columns)
-    table.overrideByName(column.title, [
-      // The panel's text for "no series" would otherwise fill the empty cells, too.
-      { id: "noValue", value: "–" },
-      ...(column.widthPixels === undefined ? [] : [{ id: "custom.width", value: column.widthPixels }]),
-      ...(column.states === undefined
-        ? []
-        : [
-            { id: "mappings", value: buildMappings(column) },
-            { id: "custom.cellOptions", value: { type: "color-text" } },
-            { id: "custom.align", value: "left" },
-          ]),
-    ])
+
+  for (const column of columns) {
+    // The panel's text for "no series" would otherwise fill the empty cells, too.
+    const overrides: { id: string; value: unknown }[] = [{ id: "noValue", value: "–" }]
+    if (column.widthPixels !== undefined) overrides.push({ id: "custom.width", value: column.widthPixels })
+    if (column.states !== undefined)
+      overrides.push(
+        { id: "mappings", value: buildMappings(column) },
+        { id: "custom.cellOptions", value: { type: "color-text" } },
+        { id: "custom.align", value: "left" },
+      )
+    table.overrideByName(column.title, overrides)
+  }
   return table
 }
 

@@ -18,16 +18,8 @@ export type LayerFile =
  * @throws {Error} if two files have the same path.
  */
 export async function buildLayerTar(files: readonly LayerFile[]): Promise<Buffer> {
-  const entries = new Map<string, LayerFile>()
-  for (const file of files) {
-    if (entries.has(file.path)) throw new Error(`two files in the image layer have the same path ${file.path}`)
-    entries.set(file.path, file)
-  }
-  for (const { path: name } of files) {
-    for (let above = path.dirname(name); above !== "."; above = path.dirname(above)) {
-      if (!entries.has(above)) entries.set(above, { path: above, directoryMode: 0o755 })
-    }
-  }
+  const entries = withDirectories(files)
+
   const pack = tar.pack()
   const capabilities = new Map<string, Buffer>()
   for (const [name, file] of [...entries].sort(([a], [b]) => (a < b ? -1 : 1))) {
@@ -46,12 +38,29 @@ export async function buildLayerTar(files: readonly LayerFile[]): Promise<Buffer
     capabilities.set(placeholder, encodeFileCapabilities(file.capabilities))
     pack.entry({ ...common, mode, pax: { "SCHILY.xattr.security.capability": placeholder } }, Buffer.from(file.content))
   }
+
   pack.finalize()
   const archive = await buffer(pack)
   // The tar library cannot write binary attributes, so it wrote placeholders.
   // Replace them with the files' Linux capabilities.
   for (const [placeholder, bytes] of capabilities) bytes.copy(archive, archive.indexOf(placeholder))
   return archive
+}
+
+/** Returns the files and all directories above them, by path. */
+function withDirectories(files: readonly LayerFile[]): Map<string, LayerFile> {
+  const entries = new Map<string, LayerFile>()
+  for (const file of files) {
+    if (entries.has(file.path)) throw new Error(`two files in the image layer have the same path ${file.path}`)
+    entries.set(file.path, file)
+  }
+
+  for (const { path: name } of files) {
+    for (let above = path.dirname(name); above !== "."; above = path.dirname(above)) {
+      if (!entries.has(above)) entries.set(above, { path: above, directoryMode: 0o755 })
+    }
+  }
+  return entries
 }
 
 /** Encodes Linux file capabilities as the extended attribute `security.capability`, version 2. See capabilities(7). */

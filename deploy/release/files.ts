@@ -85,6 +85,7 @@ export async function buildCommandArchive(project: string, bundle: readonly Laye
     dependencies: { koffi: dependencies["koffi"] },
     optionalDependencies,
   }
+
   const files = new Map<string, string>([
     ["package.json", `${JSON.stringify(described, null, 2)}\n`],
     ...["LICENSE", "README.md", "CHANGELOG.md"].map((file): [string, string] => [file, readText(file)]),
@@ -93,6 +94,7 @@ export async function buildCommandArchive(project: string, bundle: readonly Laye
       readText(file).replaceAll("../command/cli/main.ts", "../app/main.mjs"),
     ]),
   ])
+
   return buildArchive([
     ...[...files].map(([file, content]) => ({
       path: `package/${file}`,
