@@ -88,22 +88,26 @@ async function measure(site: Site, { name, want, stop }: Backend): Promise<reado
     minCount = Math.min(minCount, there.length - Number(there.includes(one)))
     return there.includes(prefix)
   }
+
   const beganMs = performance.now()
   want(routerPeer(others))
   await until(() => routesAt(site).length === others.length, `${name}: the first routes`, 300_000)
   const firstMs = performance.now() - beganMs
+
   for (let round = 0; round < rounds; round++) {
     await sleep(500)
     let fromMs = performance.now()
     want(routerPeer(all))
     await until(() => has(one), "one more", 120_000)
     addedMs.push(performance.now() - fromMs)
+
     await sleep(500)
     fromMs = performance.now()
     want(routerPeer(others))
     await until(() => !has(one), "and gone", 120_000)
     removedMs.push(performance.now() - fromMs)
   }
+
   await stop()
   return [
     name,

@@ -139,6 +139,7 @@ async function table(count: number): Promise<void> {
   for (let i = 0; i <= rounds; i++) {
     for (const one of lines) await round(one, count, i === 0 ? undefined : measured.get(one.sender))
   }
+
   const rows: string[][] = []
   for (const one of lines) {
     const { session, withdraw, announce, cpuMs } = measured.get(one.sender) ?? ({} as Measured)
@@ -155,11 +156,13 @@ async function table(count: number): Promise<void> {
       `${withdrawing.messages}, ${perPrefix(withdrawing.bytes, count)}`,
     ])
   }
+
   console.log(`\n${count} routes, ${rounds} rounds: median (least–most); ${describeMachine()}`)
   printTable(
     ["", "session ms", "withdraw ms", "announce ms", "CPU ms", "MiB (peak)", "UPDATEs, octets/route", "… withdrawing"],
     rows,
   )
+
   const ratio = (pick: (of: Measured) => number[], name: string): string => {
     const of = (wanted: string): number[] =>
       [...measured].flatMap(([sender, found]) => (sender.name === wanted ? pick(found) : []))

@@ -196,8 +196,10 @@ async function start(kubeconfig: string) {
   const api = createClusterApi(cluster.value, { namespace, log })
   const system = startActorSystem({ name: "bench", environment: createRealEnvironment(), log })
   system.spawn({ id: "controller", actor: controllerActor, config: { api, namespace } })
+
   const delay = monitorEventLoopDelay({ resolution: 1 })
   delay.enable()
+
   const allocator = createActorRef<AllocatorMessage>("/controller/allocator")
   const metrics = async (): Promise<AllocatorMetrics | undefined> => {
     const response = await system.ask<AllocatorMessage, AllocatorMetrics>(
@@ -207,6 +209,7 @@ async function start(kubeconfig: string) {
     )
     return response.ok ? response.value : undefined
   }
+
   const calls = () => {
     const sum = { writes: 0, events: 0, others: 0 }
     for (const { verb, resource, count } of cluster.value.counters()) {
@@ -216,6 +219,7 @@ async function start(kubeconfig: string) {
     }
     return sum
   }
+
   let startedMs = 0
   let doneMs = 0
   let before = { ...calls(), reconciles: 0 }
@@ -226,6 +230,7 @@ async function start(kubeconfig: string) {
       before = { ...calls(), reconciles }
       delay.reset()
     },
+
     async until(holds: (metrics: AllocatorMetrics) => boolean) {
       for (;;) {
         const now = await metrics()
@@ -234,11 +239,13 @@ async function start(kubeconfig: string) {
         await setTimeout(50)
       }
     },
+
     async written(count: number) {
       while (calls().writes - before.writes < count) await setTimeout(20)
       doneMs = performance.now()
       reconciles = (await metrics())?.reconciles ?? reconciles
     },
+
     /** Waits for two seconds without an API call or a reconcile. */
     async quiet() {
       for (let was = ""; ; ) {
@@ -249,6 +256,7 @@ async function start(kubeconfig: string) {
         await setTimeout(2_000)
       }
     },
+
     row(what: string, { services }: { readonly services: number }): string[] {
       const { writes, events, others } = calls()
       const made = [writes - before.writes, events - before.events, others - before.others] as const
@@ -258,6 +266,7 @@ async function start(kubeconfig: string) {
       const numbers = [reconciles - before.reconciles, ...made].map(String)
       return [what, seconds, ...numbers, (sum / services).toFixed(2), ms(delay.percentile(99)), ms(delay.max)]
     },
+
     async stop() {
       await system.stop()
       await api.stop()

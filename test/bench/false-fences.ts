@@ -80,6 +80,7 @@ async function disturb(cluster: DevCluster, client: PollingClient, chance: Seede
     client.failed().length,
     await listDeadNodeEvents(cluster),
   ]
+
   if (isLossy) await loseFrames(cluster, lossPercent)
   const { done, description } = await disturbances[kind](cluster, chance).then(
     (text) => ({ done: kind, description: text }),
@@ -88,6 +89,7 @@ async function disturb(cluster: DevCluster, client: PollingClient, chance: Seede
   if (isLossy) await loseFrames(cluster, 0)
   await waitForRecovery(cluster)
   await setTimeout(lastAnswerMs + chance.between(0, 15_000))
+
   const newlyDead = [...(await listDeadNodeEvents(cluster))].filter(([id]) => !dead.has(id))
   const what = isLossy ? `${done}, ${lossPercent} % loss` : done
   const row = rows.get(what) ?? { times: 0, requests: 0, failed: 0, fenced: 0 }
@@ -98,6 +100,7 @@ async function disturb(cluster: DevCluster, client: PollingClient, chance: Seede
   row.requests += requests
   row.failed += lost
   row.fenced += newlyDead.length
+
   const load = os.loadavg()[0]?.toFixed(1)
   const loss = isLossy ? `, ${lossPercent} % loss` : ""
   console.log(`${new Date().toISOString()} load ${load}: ${description}${loss}: ${lost} of ${requests} requests failed`)

@@ -123,6 +123,7 @@ async function speakerUnderAttack(key: "with" | "without"): Promise<void> {
     { report: console.error },
     { speakerFlags },
   )
+
   try {
     await actions.applyConfiguration(lab)
     await actions.waitForConvergence(lab)
@@ -130,6 +131,7 @@ async function speakerUnderAttack(key: "with" | "without"): Promise<void> {
     const leader = await actions.waitForArpReply(lab, ipv4)
     const { address } = getTestLabNode(lab.layout, leader)
     const names = lab.layout.nodes.map(({ name }) => name)
+
     const inClient = ["ip", "netns", "exec", lab.layout.client.namespace]
     const arping = ["-i", "eth0", "-C", "1", "-w", "1", ipv4]
     const probe = async () => (await runProgram("ip", [...inClient.slice(1), "arping", ...arping])).code === 0
@@ -149,6 +151,7 @@ async function speakerUnderAttack(key: "with" | "without"): Promise<void> {
 
 async function controllerUnderAttack(lab: TestLab): Promise<void> {
   if (!onController.some((attack) => attacks.includes(attack))) return
+
   const [health, webhook, metrics] = [await freePort(), await freePort(), await freePort()]
   const name = "attacked-controller"
   const flags = [
@@ -162,12 +165,14 @@ async function controllerUnderAttack(lab: TestLab): Promise<void> {
   ]
   await lab.processes.kill("controller")
   lab.processes.start({ name, ...buildTroupeCommand("controller", ...flags) })
+
   const healthy = () => answers(() => net.connect({ host: "127.0.0.1", port: health }), "/healthz")
   const isOpen = (port: number) =>
     answers(() => tls.connect({ host: "127.0.0.1", port, rejectUnauthorized: false }), "/")
   const isReady = async () => (await healthy()) && (await isOpen(webhook)) && (await isOpen(metrics))
   await pollUntil("waiting for the controller's ports", 60_000, isReady)
   await actions.addService(lab, "first")
+
   for (const attack of onController) {
     if (!attacks.includes(attack)) continue
     const port = attack === "idle" ? health : attack === "stalled" ? metrics : webhook

@@ -155,6 +155,7 @@ async function bgp(cluster: BenchCluster): Promise<void> {
   await cluster.addNodes(0, 1)
   const router = startRouter([0])
   for (const object of buildPeering()) await cluster.create(object)
+
   let count = 0
   for (const total of options.services) {
     await cluster.addServices(count, total)
@@ -174,7 +175,9 @@ async function bgp(cluster: BenchCluster): Promise<void> {
       record(`${size}: start, CPU ms`, daemon, daemon.cpuMs())
       record(`${size}: start, peak RSS, MiB`, daemon, daemon.memoryMib("VmHWM"))
       record(`${size}: start, peak of the cgroup, MiB`, daemon, daemon.peakMib())
+
       await recordAdding(cluster, size, daemon, () => count++)
+
       const headers = { authorization: `Bearer ${readToken(cluster.kubeconfig)}` }
       const scrape = async () => {
         const request = https.get({
@@ -200,6 +203,7 @@ async function bgp(cluster: BenchCluster): Promise<void> {
 async function services(cluster: BenchCluster): Promise<void> {
   const { nodes, "max-nodes": maxNodes } = options
   let count = 0
+
   const startSpeakers = async (size: string, which: readonly Program[]) => {
     const daemons = await Promise.all(which.map((program, node) => startDaemon(cluster, program, node)))
     await each(daemons, async (daemon) => {
@@ -209,6 +213,7 @@ async function services(cluster: BenchCluster): Promise<void> {
     })
     return daemons
   }
+
   await cluster.addNodes(0, nodes)
   for (const node of programs.keys()) await cluster.addService(count++, node)
   for (const [step, total] of options.services.entries()) {
@@ -221,6 +226,7 @@ async function services(cluster: BenchCluster): Promise<void> {
     if (step === 1) await nodeChanges(cluster, size, daemons, nodes - 1)
     await finish(size, daemons)
   }
+
   if (maxNodes <= nodes) return
   await cluster.addNodes(nodes, maxNodes)
   const size = `S=${options.services.at(-1)} N=${maxNodes}`

@@ -61,6 +61,7 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
   if (!areProgramsBuilt()) onProgress("building Go programs (first run only, up to ten minutes) …")
   const pause = await awaitUnlessStopped(getProgramPath("pause"))
   const programs = { pause, kubelet: await getProgramPath("kubelet") }
+
   const layout = createClusterLayout(name, nodes, options)
   await lockLab(layout)
   const undo: (() => Promise<void> | void)[] = [
@@ -70,6 +71,7 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
     },
   ]
   const stop = createCleanup(undo)
+
   try {
     await removeNodeCgroups(layout)
     await buildClusterNetwork(layout)
@@ -113,8 +115,10 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
         const { out } = await runProgram("sh", ["-c", 'tail -n 12 "$0".log "$0"-*.log', `${layout.directory}/${host}`])
         throw new UserError(`${error.message}\n${out}`)
       })
+
     const readLeaseRenewTime = (host: string): Promise<string> =>
       admin.kubectl(["--namespace=kube-node-lease", "get", "lease", host, "--output=jsonpath={.spec.renewTime}"])
+
     for (const { name: host } of layout.nodes) await awaitUnlessStopped(waitForNodeReady(host))
     onProgress(`${nodes} nodes are Ready`)
     return {
@@ -123,6 +127,7 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
       processes,
       macs: await readNodeMacs(layout),
       ...admin,
+
       async inNode(host, command, args) {
         const initPid = findFirstChildPid(processes.pid(host))
         if (initPid === undefined) return { code: 127, out: "", error: `${host} is not running` }
@@ -130,7 +135,9 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
           timeoutMs: 60_000,
         })
       },
+
       listControlPlanePrograms: (host) => controlPlane.listPrograms(host),
+
       async powerOff(host) {
         await runProgram("ip", ["-n", layout.switch.namespace, "link", "set", host, "down"])
         const names = [host, ...controlPlane.listPrograms(host).map(({ name }) => name)]
@@ -140,6 +147,7 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
         for (const client of [layout.controlPlane, ...layout.nodes.slice(3)])
           await routeApiTraffic(layout, client, survivor)
       },
+
       async powerOn(host) {
         const bootedMs = Date.now()
         const hosts = layout.nodes.filter(({ name }) => name === host)

@@ -45,6 +45,7 @@ async function runClusterCommand(options: Options): Promise<number> {
   const startMs = performance.now()
   const report = (line: string) =>
     console.log(`${((performance.now() - startMs) / 1000).toFixed(2).padStart(7)} s  ${line}`)
+
   try {
     const cluster = await startCluster({
       name,

@@ -64,6 +64,7 @@ export async function startControlPlane(
   }
 
   const binaries = path.dirname(await getProgramPath("kube-apiserver"))
+
   const defineProgram = (host: Host, name: string, args: readonly string[]): Program => {
     // An API server derives the name of its Lease from the host name, so each API server needs a different host name.
     const withHostName = ["--uts", "sh", "-c", 'hostname "$0" && exec "$@"', host.name]
@@ -74,6 +75,7 @@ export async function startControlPlane(
     ])
     return { name: isStacked ? `${host.name}-${name}` : name, namespace: host.namespace, ...command }
   }
+
   const defineServers = (host: Host) => [
     defineProgram(host, "etcd", [
       `--data-dir=${directory}/etcd-${host.name}`,
@@ -95,6 +97,7 @@ export async function startControlPlane(
       ...serverArguments,
     ]),
   ]
+
   const commonArguments = [`--leader-elect=${isStacked}`, "--secure-port=0"]
   const asManager = writeUserKubeconfig(`${directory}/controller-manager.kubeconfig`, managerUser)
   const asScheduler = writeUserKubeconfig(`${directory}/scheduler.kubeconfig`, schedulerUser)
@@ -108,6 +111,7 @@ export async function startControlPlane(
     ]),
     defineProgram(host, "kube-scheduler", [asScheduler, ...commonArguments]),
   ]
+
   for (const server of hosts.flatMap(defineServers)) processes.start(server)
   return {
     server: { host: address, port: apiPort },

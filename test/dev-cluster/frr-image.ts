@@ -35,6 +35,7 @@ export async function buildFrrLayers(): Promise<PlatformImage["layers"]> {
   const tar = execFileSync("tar", ["--create", ...options, ...files.map((entry) => entry.slice(1))], {
     maxBuffer: 512 * 1024 * 1024,
   })
+
   const toScriptFile = (path: string, text: string) => ({ path, isExecutable: true, content: Buffer.from(text) })
   const copyProgram = (path: string) => ({ path, isExecutable: true, content: fs.readFileSync(`/${path}`) })
   const start = await buildLayerTar([
@@ -52,6 +53,7 @@ export async function buildFrrLayers(): Promise<PlatformImage["layers"]> {
     { path: "var/tmp/frr", directoryMode: 0o755 },
     { path: "var/lib/frr", directoryMode: 0o755 },
   ])
+
   return [
     { description: "This image layer contains the FRR routing daemons and their dependencies.", tar },
     { description: "This image layer contains the scripts that start FRR.", tar: start },

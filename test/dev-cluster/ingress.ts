@@ -45,6 +45,7 @@ function buildIngress(shape: Shape): LabObject {
     startupProbe: { tcpSocket: { port: 80 }, periodSeconds: 1, failureThreshold: 60 },
     readinessProbe: { httpGet: { port: 80 }, periodSeconds: 10 },
   }
+
   const spec = {
     terminationGracePeriodSeconds: 300,
     securityContext: { runAsUser: 65534, sysctls: [{ name: "net.ipv4.ip_unprivileged_port_start", value: "0" }] },
@@ -58,6 +59,7 @@ function buildIngress(shape: Shape): LabObject {
     ],
     containers: [container],
   }
+
   return {
     apiVersion: "apps/v1",
     kind,

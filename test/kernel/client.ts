@@ -33,6 +33,7 @@ export async function measureOutageMs(
     })
     return { ip, child, repliesMs }
   })
+
   const awaitReplies = async (count: number) => {
     const sinceMs = Date.now()
     for (const { ip, repliesMs } of pings)
@@ -42,6 +43,7 @@ export async function measureOutageMs(
         async () => repliesMs.filter((ms) => ms > sinceMs).length >= count,
       )
   }
+
   try {
     await awaitReplies(1)
     await disturb()

@@ -16,6 +16,7 @@ export async function findAffected(changed: readonly string[], baseDir = process
     skipAnalysisNotInRules: true,
   })
   if (typeof output === "string") throw new Error(output)
+
   const imports = output.modules.flatMap(({ source, dependencies }) =>
     dependencies.flatMap(({ resolved, dependencyTypes }) =>
       dependencyTypes.includes("type-only") ? [] : { source, resolved },
@@ -23,6 +24,7 @@ export async function findAffected(changed: readonly string[], baseDir = process
   )
   const importers = Map.groupBy(imports, ({ resolved }) => resolved)
   const isCruised = (file: string) => output.modules.some(({ source }) => source === file)
+
   const listTests = (file: string) => {
     const reached = new Set([file])
     for (const one of reached) for (const { source } of importers.get(one) ?? []) reached.add(source)
@@ -32,6 +34,7 @@ export async function findAffected(changed: readonly string[], baseDir = process
         one.endsWith(".test.ts") && (one === file ? isCruised(one) : folders.some((folder) => one.startsWith(folder))),
     )
   }
+
   return {
     tests: [...new Set(changed.flatMap(listTests))].sort(),
     untested: changed.filter((file) => listTests(file).length === 0),

@@ -10,6 +10,7 @@ export async function startCounting(): Promise<(run: () => unknown) => Promise<n
   session.connect()
   await session.post("Profiler.enable")
   await session.post("Profiler.startPreciseCoverage", { callCount: true, detailed: true })
+
   let items = 0
   const countLeaves = (value: unknown): number =>
     typeof value === "object" && value !== null
@@ -23,10 +24,12 @@ export async function startCounting(): Promise<(run: () => unknown) => Promise<n
       return result
     })
   }
+
   for (const name of ["includes", "indexOf"]) meter(Array.prototype, name, (self) => (self as unknown[]).length)
   for (const name of ["slice", "concat", "flat"]) meter(Array.prototype, name, (_, copy) => (copy as unknown[]).length)
   meter(util, "isDeepStrictEqual", (_, __, [value]) => countLeaves(value))
   process.getBuiltinModule("node:module").syncBuiltinESMExports()
+
   return async (run) => {
     await session.post("Profiler.takePreciseCoverage")
     items = 0

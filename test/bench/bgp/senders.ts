@@ -86,10 +86,12 @@ export function gobgpSender(link: Link, feedFrom: string, directory: string): Ro
     idle-hold-time-after-reset = 1
 `,
   )
+
   const flags = ["-f", configuration, "--api-hosts", `127.0.0.1:${apiPort}`, "--pprof-disable", "--disable-stdlog"]
   const child = spawn("gobgpd", flags, { stdio: "ignore" })
   const query = (...args: string[]): string =>
     execFileSync("gobgp", ["-p", `${apiPort}`, ...args], { encoding: "utf8" })
+
   const feeder = startSpeaker()
   const feed = (routes: number): void =>
     feeder.want({
@@ -105,6 +107,7 @@ export function gobgpSender(link: Link, feedFrom: string, directory: string): Ro
       },
       routes: [{ localPref: 0, communities: ["65000:1"], prefixes: prefixes(routes) }],
     })
+
   const knows = (routes: number): boolean => {
     try {
       return new RegExp(`Destination: ${routes},`).test(query("global", "rib", "summary"))
@@ -112,6 +115,7 @@ export function gobgpSender(link: Link, feedFrom: string, directory: string): Ro
       return false
     }
   }
+
   return {
     name: "GoBGP",
     pid: child.pid ?? 0,
@@ -157,6 +161,7 @@ protocol bgp receiver {
 `,
     )
   configure(1)
+
   const child = spawn("bird", ["-f", "-c", at("bird.conf"), "-s", at("bird.ctl"), "-P", at("bird.pid")], {
     stdio: "ignore",
   })
@@ -166,6 +171,7 @@ protocol bgp receiver {
     return control !== undefined
   }, "BIRD answers")
   const send = (command: string): void => void control?.query(command)
+
   return {
     name: "BIRD",
     pid: child.pid ?? 0,

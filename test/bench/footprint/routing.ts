@@ -23,10 +23,12 @@ export async function startFrr(node: number, services: number) {
 ${networks.join("\n")}
 `,
   }
+
   fs.mkdirSync(directory)
   execFileSync("chown", ["frr:frrvty", directory])
   const group = createCgroup(`troupe-frr-${process.pid}-${node}`)
   const enter = `echo $$ >${group.directory}/cgroup.procs; exec ip netns exec node-${node} "$@"`
+
   const pids: (number | undefined)[] = []
   for (const [name, config] of Object.entries(configs)) {
     const file = `${directory}/${name}`
@@ -36,6 +38,7 @@ ${networks.join("\n")}
     pids.push(startProgram("sh", "-c", enter, "sh", `/usr/lib/frr/${name}`, ...files, "-P", "0", ...more).pid)
     await pollUntil(`waiting for ${name}`, 60_000, async () => fs.existsSync(`${file}.vty`))
   }
+
   return {
     workingSetMib: group.workingSetMib,
     cpuMs: () => pids.reduce((sum: number, pid) => sum + readCpuMs(`/proc/${pid}`), 0),

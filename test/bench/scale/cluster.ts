@@ -86,6 +86,7 @@ export async function startBenchCluster() {
     kubeconfig: server.kubeconfig,
     create,
     patch,
+
     /** Counts the objects of one of MetalLB's resources. */
     async count(resource: string): Promise<number> {
       const path = `/apis/metallb.io/v1beta1/${resource}`
@@ -94,23 +95,28 @@ export async function startBenchCluster() {
       const { items, metadata } = answer.value as { items: unknown[]; metadata: { remainingItemCount?: number } }
       return items.length + (metadata.remainingItemCount ?? 0)
     },
+
     /** Adds a Service that waits for an address from a controller. */
     async requestService(index: number): Promise<void> {
       await create(sliceObject(index))
       await create({ ...serviceObject(index), status: {} })
     },
+
     async deleteService(index: number): Promise<void> {
       for (const object of [serviceObject(index), sliceObject(index)])
         await request({ verb: "delete", path: pathOf(object) })
     },
+
     /** Moves the endpoints of a Service to one node. */
     moveEndpoints: (index: number, node: number) =>
       patch(pathOf(sliceObject(index)), { endpoints: sliceObject(index, node)["endpoints"] }),
     removeEndpoints: (index: number) => patch(pathOf(sliceObject(index)), { endpoints: [] }),
+
     async addNodes(from: number, to: number): Promise<void> {
       await create(nodeObject(from))
       await storeCopies("minions", range(from, to).map(nodeObject))
     },
+
     /** Speakers with the same `ring` label join each other. */
     async addPod(index: number, ring: string): Promise<void> {
       const metadata = { name: `pod-${index}`, namespace: systemNamespace, labels: { ring } }
@@ -124,6 +130,7 @@ export async function startBenchCluster() {
         status: { phase: "Running", podIP: nodeAddress(index) },
       })
     },
+
     addService,
     async addServices(from: number, to: number): Promise<void> {
       await addService(from)
@@ -137,6 +144,7 @@ export async function startBenchCluster() {
         range(from, to).map((index) => serviceObject(index)),
       )
     },
+
     async stop(): Promise<void> {
       await client.close()
       await server.stop()

@@ -33,6 +33,7 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
     ip(["link set lo up", `address add ${nodeAddress(node)}/16 dev eth0`, "link set eth0 up"], netns)
   }
   await cluster.addPod(node, role === "speaker" ? program.name : "none")
+
   const proxy = await startProxy(cluster.kubeconfig)
   const socket = `/run/${netns}.sock`
   const group = createCgroup(`troupe-scale-${process.pid}-${node}`)
@@ -46,6 +47,7 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
     ...(program.isTroupe ? [`--kubeconfig=${proxy.kubeconfig}`, `--debug-socket=${socket}`] : []),
     ...flags,
   ]
+
   const script = `echo $$ >${group.directory}/cgroup.procs; exec ip netns exec ${netns} "$@" 2>&1`
   const child = spawn("sh", ["-c", script, "sh", ...command], {
     env: { PATH: process.env["PATH"], KUBECONFIG: proxy.kubeconfig, METALLB_POD_NAME: `pod-${node}` },
@@ -54,6 +56,7 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
   const closed = once(child, "close")
   const kill = () => void child.kill("SIGKILL")
   process.setMaxListeners(0).once("exit", kill)
+
   const seen = { announcements: 0, lastLine: "", eventMs: new Map<string, number>() }
   createInterface(child.stdout).on("line", (line) => {
     seen.lastLine = line
@@ -61,11 +64,13 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
     if (event !== undefined) seen.eventMs.set(event, Date.parse(time))
     if (line.includes("serviceAnnounced")) seen.announcements++
   })
+
   const proc = (file: string): string => {
     if (child.exitCode !== null) throw new Error(`The ${role} of ${program.name} exited: ${seen.lastLine}`)
     return `/proc/${child.pid}/${file}`
   }
   const cpuMs = (): number => readCpuMs(proc(""))
+
   return {
     program,
     node,

@@ -84,6 +84,7 @@ export async function startKubeApiServer(binaries: ApiServerBinaries): Promise<K
     await endAll()
     rmSync(directory, { recursive: true, force: true })
   }
+
   try {
     children.push(startEtcd(binaries.etcd, directory))
     const [token = ""] = writeCredentials(directory, [adminUser]).values()
@@ -93,11 +94,13 @@ export async function startKubeApiServer(binaries: ApiServerBinaries): Promise<K
       const port = await findFreePort()
       const kubeconfig = path.join(directory, "kubeconfig")
       writeKubeconfig(kubeconfig, `https://127.0.0.1:${port}`, authority, token)
+
       const tryStart = () => {
         const child = launch(server, [...buildLoopbackArguments(port), ...audit], directory, "kube-apiserver")
         children.push(child)
         return waitUntilReady(child, directory, kubeconfig)
       }
+
       const snapshot = () => {
         const putBack = copyData(children[0], directory)
         return async () => {
@@ -107,6 +110,7 @@ export async function startKubeApiServer(binaries: ApiServerBinaries): Promise<K
           if (!(await tryStart())) throw createStartError(directory)
         }
       }
+
       if (await tryStart()) return { kubeconfig, stop, snapshot, calls: () => readAuditedCalls(directory) }
       if (attempt === portAttempts) throw createStartError(directory)
     }

@@ -24,6 +24,7 @@ export async function startFaultyProxy(client: ApiClient, dice: Dice, kubeconfig
     if (verb === "get") response.on("close", () => closed.abort())
     const contentType = headers["content-type"] ?? "application/json"
     const send = () => client.open({ verb, path, resource: "proxy", body, contentType, signal: closed.signal })
+
     const isStatusWrite = verb === "update" && path.includes("/services/")
     const fault = state.isFaulty && isStatusWrite ? (["refused", "late", "unanswered"] as const)[dice(20)] : undefined
     if (verb !== "get") await sleep(state.writeMs)
@@ -36,12 +37,14 @@ export async function startFaultyProxy(client: ApiClient, dice: Dice, kubeconfig
       const ignored = await send()
       return void (ignored.ok && ignored.value.resume())
     }
+
     const answer = await send()
     if (!answer.ok) {
       const { error } = answer
       if (error.kind === "unreachable") return void response.destroy()
       return void response.writeHead(error.status).end(JSON.stringify({ ...error, kind: "Status", code: error.status }))
     }
+
     response.writeHead(200, { "content-type": "application/json" }).flushHeaders()
     for await (const chunk of answer.value) {
       if (path.includes("watch=true") && !path.includes("/leases")) await lag()

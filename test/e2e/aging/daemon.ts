@@ -16,6 +16,7 @@ export function startDaemon(name: string, host: number, [node = "", ...args]: re
   addNamespace(name)
   ip([`link add ${name} up master lan type veth peer name eth0 netns ${name}`])
   ip(["link set lo up", `address add ${nodeAddress(host)}/16 dev eth0`, "link set eth0 up"], name)
+
   const [socketPath, heapSocket] = [`/run/${name}.sock`, `/run/${name}-heap.sock`]
   const command = [node, "--expose-gc", `--require=${import.meta.dirname}/preload.cjs`, ...args]
   const flags = [`--kubeconfig=${kubeconfig}`, `--namespace=${systemNamespace}`, `--debug-socket=${socketPath}`]
@@ -25,6 +26,7 @@ export function startDaemon(name: string, host: number, [node = "", ...args]: re
     env: { PATH: process.env["PATH"], HEAP_SOCKET: heapSocket, UPTIME_MS: String(2 ** 32 - wrapAfterMs) },
     stdio: ["pipe", fs.openSync(`${logs}/${name}.log`, "w"), "inherit"],
   })
+
   const request = (path: string, method = "GET") =>
     new Promise<string>((resolve, reject) => {
       const options = { socketPath, path, method, agent: false }
@@ -33,6 +35,7 @@ export function startDaemon(name: string, host: number, [node = "", ...args]: re
         .on("error", reject)
         .end()
     })
+
   return {
     name,
     request,

@@ -69,18 +69,22 @@ export async function diagnoseHealthyServices(t: ExecutionContext, cluster: DevC
     service("guarded", { labels, spec: { loadBalancerSourceRanges: [`${cluster.layout.client.address}/32`] } }),
     service("local", { labels, spec: { externalTrafficPolicy: "Local" } }),
   ])
+
   await cluster.kubectl(["wait", "pod/dns", "--for=condition=Ready", "--timeout=60s"], { timeoutMs: 70_000 })
   await assertExitCode(t, cluster, 0, "status", "--wait", "--timeout=30s")
   // `status` does not wait until kube-proxy knows the new Pod.
   await assertExitCode(t, cluster, 0, "diagnose", "dns-tcp", "--wait", "--timeout=60s")
+
   t.regex(
     await assertExitCode(t, cluster, 2, "diagnose"),
     /^default\/closed [^]*UDP\sport\s54\sis\sclosed\n[^]*\d+ work, 1 broken\./,
   )
+
   await cluster.kubectl(["delete", "service", "closed"])
   const denied = await listDenied(cluster.layout)
   await assertExitCode(t, cluster, 0, "diagnose")
   t.deepEqual(await listDenied(cluster.layout), denied, "the probes pass the nodes' firewalls")
+
   await cluster.kubectl(["delete", "service", "guarded"])
   await cluster.kubectl(["rollout", "restart", "deployment/hello"])
   await assertExitCode(t, cluster, 0, "diagnose")
@@ -137,6 +141,7 @@ export async function checkRefusedWrite(t: ExecutionContext, cluster: DevCluster
       "--selector=test=refused",
     ]),
   )
+
   await cluster.apply([
     { ...common, kind: "ValidatingAdmissionPolicy", spec: { matchConstraints: { resourceRules }, validations } },
     { ...common, kind: "ValidatingAdmissionPolicyBinding", spec: { policyName: "owner", validationActions: ["Deny"] } },
@@ -144,6 +149,7 @@ export async function checkRefusedWrite(t: ExecutionContext, cluster: DevCluster
   await create({ type: "ClusterIP" })
   const patch = ["patch", "service/refused", "--subresource=status", "--dry-run=server", '--patch={"status":{}}']
   await pollUntil("waiting for the policy", 30_000, async () => !(await succeeds(cluster.kubectl(patch))))
+
   await create({})
   const events = ["get", "events", "--field-selector=involvedObject.name=refused,type=Warning"]
   await pollUntil("waiting for the Event", 30_000, async () => /owner label/.test(await cluster.kubectl(events)))
@@ -151,6 +157,7 @@ export async function checkRefusedWrite(t: ExecutionContext, cluster: DevCluster
     /^default\/refused has no address: an Event says "the API server refuses\s[^]*\san\sowner\slabel\sis\srequired"\n/
   t.regex(await assertExitCode(t, cluster, 2, "diagnose", "refused"), words)
   t.regex(await assertExitCode(t, cluster, 2, "explain", "service", "refused"), words)
+
   // The viewer of `checkUserRoles` may not read this Event.
   const viewer = { ...cluster, kubeconfig: `${cluster.kubeconfig}.viewer` }
   t.regex(await assertExitCode(t, viewer, 2, "status"), /Not checked with your permissions:[^]*list\s+events/)

@@ -20,6 +20,7 @@ bfdd_options="-P 0"
 export async function installFrrK8s(cluster: AdminClient): Promise<void> {
   const programs = await frrK8sPrograms.directory()
   await cluster.kubectl(["apply", "--server-side", "--filename", path.join(programs, "definitions")])
+
   const metadata = { name: "frr-k8s", namespace: frrK8sNamespace }
   const labels = { app: "frr-k8s" }
   const shared = Object.entries({
@@ -33,6 +34,7 @@ export async function installFrrK8s(cluster: AdminClient): Promise<void> {
     ...shared.map(([name, mountPath]) => ({ name, mountPath })),
     { name: "programs", mountPath: "/frr-k8s", readOnly: true },
   ]
+
   const field = (name: string, fieldPath: string) => ({ name, valueFrom: { fieldRef: { fieldPath } } })
   const env = [
     field("NODE_NAME", "spec.nodeName"),
@@ -40,6 +42,7 @@ export async function installFrrK8s(cluster: AdminClient): Promise<void> {
     { name: "FRR_CONFIG_FILE", value: "/etc/frr_reloader/frr.conf" },
     { name: "FRR_RELOADER_PID_FILE", value: "/etc/frr_reloader/reloader.pid" },
   ]
+
   const where = ["--node-name=$(NODE_NAME)", "--pod-name=$(POD_NAME)", `--namespace=${frrK8sNamespace}`]
   const ports = ["--metrics-bind-address=0", "--health-probe-bind-address=0"]
   const container = (name: string, command: readonly string[]) => ({ name, ...image, command, env, volumeMounts })
@@ -53,6 +56,7 @@ export async function installFrrK8s(cluster: AdminClient): Promise<void> {
     container("controller", ["/frr-k8s/frr-k8s-controller", ...where, ...ports]),
     container("status", ["/frr-k8s/status", ...where, "--poll-interval=1s"]),
   ]
+
   const startScript = `printf '%s' '${daemons}' >/etc/frr/daemons && echo 'service integrated-vtysh-config' >/etc/frr/vtysh.conf &&
 echo 'log stdout informational' >/etc/frr/frr.conf && chown -R frr:frr /etc/frr`
   await cluster.apply([
@@ -87,6 +91,7 @@ echo 'log stdout informational' >/etc/frr/frr.conf && chown -R frr:frr /etc/frr`
       },
     },
   ])
+
   const ready = ["--namespace", frrK8sNamespace, "rollout", "status", daemonSet, "--timeout=120s"]
   await cluster.kubectl(ready, { timeoutMs: 130_000 })
 }

@@ -20,6 +20,7 @@ export async function importMetallbImages(
     isExecutable: true,
   })
   const toLayer = async (...files: LayerFile[]) => ({ description: "MetalLB", tar: await buildLayerTar(files) })
+
   // The sidecar's start script needs a shell that knows [[.
   const frr = [...(await buildFrrLayers()), await toLayer(...frrAccounts, copy("/bin/bash", "bin/sh"))]
   const listSidecarTools = () => [
@@ -27,6 +28,7 @@ export async function importMetallbImages(
     copy(`${metallb.source}/frr-tools/reloader/frr-reloader.sh`, "frr-reloader.sh"),
     ...(manifest.includes("/cp-tool") ? [copy("cp-tool")] : []),
   ]
+
   const images = {
     controller: async () => [await toLayer(copy("controller"))],
     // Without cp-tool, the Pod copies these tools with a shell. FRR's layers have one.
@@ -46,12 +48,14 @@ export async function importMetallbImages(
       ),
     ],
   }
+
   const platform = { os: "linux", architecture: process.arch === "arm64" ? "arm64" : "amd64" } as const
   for (const [name, buildLayers] of Object.entries(images)) {
     const image = new RegExp(`image: (\\S+[/-]${name}:\\S+)`).exec(manifest)?.[1]
     // The manifest of the native backend has no FRR.
     if (image === undefined && name.startsWith("frr")) continue
     if (image === undefined) throw new Error(`MetalLB's manifest has no image ${name}`)
+
     const file = `${cluster.layout.directory}/images/${name}.tar`
     const layers = await buildLayers()
     await writeArchive(file, image, [{ platform, layers, entrypoint: [`/${name}`], environment: ["PATH=/usr/bin"] }])

@@ -40,6 +40,7 @@ async function bootLate(web: string, shop: string): Promise<void> {
   const host = layout.nodes.find(({ name }) => name === leader)
   assert(host)
   const others = layout.nodes.filter((node) => node !== host)
+
   await cluster.kubectl(["cordon", leader])
   await cluster.kubectl(["delete", "pods", "--selector=app=hello", `--field-selector=spec.nodeName=${leader}`])
   await cluster.powerOff(leader)
@@ -50,6 +51,7 @@ async function bootLate(web: string, shop: string): Promise<void> {
     `${shop}/32`,
     others.map(({ name }) => name),
   )
+
   await expectNoLoss([web, shop], async () => {
     await cluster.powerOn(leader)
     await waitForRoute(cluster, `${shop}/32`, names, 120_000)
@@ -58,6 +60,7 @@ async function bootLate(web: string, shop: string): Promise<void> {
       assert(!(await readKernelNextHops(layout, `${shop}/32`)).includes(host.address))
       assert.notEqual(await waitForArpReply(cluster, web), leader)
     }
+
     await setPodRoutes(layout, host, "add")
     await waitForEcmpRoute(cluster, `${shop}/32`, names)
     await waitForNodeReply(cluster, web, leader)

@@ -54,6 +54,7 @@ export async function startPrometheus(cluster: DevCluster, token: string): Promi
       if (targets !== undefined) write("pods.json", JSON.stringify(targets))
     }
   })()
+
   const { namespace } = cluster.layout.controlPlane
   cluster.processes.start({
     name: "prometheus",
@@ -64,6 +65,7 @@ export async function startPrometheus(cluster: DevCluster, token: string): Promi
       `--web.listen-address=127.0.0.1:${port}`,
     ]),
   })
+
   const entrance = await startNamespaceProxy(namespace)
   entrance.open({ host: "127.0.0.1", port })
   const get = async <Data>(path: string): Promise<Data> => {
@@ -72,6 +74,7 @@ export async function startPrometheus(cluster: DevCluster, token: string): Promi
     if (answer.status !== "success") throw new Error(answer.error)
     return answer.data
   }
+
   const prometheus: Prometheus = {
     hiddenSpeakers,
     async query(expr) {
@@ -79,21 +82,25 @@ export async function startPrometheus(cluster: DevCluster, token: string): Promi
       const { result } = await get<{ result: { metric: Labels; value: [number, string] }[] }>(path)
       return result.map(({ metric, value }) => ({ labels: metric, value: Number(value[1]) }))
     },
+
     async listFiring() {
       const { alerts } = await get<{ alerts: { state: string; labels: Labels; annotations: Labels }[] }>("alerts")
       return alerts
         .filter(({ state }) => state === "firing")
         .map(({ labels, annotations }) => `${labels["alertname"]}: ${annotations["summary"]}`)
     },
+
     async listFailedRules() {
       const { groups } = await get<{ groups: { rules: { health: string }[] }[] }>("rules")
       return groups.flatMap((group) => group.rules).filter(({ health }) => health !== "ok")
     },
+
     setDelay(seconds) {
       write("rules.yaml", rules.replaceAll(/^( +for:) \w+$/gm, `$1 ${seconds}s`))
       const pid = cluster.processes.pid("prometheus")
       if (pid !== undefined) process.kill(pid, "SIGHUP")
     },
+
     async stop() {
       stopped.abort()
       await discovery
@@ -101,6 +108,7 @@ export async function startPrometheus(cluster: DevCluster, token: string): Promi
       await cluster.processes.kill("prometheus")
     },
   }
+
   await pollUntil("waiting for Prometheus to start", 60_000, () => prometheus.query("up").catch(() => undefined))
   return prometheus
 }

@@ -31,11 +31,13 @@ export async function createReader(cluster: DevCluster, bystanders: readonly str
     assert.equal(code, 0, error)
     return out
   }
+
   const succeeds = (host: Host, script: string): Promise<boolean> =>
     runShellOnHost(host, `export no_proxy='*'; ${script}`).then(
       () => true,
       () => false,
     )
+
   /** Checks that the other Services answer, and that the nodes reach each other and the API server. */
   async function checkOthers(): Promise<void> {
     for (const ip of bystanders)
@@ -49,11 +51,13 @@ export async function createReader(cluster: DevCluster, bystanders: readonly str
     for (const node of nodes)
       for (const target of targets) await runShellOnHost(node, `bash -c ': </dev/tcp/${target}'`)
   }
+
   /** Runs the changing commands of a page that match. `page` is relative to `docs/`. */
   async function follow(page: string, wanted: RegExp, afterEach?: () => Promise<void>): Promise<void> {
     const commands = readChanging(`docs/${page}`).filter((command) => wanted.test(command))
     assert.notEqual(commands.length, 0, `${page} has no command like ${wanted}`)
     for (const command of commands) await type(command).then(afterEach)
   }
+
   return { cluster, directory, type, follow, succeeds, checkOthers }
 }

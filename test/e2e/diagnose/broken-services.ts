@@ -86,6 +86,7 @@ export function brokenServices({ nodes, client, router }: LabLayout): Readonly<R
   const [first, second] = nodes
   const at = (name: string, index: number) => nodes[index]?.address ?? name
   const everywhere = nodes.map(({ name, address }) => ({ node: name, address }))
+
   return {
     "unknown-pool": {
       cause: "pool-unknown",

@@ -19,24 +19,29 @@ export function clientFaults({
       for (const change of changes) await change(s)
       await s.announceByLayer2()
     }
+
   const translate = (s: Fixture, hook: string, action: string) =>
     sh(
       router,
       `nft 'table ip nat${s.id} { chain rules { type nat hook ${hook} priority 0; ip daddr ${s.address} tcp dport 80 ${action}; }; }'`,
     )
   const nat = (s: Fixture) => translate(s, "postrouting", "masquerade to :2000-2999")
+
   async function proxy(s: Fixture) {
     s.servers.push(await listen(router, 3_000 + s.id))
     await translate(s, "prerouting", `redirect to :${3_000 + s.id}`)
   }
+
   const vpn = ({ leader, id, address }: Fixture) =>
     sh(
       leader,
       `ip link add vpn${id} up arp off type veth peer name void${id}; ip link set void${id} up arp off
 ip route add ${subnets.wan.cidr} dev vpn${id} table ${id}; ip rule add from ${address} lookup ${id}`,
     )
+
   const block = (s: Fixture) =>
     rule(router, "inet", "forward", `ip daddr ${s.address} drop`, `scenario${s.id}`).inject()
+
   /** Builds a Service with one UDP port. Its server runs on the leader, so neighboring fixtures can use the same port. */
   const udp = (port: number, isRouted: boolean, dnsmasq?: readonly string[]) => async (s: Fixture) => {
     s.servers.push(await (dnsmasq ? startDnsmasq(s.leader, ...dnsmasq) : listen(s.leader, port)))
@@ -45,8 +50,10 @@ ip route add ${subnets.wan.cidr} dev vpn${id} table ${id}; ip rule add from ${ad
     await s.lab.kube.apply({ ...slice(s.name, [{ address: s.leader.address, node: s.leader.name }]), ports })
     await s.announceByLayer2({}, { ...ownEndpoints, ports })
   }
+
   const unreached = /does not answer from the lab's client; it works from the nodes$/
   const asymmetric = /requests arrive on eth0 of node-\d, and replies leave by vpn\d+$/
+
   return {
     "only-nodes-blocked": {
       verdict: "works",

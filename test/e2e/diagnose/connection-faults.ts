@@ -78,13 +78,16 @@ export function connectionFaults({
     const mac = `$(ip netns exec ${others(s)[0]?.namespace} cat /sys/class/net/eth0/address)`
     return sh(router, `ip neighbor replace ${s.address} dev eth0 lladdr ${mac} nud permanent`)
   }
+
   /** As with the policy Local, a node without a Pod drops the packets. */
   async function dropElsewhere(s: Fixture) {
     for (const node of others(s)) await s.filter(node, `${toAddress(s)} drop`)
   }
+
   const onLeader = (ports: readonly object[]) => (s: Fixture) =>
     s.lab.kube.apply({ ...slice(s.name, [{ address: s.leader.address, node: s.leader.name }]), ports })
   const http = { name: "http", protocol: "TCP", port: 80 }
+
   /** Builds a Service with the policy Local, whose server runs on the leader. */
   function serve(
     kind: "layer2" | "bgp",
@@ -98,10 +101,12 @@ export function connectionFaults({
     }
     return build(kind, [start, onLeader(ports), ...changes], { ...ownEndpoints, externalTrafficPolicy: "Local", ports })
   }
+
   const tcp = (port: number) => ({ name: `tcp-${port}`, protocol: "TCP", port })
   const udp = (port: number) => ({ name: `udp-${port}`, protocol: "UDP", port })
   const healthy = { verdict: "works", line: /works at \S+ from the lab's client$/ } as const
   const oneWay = { verdict: "unknown", line: /no answer was expected; datagrams .* client reach node-\d$/ } as const
+
   /** The router itself is another client, with an address of its own. */
   async function otherClient(s: Fixture) {
     const own = `10.${s.id}.0.1`

@@ -69,6 +69,7 @@ export function injectedFaults({ lab, web, leader, other }: Where): Readonly<Rec
     fs.writeFileSync(file, change(fs.readFileSync(file, "utf8")))
     await birdc("configure")
   }
+
   /** Applies a merge patch, in which null removes a field. */
   const patch = async (path: string, change: object): Promise<void> => {
     const answer = await fetch(`${lab.kube.url}${path}`, {
@@ -80,6 +81,7 @@ export function injectedFaults({ lab, web, leader, other }: Where): Readonly<Rec
   }
   const peer = (spec: object) => () =>
     patch(`/apis/metallb.io/v1beta2/namespaces/${systemNamespace}/bgppeers/router`, { spec })
+
   const eachNode = (change: object) => async () => {
     for (const { name } of nodes) await patch(`/api/v1/nodes/${name}`, change)
   }
@@ -89,6 +91,7 @@ export function injectedFaults({ lab, web, leader, other }: Where): Readonly<Rec
   const labelled = (value: string | null) =>
     eachNode({ metadata: { labels: { "node.kubernetes.io/exclude-from-external-load-balancers": value } } })
   const tainted = (taints: readonly object[]) => eachNode({ spec: { taints } })
+
   return {
     "a switch that drops ARP replies": {
       service: "web",

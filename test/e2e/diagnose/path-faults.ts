@@ -16,6 +16,7 @@ export function pathFaults({
     await change(s, await s.addProxy())
     await s.announceByLayer2({ interfaces: [s.link] }, ownEndpoints)
   }
+
   /** Sets the MTU of the leader's switch port, and that of the nodes. */
   const withMtu = (port: number, own: number) => async (s: Fixture) => {
     await s.addSegment()
@@ -23,6 +24,7 @@ export function pathFaults({
     for (const node of nodes) await sh(node, `ip link set ${s.link} mtu ${own}`)
     await s.announceByLayer2({ interfaces: [s.link] })
   }
+
   return {
     "narrow-switch-port": {
       report: "hcloud-k8s/terraform-hcloud-kubernetes#450",

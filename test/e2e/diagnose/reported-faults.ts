@@ -39,18 +39,21 @@ export function reportedFaults({
     await s.lab.kube.apply(peer(s.name, spec))
     await s.announceByBgp(s.name)
   }
+
   const secondCard = (subnet: number) => async (s: Fixture) => {
     await s.addSegment()
     await s.plug(s.leader, `${s.link}b`, `10.${s.id}.${subnet}.50/24 metric 200`)
     await sh(s.leader, `sysctl -qw net.ipv4.conf.${s.link}b.rp_filter=1`)
     await s.announceByLayer2()
   }
+
   /** The lab's nodes serve the address themselves. With kube-proxy, the request would be lost on its way to the Pod. */
   const loseForwarded = (s: Fixture) => s.filter(s.leader, `ip daddr ${s.address} drop`)
   async function guarded(s: Fixture) {
     await s.filter(s.leader, `ip daddr ${s.address} ip saddr != ${client.address} drop`)
     await s.announceByLayer2({}, { loadBalancerSourceRanges: [`${client.address}/32`] })
   }
+
   return {
     "invented-range": {
       report: "metallb/metallb#2109",

@@ -46,6 +46,7 @@ export function runContainer({ root, args, allowed = [], variable, mount }: Cont
     ],
     linux: { namespaces: ["pid", "network", "ipc", "uts", "mount"].map((type) => ({ type })) },
   }
+
   try {
     fs.writeFileSync(path.join(directory, "config.json"), JSON.stringify(spec))
     const ran = spawnSync("runc", ["--root", `${directory}/state`, "run", "--bundle", directory, name], {

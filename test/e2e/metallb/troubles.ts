@@ -62,19 +62,23 @@ export function defineTroubles(cluster: DevCluster, backend: Backend) {
   const system = (...args: string[]) => cluster.kubectl(["--namespace", namespace, ...args])
   const waitFor = (what: string, isDone: () => Promise<boolean>) =>
     pollUntil(`waiting for ${what}`, 150_000, isDone, 300)
+
   const forget = () => runShellOnHost(client, "ip neigh flush all")
   async function isServed(host: string) {
     await forget()
     const curl = ["curl", "-sf", "--http0.9", "--max-time", "1", "--noproxy", "*", `http://${host}/`]
     return (await runProgram("ip", ["netns", "exec", client.namespace, ...curl])).code === 0
   }
+
   /** Requests take several paths, so this wants the same result four times. */
   const waitForClient = (host: string, isUp: boolean) =>
     waitFor(`${host} to be ${isUp ? "up" : "down"}`, async () =>
       (await Promise.all([0, 1, 2, 3].map(() => isServed(host)))).every((result) => result === isUp),
     )
+
   const waitForText = (pattern: RegExp, ...args: string[]) =>
     waitFor(String(pattern), async () => pattern.test(await cluster.kubectl(["get", ...args])))
+
   /** frr-k8s looks at its sessions only every two minutes, or when one of their objects changes. */
   const waitForSessions = (count: number) =>
     backend === "frr"
@@ -84,6 +88,7 @@ export function defineTroubles(cluster: DevCluster, backend: Backend) {
           await succeeds(system("annotate", "--overwrite", "bgpsessionstates", "--all", `look=${Date.now()}`))
           return (await system("get", "bgpsessionstates")).split("Established").length === count + 1
         })
+
   /** Waits until the metrics of each of an old version's speakers match. */
   const waitForMetrics = (pattern: RegExp, port = 7472) =>
     waitFor(String(pattern), async () => {
@@ -92,8 +97,10 @@ export function defineTroubles(cluster: DevCluster, backend: Backend) {
         system("get", `--raw=/api/v1/namespaces/${namespace}/pods/${pod}:${port}/proxy/metrics`)
       return (await Promise.all(pods.split(" ").map(read))).every((text) => pattern.test(text))
     })
+
   const waitForEvent = (name: string, reason: string) =>
     waitForText(/\S/, "events", "-oname", `--field-selector=involvedObject.name=${name},reason=${reason}`)
+
   const patch = (object: string, spec: object) =>
     (object.startsWith("service/") ? (...args: string[]) => cluster.kubectl(args) : system)(
       "patch",
@@ -117,6 +124,7 @@ export function defineTroubles(cluster: DevCluster, backend: Backend) {
       await end()
       await waitForClient(host, true)
     }
+
   const dropping = (host: string, hosts: readonly Host[], family: string, rule: string, isUp = false) =>
     during(
       host,
@@ -128,6 +136,7 @@ export function defineTroubles(cluster: DevCluster, backend: Backend) {
       () => onAll(hosts, `nft delete table ${family} trouble`),
       isUp,
     )
+
   /** A trouble of the Service `new`, which takes its address from the pool `extra` if there are `resources`. */
   const withService =
     (resources: readonly object[], wait: () => Promise<unknown>, spec = {}): Cause =>
@@ -142,12 +151,14 @@ export function defineTroubles(cluster: DevCluster, backend: Backend) {
         await cluster.kubectl(["delete", "--filename=-"], { input: JSON.stringify(object) })
       await cluster.kubectl(["delete", "events", "--field-selector=involvedObject.name=new"])
     }
+
   const announced = () => waitForEvent("new", "nodeAssigned")
   const asIs: Cause = (ask) => forget().then(ask)
   const [label, taint] = [
     "node.kubernetes.io/exclude-from-external-load-balancers",
     "troupe.dev/drain:PreferNoSchedule",
   ]
+
   /** After each change of a Service, MetalLB announces every 1.1 s for a while. That would overwrite a rival's reply. */
   const waitForQuiet = () =>
     waitFor("the last gratuitous ARP", async () => {
@@ -162,6 +173,7 @@ export function defineTroubles(cluster: DevCluster, backend: Backend) {
       ]
       return (await runProgram("ip", ["netns", "exec", client.namespace, ...capture])).code === 124
     })
+
   const borrowing = (host: Host | undefined, isUp: boolean) => {
     const run = (verb: string) => () => onAll(host ? [host] : [], `ip address ${verb} ${web}/32 dev eth0`)
     return during(web, () => waitForQuiet().then(run("add")), run("delete"), isUp)
@@ -296,6 +308,7 @@ export function defineTroubles(cluster: DevCluster, backend: Backend) {
       await withService([], forget)(ask)
     },
   }
+
   async function waitForAll() {
     for (const host of [web, routed, dualV6]) await waitForClient(host, true)
     await waitForSessions(2)

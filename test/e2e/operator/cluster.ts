@@ -70,6 +70,7 @@ export async function startChartCluster() {
     list,
     directory,
     stopController,
+
     /** Runs a shell command in a folder that has the chart. */
     sh: (script: string) =>
       new Promise<{ readonly isOk: boolean; readonly text: string }>((resolve) =>
@@ -77,6 +78,7 @@ export async function startChartCluster() {
           resolve({ isOk: error === null, text: out + stderr }),
         ),
       ),
+
     /** Runs a controller with the arguments of the Deployment, and restarts it if they have changed. */
     async syncController(): Promise<Daemon | undefined> {
       const pod = (await list(deploymentCollection))[0]?.spec?.template?.spec
@@ -84,6 +86,7 @@ export async function startChartCluster() {
       if (wanted?.join() === controller?.args) return controller?.daemon
       await stopController()
       if (wanted === undefined) return undefined
+
       const kubeconfig = await writeKubeconfig(asString(getObjectAt(pod)["serviceAccountName"]))
       const own = [`--kubeconfig=${kubeconfig}`, `--namespace=${namespace}`, "--webhook-port=443"]
       const daemon = startDaemon({ directory, name: `c${++starts}`, program: "controller", args: [...wanted, ...own] })
@@ -94,6 +97,7 @@ export async function startChartCluster() {
       })
       return daemon
     },
+
     async stop(): Promise<void> {
       await stopController()
       manager.kill("SIGKILL")

@@ -66,6 +66,7 @@ export const addressScenarios: readonly Scenario[] = [
       )
       t.is((await gets("there", ["192.0.2.1"], team)).pool, "by-name")
       t.is((await gets("front", ["192.0.2.3"])).pool, "by-service")
+
       // The Service may reach the controller before the last pool.
       const { condition } = await waitForFailure("pending", /NoAddressAvailable: .*by-service/)
       t.regex(
@@ -76,6 +77,7 @@ export const addressScenarios: readonly Scenario[] = [
         "pending",
         'Warning AllocationFailed: Failed to allocate IP for "troupe-apps/pending": no available IPs',
       )
+
       // A label on the namespace opens the pool to it.
       await ok("label namespace troupe-apps team=green")
       t.is((await gets("pending", ["192.0.2.2"])).pool, "by-label")
@@ -99,6 +101,7 @@ export const addressScenarios: readonly Scenario[] = [
         }),
         service("family", { metallbAnnotations: { loadBalancerIPs: "2001:db8::1" } }),
       )
+
       await gets("new", ["192.0.2.3"])
       await waitForCondition("new", /^True RequestedAddresses: /)
       await gets("old", ["192.0.2.4"])
@@ -107,6 +110,7 @@ export const addressScenarios: readonly Scenario[] = [
         "Warning deprecatedAnnotation: Service uses deprecated annotation metallb.universe.tf/loadBalancerIPs",
       )
       await gets("field", ["192.0.2.5"])
+
       const failed = (name: string, reason: string) =>
         event(name, `Warning AllocationFailed: Failed to allocate IP for "troupe-apps/${name}": ${reason}`)
       await failed("outside", '["192.0.2.99"] is not allowed in config')
@@ -114,6 +118,7 @@ export const addressScenarios: readonly Scenario[] = [
       await failed("twice", "service can not have both metallb.io/loadBalancerIPs and svc.Spec.LoadBalancerIP")
       await failed("family", 'requested loadBalancer IP(s) ["2001:db8::1"] does not match the ipFamily of the service')
       await waitForFailure("outside", /AddressNotInPool/)
+
       // A new request moves the address. An impossible request leaves the existing address unchanged.
       await apply(service("new", { metallbAnnotations: { loadBalancerIPs: "192.0.2.1" } }))
       await gets("new", ["192.0.2.1"])
@@ -162,6 +167,7 @@ export const addressScenarios: readonly Scenario[] = [
       })
       await apply(pool("p", ["192.0.2.0/29"]), service("a", shared("k", port(80))))
       await gets("a", ["192.0.2.1"])
+
       await apply(
         service("b", shared("k", port(443))),
         service("udp", shared("k", port(80, "UDP"))),
@@ -172,6 +178,7 @@ export const addressScenarios: readonly Scenario[] = [
       )
       await gets("b", ["192.0.2.1"])
       await gets("udp", ["192.0.2.1"])
+
       await event(
         "same-port",
         'Warning AllocationFailed: Failed to allocate IP for "troupe-apps/same-port": port TCP/80 is already in use on "192.0.2.1"',
@@ -186,6 +193,7 @@ export const addressScenarios: readonly Scenario[] = [
           name,
           /SharingConflict: can't change sharing key for "troupe-apps\/[a-z-]+", address also in use by/,
         )
+
       // Two Services with the policy Local may share an address if they select the same Pods.
       const onSame = (key: number) => ({
         metallbAnnotations: { loadBalancerIPs: "192.0.2.2", "allow-shared-ip": "l" },
@@ -193,6 +201,7 @@ export const addressScenarios: readonly Scenario[] = [
       })
       await apply(service("l1", onSame(1001)), service("l2", onSame(1002)))
       for (const name of ["l1", "l2"]) await gets(name, ["192.0.2.2"])
+
       // When the port is released, the waiting Service gets the address.
       await apply(service("a", shared("k", port(8443))))
       await gets("same-port", ["192.0.2.1"])

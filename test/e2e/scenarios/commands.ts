@@ -24,6 +24,7 @@ export const commandScenarios: readonly Scenario[] = [
       await gets("blue", ["198.51.100.0"], team)
       await gets("c", ["192.0.2.3"])
       await waitForFailure("wants", /UnknownPool/)
+
       const change = cluster.file(
         "change.json",
         pool("p", ["192.0.2.1/32", "192.0.2.3/32"]),

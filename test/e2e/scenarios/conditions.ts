@@ -25,6 +25,7 @@ export const conditionScenarios: readonly Scenario[] = [
         await api.stop()
         await connection.value.close()
       })
+
       // Start without an address, so that the controller writes its own condition.
       await apply(service("web"))
       const now = async () => {
@@ -42,6 +43,7 @@ export const conditionScenarios: readonly Scenario[] = [
         timeoutMs,
         async () => (await now()).of(assigned)?.["status"] === "False",
       )
+
       const report = (...findings: readonly ServiceFinding[]) => api.reportServices({ nodeName: "node-1", findings })
       const { uid } = await now()
       if (cluster.server.users) {
@@ -56,6 +58,7 @@ export const conditionScenarios: readonly Scenario[] = [
         } as const
         t.like(await connection.value.request(stolen), { error: { status: 403 } })
       }
+
       report({ service: `${apps}/web`, uid, reason: "GossipSplit", message: "two have it" })
       await ok(["wait", "-n", apps, `--for=condition=${splitBrainCondition.type}`, "service/web", "--timeout=60s"])
       t.like((await now()).of(splitBrainCondition.type), {
@@ -69,6 +72,7 @@ export const conditionScenarios: readonly Scenario[] = [
       await gets("web", ["192.0.2.100"])
       t.deepEqual((await now()).types.toSorted(), [assigned, splitBrainCondition.type])
       t.like((await now()).of(splitBrainCondition.type), { status: "True" })
+
       report()
       await ok([
         "wait",

@@ -16,8 +16,10 @@ export const familyScenarios: readonly Scenario[] = [
       ])
       // Always IPv4 first.
       for (const { addresses } of [required, preferred]) t.regex(addresses.join(), /^192\.0\.2\.[01],2001:db8::1?$/)
+
       await apply(service("third", dualStack("RequireDualStack")))
       await waitForFailure("third", /NoAddressAvailable/)
+
       // With each family in a different pool, RequireDualStack gets no address and PreferDualStack gets one.
       await apply(
         pool("four", ["198.51.100.0/31"]),
@@ -28,6 +30,7 @@ export const familyScenarios: readonly Scenario[] = [
       await gets("one", ["198.51.100.0"])
       await gets("six-only", ["2001:db8:6::"])
       await waitForFailure("third", /four: no IPv6 range; six: no IPv4 range/)
+
       // When the pool gains the other family, the PreferDualStack Service gets it too.
       await apply(pool("four", ["198.51.100.0/31", "2001:db8:4::/127"]))
       await event("one", 'Normal IPAllocated: Assigned additional IP "2001:db8:4::"')

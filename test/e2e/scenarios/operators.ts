@@ -72,6 +72,7 @@ export const operatorScenarios: readonly Scenario[] = [
       await cluster.daemons.stopController()
       await ok(["delete", "configurationstate", "--all", "-n", installNamespace])
       await apply(pod, deployment)
+
       const flags = ["--webhook-mode=disabled", "--pod-name=controller-1", "--ml-secret-name=memberlist"]
       const start = () => cluster.daemons.start("controller", ...flags, "--deployment=controller")
       const first = await start()
@@ -81,13 +82,16 @@ export const operatorScenarios: readonly Scenario[] = [
         return getObjectAt(now, "status")["result"] === "Valid" ? now : undefined
       })
       t.deepEqual(owners(state), ["Pod/controller-1"])
+
       const secret = () => read(`/api/v1/namespaces/${installNamespace}/secrets/memberlist`)
       const made = await pollUntil("waiting for the Secret", timeoutMs, secret)
       t.deepEqual(owners(made), ["Deployment/controller"])
       t.regex(Buffer.from(asString(getObjectAt(made, "data")["secretkey"]), "base64").toString(), /^[A-Za-z0-9+/]{22}$/)
+
       await cluster.daemons.end(first)
       await cluster.daemons.ready(await start())
       t.deepEqual(await secret(), made)
+
       await ok([
         "delete",
         "secret/memberlist",
@@ -183,6 +187,7 @@ export const operatorScenarios: readonly Scenario[] = [
       t.teardown(async () => {
         for (const back of giveBack) await back()
       })
+
       await apply(pool("p", ["192.0.2.0/29"]), service("web"))
       const daemon = await cluster.daemons.start("controller", "--webhook-mode=disabled")
       await cluster.daemons.ready(daemon)
@@ -190,10 +195,12 @@ export const operatorScenarios: readonly Scenario[] = [
       await pollUntil("waiting for the status of the pool", timeoutMs, async () => {
         return getObjectAt(await custom("ipaddresspools", "p"), "status")["assignedIPv4"] === 1
       })
+
       const alone = `access to the Lease ${installNamespace}/troupe-controller is forbidden`
       const line = daemon.lines().find(({ msg }) => String(msg).startsWith(alone))
       t.is(line?.["level"], "warn")
       t.regex((await daemon.debugGet("/metrics")) ?? "", /^troupe_leader 1$/m)
+
       const lacking = cluster.daemons
         .forbidden()
         .filter(({ reason }) => reason !== undefined)

@@ -162,6 +162,7 @@ export const poolScenarios: readonly Scenario[] = [
       )
       for (const name of ["s1", "s2", "asked"]) await waitForCondition(name, /^True/)
       await waitForFailure("impossible", /AddressNotInPool/)
+
       await apply(
         service("both", dualStack("RequireDualStack")),
         service("pinned", { metallbAnnotations: { "address-pool": "p" } }),
@@ -169,6 +170,7 @@ export const poolScenarios: readonly Scenario[] = [
       )
       for (const name of ["both", "pinned"]) await waitForCondition(name, /^True/)
       for (let i = 0; i < 6; i++) await waitForCondition(`plain-${i}`, /^True/)
+
       // Disabling autoAssign does not affect existing assignments.
       await apply(pool("old", ["198.51.100.0/31"], manual))
       const kept = await seeAll().then((all) => [...all].filter(([, { pool: from }]) => from === "old"))

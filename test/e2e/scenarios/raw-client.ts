@@ -33,6 +33,7 @@ export function rawClientOf(kubeconfig: string): RawClient {
   const authority = asString(cluster["certificate-authority"])
   const server = asString(cluster["server"])
   const ca = authority === "" ? undefined : readFileSync(path.join(path.dirname(kubeconfig), authority))
+
   return ({ method, path: at, body, contentType = "application/json", accept = "application/json" }) =>
     new Promise((resolve, reject) => {
       const headers = {
@@ -41,6 +42,7 @@ export function rawClientOf(kubeconfig: string): RawClient {
         ...(token === "" ? {} : { authorization: `Bearer ${token}` }),
         ...(body === undefined ? {} : { "content-type": contentType }),
       }
+
       const send = server.startsWith("https:") ? https.request : http.request
       const request = send(`${server}${at}`, omitUndefined({ method, headers, ca }), (response) => {
         let text = ""

@@ -83,6 +83,7 @@ export const resourceScenarios: readonly Scenario[] = [
       const list = JSON.stringify({ apiVersion: "v1", kind: "List", items: oneOfEach })
       const applied = await ok("apply --server-side -f -", list)
       t.is(applied.match(/ serverside-applied\n/g)?.length, oneOfEach.length)
+
       // The controller is ready before it has written this, and kube-apiserver delays the first objects of a new CRD.
       await pollUntil("waiting for the ConfigurationState", timeoutMs, async () => {
         return getObjectAt(await custom("configurationstates", "controller"), "status")["result"] === "Valid"
@@ -98,12 +99,14 @@ export const resourceScenarios: readonly Scenario[] = [
           ]),
           header,
         )
+
       const before = await custom("ipaddresspools", "p")
       await ok("apply --server-side -f -", list)
       t.is(
         getObjectAt(await custom("ipaddresspools", "p"), "metadata")["generation"],
         getObjectAt(before, "metadata")["generation"],
       )
+
       const explained = await ok("explain ipaddresspool.spec.serviceAllocation")
       t.regex(explained, /priority\s+<integer>/)
       t.regex(explained, /namespaceSelectors\s+<\[\]Object>/)

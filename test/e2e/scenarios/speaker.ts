@@ -246,11 +246,13 @@ export const speakerScenarios: readonly Scenario[] = [
         pollUntil(`waiting for ARP replies for ${address} and none for ${other}`, timeoutMs, async () => {
           return (await isAnswered(address)) && !(await isAnswered(other))
         })
+
       // The controller remembers the addresses that answered its probes in an earlier scenario, so this one uses others.
       const [first, second] = ["192.0.2.120", "192.0.2.121"]
       await apply(pool("p", [`${first}/31`]), layer2Advertisement("all"), service("old"), endpoints("old"))
       await gets("old", [first])
       await answersOnly(first, second)
+
       // Two Services swap their addresses after the snapshot.
       const [x, y, spare] = ["198.51.100.0", "198.51.100.1", "198.51.100.2"]
       const move = async (
@@ -264,6 +266,7 @@ export const speakerScenarios: readonly Scenario[] = [
       await apply(pool("swap", [`${x}/30`], { autoAssign: false }))
       await move("a", x, { "address-pool": "swap" })
       await move("b", y, { "address-pool": "swap" })
+
       const restore = cluster.server.snapshot?.()
       await move("a", spare)
       await move("b", x)

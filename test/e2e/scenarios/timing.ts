@@ -24,11 +24,13 @@ const withSlowWrites = (writeMs: number, lease: string): Scenario => ({
       proxy.close()
       await client.value.close()
     })
+
     Object.assign(proxy.state, { isFaulty: false, writeMs })
     await daemons.stopController()
     await apply(pool("p", ["192.0.2.0/30"]), service("slow"))
     const flags = [`--kubeconfig=${kubeconfig}`, `--leader-elect-lease-duration=${lease}`, "--address-retention=1h"]
     const controller = await daemons.start("controller", "--webhook-mode=disabled", ...flags)
+
     await gets("slow", ["192.0.2.0"])
     const records = `/api/v1/namespaces/${installNamespace}/configmaps/${retentionConfigMap}`
     await pollUntil("waiting for the saved address", timeoutMs, async () =>
@@ -36,6 +38,7 @@ const withSlowWrites = (writeMs: number, lease: string): Scenario => ({
     )
     const complaints = controller.lines().filter(({ msg }) => /leadership lost|cannot (save|void)/.test(String(msg)))
     t.deepEqual(complaints, [])
+
     proxy.state.writeMs = 0
     await daemons.end(controller)
     await ok(["delete", "configmap", retentionConfigMap, "-n", installNamespace])
@@ -55,6 +58,7 @@ export const timingScenarios: readonly Scenario[] = [
         service("web"),
       )
       await gets("web", ["192.0.2.0"])
+
       const create = (at: string, body: unknown) => request({ verb: "create", path: at, resource: "test", body })
       const remove = async (at: string) => void (await request({ verb: "delete", path: at, resource: "test" }))
       for (let i = 0; i < 10; i++) {
@@ -96,11 +100,13 @@ export const timingScenarios: readonly Scenario[] = [
         for (const socket of calls) socket.destroy()
         webhook.close()
       })
+
       await apply(
         pool("p", ["192.0.2.0/30"]),
         service("pending", { namespace: team, metallbAnnotations: { "address-pool": "missing" } }),
       )
       await waitForFailure("pending", /missing/, team)
+
       await daemons.stopController()
       await apply(service("bystander"), {
         apiVersion: "admissionregistration.k8s.io/v1",
@@ -118,12 +124,14 @@ export const timingScenarios: readonly Scenario[] = [
           },
         ],
       })
+
       await pollUntil("waiting for the webhook to be in force", timeoutMs, async () => {
         const at = `/api/v1/namespaces/${team}/services/pending/status`
         const patch = { contentType: "application/merge-patch+json", body: {}, timeoutMs: 500 }
         await request({ verb: "patch", path: at, resource: "test", ...patch }).catch(() => undefined)
         return calls.length > 0
       })
+
       const controller = await daemons.startController()
       await gets("bystander", ["192.0.2.0"])
       const skipped = controller.lines().filter(({ msg }) => String(msg).includes("cannot void"))

@@ -35,6 +35,7 @@ async function startWebhooks(
   await cluster.daemons.stopController()
   const documents = parseAllDocuments(deployed("webhooks.yaml")).map((document) => getObjectAt(document.toJS()))
   const isSecret = ({ kind }: JsonObject) => kind === "Secret"
+
   // The manifests create the Secret, and the controller fills it.
   await apply(...documents.filter(isSecret))
   const daemon = await cluster.daemons.start("controller", "--webhook-port=0")
@@ -44,6 +45,7 @@ async function startWebhooks(
     const line = daemon.lines().find(({ msg }) => msg === "webhooks enabled")
     return typeof line?.["port"] === "number" ? line["port"] : undefined
   })
+
   await apply(...reachable(documents, port).filter((document) => !isSecret(document)))
   await conversionPort(cluster, port)
   const trusted = async () => {
@@ -53,12 +55,14 @@ async function startWebhooks(
     return [...webhooks, conversion].every((config) => caOf(config) !== "")
   }
   await pollUntil("waiting for the CA in every webhook", timeoutMs, trusted)
+
   // The API server picks up the webhook configuration asynchronously, and admits everything until then.
   // With the version that has no CA yet, it fails every call.
   await pollUntil("waiting for the API server to call the webhook", timeoutMs, async () => {
     const { error } = await cluster.kubectl("apply --dry-run=server -f -", JSON.stringify(pool("probe", [])))
     return error.includes("denied the request")
   })
+
   return {
     daemon,
     port,

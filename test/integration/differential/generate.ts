@@ -49,6 +49,7 @@ export function generateCases(seed: number): readonly PeerCase[] {
     const isDynamic = draw("dynamicASN", true, false, false)
     const hasBfd = draw(`bfd ${transport}`, true, true, false)
     const signing = draw("signing", "none", "inline", "secret", "empty secret")
+
     const peer: BGPPeerSpec = omitUndefined({
       myASN: nodeAsn,
       peerASN: isDynamic ? undefined : routerAsnFor(seed),
@@ -73,6 +74,7 @@ export function generateCases(seed: number): readonly PeerCase[] {
       nodeSelectors: draw("peer nodes", selecting("a"), undefined),
       vrf: usesVrfs(seed) ? draw(`vrf ${transport}`, "red", "red", "blue", undefined) : undefined,
     })
+
     const drawProfile = (): BFDProfileSpec =>
       omitUndefined({
         receiveInterval: draw("receiveInterval", undefined, 250),
@@ -84,6 +86,7 @@ export function generateCases(seed: number): readonly PeerCase[] {
         minimumTtl: draw("minimumTtl", 200, undefined),
       })
     const bfd = hasBfd ? drawProfile() : undefined
+
     const advertisement: BGPAdvertisementSpec = omitUndefined({
       peers: [name],
       // MetalLB rejects echo mode for a peer that gets an IPv6 pool.
@@ -100,6 +103,7 @@ export function generateCases(seed: number): readonly PeerCase[] {
       communities: draw("communities", undefined, ["65000:2", "65000:1"], ["large:1:2:3", "no-advertise"]),
       nodeSelectors: draw("advertisement nodes", selecting("a"), undefined),
     })
+
     const password = signing === "inline" || signing === "secret" ? name : ""
     return { name, index, neighbor: host(2) ?? name, password, peer, bfd, advertisement }
   })

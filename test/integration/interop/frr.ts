@@ -30,6 +30,7 @@ export function frrRouter(site: Site): Router {
     site,
     lacks: ({ fourOctetAs }) =>
       fourOctetAs === false ? "no switch for 4-octet AS numbers: it always has them" : undefined,
+
     async start(neighbors) {
       asn = neighbors[0]?.theirAsn ?? 0
       writeFileSync(at("bgpd.conf"), configuration(asn, site, neighbors))
@@ -39,6 +40,7 @@ export function frrRouter(site: Site): Router {
         "bfd\n profile quick\n  transmit-interval 300\n  receive-interval 300\n  detect-multiplier 5\n",
       )
       execFileSync("chown", ["-R", "frr:frrvty", site.directory])
+
       const daemon = (name: string, ...args: string[]): ChildProcess => {
         const own = ["-f", at(`${name}.conf`), "-i", at(`${name}.pid`), "-P", "0", "-A", "127.0.0.1"]
         const child = start(site, `${daemons}/${name}`, [
@@ -52,6 +54,7 @@ export function frrRouter(site: Site): Router {
         children.push(child)
         return child
       }
+
       // zebra reports interfaces to the other daemons, and installs routes in the kernel.
       daemon("zebra")
       await until(() => existsSync(at("zserv")), "zebra answers")
@@ -60,11 +63,13 @@ export function frrRouter(site: Site): Router {
       bgpd = daemon("bgpd")
       await until(() => query("show bgp summary").includes("router identifier"), "FRR answers")
     },
+
     route: (prefix) => routeIn(json(`show bgp ${familyIn(prefix)} unicast ${prefix}`) as ShownRoute | undefined),
     count: (family) =>
       Object.keys(
         (json(`show bgp ${family} unicast`) as { routes?: Record<string, unknown> } | undefined)?.routes ?? {},
       ).length,
+
     requestRefresh(neighbor) {
       for (const family of neighbor.families) query(`clear bgp ${family} unicast ${nameOf(neighbor, site)} soft in`)
     },
@@ -77,6 +82,7 @@ export function frrRouter(site: Site): Router {
     describe: (neighbor) => query(`show bgp neighbors ${nameOf(neighbor, site)} json`),
     bfdUp: ({ ourAddress }) => /Status: up/.test(query(`show bfd peer ${ourAddress}`)),
     signal: (signal) => void bgpd?.kill(signal),
+
     async stop() {
       for (const child of children) child.kill("SIGTERM")
       await until(() => children.every((one) => one.exitCode !== null || one.signalCode !== null), "FRR is gone")

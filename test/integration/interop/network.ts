@@ -44,6 +44,7 @@ export function addSite(): Site {
   const devices = Object.fromEntries(
     linkNames.map((name, i) => [name, { ours: `ti${pid}x${index * 4 + i}`, theirs: `up${i}` }]),
   ) as Site["devices"]
+
   addNamespace(namespace)
   namespaces.push(namespace)
   run("ip", "-n", namespace, "link", "set", "lo", "up")
@@ -53,11 +54,13 @@ export function addSite(): Site {
     run("ip", "-n", namespace, "link", "set", theirs, "up")
   }
   for (const link of ["external", "internal"] as const) linkLocalOnly(namespace, link, devices[link])
+
   const there = (link: LinkName, address: string, ...more: string[]) =>
     run("ip", "-n", namespace, "addr", "add", address, "dev", devices[link].theirs, ...more)
   there("both", `${v4(router)}/26`)
   there("both", `${v6("both", router)}/64`, "nodad")
   there("ipv6", `${v6("ipv6", router)}/64`, "nodad")
+
   let hosts = 0
   const directory = mkdtempSync(path.join(tmpdir(), "troupe-test-"))
   directories.push(directory)

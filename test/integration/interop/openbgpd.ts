@@ -18,6 +18,7 @@ export function openbgpdRouter(site: Site): Router {
     name: "OpenBGPD",
     site,
     lacks,
+
     async start(neighbors) {
       const settings = [
         `AS ${neighbors[0]?.theirAsn}`,
@@ -32,6 +33,7 @@ export function openbgpdRouter(site: Site): Router {
       child = start(site, "sh", ["-c", `mount -t tmpfs none /run && mkdir /run/openbgpd && exec bgpd -d -f ${file}`])
       await until(() => query("show", "summary").includes("Neighbor"), "OpenBGPD answers")
     },
+
     route: (prefix) =>
       listRoutes("detail", prefix)
         .filter((route) => getObjectAt(route)["prefix"] === prefix)
@@ -40,11 +42,13 @@ export function openbgpdRouter(site: Site): Router {
     requestRefresh: ({ ourAddress }) => void query("neighbor", ourAddress, "refresh"),
     disable: ({ ourAddress }, words) => void query("neighbor", ourAddress, "down", words),
     describe: ({ ourAddress }) => query("show", "neighbor", ourAddress),
+
     signal(signal) {
       // Child processes run the sessions.
       const pids = readFileSync(`/proc/${child?.pid}/task/${child?.pid}/children`, "utf8").match(/\d+/g) ?? []
       for (const pid of pids) process.kill(Number(pid), signal)
     },
+
     async stop() {
       child?.kill("SIGTERM")
       await until(() => child?.exitCode !== null || child.signalCode !== null, "OpenBGPD is gone")

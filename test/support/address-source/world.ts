@@ -85,6 +85,7 @@ export class SourceCluster {
   startController(): void {
     const { api, exchange, retention } = this
     const system = this.#boot(`controller-${this.#id}`, `10.9.0.${this.#id}` as Ip, () => this.skewMs)
+
     const store: SourceStore = {
       watch: (onChange) => {
         this.#onChange = onChange
@@ -104,6 +105,7 @@ export class SourceCluster {
         ok(api.configure({ pools: [...api.configuration.pools.filter(({ name }) => name !== pool.name), pool] })),
       writeStatus: async (_, status) => ok(this.setSource(this.source && { ...this.source, status })),
     }
+
     system.spawn({
       id: "controller",
       actor: controllerActor,

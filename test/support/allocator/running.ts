@@ -39,6 +39,7 @@ export function startController(pools: PoolSpecs, options: RunOptions = {}): Run
   api.onService = () => void duplicates.push(...findDuplicates(api))
   api.configure({ pools: poolResourcesOf(pools) })
   options.before?.(api)
+
   const log = recordingLog()
   const system = startActorSystem({
     name: "test",
@@ -59,6 +60,7 @@ export function startController(pools: PoolSpecs, options: RunOptions = {}): Run
       history: files && historyRef,
     }),
   })
+
   const allocator = createActorRef<AllocatorMessage>("/controller/allocator")
   const query = async <R>(make: (replyTo: ActorRef<R>) => AllocatorMessage): Promise<R> => {
     for (;;) {
@@ -67,6 +69,7 @@ export function startController(pools: PoolSpecs, options: RunOptions = {}): Run
       await new Promise((resolve) => setImmediate(resolve))
     }
   }
+
   return {
     api,
     system,

@@ -28,17 +28,20 @@ export async function startSimulatedController(t: ExecutionContext, pools: PoolS
     renewLease: () => sleep(lease.renewMs),
   })
   const { api, system } = running
+
   const advance = async (ms = 50) => {
     await Promise.resolve() // The watches deliver changes in a microtask.
     await simulator.runFor(ms)
   }
   const settle = <T>(promise: Promise<T>) => simulator.settle(promise, { withinMs: 60_000 })
   const addressOf = (name: string) => running.addresses(`ns/${name}`)
+
   t.teardown(async () => {
     await settle(system.stop())
     assert.deepEqual(running.duplicates, [])
   })
   await advance()
+
   return {
     ...running,
     sleep,
@@ -49,17 +52,20 @@ export async function startSimulatedController(t: ExecutionContext, pools: PoolS
     advance,
     addressOf,
     metrics: () => settle(running.metrics()),
+
     create: async (name: string, facts: Partial<ParsedService> = {}) => {
       api.putService(service(`ns/${name}`, facts))
       await advance()
       return addressOf(name)
     },
+
     remove: async (...names: readonly string[]) => {
       for (const name of names) {
         api.deleteService(`ns/${name}`)
         await advance()
       }
     },
+
     /** Stops all of the controller's actors, calls `whileDown`, and starts them with empty state. */
     restart: async (whileDown?: () => void) => {
       const controller = createActorRef<ControllerCommand>("/controller")
@@ -70,10 +76,12 @@ export async function startSimulatedController(t: ExecutionContext, pools: PoolS
       system.send<ControllerCommand>(controller, { kind: "lead" })
       await advance(1_000)
     },
+
     annotatePools: async (annotations: Readonly<Record<string, string>>) => {
       api.configure({ pools: api.configuration.pools.map((pool) => ({ ...pool, annotations })) })
       await advance()
     },
+
     warnings: () =>
       api.events.flatMap(({ type, reason, message }) => (type === "Warning" ? `${reason}: ${message}` : [])),
   }

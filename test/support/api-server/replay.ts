@@ -113,9 +113,11 @@ function field(recorded: Tree, ours: Tree, key: string, path: string, known: Cou
     out.push(`${here}: ${missing}`)
     return
   }
+
   const addDifference = (difference: string | undefined) => {
     if (difference !== undefined) out.push(`${here}: ${difference}`)
   }
+
   switch (key) {
     case "uid":
       return addDifference(known.pair("uid", a, b))

@@ -131,6 +131,7 @@ export class Network {
     // The daemons switch to the user frr.
     execFileSync("chmod", ["755", this.#directory])
     execFileSync("chown", ["-R", "frr:frrvty", directory])
+
     const common = ["--vty_socket", directory, "-z", at("zserv"), "-A", "127.0.0.1", "-P", "0"]
     this.#router(where, `${frr}/zebra`, ...common, "-i", at("zebra.pid"), "-f", at("empty.conf"))
     const vtysh = (...commands: readonly string[]): string => {
@@ -139,6 +140,7 @@ export class Network {
       return spawnSync("ip", ["netns", "exec", this.wire.client, ...command], { encoding: "utf8" }).stdout
     }
     await until(() => existsSync(at("zserv")), "no zebra")
+
     const control = ["--bfdctl", at("bfdd.sock")]
     const program = this.#router(
       where,
@@ -151,6 +153,7 @@ export class Network {
       at("frr.conf"),
     )
     await until(() => vtysh("show bfd peers").includes("BFD Peers"), "no bfdd")
+
     if (bgp !== undefined) {
       writeFileSync(at("bgpd.conf"), `${bgp.join("\n")}\n`)
       // `-n` disables kernel route installation, and `-S` keeps the current user.

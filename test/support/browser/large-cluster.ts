@@ -21,6 +21,7 @@ function* largeCluster(): Iterable<JsonObject> {
     metadata: { name: "office", namespace: installNamespace },
     spec,
   }
+
   for (const [i, name] of nodes.entries()) {
     const address = { type: "InternalIP", address: `10.1.0.${i + 1}` }
     yield { apiVersion: "v1", kind: "Node", metadata: { name }, status: { addresses: [address] } }
@@ -32,6 +33,7 @@ function* largeCluster(): Iterable<JsonObject> {
       status: { phase: "Running", conditions: [{ type: "Ready", status: "True" }] },
     }
   }
+
   for (let i = 0; i < 10_000; i++) {
     yield {
       apiVersion: "v1",

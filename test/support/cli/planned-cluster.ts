@@ -112,6 +112,7 @@ export async function plannedCluster(): Promise<PlannedCluster> {
         kinds.flatMap(([apiVersion = "", kind = ""]) => server.objects.list(apiVersion, kind)),
         installNamespace,
       ),
+
     async apply(object) {
       const describeAll = {
         ...object,
@@ -120,6 +121,7 @@ export async function plannedCluster(): Promise<PlannedCluster> {
           annotations: { ...getObjectAt(object, "metadata", "annotations"), [lastApplied]: JSON.stringify(object) },
         },
       }
+
       const { namespace, name } = getObjectAt(object, "metadata")
       const kind = asString(object["kind"])
       const group = asString(object["apiVersion"])
@@ -131,8 +133,10 @@ export async function plannedCluster(): Promise<PlannedCluster> {
       const answer = await cluster.request({ verb: "patch", path, resource, query, body: describeAll, contentType })
       return answer.ok ? undefined : answer.error.message
     },
+
     startController: () =>
       void system.spawn({ id: "controller", actor: controllerActor, config: { api, namespace: installNamespace } }),
+
     async settled() {
       await configurationSeen()
       let before: string | undefined
@@ -144,10 +148,12 @@ export async function plannedCluster(): Promise<PlannedCluster> {
         return same >= 4
       }, "the controller comes to rest")
     },
+
     addresses: () =>
       Object.fromEntries(
         services().map(({ metadata, status }) => [`${metadata.namespace}/${metadata.name}`, ingressOf(status)]),
       ),
+
     async close() {
       await system.stop()
       await api.stop()

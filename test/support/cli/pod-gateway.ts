@@ -28,11 +28,13 @@ export async function podGateway(apiUrl: string): Promise<PodGateway> {
   const server = http.createServer((request, response) => {
     const url = new URL(request.url ?? "/", "http://gateway")
     requests.push(`${request.method} ${url.pathname}${url.search}`)
+
     // Forwarded ports lead to debug sockets, which do not review the token.
     if (url.pathname.endsWith("/serviceaccounts/default/token"))
       return void response
         .writeHead(201, { "content-type": "application/json" })
         .end(JSON.stringify({ status: { token: "issued" } }))
+
     const log = /^\/api\/v1\/namespaces\/[^/]+\/pods\/([^/]+)\/log$/.exec(url.pathname)
     if (log) {
       const { searchParams } = url
@@ -41,6 +43,7 @@ export async function podGateway(apiUrl: string): Promise<PodGateway> {
       if (text === undefined) return void response.writeHead(404).end("no such log")
       return void response.writeHead(200, { "content-type": "text/plain" }).end(text)
     }
+
     const proxy = /^\/api\/v1\/namespaces\/[^/]+\/pods\/http:([^:/]+):\d+\/proxy(\/.*)$/.exec(url.pathname)
     if (proxy) {
       const socketPath = proxied.get(proxy[1] ?? "")
@@ -52,6 +55,7 @@ export async function podGateway(apiUrl: string): Promise<PodGateway> {
       onward.on("error", () => response.writeHead(502).end())
       return void onward.end()
     }
+
     const onward = http.request(
       `${apiUrl}${request.url}`,
       { method: request.method, headers: request.headers },

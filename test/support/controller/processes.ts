@@ -27,6 +27,7 @@ export async function stage(): Promise<ControllerFixture> {
     conversions: convertersByCrdName,
   })
   api.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
+
   const children: ChildProcess[] = []
   const kubeconfig = (server = api.url) => {
     const file = path.join(directory, `${server.replaceAll(/\W/g, "-")}.kubeconfig`)
@@ -41,6 +42,7 @@ export async function stage(): Promise<ControllerFixture> {
     )
     return file
   }
+
   return {
     api,
     directory,
@@ -56,6 +58,7 @@ export async function stage(): Promise<ControllerFixture> {
       children.push(daemon.child)
       return daemon
     },
+
     async close() {
       for (const child of children) child.kill("SIGKILL")
       await api.close()

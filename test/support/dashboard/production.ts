@@ -45,6 +45,7 @@ const pod = (component: string, nodeName: string): JsonObject => ({
  */
 export function* productionObjects(): Iterable<JsonObject> {
   for (const name of [installNamespace, ...teams]) yield { apiVersion: "v1", kind: "Namespace", metadata: { name } }
+
   const labels = { component: "speaker" }
   const template = { metadata: { labels }, spec: { containers: [{ name: "speaker", image: "troupe" }] } }
   yield resource("apps/v1", "DaemonSet", "speaker", { spec: { selector: { matchLabels: labels }, template } })
@@ -56,6 +57,7 @@ export function* productionObjects(): Iterable<JsonObject> {
     subjects: [{ kind: "ServiceAccount", name: "default", namespace: installNamespace }],
   }
   yield pod("controller", "worker-01")
+
   yield metallb("IPAddressPool", "office", {
     spec: { addresses: ["192.0.2.100-192.0.2.163", "192.0.2.164-192.0.2.202"] },
   })
@@ -63,6 +65,7 @@ export function* productionObjects(): Iterable<JsonObject> {
   yield metallb("IPAddressPool", "dmz", { spec: { addresses: ["203.0.113.140-203.0.113.147"], autoAssign: false } })
   yield metallb("L2Advertisement", "office", { spec: { ipAddressPools: ["office", "dmz"] } })
   yield metallb("BGPAdvertisement", "routed", { spec: { ipAddressPools: ["routed"] } })
+
   for (const [i, name] of nodes.entries()) {
     yield {
       apiVersion: "v1",
@@ -72,6 +75,7 @@ export function* productionObjects(): Iterable<JsonObject> {
     }
     yield pod("speaker", name)
   }
+
   for (const [r, peerName] of ["tor-a", "tor-b"].entries()) {
     const peer = `192.0.2.${r + 1}`
     yield resource("metallb.io/v1beta2", "BGPPeer", peerName, {
@@ -87,6 +91,7 @@ export function* productionObjects(): Iterable<JsonObject> {
       })
     }
   }
+
   for (let i = 0; i < 150; i++) yield* serviceObjects(i)
 }
 
@@ -97,6 +102,7 @@ function* serviceObjects(i: number): Iterable<JsonObject> {
     i < 90 ? ["office", `192.0.2.${100 + i}`] : i < 140 ? ["routed", `198.51.100.${i}`] : ["dmz", `203.0.113.${i}`]
   const isPending = i >= 148
   const annotations = { [isPending ? "metallb.io/address-pool" : "metallb.io/ip-allocated-from-pool"]: pool }
+
   const pending = {
     type: "troupe.dev/AddressAssigned",
     status: "False",
@@ -117,9 +123,11 @@ function* serviceObjects(i: number): Iterable<JsonObject> {
     status: isPending ? { conditions: [pending] } : { loadBalancer: { ingress: [{ ip }] } },
   }
   if (isPending || i === 50) return
+
   const metadata = { name, namespace, labels: { "kubernetes.io/service-name": name } }
   const endpoints = [{ addresses: [`10.244.0.${i + 1}`], nodeName: "worker-01", conditions: { ready: true } }]
   yield { apiVersion: "discovery.k8s.io/v1", kind: "EndpointSlice", addressType: "IPv4", metadata, endpoints }
+
   const service = { serviceName: name, serviceNamespace: namespace }
   if (pool !== "routed")
     yield metallb("ServiceL2Status", `l2-${i}`, { status: { ...service, node: liveNodes[((i * i) % 97) % 11] ?? "" } })

@@ -29,6 +29,7 @@ export async function startFrrSidecar(site: Site): Promise<FrrSidecar> {
     output += data.toString()
   })
   await until(() => existsSync(files.lock), "the reloader is there")
+
   const host = createFrrSidecarClient({
     files,
     hostname: "node-a",
@@ -38,6 +39,7 @@ export async function startFrrSidecar(site: Site): Promise<FrrSidecar> {
     log,
     time: systemTime,
   })
+
   return {
     host,
     files,

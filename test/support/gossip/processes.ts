@@ -95,6 +95,7 @@ export async function startTroupe(config: GossipConfig, thread = false): Promise
     }
     seen = next
   })
+
   const peer: TroupePeer = {
     name: config.name,
     address: config.bindAddress,
@@ -115,6 +116,7 @@ export async function startTroupe(config: GossipConfig, thread = false): Promise
       }),
     ...ending(child),
   }
+
   await until(
     () => seen.some(({ name }) => name === config.name),
     () => `${config.name} did not start: ${log.join("\n").slice(0, 2000)}`,
@@ -133,6 +135,7 @@ export async function startMemberlist(
   const members = new Set<string>()
   const gone = new Map<string, number>()
   let port = 0
+
   const child = run(binary, ["-name", name, "-bind", address, ...flags], log, (line) => {
     const node = line["node"] as string
     if (line["event"] === "started") port = line["port"] as number
@@ -145,6 +148,7 @@ export async function startMemberlist(
     () => port > 0,
     () => `${name} did not start: ${log.join("\n").slice(0, 2000)}`,
   )
+
   return {
     name,
     address,

@@ -26,9 +26,11 @@ export function load(
     const settings = ["mcast_solicit=1", "retrans_time_ms=2000"].map((setting) => `net.ipv4.neigh.eth0.${setting}`)
     execFileSync("ip", [...inClient, "sysctl", "-qw", ...settings])
   }
+
   const child = spawn("ip", [...inClient, process.execPath, program, ip, `${perSecond}`, `${timeoutMs}`], {
     stdio: ["pipe", "pipe", "inherit"],
   })
+
   // One process runs all flushes. Flushing an entry that is being resolved would fail the connections that wait for it.
   const flush = `neigh flush to ${ip} dev eth0 nud reachable nud stale nud delay nud probe\n`
   const forgetting = spawn("ip", ["-n", lab.layout.client.namespace, "-force", "-batch", "-"], {
@@ -39,6 +41,7 @@ export function load(
     forgetEveryMs === undefined
       ? undefined
       : setInterval(() => void forgetting.stdin.write(flush), forgetEveryMs).unref()
+
   let out = ""
   child.stdout.setEncoding("utf8")
   child.stdout.on("data", (text: string) => void (out += text))

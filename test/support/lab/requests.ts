@@ -43,12 +43,14 @@ function request(): void {
   const startedMs = performance.now()
   let body = ""
   let failure: string | undefined
+
   const socket = net.connect({ host: address, port: 80 })
   const timer = setTimeout(() => socket.destroy(new Error("timeout")), timeoutMs)
   socket.setEncoding("utf8")
   socket.on("connect", () => socket.write(`GET / HTTP/1.1\r\nhost: ${address}\r\nconnection: close\r\n\r\n`))
   socket.on("data", (text: string) => void (body += text))
   socket.on("error", (error: NodeJS.ErrnoException) => void (failure = error.code ?? error.message))
+
   socket.on("close", () => {
     clearTimeout(timer)
     underWay--

@@ -95,6 +95,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     ...(options.ipv6 === true ? [`fe80::${hosts.indexOf(host) + 1}`] : []),
     ...(options.extra?.[host] ?? []),
   ]
+
   const annotations = options.policy === undefined ? {} : { "troupe.dev/election-policy": options.policy }
   const l2Advertisements = plain.l2Advertisements.map((each) => ({
     ...each,
@@ -106,6 +107,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
   const witness = options.witness?.(() => sim.nowMs())
   api.putSpeakerPods(pods(...hosts.map(addressOf)))
   for (const [i, address] of addresses.entries()) put(api, `web-${i}`, address)
+
   const lines: Line[] = []
   const systems = new Map<string, ActorSystem>()
   const macs = new Map<string, string>()
@@ -119,6 +121,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     const links = environment.packets.interfaces()
     const mac = links.ok ? formatMac(links.value[0]?.mac ?? new Uint8Array()) : ""
     macs.set(mac, host)
+
     const log = logTo((fields) => lines.push({ atMs: sim.nowMs(), host, fields }))
     const system = startActorSystem({
       name: host,
@@ -126,6 +129,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
       log,
     })
     systems.set(host, system)
+
     const liveness = options.liveness !== false && options.plainHosts?.includes(host) !== true
     const gossip: ThreadEntry<GossipCommand> = {
       kind: "inline",
@@ -140,6 +144,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
         ...(liveness ? { nodeMeta: { version: nodeMetaVersion, macs: [] } } : {}),
       }),
     }
+
     const actor = layer2Actor as unknown as Actor<unknown, unknown, Layer2Message>
     const loadMs = options.layer2LoadMs?.[host] ?? 0
     const startLate: typeof actor.start = async (config, context) => {
@@ -155,6 +160,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
       actor: loadMs === 0 ? actor : { ...actor, start: startLate },
       config: options.layer2 ?? {},
     }
+
     system.spawn({
       id: "speaker",
       actor: speakerActor,
@@ -176,6 +182,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
           : { livenessConfig: { liveness, conflictPolicy: "defend", detectionMs, restartMs } }),
       }),
     })
+
     const { onMembers } = options
     if (onMembers !== undefined)
       system.spawn({ id: "observer", actor: observer, config: ({ members }) => onMembers(host, members) })
@@ -183,6 +190,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
 
   const clientEnvironment = sim.environment("client", { addresses: ["10.0.0.100"] })
   const client = clientOn(clientEnvironment, macs)
+
   const status = async (host: string, from = ""): Promise<SpeakerStatus | undefined> => {
     const pending = systems
       .get(host)
@@ -197,6 +205,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     const rest = await status(host, answer.value.continue)
     return rest && { ...rest, services: [...answer.value.services, ...rest.services] }
   }
+
   const drain = (host: string, drained: boolean): void =>
     systems.get(host)?.send(createActorRef<SpeakerMessage>("/speaker"), { kind: "drain", isDrained: drained })
   const drainStatus = async (host: string): Promise<DrainStatus> => {
@@ -206,6 +215,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     if (answer?.ok !== true) throw new Error(`${host} reports no drain status`)
     return answer.value
   }
+
   const metrics = async (host: string): Promise<SpeakerMetrics | undefined> => {
     const pending = systems
       .get(host)
@@ -217,6 +227,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     const answer = pending && (await sim.settle(pending, { withinMs: 2000 }))
     return answer?.ok === true ? answer.value : undefined
   }
+
   /** Shuts the speaker down gracefully, and resolves when it has exited. The caller must advance virtual time. */
   const leave = async (host: string, isRestart = false): Promise<void> => {
     const system = systems.get(host)
@@ -229,6 +240,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     sim.network.killProcess(host)
   }
   const shutDown = (host: string): Promise<void> => sim.settle(leave(host), { withinMs: 4000 })
+
   return {
     sim,
     metrics,
@@ -257,11 +269,13 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     cutGossip: (host: string) => void cut.add(host),
     mendGossip: () => cut.clear(),
     logged: (event: string) => lines.filter(({ fields }) => fields["event"] === event),
+
     /** Waits until all speakers are up, have joined the ring and are monitoring. */
     async settled() {
       for (const host of hosts) start(host)
       await sim.runFor(6000)
     },
+
     /** Sends requests until only `host` answers for the address. Returns the elapsed time. */
     async answeredBy(host: string, withinMs: number, address = web): Promise<number> {
       const fromMs = sim.nowMs()
@@ -328,6 +342,7 @@ function clientOn(environment: Environment, macs: ReadonlyMap<string, string>) {
   const links = environment.packets.interfaces()
   const link = links.ok ? links.value[0] : undefined
   if (link === undefined) throw new Error("no interface")
+
   let answers: string[] = []
   let requested: string | undefined
   const opened = environment.packets.open(
@@ -344,6 +359,7 @@ function clientOn(environment: Environment, macs: ReadonlyMap<string, string>) {
   )
   if (!opened.ok) throw new Error(opened.error.message)
   const socket = opened.value
+
   return {
     mac: link.mac,
     /** Returns all hosts that reply to one request within 10 ms. */
@@ -354,6 +370,7 @@ function clientOn(environment: Environment, macs: ReadonlyMap<string, string>) {
       await sim.runFor(10)
       return answers
     },
+
     /** Claims the address, like a misconfigured host. */
     claim(address: Ip) {
       for (const frame of buildGratuitousArpFrames(link.mac, address)) socket.send(frame)

@@ -33,10 +33,12 @@ export function checkFilter(filter: Filter, victims: readonly number[]): readonl
   const run = (forMs: number) => {
     for (const endMs = model.nowMs + forMs; model.nowMs < endMs; model.run(stepMs)) advanceGossip()
   }
+
   let announcedMs = 0
   model.tap = (_, frame) => void ("type" in frame && frame.type === "announcement" && (announcedMs = model.nowMs))
   const violations: string[] = []
   const passes = (kind: Traffic) => !filter.in.includes(kind) && !filter.out.includes(kind)
+
   /** Runs until nothing changes any more, and returns the nodes that answer. */
   const settle = (after: string) => {
     const limitMs = model.nowMs + 120_000
@@ -52,10 +54,12 @@ export function checkFilter(filter: Filter, victims: readonly number[]): readonl
       violations.push(`${after}: [${answering.join()}] answer`)
     return answering.join()
   }
+
   run(2000)
   for (const direction of ["in", "out"] as const)
     for (const kind of filter[direction]) model.node(filter.node).drops[direction].add(kind)
   const steady = settle("at first")
+
   for (const victim of victims.map((index) => model.node(index))) {
     const moves = model.moves.get(address)
     // Two nodes that both answer, and whose ARP is filtered, take the clients with each reminder, also without a pause.
@@ -69,6 +73,7 @@ export function checkFilter(filter: Filter, victims: readonly number[]): readonl
     freeze(false)
     run(quietMs)
     if (!isSplit && model.moves.get(address) !== moves) violations.push(`a pause of ${victim.index} moves the address`)
+
     setProcess(victim, false)
     run(2000)
     setProcess(victim, true)

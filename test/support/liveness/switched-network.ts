@@ -56,6 +56,7 @@ export function switchedNetwork(seed: number, { second, dropsStandIns, firewall,
     const link = links.ok ? links.value.at(-1) : undefined
     if (link === undefined) throw new Error(`${host} has no interface`)
     hostsByMac.set(formatMac(link.mac), host)
+
     const handlers = new Map<string, PacketSocketHandlers>()
     const open: PacketSocketApi["open"] = (at, on) => {
       if (at.interfaceIndex !== link.index) return environment.packets.open(at, on)
@@ -69,6 +70,7 @@ export function switchedNetwork(seed: number, { second, dropsStandIns, firewall,
           : ({ ok: true, value: undefined } as const)
       return { ok: true, value: { ...opened.value, send } }
     }
+
     const isForwarded = (frame: Uint8Array): boolean => {
       const packet = parse(frame)
       if (packet === undefined) return true
@@ -77,6 +79,7 @@ export function switchedNetwork(seed: number, { second, dropsStandIns, firewall,
       sent.push({ ...packet, host, atMs })
       const action = device.inspect(host, packet, atMs)
       if (typeof action === "string") return action === "forward"
+
       const respond = getIpFamily(packet.ip) === "ipv4" ? respondToArp : respondToNdp
       const reply = respond(
         frame,
@@ -91,6 +94,7 @@ export function switchedNetwork(seed: number, { second, dropsStandIns, firewall,
       })
       return false
     }
+
     // The simulator's TCP knows only each host's first address, and ignores links. On the second segment, no port is open.
     const connectTcp: Environment["network"]["connectTcp"] = (to, on) => {
       const number = Number(/^192\.0\.2\.24(\d)$|^fe80::(\d)%eth1$/.exec(to.address)?.findLast(Boolean))
@@ -109,10 +113,12 @@ export function switchedNetwork(seed: number, { second, dropsStandIns, firewall,
       const address = isCut ? "10.9.9.9" : speakers.addressOf(peer)
       return environment.network.connectTcp({ ...to, address, port: isSecond ? 9 : to.port }, on)
     }
+
     hasLink.set(host, (index) => {
       const now = environment.packets.interfaces()
       return now.ok && now.value[index]?.up === true
     })
+
     return {
       ...environment,
       packets: { ...environment.packets, open },
@@ -131,12 +137,14 @@ export function switchedNetwork(seed: number, { second, dropsStandIns, firewall,
   const interfaces = [{ name: "eth0", segment: second ? "clients" : "lan", addresses: ["10.0.0.101"] }]
   const { packets } = attach("router", speakers.sim.environment("router", { addresses: ["10.0.0.101"], interfaces }))
   const mac = parseMac([...hostsByMac.keys()][0] ?? "") ?? new Uint8Array(6)
+
   /** The host to which the router sends the traffic of each address. Entries do not expire. */
   const cache = new Map<Ip, string | undefined>()
   /** The hosts to which the cache has changed. Each change resets the open connections. */
   const moves: (string | undefined)[] = []
   let clients = 0
   let replies: (string | undefined)[] = []
+
   const onClaim = (frame: Uint8Array) => {
     const packet = parse(frame)
     if (dropsStandIns === "client" && packet?.mac !== formatMac(frame.subarray(6, 12))) return

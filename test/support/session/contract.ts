@@ -73,6 +73,7 @@ export function testBackendContract(
         )
         return response.ok ? response.value.groups : undefined
       }
+
       speaker.want(router(group(7, ["1:2"], "192.0.2.1/32")))
       await until(() => speaker.session("router")?.prefixesSent === 1, "established", boundMs)
       // FRR may send a route before its reloader has finished. Until then, the route is listed as waiting.
@@ -87,10 +88,12 @@ export function testBackendContract(
       )
       t.deepEqual(groups, [{ localPref: 7, communities: ["1:2"], sent: ["192.0.2.1/32"], waiting: [] }])
       t.deepEqual(await routesOf("missing"), [])
+
       const signed = router()
       speaker.want({ ...signed, session: { ...signed.session, address: "127.0.0.9", password: "hunter2" } })
       await until(() => speaker.session("router")?.address === "127.0.0.9", "the report", boundMs)
       t.is(speaker.session("router")?.transport.authentication, "md5")
+
       t.true(await speaker.shutDown())
       speaker.want(router(group(0, [], "192.0.2.9/32")))
       await new Promise(setImmediate)

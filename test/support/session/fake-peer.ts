@@ -48,6 +48,7 @@ export async function startFakePeer(options: FakeOptions = {}): Promise<FakePeer
     connection.send(buildOpenMessage(asn, holdSeconds, "192.0.2.200" as Ip, offer))
     connection.send({ kind: "keepalive" })
   }
+
   const server = net.createServer((socket) => {
     const connection: FakeConnection = {
       socket,
@@ -58,6 +59,7 @@ export async function startFakePeer(options: FakeOptions = {}): Promise<FakePeer
       send: (message) => void socket.write(encodeBgpMessage(message, { fourOctet: true })),
     }
     connections.push(connection)
+
     let rest: Uint8Array = new Uint8Array(0)
     socket.on("error", () => {})
     socket.on("close", () => (connection.ended = true))
@@ -78,6 +80,7 @@ export async function startFakePeer(options: FakeOptions = {}): Promise<FakePeer
       }
     })
   })
+
   server.listen(options.port ?? 0, at)
   await until(() => server.address() !== null, "listening")
   const address = server.address()

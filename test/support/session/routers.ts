@@ -112,12 +112,14 @@ export class Bird {
       extraProtocols = "",
       over = "ipv4",
     } = options
+
     const channels = (options.families ?? ["ipv4"]).map(
       (family) =>
         `${family} { table ${family === "ipv4" ? "master4" : "master6"}; import all; export none; ${channel} };`,
     )
     const { connectTo } = options
     const [theirs, ours] = over === "ipv4" ? [link.theirs, link.ours] : [link.theirs6, link.ours6]
+
     writeFileSync(
       path.join(this.#directory, "bird.conf"),
       `router id ${link.theirs};
@@ -204,6 +206,7 @@ export class Frr {
   neighbor ${ours} activate
  exit-address-family`,
     )
+
     writeFileSync(
       path.join(this.#directory, "bgpd.conf"),
       `router bgp ${asn}
@@ -276,6 +279,7 @@ export class GoBgp {
       afi-safi-name = "${family}-unicast"
 `,
     )
+
     writeFileSync(
       this.#configuration,
       `[global.config]

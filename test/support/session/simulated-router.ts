@@ -52,6 +52,7 @@ export async function startRouter(
     },
   )
   if (!listener.ok) throw new Error(listener.error.message)
+
   return {
     routes: () => [...sessions].flatMap(({ routes }) => [...routes]).sort(),
     protocolErrors,

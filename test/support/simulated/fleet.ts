@@ -124,6 +124,7 @@ export class Fleet {
         this.#onMembers(host, new Set(members.filter(isLiveMember).map(({ name }) => name)))
       },
     })
+
     this.#pods = new Set(pods)
     for (const address of addresses) this.#putService(address)
     this.#putEndpoints()
@@ -131,6 +132,7 @@ export class Fleet {
       this.#conditions.set(host, well)
       this.it.start(host)
     }
+
     const able = [...this.hosts].sort()
     const { orders } = distributeAddresses(
       policy === "spread" ? addresses.map((address) => ({ ip: address, allowed: able, candidates: able })) : [],
@@ -240,6 +242,7 @@ export class Fleet {
       if (this.#stops.get(fault.host)?.kind === "power-off") return
       this.#stops.set(fault.host, fault)
     }
+
     switch (fault.kind) {
       case "crash":
         sim.network.killProcess(fault.host)
@@ -301,6 +304,7 @@ export class Fleet {
       if (this.#stops.get(fault.host) !== fault) return
       this.#stops.delete(fault.host)
     }
+
     switch (fault.kind) {
       case "crash":
       case "power-off":
@@ -456,6 +460,7 @@ export class Fleet {
         this.#known.delete(host)
         run()
       })
+
     const open: PacketSocketApi["open"] = (at, on) => {
       const opened = environment.packets.open(at, on)
       if (!opened.ok || (at.frames !== "arp" && at.frames !== "neighbor-solicitation")) return opened
@@ -478,12 +483,14 @@ export class Fleet {
       this.#sockets.set(`${host} ${at.frames}`, socket)
       return { ok: true, value: socket }
     }
+
     // Gossip may use a separate network, but the test of a machine uses the segment.
     const connectTcp: Environment["network"]["connectTcp"] = (to, on) => {
       const peer = this.hosts.find((name) => this.it.addressOf(name) === to.address) ?? host
       const isCut = to.timeoutMs === portProbeTimeoutMs && !this.reach("raw-ethernet", host, peer)
       return environment.network.connectTcp(isCut ? { ...to, address: "10.9.9.9" } : to, on)
     }
+
     const wallMs = () => environment.clock.wallMs() + (this.#jumps.get(host) ?? 0)
     return {
       ...environment,

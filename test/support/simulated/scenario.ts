@@ -118,6 +118,7 @@ export function generateScenario(seed: number): Scenario {
   const addresses = Array.from({ length: random.between(1, 4) }, (_, i) =>
     random.chance(0.2) ? ip(`2001:db8::${(16 + i).toString(16)}`) : ip(`192.0.2.${10 + random.between(0, 60) * 4 + i}`),
   )
+
   const isMild = random.chance(0.25)
   const plainHosts = random.chance(0.06) ? [random.pick(names)] : []
   const policy = plainHosts.length === 0 && random.chance(0.18) ? "spread" : undefined
@@ -136,12 +137,14 @@ export function generateScenario(seed: number): Scenario {
     pods,
     isOnLink,
   })
+
   // In a large cluster, most nodes have nothing to do with these addresses.
   const involved = addresses.flatMap((address) =>
     rankCandidates(pods ?? names, address, () => 0)
       .slice(0, 3)
       .map(({ node }) => node),
   )
+
   const faults: TimedFault[] = []
   const busyUntilMs = new Map<string, number>()
   const gapMs = random.pick([3000, 9000, 30_000]) / Math.max(1, hosts / 10)
@@ -152,6 +155,7 @@ export function generateScenario(seed: number): Scenario {
     busyUntilMs.set(subject ?? "", atMs + fault.forMs + 1000)
     faults.push({ ...fault, atMs })
   }
+
   for (let left = random.between(2, hosts > 12 ? 6 : 9); left > 0; left--) {
     atMs += Math.round(random.between(0, gapMs))
     const host = random.pick(random.chance(0.5) ? involved : names)

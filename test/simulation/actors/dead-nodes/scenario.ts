@@ -75,11 +75,13 @@ export async function runScenario(seed: number): Promise<Outcome> {
       if (unknown.length > 0) violated(`${node} is fenced while ${unknown.join(", ")} cannot be reached either`)
     }
     seen = cluster.fences.length
+
     const fenced = cluster.names.filter(
       (name) =>
         cluster.cluster.podReadiness.get(name) === "not-ready" && cluster.cluster.nodes.get(name)?.taints === undefined,
     )
     if (fenced.length > 1) violated(`${fenced.join(" and ")} are fenced at the same time`)
+
     for (const name of cluster.names) {
       if (isLost(name) || cluster.isAway()) aliveSinceMs.delete(name)
       else if (!aliveSinceMs.has(name)) aliveSinceMs.set(name, cluster.nowMs())
@@ -111,6 +113,7 @@ export async function runScenario(seed: number): Promise<Outcome> {
       const fence = cluster.fences.slice(before).find((fence) => fence.node === name)
       if (fence !== undefined) fencedAfterMs.push(fence.atMs - fromMs)
     },
+
     async () => {
       const name = node()
       const ms = random.between(50, maxShortPauseMs)
@@ -121,12 +124,14 @@ export async function runScenario(seed: number): Promise<Outcome> {
         () => cluster.recover(name),
       )
     },
+
     async () => {
       const name = node()
       const ms = random.between(100, 5_000)
       const inject = () => cluster.pause(name, "process")
       await during(`all processes of ${name} are stopped`, ms, inject, () => cluster.recover(name))
     },
+
     async () => {
       const name = node()
       const ms = random.between(1, 30) * 1000
@@ -137,6 +142,7 @@ export async function runScenario(seed: number): Promise<Outcome> {
         () => cluster.recover(name),
       )
     },
+
     async () => {
       const sides = new Map(cluster.names.map((name) => [name, random.between(0, 2)]))
       const what = `the network is cut: ${[...sides].map(([name, side]) => `${name} ${side}`).join(", ")}`
@@ -147,6 +153,7 @@ export async function runScenario(seed: number): Promise<Outcome> {
         () => cluster.cut(new Map()),
       )
     },
+
     async () => {
       const ms = random.between(1, 60) * 1000
       await during(
@@ -156,6 +163,7 @@ export async function runScenario(seed: number): Promise<Outcome> {
         () => cluster.apiServer("back"),
       )
     },
+
     async () => {
       // A node dies during an outage of the API server.
       const name = node()
@@ -170,6 +178,7 @@ export async function runScenario(seed: number): Promise<Outcome> {
       await during(`the API server is away, and ${name} loses its power`, random.between(1, 60) * 1000, inject, end)
     },
   ]
+
   await cluster.pass(15_000, check)
   for (let i = random.between(2, 6); i > 0 && broken.length === 0; i--) await random.of(events)()
   return omitUndefined({ faultLog, fencedAfterMs, violation: broken[0] })

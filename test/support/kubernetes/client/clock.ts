@@ -6,6 +6,7 @@ export function clock() {
   const timers = new Set<{ atMs: number; run: () => void }>()
   /** The delays of all timers that were set. */
   const delays = new Set<number>()
+
   const time: Time = {
     wallMs: () => nowMs,
     monotonicMs: () => nowMs,
@@ -17,6 +18,7 @@ export function clock() {
       return () => void timers.delete(timer)
     },
   }
+
   const nextIteration = () => new Promise((resolve) => setImmediate(resolve))
   return {
     time,

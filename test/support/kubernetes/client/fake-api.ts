@@ -98,11 +98,13 @@ export async function fakeApi(tls?: Certificate & { readonly ALPNProtocols?: str
       body: Buffer.concat(chunks).toString(),
     }
     requests.push(request)
+
     const rule = rules.findIndex(({ matches }) => matches(request))
     if (rule >= 0) return rules.splice(rule, 1)[0]?.answer(response, incoming.socket)
     const objects = store.get(request.url.pathname) ?? new Map<string, FakeObject>()
     if (request.method !== "GET")
       return json(request.body === "" ? {} : JSON.parse(request.body))(response, incoming.socket)
+
     if (request.url.searchParams.get("watch") === "true") {
       const watch = { collection: request.url.pathname, response, socket: incoming.socket }
       response.writeHead(200, { "content-type": "application/json" })
@@ -120,6 +122,7 @@ export async function fakeApi(tls?: Certificate & { readonly ALPNProtocols?: str
       response.on("close", () => watches.delete(watch))
       return
     }
+
     const limit = Number(request.url.searchParams.get("limit") ?? "100000")
     const from = Number(request.url.searchParams.get("continue") ?? "0")
     const items = [...objects.values()].slice(from, from + limit)
@@ -169,20 +172,24 @@ export async function fakeApi(tls?: Certificate & { readonly ALPNProtocols?: str
     },
     watches: (collection) =>
       [...watches].filter((watch) => collection === undefined || watch.collection === collection).length,
+
     put(collection, object) {
       const known = store.get(collection)?.has(object.metadata.name) === true
       event(collection, known ? "MODIFIED" : "ADDED", keep(collection, object))
     },
+
     objects: (collection) => [...(store.get(collection)?.values() ?? [])],
     restore() {
       store.clear()
       history.length = 0
       version = 100
     },
+
     compact() {
       compacted = version
       history.length = 0
     },
+
     putUnseen: (collection, object) => void keep(collection, object),
     remove(collection, name) {
       const object = store.get(collection)?.get(name)
@@ -191,8 +198,10 @@ export async function fakeApi(tls?: Certificate & { readonly ALPNProtocols?: str
       const metadata = { ...object.metadata, resourceVersion: String(++version) }
       event(collection, "DELETED", { ...object, metadata })
     },
+
     intercept: (matches, answer) => void rules.push({ matches, answer }),
     writeRaw,
+
     endWatches(collection, how) {
       for (const watch of watches) {
         if (watch.collection !== collection) continue
@@ -201,6 +210,7 @@ export async function fakeApi(tls?: Certificate & { readonly ALPNProtocols?: str
         else watch.socket.resetAndDestroy()
       }
     },
+
     close: () =>
       new Promise((resolve) => {
         for (const socket of sockets) socket.destroy()

@@ -72,6 +72,7 @@ function apply(command: PeerCommand): void {
   const key = "default/web"
   cluster.putService(service({ key, name: "web", ingress: [{ ip: ip("203.0.113.10") }] }))
   cluster.putEndpoints({ ...endpoints("here"), key })
+
   const threads = {
     layer2: { kind: "inline", actor: idle as Actor<unknown, unknown, Layer2Command>, config: undefined } as const,
     bgp: thread("bgp.ts", bgp),
@@ -82,6 +83,7 @@ function apply(command: PeerCommand): void {
     actor: speakerActor,
     config: { nodeName: "here", api: cluster, threads },
   })
+
   let last = ""
   const poll = async (): Promise<void> => {
     const response = await system.ask<SpeakerMessage, SpeakerStatus>(
@@ -90,6 +92,7 @@ function apply(command: PeerCommand): void {
       1_000,
     )
     if (!response.ok) return
+
     const [session, path] = [response.value.sessions[0], response.value.bfd[0]]
     const seen: SessionStates = {
       bgp: session?.state,
@@ -103,6 +106,7 @@ function apply(command: PeerCommand): void {
       packets: path?.counters.controlPacketInput ?? 0,
       settled: (path?.counters.controlPacketInput ?? 0) > 80,
     }
+
     const text = JSON.stringify(seen)
     if (text !== last) process.stdout.write(`${text}\n`)
     last = text
