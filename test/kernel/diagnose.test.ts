@@ -54,12 +54,14 @@ test.serial(
       ip route add default via 10.200.0.1 table 200
       ip route add local 198.51.100.1 dev red table 200; sysctl -qw net.ipv4.tcp_l3mdev_accept=1`,
       )
+
     const neighbors = nodes.map(
       (_, i) =>
         `protocol bgp red${i} { local as ${routerAsn}; neighbor 10.200.0.1${i} as ${nodeAsn}; passive on; password "right"; ipv4 { import all; export none; }; }\n`,
     )
     fs.appendFileSync(`${directory}/bird.conf`, neighbors.join(""))
     await shell(router, `birdc -s ${directory}/bird.ctl configure`)
+
     const withPassword = (password: string) =>
       peer("red", { peerASN: routerAsn, peerAddress: "10.200.0.1", vrf: "red", password })
     const untilNextHops = (count: number) =>
@@ -69,11 +71,13 @@ test.serial(
         async () => (await shell(router, "ip route show 198.51.100.1")).split("via").length === count + 1,
         500,
       )
+
     for (const object of [pool("red", "198.51.100.1/32"), bgp("red"), withPassword("right")])
       await lab.kube.apply(object)
     await addService(lab, "red", "red")
     await untilNextHops(2)
     await shell(router, "curl -fsS -m 5 http://198.51.100.1/")
+
     const healthy = await diagnose("red")
     t.log(healthy?.line)
     t.is(healthy?.state, "works")

@@ -100,6 +100,7 @@ async function oneByOne(
   const name = await actions.waitForArpReply(lab, web)
   const leader = getTestLabNode(lab.layout, name)
   const other = lab.layout.nodes.find((node) => node !== leader) ?? leader
+
   const wrong: string[] = []
   const faults = Object.entries(injectedFaults({ lab, web, leader, other }))
   for (const [fault, injected] of faults.filter(([fault]) => only === undefined || fault.includes(only))) {
@@ -107,6 +108,7 @@ async function oneByOne(
     // The last faults stop the daemons that would detect anything.
     if (repair === undefined && service === "late")
       t.regex(await withoutReply(), /^default\/unheard does not answer at [\d.]+: the ARP replies from node-\d are /)
+
     const began = performance.now()
     const known = wrong.length
     let found: Diagnosis | undefined
@@ -119,17 +121,20 @@ async function oneByOne(
         fix.test(found.fix[0]?.text ?? "")
       )
     }
+
     const listProblems = async () =>
       new Set(
         (await listLabFindings(lab)).flatMap(({ kind, services = [""] }) => services.map((key) => `${kind} ${key}`)),
       )
     const before = foundByTraffic.has(cause) ? undefined : await listProblems()
+
     await inject()
     await pollUntil(`waiting for ${fault}`, 15_000, isNamed).catch(() =>
       wrong.push(`${fault}: ${found?.cause}, ${found?.line}`),
     )
     // The other host resets the probes that it gets, and the node is not to blame for that.
     if (cause === "address-used-by-another-host") t.notRegex(JSON.stringify(found), /is rejected on/)
+
     // The diagnosis may have resolved the address before the fault took effect.
     await lab.network.client.forgetMac(web)
     wrong.push(...(await findContradiction(lab, found)))
@@ -137,6 +142,7 @@ async function oneByOne(
       await pollUntil(fault, 15_000, async () => !(await listProblems()).isSubsetOf(before)).catch(() =>
         wrong.push(`${fault}: the views that send no traffic show nothing`),
       )
+
     await repair?.()
     const isQuiet = async () => {
       await lab.network.client.forgetMac(web)

@@ -51,6 +51,7 @@ test("diagnose raises no alarm for varied Services on three nodes, before and af
     await actions.waitForArpReply(lab, web)
     const nodes = lab.layout.nodes.map(({ name }) => name)
     await actions.waitForRoute(lab, `${shop}/32`, nodes)
+
     for (const node of lab.layout.nodes)
       for (const start of [() => startDnsmasq(node), () => listen(node, vpnPort)]) {
         const server = await start()
@@ -58,6 +59,7 @@ test("diagnose raises no alarm for varied Services on three nodes, before and af
       }
     const shapes = otherShapes()
     for (const object of shapes) await lab.kube.apply(object)
+
     const all = 3 + shapes.length
     await isQuiet(t, lab, all)
     await throughTheApi(t, lab)

@@ -102,6 +102,7 @@ for (const [architecture, triplet, loader, node] of [
         ...["node/LICENSE", "troupe/copyright"].map((file) => `usr/share/doc/${file}`),
       ].sort(),
     )
+
     const setuid = files(root).filter((file) => (fs.lstatSync(path.join(root, file)).mode & 0o6000) !== 0)
     t.deepEqual(setuid, [])
   })

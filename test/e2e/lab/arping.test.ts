@@ -17,6 +17,7 @@ test("arping gets exactly one MAC for each address; after kill -9 of the leader'
   try {
     await actions.applyConfiguration(lab)
     await actions.waitForConvergence(lab)
+
     const leaders = new Map<string, string>()
     for (const name of ["web", "mail", "files"]) {
       const ip = await actions.addService(lab, name)
@@ -25,6 +26,7 @@ test("arping gets exactly one MAC for each address; after kill -9 of the leader'
       t.deepEqual(await arping(lab, ip, 3), [leader, leader, leader], ip)
       leaders.set(ip, leader)
     }
+
     const victim = [...leaders.values()][0] ?? ""
     await lab.processes.kill(victim)
     for (const [ip, leader] of leaders) {

@@ -39,6 +39,7 @@ test("three speakers and two busy programs share one CPU without starvation", as
     const ip = await addService(lab, "web")
     await waitForConvergence(lab)
     await waitForHttpResponse(lab, ip)
+
     for (let i = 0; i < 2; i++)
       hogs.push(spawn("timeout", ["60", "sh", "-c", "while :; do :; done"], { stdio: "ignore" }))
     const pids = lab.layout.nodes.map(({ name }) => lab.processes.pid(name))
@@ -52,6 +53,7 @@ test("three speakers and two busy programs share one CPU without starvation", as
       maxMs = Math.max(maxMs, performance.now() - startedMs)
       await setTimeout(50)
     }
+
     const share = (realTimeNs(pids) - fromNs) / 1e6 / (performance.now() - fromMs)
     t.log(`real-time threads had ${(100 * share).toFixed(1)} % of the processor; a program took ${maxMs.toFixed(0)} ms`)
     t.true(share < 0.3)

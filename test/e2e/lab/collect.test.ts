@@ -25,12 +25,14 @@ test("a lab's archive has the daemons' status, their logs, and the host's state"
     // The speaker answers before it writes its status, and the archive has no file for an empty list.
     const statuses = `/apis/metallb.io/v1beta1/namespaces/${systemNamespace}/servicel2statuses`
     await until(async () => (await lab.kube.list(statuses)).length > 0, "a ServiceL2Status")
+
     const file = path.join(directory, "lab.tar.gz")
     const { code, out } = await troupe(["collect", "--lab", name, "--out", file, "--local"]).ended
     t.is(code, 0, out)
     const files = await unpacked(fs.readFileSync(file))
     const status = JSON.parse(files.get("daemons/node-1/status.json") ?? "") as SpeakerStatus
     t.true(status.services.some(({ key, layer2 }) => key === "default/web" && layer2.announced))
+
     const metrics = files.get("daemons/node-1/metrics.txt") ?? ""
     for (const line of [
       `metallb_speaker_announced{service="default/web",protocol="layer2",node="node-1",ip="${web}"} 1`,
@@ -40,6 +42,7 @@ test("a lab's archive has the daemons' status, their logs, and the host's state"
       t.true(metrics.includes(`${line}\n`), line)
     t.regex(metrics, /^controller_runtime_reconcile_total\{controller="service",result="success"\} [1-9]/m)
     t.regex(metrics, /^controller_runtime_reconcile_total\{controller="bgppeer",result="success"\} [1-9]/m)
+
     t.true(files.get("daemons/controller/actors.json")?.includes("/controller/allocator/services/default/web"))
     t.regex(files.get("pods/node-1.log") ?? "", /"msg":"service has IP, announcing"/)
     t.regex(files.get("explain/default/web.txt") ?? "", /^Layer 2 announcer: node-1$/m)

@@ -438,6 +438,7 @@ test("a terminating Pod keeps the connections that have moved, and they are rese
   })
   const ips = [video.ipv4, video.ipv6]
   const [old, next] = [await startPod(t, "node-1", video), await startPod(t, "node-2", video)]
+
   async function setPods(ready: Host, terminating?: Host): Promise<void> {
     for (const family of ["IPv4", "IPv6"] as const) {
       const build = (pod: Host) => buildEndpointSlice({ namespace: "default", name: "video" }, family, [pod])
@@ -455,13 +456,16 @@ test("a terminating Pod keeps the connections that have moved, and they are rese
         return [old, next, ready].every((pod) => isListed(pod).every((is) => is === [ready, terminating].includes(pod)))
       })
   }
+
   await setPods(old)
   for (const ip of ips) await actions.waitForNodeReply(lab, ip, old.name)
   const moved = await openEchoes(t, ips)
+
   await setPods(next, old)
   await waitForClient(ips, next.name)
   const stayed = await openEchoes(t, ips)
   t.deepEqual(await moved(), ["whole", "whole"])
+
   await runShellOnHost(old, "ip address flush dev eth0")
   // The second Pod leaves the EndpointSlices too, as when its labels change.
   await setPods({ ...next, address: "10.244.2.3", address6: "fd00:244:2::3" })
@@ -489,6 +493,7 @@ test("clients on a second interface keep their connections, and status names the
     if (i > 0)
       await runShellOnHost(host, `ip route add local ${vlan.ipv4} dev lo; ip route add local ${vlan.ipv6} dev lo`)
   }
+
   const [pool, advertisement] = buildLayer2Pool("vlan", [`${vlan.ipv4}/32`, `${vlan.ipv6}/128`]) as [
     LabObject,
     LabObject,
@@ -497,6 +502,7 @@ test("clients on a second interface keep their connections, and status names the
   await lab.kube.apply({ ...advertisement, spec: { ipAddressPools: ["vlan"], interfaces: ["eth1"] } })
   await actions.addDualStackService(lab, "vlan", "vlan")
   t.teardown(() => lab.kube.remove(buildService("vlan")))
+
   const ips = [vlan.ipv4, vlan.ipv6]
   const findNode = async (ip: string) => /node-\d/.exec(await actions.waitForHttpResponse(lab, ip))?.[0] ?? ""
   const old = await findNode(vlan.ipv4)
@@ -507,12 +513,14 @@ test("clients on a second interface keep their connections, and status names the
       const maps = await onNode(node, script).catch(() => "")
       return ips.every((ip) => maps.includes(ip))
     })
+
   t.teardown(() => requestDrain(getSocket(old), "undo", false))
   const reports = await holding(ips, async () => {
     await requestDrain(getSocket(old), "drain", false)
     for (const ip of ips) await pollUntil("waiting for the move", 30_000, async () => (await findNode(ip)) !== old)
   })
   t.deepEqual(countBroken(reports), [0, 0])
+
   const next = await findNode(vlan.ipv4)
   await onNode(next, "ip address flush dev eth1 scope global")
   await pollUntil("waiting for the warnings", 30_000, async () => {

@@ -33,6 +33,7 @@ test("no new request is lost under load when the leader is replaced, is drained,
     const others = lab.layout.nodes.map(({ name }) => name).filter((name) => name !== leader)
     if (lab.hasRouter) await waitForRoute(lab, routed, [leader, ...others])
     const statusOf = (node: string) => requestDrain(getDebugSocketPath(lab.layout, node), "status", false)
+
     // A client that keeps asking for the address would end the stand-in.
     await setNeighborTimers(lab.layout.client, "linux")
     // On a busy machine, a late response is not a failure.
@@ -41,6 +42,7 @@ test("no new request is lost under load when the leader is replaced, is drained,
     const waitForResponseFrom = (node: string) =>
       pollUntil(`waiting for a response from ${node}`, 30_000, async () => requests.isServedBy(node))
     await waitForResponseFrom(leader)
+
     const pod = buildSpeakerPod(getTestLabNode(lab.layout, leader), true, 0)
     const setFinalizers = (...finalizers: readonly string[]) => {
       const metadata = { ...pod.metadata, finalizers }

@@ -78,6 +78,7 @@ test(`after a take-over, the address is answered only on the interfaces of its a
     for (const { name } of metallb === undefined ? [] : ours)
       t.is((await fetchSpeakerStatus(getDebugSocketPath(lab.layout, name)))?.liveness?.state, "off")
     t.true(new Set(before.split(",")).size > 1, "several nodes lead")
+
     // Each node takes 20 s. These two announce on one segment each.
     const restarted = lab.layout.nodes.filter(({ name }) => isNightly || announcesOn[name]?.length === 1)
     for (const { name } of restarted) {
@@ -87,6 +88,7 @@ test(`after a take-over, the address is answered only on the interfaces of its a
       await pollUntil(`waiting for ${name} to start again`, 30_000, async () => lab.processes.restarts(name) > restarts)
       await settled(`after ${name} has restarted`, asBefore)
     }
+
     for (const host of restarted) {
       const { name } = host
       await lab.processes.kill(name)

@@ -24,6 +24,7 @@ test("killing any actor or thread leaves every address where it was and traffic 
     const names = lab.layout.nodes.map(({ name }) => name)
     const leader = await actions.waitForArpReply(lab, web)
     for (const prefix of prefixes) await actions.waitForRoute(lab, prefix, names)
+
     const atRouter = watchRouterLog(lab.layout, prefixes)
     const other = names.find((name) => name !== leader) ?? ""
     let killed = 0
@@ -36,6 +37,7 @@ test("killing any actor or thread leaves every address where it was and traffic 
         // The next kill must not hit a BGP session that is still restarting.
         if (["/speaker", "/speaker/bgp", "/speaker/bgp/router"].includes(path))
           await pollUntil("waiting for the graceful restart", 30_000, async () => atRouter().restarts > restarts)
+
         const what = `after ${path} of ${process} was killed`
         t.is(await actions.readServiceAddress(lab, "web"), web, what)
         t.is(await actions.readServiceAddress(lab, "shop"), shop, what)
@@ -47,9 +49,11 @@ test("killing any actor or thread leaves every address where it was and traffic 
         t.regex(await actions.waitForHttpResponse(lab, shop, 10_000), /answers at/, what)
       }
     }
+
     t.log(`${killed} actors and threads were killed, one after the other`)
     t.true(killed > 25)
     t.true(atRouter().restarts >= 4, "session and thread, on two nodes")
+
     // Allocation still works: a new Service gets the next free address.
     const late = await actions.addService(lab, "late")
     t.is(late, "192.0.2.201")

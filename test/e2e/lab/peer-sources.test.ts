@@ -65,12 +65,14 @@ async function startRacks(t: ExecutionContext, bgp: "native" | "frr") {
     'protocol radv { interface "eth0" { max ra interval 4; min delay 1; default lifetime 0; }; }',
   )
   startBird("b", layout.client, [accept(64602, two.address)])
+
   const prefix = "198.51.100.8/32"
   for (const [name, addresses] of Object.entries({ racks: [prefix], six: ["198.51.100.9/32", "2001:db8:2::8/128"] })) {
     await kube.apply({ ...identify("IPAddressPool", name), spec: { addresses } })
     await kube.apply({ ...identify("BGPAdvertisement", name), spec: { ipAddressPools: [name], peers: [name] } })
     await kube.apply(buildService(name, name, addresses.length === 2))
   }
+
   return {
     lab,
     one,
@@ -81,6 +83,7 @@ async function startRacks(t: ExecutionContext, bgp: "native" | "frr") {
     setGateway: (node: Host, { address }: Host) => runIpBatch(node.namespace, [`route replace default via ${address}`]),
     patchNode: ({ name }: Host, metadata: object) =>
       kube.apply({ apiVersion: "v1", kind: "Node", metadata: { name, ...metadata } }),
+
     /** The spec's own address and AS number belong to no router. */
     applyPeer: (name: string, from: Readonly<Record<string, string>>, spec: object = {}) =>
       kube.apply({
@@ -93,6 +96,7 @@ async function startRacks(t: ExecutionContext, bgp: "native" | "frr") {
         },
         spec: { myASN: 64512, peerASN: 1, peerAddress: "198.18.0.1", connectTime: "1s", ...spec },
       }),
+
     expectRoute: (rack: string, ...hops: readonly string[]) =>
       pollUntil(
         `waiting for rack ${rack} to route via [${hops.join()}]`,
@@ -104,6 +108,7 @@ async function startRacks(t: ExecutionContext, bgp: "native" | "frr") {
         },
         200,
       ),
+
     expectReason: (node: Host, reason: string, peer?: string) =>
       pollUntil(
         `waiting for "${reason}"`,
@@ -111,6 +116,7 @@ async function startRacks(t: ExecutionContext, bgp: "native" | "frr") {
         async () => (await readSession(node, peer))?.lastError === reason,
         200,
       ),
+
     run: async (...args: readonly string[]) =>
       (await troupe([...args, `--kubeconfig=${getKubeconfigPath(layout)}`]).ended).out.replaceAll(/\s+/g, " "),
   }

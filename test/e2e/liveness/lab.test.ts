@@ -93,12 +93,14 @@ live("no IPv4 or IPv6 connection breaks in a pause, a flap, a filter, a blip, a 
   await ensureLab()
   const held = await holdConnections(lab, [web.ipv4, web.ipv6])
   t.teardown(held.stop)
+
   const signal = (name: NodeJS.Signals) => process.kill(lab.processes.pid(leader) ?? Number.NaN, name)
   const stopSpeaker = async (ms: number) => {
     signal("SIGSTOP")
     await setTimeout(ms)
     signal("SIGCONT")
   }
+
   const far = `{ ${lab.layout.nodes.flatMap(({ name }) => (name === leader ? [] : `"${name}"`)).join()} }`
   const near = `{ "client", "${leader}" }`
   const disturbances: Readonly<Record<string, () => Promise<unknown>>> = {
@@ -123,6 +125,7 @@ live("no IPv4 or IPv6 connection breaks in a pause, a flap, a filter, a blip, a 
       prober = probe(lab, web.ipv4)
     },
   }
+
   for (const [what, disturb] of Object.entries(disturbances)) {
     await disturb()
     t.deepEqual(await held.check(), [leader, leader], what)

@@ -140,6 +140,7 @@ test("each probe gives the right result in a healthy cluster and with a fault", 
       state: "established",
       peer: "router",
     })
+
     const { address } = lab.layout.nodes.find(({ name }) => name === requester) ?? { address: "" }
     const configuration = `${lab.layout.directory}/bird.conf`
     const text = fs.readFileSync(configuration, "utf8")
@@ -149,12 +150,14 @@ test("each probe gives the right result in a healthy cluster and with a fault", 
     const birdc = async (command: string) =>
       (await runProgram("birdc", ["-s", `${lab.layout.directory}/bird.ctl`, command])).out
     await birdc("configure")
+
     // BIRD closes the session before it sets the password on its listening socket.
     let protocols = ""
     await until(
       async () => (protocols = await birdc("show protocols")).match(/Passive/g)?.length === 2,
       () => protocols,
     )
+
     const session = await pollUntil(
       "waiting for the session to be lost",
       20_000,

@@ -58,6 +58,7 @@ live("in a partition both nodes announce and Events name them, and one is left a
   await applyConfiguration(it)
   const address = await addService(it, "web")
   const nodes = it.layout.nodes.map(({ name }) => name)
+
   const witnesses = async () =>
     (await Promise.all(nodes.map(async (name) => ({ name, status: await statusOf(it, name) })))).map(
       ({ name, status }) => ({ name, ...status?.witness, alive: status?.gossip }),
@@ -69,6 +70,7 @@ live("in a partition both nodes announce and Events name them, and one is left a
       const [leader, ...others] = all.filter(({ claims = 0 }) => claims > 0)
       return others.length === 0 && all.every(({ conflicts }) => conflicts?.length === 0) ? leader?.name : undefined
     })
+
   await pollUntil("waiting for all to be members", minute, async () => {
     const all = await witnesses()
     const joined = all.every(({ alive }) => typeof alive === "object" && alive.speakers.length === nodes.length)

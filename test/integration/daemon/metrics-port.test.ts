@@ -43,6 +43,7 @@ async function reviewer(t: ExecutionContext) {
     }
     return { allowed: spec.user === "prometheus" && spec.nonResourceAttributes?.path === "/metrics" }
   }
+
   const server = http.createServer((request, response) => {
     let body = ""
     request.on("data", (data) => {
@@ -63,6 +64,7 @@ async function reviewer(t: ExecutionContext) {
   })
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve))
   const { port } = server.address() as AddressInfo
+
   let nowMs = 0
   const cluster = await connectTo({ url: `http://127.0.0.1:${port}` })
   const time = { ...systemTime, monotonicMs: () => nowMs }
@@ -72,6 +74,7 @@ async function reviewer(t: ExecutionContext) {
     server.closeAllConnections()
     await new Promise((resolve) => server.close(resolve))
   })
+
   const pass = (ms: number) => {
     nowMs += ms
   }

@@ -71,12 +71,14 @@ test.serial("curl and openssl verify a webhook-only controller with the CA in th
           .find((line) => line.includes("webhooks enabled")) ?? "",
       )?.[1],
   )
+
   const state = () => api.objects.get("metallb.io/v1beta1", "ConfigurationState", "controller", namespace)
   await pollUntil(
     "waiting for its ConfigurationState",
     30_000,
     async () => getObjectAt(state(), "status")["result"] === "Unknown" || undefined,
   )
+
   const secret = api.objects.get("v1", "Secret", "metallb-webhook-cert", namespace)
   const ca = path.join(directory, "ca.crt")
   fs.writeFileSync(ca, Buffer.from(asString(getObjectAt(secret, "data")["ca.crt"]), "base64"))
@@ -132,6 +134,7 @@ test.serial("curl and openssl verify a webhook-only controller with the CA in th
   t.regex(metrics, /^controller_runtime_reconcile_total\{controller="cert-rotator",result="requeue_after"\} [1-9]/m)
   t.notRegex(metrics, /metallb_allocator|config_loaded/, "it assigns nothing, and loads no configuration")
   t.false(daemon.log().includes("PRIVATE"))
+
   daemon.child.kill("SIGTERM")
   await setTimeout(500)
   t.true((await review("IPAddressPool", pool(["192.0.2.0/24"]))).allowed, "a Pod still serves webhooks after SIGTERM")
@@ -148,6 +151,7 @@ test.serial(
     t.teardown(() => void blocker.close())
     await new Promise((resolve) => blocker.once("listening", resolve))
     const { port } = blocker.address() as { port: number }
+
     const certificates = path.join(directory, "certs")
     const socket = path.join(directory, "debug.sock")
     const daemon = controller(
@@ -164,6 +168,7 @@ test.serial(
     const ready = () => run("curl", ["-sS", "--unix-socket", socket, "http://localhost/readyz"]).catch(() => undefined)
     const closed = "not ready: the webhook port is not open yet\n"
     t.is((await pollUntil("waiting for the debug socket", 30_000, ready)).stdout, closed)
+
     fs.mkdirSync(certificates)
     const files = ["-keyout", path.join(certificates, "tls.key"), "-out", path.join(certificates, "tls.crt")]
     await run("openssl", [..."req -x509 -newkey rsa:2048 -nodes -subj /CN=x -days 2".split(" "), ...files])
@@ -171,12 +176,14 @@ test.serial(
       daemon.log().includes(`cannot listen on 0.0.0.0:${port}: the address is in use`) ? true : undefined,
     )
     t.is((await ready())?.stdout, closed)
+
     await new Promise((resolve) => blocker.close(resolve))
     await pollUntil("waiting for the port", 30_000, async () =>
       daemon.log().includes("webhooks enabled") ? true : undefined,
     )
     t.is((await ready())?.stdout, "ok\n")
     t.is(api.objects.get("v1", "Secret", "metallb-webhook-cert", namespace), undefined, "no Secret was made")
+
     daemon.child.kill("SIGTERM")
     t.is(await daemon.ended, 0)
     await api.close()

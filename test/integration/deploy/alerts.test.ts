@@ -41,6 +41,7 @@ test("each family of MetalLB's alerts has its settings", async (t) => {
     bgpSessionDown: { enabled: false },
     extraAlerts: [{ alert: "Ours", expr: "vector(1)" }],
   })
+
   const named = (name: string) => set.find(({ alert }) => alert === name)
   t.deepEqual(named("MetalLBStaleConfig")?.labels, labels)
   t.is(named("MetalLBConfigNotLoaded"), undefined)
@@ -49,6 +50,7 @@ test("each family of MetalLB's alerts has its settings", async (t) => {
     named("MetalLBAddressPoolExhausted")?.expr.split(" or on ")[0],
     'metallb_allocator_addresses_in_use_total{pool!~"test-.*"} >= (metallb_allocator_addresses_total + troupe_address_source_unleased or metallb_allocator_addresses_total)',
   )
+
   const usage = set.filter(({ alert }) => alert.startsWith("MetalLBAddressPoolUsage"))
   t.deepEqual(
     usage.map(({ alert, expr }) => [alert, expr.split(" or on ")[0]]),

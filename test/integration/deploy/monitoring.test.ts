@@ -68,6 +68,7 @@ withPromtool("the dashboard names each problem as its alert does, and counts eac
     'troupe_unannounced_address{service="default/idle", ip="192.0.2.8", reason="no-endpoints"}': "_x5 1x4",
     [`troupe_layer2_takeovers_total{${target}, reason="gone"}`]: "0x4 43x4",
   }
+
   const expect = (panel: string, minute: number, samples: Readonly<Record<string, number>>) => ({
     expr: getPanelQuery(panel),
     eval_time: `${minute}m`,
@@ -87,6 +88,7 @@ withPromtool("the dashboard names each problem as its alert does, and counts eac
     expect("Addresses", 5, { 'service="default/web", ip="192.0.2.9"': 0, 'service="default/idle", ip="192.0.2.8"': 0 }),
     ...[0, 43, 0].map((count, i) => expect("Addresses taken over", 4 + i, { 'reason="gone"': count })),
   ]
+
   const input_series = Object.entries({ ...healthy, ...broken }).map(([series, values]) => ({ series, values }))
   const cases = stringify({ tests: [{ interval: "1m", input_series, promql_expr_test }] })
   t.is(promtool({ "cases.yaml": cases }, "test", "rules", "cases.yaml"), "")

@@ -86,6 +86,7 @@ for (const address of ["127.0.0.1", "::1"])
       received.set(from, secured.ok ? "" : secured.error.message)
       socket.on("data", (bytes) => received.set(from, `${received.get(from)}${bytes.toString()}`))
     })
+
     const sendWithTtl = async (ttl: number): Promise<number> => {
       const prepared = prepareTcp({ address, port, ttl })
       if (!prepared.ok) throw new Error(prepared.error.message)
@@ -99,6 +100,7 @@ for (const address of ["127.0.0.1", "::1"])
       socket.write("hello")
       return socket.localPort ?? 0
     }
+
     const far = await sendWithTtl(64)
     const near = await sendWithTtl(255)
     const endMs = performance.now() + 10_000

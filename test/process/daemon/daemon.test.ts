@@ -226,6 +226,7 @@ test.serial("the daemon waits for an API server that is down at start, and SIGTE
   await pollUntil("waiting for readiness", 45_000, async () =>
     (await get({ socketPath: socket }, "/readyz")).body === "ok\n" ? true : undefined,
   )
+
   await cluster.apply(objects.buildService("web"))
   await pollUntil("waiting for an address", 10_000, async () => {
     const { body } = await get({ socketPath: socket }, "/metrics")
@@ -270,6 +271,7 @@ test.serial("a port that cannot be opened is logged, counted and retried, and bl
   const blocker = createServer().listen(port, "0.0.0.0")
   t.teardown(() => void blocker.close())
   await once(blocker, "listening")
+
   const certificates = path.join(directory, "metrics-certificates")
   const socket = path.join(directory, "ports.sock")
   const controller = daemon(
@@ -286,6 +288,7 @@ test.serial("a port that cannot be opened is logged, counted and retried, and bl
   await pollUntil("waiting for readiness", 45_000, async () =>
     (await debugGet("/readyz"))?.status === 200 ? true : undefined,
   )
+
   const messages = controller.lines().map(({ msg }) => msg)
   t.true(
     messages.includes(`cannot open the health port: cannot listen on 0.0.0.0:${port}: the address is in use; retrying`),
@@ -295,6 +298,7 @@ test.serial("a port that cannot be opened is logged, counted and retried, and bl
       `cannot open the metrics port: ${certificates}/tls.crt cannot be read: no such file or directory; retrying`,
     ),
   )
+
   const open = async () => [
     ...((await debugGet("/metrics"))?.body ?? "").matchAll(/^troupe_port_open.port="(\w+)". (\d)/gm),
   ]
@@ -306,12 +310,14 @@ test.serial("a port that cannot be opened is logged, counted and retried, and bl
       ["debug", "1"],
     ],
   )
+
   blocker.close()
   await pollUntil("waiting for the health port", 60_000, async () =>
     (await open()).some(([, name, value]) => name === "health" && value === "1") ? true : undefined,
   )
   t.like(await get({ host: "127.0.0.1", port }, "/readyz"), { status: 200 })
   t.like(await get({ host: "127.0.0.1", port }, "/debug/actors"), { status: 200 })
+
   const other = Object.values(os.networkInterfaces())
     .flat()
     .find((address) => address?.family === "IPv4" && !address.internal)?.address
@@ -320,6 +326,7 @@ test.serial("a port that cannot be opened is logged, counted and retried, and bl
     t.like(await get({ host: other, port }, "/readyz"), { status: 200 })
     for (const at of ["/debug/actors", "/metrics"]) t.like(await get({ host: other, port }, at), { status: 404 }, at)
   }
+
   controller.child.kill("SIGTERM")
   t.is((await controller.ended).code, 0)
 })

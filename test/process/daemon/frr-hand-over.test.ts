@@ -33,6 +33,7 @@ test("the next backend starts only when FRR has closed its connection, and a suc
       },
     },
   }
+
   let stored: unknown = configuration
   const updated = Promise.withResolvers<void>()
   async function request({ verb, body }: ApiRequest) {
@@ -45,10 +46,12 @@ test("the next backend starts only when FRR has closed its connection, and a suc
   const host = { desire: () => (stored = undefined), follow: () => ({ stop: () => undefined }) }
   const log = { ...memoryLog(), warn: (message: string) => void t.fail(message) }
   const start = () => takeOverFromFrrK8s({ request }, host, { namespace: "frr-k8s-system", nodeName: "a" }, log)
+
   const takenOver = start()
   await updated.promise
   t.deepEqual(getObjectAt(stored)["spec"], {})
   t.is(await Promise.race([takenOver, sleep(500, "waiting")]), "waiting")
+
   frr.end()
   t.deepEqual((await takenOver).peers, ["127.0.0.1"], "the other peer was down before")
   t.deepEqual((await start()).peers, ["127.0.0.1"], "after a restart")

@@ -96,6 +96,7 @@ test("a speaker waits for the gossip key, follows a new one, and rejects capture
     ],
   })
   t.teardown(() => speaker.child.kill("SIGKILL"))
+
   await until(async () => /no gossip key/.test((await speaker.debugGet("/readyz")) ?? ""))
   t.regex(
     (await speaker.debugGet("/readyz")) ?? "",
@@ -103,6 +104,7 @@ test("a speaker waits for the gossip key, follows a new one, and rejects capture
   )
   t.regex((await speaker.debugGet("/debug/status")) ?? "", /"gossip":"unknown"/)
   t.false(await listens())
+
   const secretkey = Buffer.from("a".repeat(22)).toString("base64")
   at.api.objects.put({
     apiVersion: "v1",

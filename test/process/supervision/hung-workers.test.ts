@@ -18,6 +18,7 @@ test("workers that hang while loading do not pile up, and the thread restarts wh
   const log = memoryLog()
   const system = startActorSystem({ name: "test", environment, log })
   t.teardown(() => system.stop())
+
   const parent: Actor<undefined, undefined, never> = {
     kind: "parent",
     supervision: {
@@ -32,9 +33,11 @@ test("workers that hang while loading do not pile up, and the thread restarts wh
     receive: (state) => state,
   }
   system.spawn({ id: "parent", actor: parent, config: undefined })
+
   const isWaiting = () => log.lines.some((line) => line.includes("hung worker threads"))
   await until(() => workers() >= (isWaiting() ? 2 : 3), "the restarts to pause")
   t.is(workers(), 2)
+
   Atomics.store(config, 1, 1)
   Atomics.notify(config, 1)
   await until(() => workers() > 2, "a new worker")

@@ -331,6 +331,7 @@ for (const [costMs, limitMs] of [
       },
     }
     const system = startActorSystem({ name: "slices", environment, log: recordingLog() })
+
     const handled = new Map<number, number>()
     const busy: Actor<number, number, "go"> = {
       kind: "busy",
@@ -346,6 +347,7 @@ for (const [costMs, limitMs] of [
       },
     }
     for (let id = 0; id < 1_000; id++) system.spawn({ id: `${id}`, actor: busy, config: id })
+
     let maxMs = 0
     for (let iteration = 0; iteration < 40_000; iteration++) {
       const due = callbacks

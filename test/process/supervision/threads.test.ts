@@ -39,6 +39,7 @@ function withThread(
 ): Running & Seen & { run(what: (context: ActorContext<ParentMessage>) => void): void } {
   const running = start()
   t.teardown(() => running.system.stop())
+
   const seen: Seen = { started: [], texts: [], exits: [] }
   const parent: Actor<undefined, undefined, ParentMessage> = {
     kind: "parent",
@@ -67,6 +68,7 @@ function withThread(
       return state
     },
   }
+
   const ref = running.system.spawn({ id: "parent", actor: parent, config: undefined })
   return { ...running, ...seen, run: (what) => running.system.send(ref, { run: what }) }
 }
@@ -323,6 +325,7 @@ test.serial("a missing module crashes the actor and not the process", async (t) 
 requires(linux).serial("a thread that blocks in a system call still replies, restarts and stops", async (t) => {
   const running = start()
   t.teardown(() => running.system.stop())
+
   let started = 0
   const parent: Actor<undefined, undefined, "started"> = {
     kind: "parent",
@@ -342,6 +345,7 @@ requires(linux).serial("a thread that blocks in a system call still replies, res
     },
   }
   running.system.spawn({ id: "parent", actor: parent, config: undefined })
+
   const sleeper = createActorRef<SleeperMessage>("/parent/sleeper")
   await until(() => started === 1)
   const after = (replyTo: ActorRef<number>): SleeperMessage => ({ kind: "after", ms: 3_000, replyTo })
@@ -349,9 +353,11 @@ requires(linux).serial("a thread that blocks in a system call still replies, res
   const response = await running.system.ask(sleeper, after, 20_000)
   t.true(response.ok && response.value >= 3_000)
   t.is(started, 1)
+
   running.system.send(sleeper, { kind: "throw" })
   await until(() => started === 2)
   t.is((await nodeAt(running, "/parent/sleeper"))?.lastError, "woken")
+
   await running.system.stop()
   t.is(running.system.counters().actors, 0)
 })

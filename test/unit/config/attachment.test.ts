@@ -159,6 +159,7 @@ test("a peer's rules are checked in MetalLB's order", (t) => {
     passwordSecret: { name: "b" },
     bfdProfile: "gone",
   }
+
   const { errors } = result({ peers: [peerNamed("p", wrong)], bfdProfiles: [], passwordSecrets: [] })
   const prefix = "parsing peer p "
   t.deepEqual(errors, [

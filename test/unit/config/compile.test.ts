@@ -134,6 +134,7 @@ test("a layer 2 advertisement resolves pools, nodes, interfaces and scores", (t)
       }),
     ],
   })
+
   t.deepEqual(
     snapshot.pools.get("v4")?.l2Advertisements.map((a) => [a.name, [...a.nodes], a.interfaces, [...a.scores]]),
     [
@@ -160,6 +161,7 @@ test("L2Advertisement errors name the field", (t) => {
       }),
     ],
   })
+
   const inner = "values: Invalid value: []: for 'in', 'notin' operators, values set can't be empty"
   const label =
     "values[0][k]: Invalid value: \"-\": a valid label must be an empty string or consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character (e.g. 'MyValue',  or 'my_value',  or '12345', regex used for validation is '(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?')"
@@ -210,6 +212,7 @@ test("a BGP advertisement resolves aliases and literals to sorted, unique commun
       }),
     ],
   })
+
   t.deepEqual(snapshot.pools.get("v4")?.bgpAdvertisements, [
     {
       name: "b",

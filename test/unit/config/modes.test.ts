@@ -156,6 +156,7 @@ test("a peer's references must exist, unless Secrets are not watched", (t) => {
       ["peer p referencing non existing bfd profile b", true],
     ],
   )
+
   const bfdProfiles = [profile("b")]
   t.deepEqual(
     found({ bfdProfiles, passwordSecrets: [{ name: "s", type: "Opaque" }] }).map(({ text, isTransient }) => [
@@ -169,6 +170,7 @@ test("a peer's references must exist, unless Secrets are not watched", (t) => {
       ],
     ],
   )
+
   const type = "kubernetes.io/basic-auth"
   t.deepEqual(
     found({ bfdProfiles, passwordSecrets: [{ name: "s", type }] }).map(({ text }) => text),

@@ -187,6 +187,7 @@ function segment(
       endpoints: pods(changes.localPods ?? changes.pods ?? []),
     }),
   )
+
   const { requests, replies } = changes.received ?? { requests: 3, replies: 3 }
   const probes = [one, two].map((node) => ({
     mac: macOf(node),
@@ -203,6 +204,7 @@ function segment(
     receivedRequests: [{ address, requestsReceived: 9, repliesSent: 9, probes }],
     clients: (changes.clients ?? []).map((client, i) => ({ address, client, lastAgoMs: 12_000 * (i + 1) })),
   })
+
   return { kind: "probed", observations: [...others, own] }
 }
 
@@ -578,6 +580,7 @@ for (const [name, [cause, authentication, [unsigned, other, closed]]] of Object.
       path: { interface: "eth0" },
       attempts,
     } as const
+
     const observations = nodes.map((node) => by(node, { sessions: { sessions: [session] } }))
     const states = nodes.map((node) => ({
       apiVersion: "troupe.dev/v1beta1",
@@ -585,6 +588,7 @@ for (const [name, [cause, authentication, [unsigned, other, closed]]] of Object.
       metadata: { name: node, namespace: installNamespace },
       status: { node, peerName: "tor", peer: "192.0.2.1", bgpStatus: "Connect" },
     }))
+
     const found = verdictOf([...routed, ...states], { kind: "probed", observations })
     t.is(found.cause, cause)
     t.regex(found.steps.find(({ result }) => result === "failed")?.text ?? "", /\(lost 12m ago\)$/)
@@ -728,6 +732,7 @@ for (const [name, objects, anyNetwork] of [
               answers: { [probeName]: answer },
             })),
           )
+
         let before = diagnose({ ...known, network: { kind: "probed", observations: answers } })
         states.add(before.certainty ?? before.state)
         for (const index of removals) {
@@ -741,6 +746,7 @@ for (const [name, objects, anyNetwork] of [
         return true
       },
     )
+
     fc.assert(property, { numRuns: isNightly ? 400 : 25 })
     t.true(["works", "certain", "probable"].every((state) => states.has(state)))
   })

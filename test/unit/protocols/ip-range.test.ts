@@ -54,12 +54,14 @@ test("a range converts to the minimal sorted list of blocks that covers it exact
         const range = { family: f, first, last: first + n }
         const blocks = listPrefixes(range)
         t.is(getShortestLength(range), Math.min(...blocks.map(({ length }) => length)))
+
         let next = first
         for (const block of blocks) {
           t.is(getPrefixBounds(block).first, next)
           next = getPrefixBounds(block).last + 1n
         }
         t.is(next, first + n + 1n)
+
         for (const [i, block] of blocks.entries()) {
           const after = blocks[i + 1]
           if (after?.length !== block.length) continue

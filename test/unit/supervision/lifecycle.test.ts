@@ -254,6 +254,7 @@ test("an actor runs one handler at a time, even across restarts", async (t) => {
         handled++
         if (fail) throw new Error("chance")
       }
+
     const parent = scripted({
       supervision: { ...patient, strategy: "rest_for_one" },
       start(context) {
@@ -261,12 +262,14 @@ test("an actor runs one handler at a time, even across restarts", async (t) => {
       },
     })
     system.spawn({ id: "parent", actor: parent, config: undefined })
+
     for (let n = 0; n < 60; n++) {
       const id = ["a", "b", "c"][n % 3] ?? "a"
       system.send(createActorRef<Inside>(`/parent/${id}`), work(id, n % 7 === 0))
       await sim.runFor(3)
     }
     await sim.settle(system.stop(), { withinMs })
+
     t.is(max, 1, `seed ${seed}`)
     t.true(handled > 10)
   }

@@ -118,18 +118,22 @@ test("datagrams are subject to partitions, pauses and loss, and a killed host is
     a.send(Buffer.from(text), { address: "10.0.0.2", port: 7 })
     await sim.runFor(10)
   }
+
   await send("one")
   sim.network.partition("a", "b")
   await send("lost")
   sim.network.heal("a", "b")
+
   sim.network.pause("b")
   await send("two")
   t.deepEqual(got, ["one"])
   sim.network.resume("b")
   await sim.runFor(1)
+
   sim.network.shape({ loss: 1 })
   await send("lost")
   sim.network.shape({ loss: 0 })
+
   sim.network.kill("b")
   await send("lost")
   const restarted = sim.environment("b")
@@ -137,6 +141,7 @@ test("datagrams are subject to partitions, pauses and loss, and a killed host is
   await openUdp(sim, restarted, "10.0.0.2", got)
   await send("three")
   t.deepEqual(got, ["one", "two", "three"])
+
   t.like(await restarted.network.openUdp({ address: "10.0.0.2", port: 7 }, { datagram() {}, error() {} }), {
     ok: false,
     error: { code: "EADDRINUSE" },
@@ -226,6 +231,7 @@ test("broadcast, unicast and multicast frames are delivered, but not to the send
     return { socket: opened.value, mac: card.mac }
   }
   const hosts = { a: join("a"), b: join("b"), c: join("c") }
+
   const send = async (socket: PacketSocket, to: Uint8Array, tag: number) => {
     const frame = new Uint8Array(42)
     frame.set(to, 0)
@@ -236,6 +242,7 @@ test("broadcast, unicast and multicast frames are delivered, but not to the send
     await sim.runFor(5)
     return sent.ok ? received.splice(0).sort() : sent.error.code
   }
+
   const broadcast = new Uint8Array(6).fill(0xff)
   const group = Uint8Array.of(0x33, 0x33, 0, 0, 0, 9)
   return (async () => {
@@ -294,10 +301,12 @@ function planned(
         context.spawn({ id: child.id, actor: planned(child, failures, alive), config: undefined })
       return { path, slowMs: plan.slowMs }
     },
+
     async receive(_state, message, context) {
       if (message === "late") await pause(context.environment, 20)
       throw new Error(message)
     },
+
     async stop({ path, slowMs }, context) {
       count(path, -1)
       if (slowMs > 0) await pause(context.environment, slowMs)
@@ -331,6 +340,7 @@ test("after any crashes, each child runs exactly once, and stop leaves no actor"
         const system = systemOn(sim.environment("a"))
         const alive = new Map<string, number>()
         system.spawn({ id: plan.id, actor: planned(plan, new Map(), alive), config: undefined })
+
         const paths = allOf(plan)
         for (const [waitMs, pick, how] of crashes) {
           await sim.runFor(waitMs)
@@ -338,6 +348,7 @@ test("after any crashes, each child runs exactly once, and stop leaves no actor"
           if (how === "kill") await sim.settle(system.kill(path), { withinMs })
           else system.send(createActorRef<Blow>(path), how)
         }
+
         const expected = ["/", ...paths].sort().join()
         await sim.runUntil(
           async () =>
@@ -347,9 +358,11 @@ test("after any crashes, each child runs exactly once, and stop leaves no actor"
           { withinMs },
         )
         for (const path of paths) t.is(alive.get(path), 1, path)
+
         await sim.settle(system.stop(), { withinMs })
         t.is(system.counters().actors, 0)
         for (const path of paths) t.is(alive.get(path), 0, path)
+
         // Queued messages become dead letters. After that, no timer or message is left.
         await sim.runFor(0)
         const steps = sim.trace.length

@@ -23,6 +23,7 @@ test("a change selects the tests that load it, and what no test loads is named",
     fs.mkdirSync(path.dirname(path.join(root, file)), { recursive: true })
     fs.writeFileSync(path.join(root, file), text)
   }
+
   const changed = ["io/changed.ts", "io/unused.ts", "test/process/edited.test.ts", "test/e2e/edited.test.ts"]
   t.deepEqual(await findAffected(changed, root), {
     tests: [

@@ -20,11 +20,13 @@ test("routes reach the router through FRR, and stay if FRR rejects a file", asyn
   const routerFile = `${site.shared}/bird.conf`
   writeFileSync(routerFile, readFileSync(routerFile, "utf8").replace("error wait", "ttl security on; error wait"))
   execFileSync("birdc", ["-s", site.routerControl, "configure"])
+
   const { host, files, output, stop } = await startFrrSidecar(site)
   t.teardown(stop)
   const seen: FrrStatus[] = []
   host.follow((one) => seen.push(one))
   const now = () => seen.at(-1)
+
   const want = (...prefixes: string[]): void =>
     host.desire(
       buildFrrConfiguration([
@@ -36,11 +38,13 @@ test("routes reach the router through FRR, and stay if FRR rejects a file", asyn
       ]).configuration,
     )
   const has = (prefix: string) => routeAt(site, prefix).includes("BGP.as_path: 64512")
+
   want("198.51.100.7/32")
   t.false(
     existsSync(files.configuration),
     "lines of the user may be in force: nothing is written before they are known",
   )
+
   host.extras("")
   await until(
     () => has("198.51.100.7/32"),
@@ -49,6 +53,7 @@ test("routes reach the router through FRR, and stay if FRR rejects a file", asyn
   const route = routeAt(site, "198.51.100.7/32")
   for (const attribute of ["as_path: 64512 64512", "med: 7", "community: (64512,10)"])
     t.true(route.includes(`BGP.${attribute}\n`), `${attribute} in ${route}`)
+
   const session = () => now()?.sessions.get("192.0.2.254")
   await until(
     () => session()?.prefixesSent === 1,
@@ -98,11 +103,13 @@ test("graceful restart: a Pod that ends just after its session came up keeps its
   const bird = (...command: string[]) =>
     execFileSync("birdc", ["-s", site.routerControl, ...command], { encoding: "utf8" })
   bird("configure")
+
   const { configuration } = buildFrrConfiguration([withSession(exampleRouter, { gracefulRestart: { seconds: 120 } })])
   const show = async (command: string) => {
     const response = await queryFrr(site.frrDirectory, "bgpd", `show ${command}`)
     return response.ok ? response.value : response.error
   }
+
   const { host, output, stop } = await startFrrSidecar(site)
   t.teardown(stop)
   host.desire(configuration)

@@ -201,6 +201,7 @@ live("ARP of hardware type 6, and solicitations behind headers with options, get
   const interfaceIndex = Number(await wire.onClient("cat", "/sys/class/net/eth0/ifindex"))
   const request = { mac: mac(Wire.clientMac), to: undefined }
   const toHex = (frame: Uint8Array) => Buffer.from(frame).toString("hex")
+
   /** Each request has a sender of its own, which only its answer contains. */
   async function ask(frames: "arp-claim" | "neighbor-advertisement", frame: Uint8Array, sender: Ip): Promise<void> {
     command({ kind: "open", at: { interfaceIndex, frames } })
@@ -208,8 +209,10 @@ live("ARP of hardware type 6, and solicitations behind headers with options, get
     await client.line<{ hex?: string }>(({ hex }) => hex?.includes(toHex(ipToBytes(sender))) === true)
     command({ kind: "close" })
   }
+
   const senderIp = ip("192.0.2.77")
   await ask("arp-claim", buildArpRequestFrame({ ...request, senderIp, target: ip(vip) }).with(15, 6), senderIp)
+
   const pad = (next: number, units: number) => [next, units - 1, 1, 8 * units - 4, ...Array(8 * units - 4).fill(0)]
   const chains = [
     [0, ...pad(58, 1)],

@@ -96,6 +96,7 @@ function startOnNode(t: ExecutionContext): Speaker {
   const child = spawn("ip", ["netns", "exec", node, process.execPath, script], { stdio: ["pipe", "pipe", "inherit"] })
   programs.add(child)
   const exited = once(child, "exit").then(() => void programs.delete(child))
+
   let last: BgpReport | undefined
   const log: LogLine[] = []
   createInterface({ input: child.stdout }).on("line", (line) => {
@@ -104,6 +105,7 @@ function startOnNode(t: ExecutionContext): Speaker {
     else log.push(parsed.log)
   })
   t.teardown(() => child.kill("SIGKILL"))
+
   const send = (command: unknown): void => void child.stdin.write(`${JSON.stringify(command)}\n`)
   return {
     want: (...want) => send({ want }),
@@ -295,6 +297,7 @@ test("equal routes from two peers use ECMP, a better route wins, and a lost one 
   await setUp(t, first, second)
   const speaker = startOnNode(t)
   speaker.want(peer("r1", links[0], 64513), peer("r2", links[1], 64514))
+
   const shared =
     /^default proto 179 metric 20 *\n\tnexthop via 100\.64\.1\.2 dev up1 weight 1 *\n\tnexthop via 100\.64\.2\.2 dev up2 weight 1/m
   // The longer path comes in an UPDATE of its own.
@@ -313,6 +316,7 @@ test("equal routes from two peers use ECMP, a better route wins, and a lost one 
     () => `the shorter path: ${seen()}`,
     30_000,
   )
+
   await first.stop()
   await until(
     () => !table().includes("100.64.1.2"),
@@ -321,6 +325,7 @@ test("equal routes from two peers use ECMP, a better route wins, and a lost one 
   )
   t.regex(table(), /^default via 100\.64\.2\.2 dev up2/m)
   t.regex(table(), /^10\.1\.0\.0\/16 via 100\.64\.2\.2 dev up2/m)
+
   await first.start()
   await until(
     () => shared.test(table()),
@@ -455,6 +460,7 @@ test("a forwarding node imports IPv6 and IPv4 routes via the link-local address 
   ip("-n", node, "-6", "neighbor", "flush", "dev", "up1")
   address(node, "up1", "fe80::1/64")
   address(one, "to-node", "fe80::2/64")
+
   const bird = new Bird(
     { ...links[0], ours6: "fe80::1", theirs6: "fe80::2" },
     {
@@ -469,6 +475,7 @@ protocol radv { interface "to-node" { min ra interval 3; max ra interval 4; }; }
     },
   )
   await setUp(t, bird)
+
   const speaker = startOnNode(t)
   const { session, routes } = peer("r1", links[0], 64513)
   speaker.want({
@@ -476,6 +483,7 @@ protocol radv { interface "to-node" { min ra interval 3; max ra interval 4; }; }
     routes,
     session: { ...session, address: "up1", interface: "up1", routerId: "10.9.8.7" },
   })
+
   const state = () => `${JSON.stringify(speaker.report())} ${seen()}`
   await until(
     () => /default/.test(table()) && /default/.test(table("-6")),

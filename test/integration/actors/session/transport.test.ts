@@ -242,6 +242,7 @@ test("an unnumbered router is discovered by its Router Advertisement and receive
   }
   ip("addr", "add", "fe80::1/64", "dev", device, "nodad")
   ip("-n", link.namespace, "addr", "add", "fe80::2/64", "dev", "up0", "nodad")
+
   const speaker = start()
   const unnumbered = peer("router", device, { interface: device, families: ["ipv4", "ipv6"], routerId: "10.9.8.7" })
   speaker.want({
@@ -254,6 +255,7 @@ test("an unnumbered router is discovered by its Router Advertisement and receive
     () => `no router yet: ${lastError(speaker)}`,
     10_000,
   )
+
   const bird = new Bird(
     { ...link, ours6: "fe80::1", theirs6: "fe80::2" },
     {
@@ -269,6 +271,7 @@ test("an unnumbered router is discovered by its Router Advertisement and receive
   await speaker.reached("router", "established")
   await until(() => bird.route("198.51.100.7/32") !== "" && bird.route("2001:db8:7::1/128") !== "", "routes")
   t.is(speaker.session("router")?.address, device)
+
   await speaker.system.stop()
   await bird.stop()
 })

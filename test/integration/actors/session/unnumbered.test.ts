@@ -23,6 +23,7 @@ live("an unnumbered FRR discovers the speaker by Router Advertisements, and acce
   execFileSync("ip", ["-n", link.namespace, "addr", "del", `${link.theirs}/30`, "dev", "up0"])
   const frr = new Frr(link, { asn: 64513, peerAsn: 64512, families: ["ipv4", "ipv6"], unnumbered: true })
   await frr.start()
+
   const speaker = startSpeaker({ parts: { network } })
   t.teardown(() => speaker.system.stop())
   speaker.want({
@@ -39,6 +40,7 @@ live("an unnumbered FRR discovers the speaker by Router Advertisements, and acce
     },
     routes: [{ localPref: 0, communities: [], prefixes }],
   })
+
   await speaker.reached("router", "established", 60_000)
   await until(() => prefixes.every((prefix) => frr.route(prefix) !== ""), "routes")
   for (const prefix of prefixes) t.true(frr.route(prefix).includes(linkLocal()), frr.route(prefix))

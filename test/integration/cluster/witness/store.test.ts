@@ -276,6 +276,7 @@ test("the witness URL is parsed and formatted for display", (t) => {
   for (const [text, want] of rows)
     t.deepEqual(where(text), { ok: true, value: { prefix: "troupe:", ...want } as never })
   t.like(where("redis://:old@r.example", { password: "new" }), { value: { password: "new" } })
+
   for (const text of [
     "",
     "redis",

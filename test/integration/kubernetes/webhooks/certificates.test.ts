@@ -128,6 +128,7 @@ test("each renewal reason renews the right certificates", async (t) => {
     ["an EC CA, all well", openssl, Date.now(), "keep", []],
     ["an EC CA cannot sign", { ...openssl, "tls.key": "" }, Date.now(), "renew-all", ["unusable-ca-key", "missing"]],
   ]
+
   for (const [what, pems, atMs, decision, kinds] of rows) {
     const verdict = checkCertificates(pems, dnsName, atMs)
     t.is(verdict.decision, decision as typeof verdict.decision, what)

@@ -104,6 +104,7 @@ test("sessions, routes and errors are read from frr-k8s, and conflicting FRRConf
   const { start, server } = await frrK8s(t)
   const { host, seen } = await start()
   host.desire(configurationOf(exampleRouter))
+
   const state = (name: string, node: string, status: object) =>
     server.objects.put({
       apiVersion: group,
@@ -119,6 +120,7 @@ test("sessions, routes and errors are read from frr-k8s, and conflicting FRRConf
     bfdStatus: "down",
   })
   state("c", "node-b", { peer: "192.0.2.253", bgpStatus: "Idle" })
+
   const node = (status: object) =>
     server.objects.put({ apiVersion: group, kind: "FRRNodeState", metadata: { name: "node-a" }, status })
   node({
@@ -126,6 +128,7 @@ test("sessions, routes and errors are read from frr-k8s, and conflicting FRRConf
     lastConversionResult: "success",
     lastReloadResult: "success",
   })
+
   await until(() => seen.at(-1)?.announced.size === 1 && seen.at(-1)?.sessions.size === 2, "both sessions")
   t.deepEqual(seen.at(-1), {
     sessions: new Map([
@@ -134,6 +137,7 @@ test("sessions, routes and errors are read from frr-k8s, and conflicting FRRConf
     ]),
     announced: new Set(["198.51.100.7/32"]),
   })
+
   const bgp = { routers: [{ asn: 64512, neighbors: [{ address: "192.0.2.254", asn: 64999 }] }] }
   const other = { apiVersion: group, kind: "FRRConfiguration", metadata: { namespace: ours } }
   server.objects.put({ ...other, metadata: { ...other.metadata, name: "of-another-team" }, spec: { bgp } })

@@ -22,6 +22,7 @@ test("a node leaves a server that greets alone for a while, and keeps probing th
       return Object.assign(seen, { port: (server.address() as net.AddressInfo).port })
     }),
   )
+
   // Timers fire only when the test says so.
   const pending = new Set<() => unknown>()
   const real = createRealEnvironment()
@@ -30,14 +31,17 @@ test("a node leaves a server that greets alone for a while, and keeps probing th
   const greeters = new Greeters(environment.timers)
   const ports = [{ protocol: "TCP", port: 80 }]
   const subject = { addresses: [], ports, endpoints: servers, omittedEndpoints: 0, nextHopAddresses: [], sessions: [] }
+
   async function probe() {
     const result = await probeEndpoints({ environment, subject }, greeters)
     t.like(result, { observation: { endpoints: servers.map(() => ({ outcome: "accepted" })) } })
     await until(() => pending.size === 1 && servers.some((one) => greeters.get(one)), "the end of the connections")
     return servers.map(({ connections }) => connections)
   }
+
   t.deepEqual(await probe(), [1, 1, 1])
   t.deepEqual(await probe(), [1, 2, 2])
+
   for (const run of pending) run()
   pending.clear()
   t.deepEqual(await probe(), [2, 3, 3])

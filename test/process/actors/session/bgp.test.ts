@@ -51,6 +51,7 @@ test.serial(
         (replyTo) => ({ kind: "routes", name, replyTo }),
         5_000,
       )
+
     const groups = [
       { localPref: 0, communities: ["65000:1"], prefixes: ["10.0.0.1/32", "10.0.0.2/32", "2001:db8::1/128"] },
       { localPref: 0, communities: ["65000:2", "65000:1"], prefixes: ["10.0.0.2/32"] },
@@ -58,6 +59,7 @@ test.serial(
     ]
     speaker.want({ ...peer("a", fake, []), routes: groups })
     await until(() => fake.routes().length === 2 && speaker.session("a")?.prefixesSent === 2, "sent")
+
     const report = speaker.session("a")
     t.deepEqual(
       [report?.ups, report?.downs, report?.negotiated?.holdSeconds, report?.negotiated?.keepaliveSeconds],
@@ -81,6 +83,7 @@ test.serial(
     t.is(local?.address, "127.0.0.1")
     t.is(local?.port, fake.connections[0]?.socket.remotePort)
     t.deepEqual(transport, { remote: { address: "127.0.0.1", port: fake.port }, authentication: "none" })
+
     const response = await queryRoutes("a")
     t.deepEqual(response.ok && response.value, {
       kind: "routes-report",
@@ -95,8 +98,10 @@ test.serial(
     })
     const unknownPeer = await queryRoutes("missing")
     t.deepEqual(unknownPeer.ok && unknownPeer.value.groups, [])
+
     fake.connections[0]?.socket.destroy()
     await until(() => speaker.session("a")?.ups === 2 && speaker.session("a")?.downs === 1, "down and up again")
+
     fake.close()
     await until(() => speaker.session("a")?.downs === 2, "down")
     t.is(speaker.session("a")?.transport.local, undefined)
@@ -443,6 +448,7 @@ test.serial(
     speaker.want(peer("a", fake, hosts(2_000)))
     await until(() => fake.routes().length === 2_000, "routes")
     await until(() => speaker.session("a")?.prefixesSent === 2_000, "settled")
+
     const [received] = fake.connections
     const before = received?.messages.length ?? 0
     received?.send({ kind: "route-refresh", afi: 2, safi: 1, subtype: 0 })
@@ -450,6 +456,7 @@ test.serial(
     const since = (): ReceivedBgpMessage[] =>
       (received?.messages ?? []).slice(before).filter(({ kind }) => kind !== "keepalive")
     await until(() => since().some((message) => message.kind === "route-refresh" && message.subtype === 2), "end")
+
     const sent = since().flatMap((message) => (message.kind === "update" ? message.nlri : []))
     t.is(
       sent
@@ -464,6 +471,7 @@ test.serial(
     )
     t.is(markers[0], "mark 1")
     t.is(markers.at(-1), "mark 2")
+
     await until(() => speaker.session("a")?.messages?.received.routeRefreshes === 2, "report")
     const report = speaker.session("a")
     t.deepEqual([report?.prefixesSent, report?.messages?.sent.routeRefreshes], [2_000, 2])
@@ -473,6 +481,7 @@ test.serial(
       extendedMessage: false,
       peerRouterId: "192.0.2.200",
     })
+
     await speaker.system.stop()
     fake.close()
   },
@@ -529,10 +538,12 @@ test.serial(
     speaker.want(a)
     await until(() => fake.routes().length === 1, "routes")
     t.true((await speaker.reached("a", "established")).negotiated?.gracefulRestart)
+
     fake.connections[0]?.socket.destroy()
     await until(() => fake.connections.length === 2 && fake.routes().length === 1, "again")
     t.true(await speaker.system.kill("/speaker/bgp/a"))
     await until(() => fake.connections.length === 3 && fake.routes().length === 1, "and again")
+
     const restarts = fake.connections.map(({ messages: [open] }) =>
       open?.kind === "open" ? open.capabilities.find((one) => one.kind === "graceful-restart") : undefined,
     )
@@ -544,6 +555,7 @@ test.serial(
       { ...sent, restarting: true },
     ] as typeof restarts)
     t.deepEqual(notifications(fake.connections[1]?.messages ?? []), [], "no NOTIFICATION is sent before a restart")
+
     await speaker.reached("a", "established")
     speaker.want()
     await until(() => fake.connections[2]?.ended === true, "goodbye")

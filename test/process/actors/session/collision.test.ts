@@ -72,6 +72,7 @@ async function bothWays(t: ExecutionContext, settings: Partial<BgpPeerSettings>)
   const address = spare.address()
   const port = typeof address === "object" && address !== null ? address.port : 0
   await new Promise((resolve) => spare.close(resolve))
+
   const peer: DesiredBgpPeer = {
     name: "a",
     session: {
@@ -85,6 +86,7 @@ async function bothWays(t: ExecutionContext, settings: Partial<BgpPeerSettings>)
     },
     routes: [{ localPref: 0, communities: [], prefixes: ["10.0.0.1/32"] }],
   }
+
   speaker.want(peer)
   await until(() => has(fake.connections[0]?.messages ?? [], "open"), "our OPEN")
   await until(() => speaker.reports.at(-1)?.listeners?.[0]?.peers === 1, "listening")

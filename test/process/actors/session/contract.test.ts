@@ -33,6 +33,7 @@ async function frrK8s(t: ExecutionContext): Promise<Backend> {
   const { server, client } = await embeddedCluster(t)
   for (const one of frrK8sDefinitions)
     await send(server, "POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", one, "application/json")
+
   const group = "frrk8s.metallb.io/v1beta1"
   const nodeName = "node-a"
   const routers = (): readonly JsonObject[] => {
@@ -40,6 +41,7 @@ async function frrK8s(t: ExecutionContext): Promise<Backend> {
     return asArray(getObjectAt(configuration, "spec", "bgp")["routers"]).filter(isObject)
   }
   const routes = () => routers().flatMap((router) => asStringArray(router["prefixes"]))
+
   let lost = false
   let output = ""
   const standIn = setInterval(() => {
@@ -57,6 +59,7 @@ async function frrK8s(t: ExecutionContext): Promise<Backend> {
     const status = { peer: peers[0], bgpStatus, bfdStatus: "N/A" }
     server.objects.put({ ...about, kind: "BGPSessionState", metadata, status })
   }, 20)
+
   const { api } = await client()
   const host = api.frrK8s({ namespace: ours, nodeName })
   const actor = frrActor as unknown as Actor<unknown, unknown, BgpCommand>
@@ -65,6 +68,7 @@ async function frrK8s(t: ExecutionContext): Promise<Backend> {
     clearInterval(standIn)
     await speaker.system.stop()
   })
+
   return {
     speaker,
     router: (...routes) => ({ name: "router", session, routes }),

@@ -171,11 +171,13 @@ async function stage(t: ExecutionContext, maximum: number, ...first: string[]) {
       }
     },
   })
+
   const speaker = startSpeaker({ parts: { routing: kernel } })
   t.teardown(async () => {
     await speaker.system.stop()
     fake.close()
   })
+
   const peer: DesiredBgpPeer = {
     name: "a",
     session: {

@@ -166,12 +166,14 @@ for (const { title, answer, settings, expectedError, established } of misbehavio
     const startedMs = performance.now()
     speaker.want(peer("good", good), peer("bad", bad, settings))
     const up = await speaker.reached("good", "established")
+
     const reason = (): string => speaker.session("bad")?.lastError ?? ""
     // Later errors may differ, but keep the first one as their cause.
     const isReported = (): boolean => speaker.reports.some(({ sessions }) => sessions.some(hasExpectedError))
     const hasExpectedError = ({ name, lastError = "" }: BgpSessionReport): boolean =>
       name === "bad" && expectedError.test(lastError)
     await until(isReported, () => `the reason: ${reason()}`, 20_000)
+
     if (established) {
       await speaker.reached("bad", "established")
       const { error } = speaker.lines.find(({ message }) => message === "failed to send BGP update")?.fields ?? {}
@@ -186,10 +188,12 @@ for (const { title, answer, settings, expectedError, established } of misbehavio
       const maxAttempts = triesWithin(performance.now() - startedMs)
       t.true(bad.connections.length <= maxAttempts, `${bad.connections.length} tries`)
     }
+
     t.is(speaker.session("good")?.sinceMs, up.sinceMs)
     t.is(good.connections.length, 1)
     await until(() => good.routes().length === prefixes.length, "the routes")
     t.deepEqual(good.routes(), prefixes)
+
     await speaker.system.stop()
     bad.close()
     good.close()
@@ -253,6 +257,7 @@ test.serial("a million routes from a peer are not retained, and its session stay
   const up = await speaker.reached("good", "established")
   await speaker.reached("flooding", "established")
   await until(() => flooding.routes().length === 2, "routes")
+
   const nlri = Array.from({ length: 900 }, (_, i) => parsePrefix(`198.${18 + (i >> 8)}.${i & 255}.1/32`)).filter(
     (one) => one !== undefined,
   )
@@ -262,6 +267,7 @@ test.serial("a million routes from a peer are not retained, and its session stay
     nextHop: "192.0.2.9" as Ip,
   } as const
   const update = encodeBgpMessage({ kind: "update", withdrawn: [], attributes, nlri }, { fourOctet: true })
+
   collect()
   const before = process.memoryUsage().heapUsed
   const [connection] = flooding.connections
@@ -271,11 +277,13 @@ test.serial("a million routes from a peer are not retained, and its session stay
       await new Promise((resolve) => connection.socket.once("drain", resolve))
   }
   await until(() => speaker.session("flooding")?.messages?.received.updates === messages, "all routes received")
+
   collect()
   const grownMb = (process.memoryUsage().heapUsed - before) / 2 ** 20
   t.true(grownMb < 20, `${grownMb} MB more`)
   t.is(speaker.session("flooding")?.state, "established")
   t.is(speaker.session("good")?.sinceMs, up.sinceMs)
+
   await speaker.system.stop()
   flooding.close()
   good.close()

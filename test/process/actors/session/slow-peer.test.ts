@@ -12,6 +12,7 @@ test("writing pauses while a peer does not read, and then only the latest routes
   speaker.want(peer("a", fake, [route("10.255.0.1/32")]))
   await speaker.reached("a", "established")
   await until(() => fake.routes().length === 1, "first route")
+
   const connection = fake.connections[0]
   connection?.socket.pause()
   // Each set has new attributes and is sent in full, which overflows any socket buffer.
@@ -35,10 +36,12 @@ test("writing pauses while a peer does not read, and then only the latest routes
     "blocked",
     400_000,
   )
+
   speaker.want(peer("a", fake, [route("10.255.0.2/32")]))
   const before = speaker.session("a")?.updatesSent ?? 0
   connection?.socket.resume()
   await until(() => connection?.routes.size === 1 && fake.routes()[0] === "10.255.0.2/32", "the last set", 400_000)
+
   t.true(before < (12 * 100_000) / 807, `not everything was written into memory: ${before} UPDATEs`)
   t.true((connection?.bytes ?? 0) < 12 * 100_000 * 5, "what was overtaken was never sent")
   t.is(fake.connections.length, 1)

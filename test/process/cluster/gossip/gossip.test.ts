@@ -63,12 +63,14 @@ function ring(t: ExecutionContext) {
         return state
       },
     }
+
     system.spawn({ id: `listener-${id}`, actor: listener, config: null })
     const ref = system.spawn({ id, actor: gossipActor, config: structuredClone(config) })
     await until(
       () => updates.length > 0,
       () => `${config.name} started`,
     )
+
     const last = () => updates.at(-1)?.members ?? []
     return {
       system,
@@ -88,6 +90,7 @@ function ring(t: ExecutionContext) {
     if (!response.ok) throw new Error(response.error.kind)
     return response.value
   }
+
   return { lines, node, counters }
 }
 

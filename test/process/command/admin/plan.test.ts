@@ -178,6 +178,7 @@ test("a plan predicts exactly the changes of a real controller", async (t) => {
         const addresses = pool.spec.addresses.filter((line) => clash || !taken.includes(line))
         return addresses.length === 0 ? undefined : { ...pool, spec: { ...pool.spec, addresses } }
       }
+
       try {
         for (const one of [...pools, ...services]) await cluster.apply(one)
         cluster.startController()
@@ -185,12 +186,14 @@ test("a plan predicts exactly the changes of a real controller", async (t) => {
         for (const drawing of changes) {
           const change = drawn(drawing)
           if (change === undefined) continue
+
           const before = cluster.addresses()
           const planned = planChanges(cluster.objects(), [manifest(change)], options)
           // Skip changes that the API server rejects, such as a new primary family.
           if ((await cluster.apply(change)) !== undefined) continue
           compared++
           applied.push(change)
+
           if (!planned.valid) {
             // Revert an overlapping pool, which would block all later pool changes.
             invalid++
@@ -201,6 +204,7 @@ test("a plan predicts exactly the changes of a real controller", async (t) => {
               cluster.server.objects.delete("metallb.io/v1beta1", "IPAddressPool", name, installNamespace)
             else await cluster.apply(old)
           } else if (change.kind === "IPAddressPool") inForce.set(change.metadata.name, change as Pool)
+
           await cluster.settled()
           moved += planned.services.length
           const after = planned.services.map(({ service, addresses }) => [service, addresses.after.join(" ")])
@@ -217,6 +221,7 @@ test("a plan predicts exactly the changes of a real controller", async (t) => {
     }),
     { numRuns: isNightly ? 30 : 5, examples: [[requestsOwnAddress], [losesLabel]] },
   )
+
   t.log(`${compared} changes, ${moved} Services moved, ${invalid} times pools clashed`)
   t.true(compared > 0 && moved > 0)
 })

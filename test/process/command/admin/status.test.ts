@@ -48,6 +48,7 @@ async function setUp(fake: FakePeer) {
   for (const name of [namespace, "default"]) put("v1", "Namespace", name, {}, "")
   // The endpoint is in the host's network, so that this machine's IP forwarding does not matter.
   put("v1", "Node", "alpha", { status: { addresses: [{ type: "InternalIP", address: "10.244.0.1" }] } }, "")
+
   put("metallb.io/v1beta1", "IPAddressPool", "first", { spec: { addresses: ["192.0.2.0/24"] } })
   const communities = ["65000:7"]
   put("metallb.io/v1beta1", "BGPAdvertisement", "all", { spec: { communities } })
@@ -58,6 +59,7 @@ async function setUp(fake: FakePeer) {
   peer("router", fake.port)
   // Nothing listens on the discard port.
   peer("refusing", 9)
+
   put(
     "v1",
     "Service",
@@ -76,6 +78,7 @@ async function setUp(fake: FakePeer) {
     endpoints: [{ addresses: ["10.244.0.1"], nodeName: "alpha", conditions: { ready: true, serving: true } }],
     ports: [{ port: 80 }],
   })
+
   const file = path.join(directory, "kubeconfig")
   fs.writeFileSync(file, kubeconfig(server.url))
   const args = [`--namespace=${namespace}`, "--node-name=alpha", "--port=0", "--health-probe-port=0"]
@@ -84,6 +87,7 @@ async function setUp(fake: FakePeer) {
     [main, "speaker", ...args, `--kubeconfig=${file}`, `--debug-socket=${socket}`, "--exit-with-stdin"],
     { stdio: ["pipe", "ignore", "inherit"], env: childEnvironment },
   )
+
   return {
     server,
     addLayer2: () => put("metallb.io/v1beta1", "L2Advertisement", "all", { spec: {} }),
@@ -276,6 +280,7 @@ requires(linux)(
       troupe_bgp_notifications_received_total: () => 1,
       troupe_bgp_route_refresh_received_total: () => 0,
     }
+
     const checkSeries = async (t: ExecutionContext) => {
       const all = await scraped()
       for (const [name, value] of Object.entries(expected)) t.is(all.get(`${name}${labels}`), value(), name)

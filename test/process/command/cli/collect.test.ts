@@ -55,6 +55,7 @@ async function setUp(t: ExecutionContext) {
       "current-context": "x",
     }),
   )
+
   const { api } = set
   const pod = (name: string, component: string, restartCount = 0) =>
     api.objects.put({
@@ -64,6 +65,7 @@ async function setUp(t: ExecutionContext) {
       spec: { nodeName: "node-1", containers: [{ name: component, image: "troupe" }] },
       status: { phase: "Running", podIP: "192.0.2.11", containerStatuses: [{ name: component, restartCount }] },
     })
+
   const collect = async (...args: readonly string[]) => {
     const ran = await collected(["--kubeconfig", kubeconfig, "--out", "-", ...args], set.directory)
     t.is(ran.code, 0, ran.error)
@@ -190,10 +192,12 @@ test.serial("the archive contains no secret", async (t) => {
     type: "Opaque",
     data: { token: encoded(jwt(account)), namespace: encoded(namespace) },
   })
+
   const peer = plant("peer")
   put("metallb.io/v1beta2", "BGPPeer", "router", {
     spec: { myASN: 64512, peerASN: 64513, peerAddress: "192.0.2.1", password: peer },
   })
+
   const env = plant("env")
   const argument = plant("argument")
   const nextArgument = plant("next-argument")
@@ -215,6 +219,7 @@ test.serial("the archive contains no secret", async (t) => {
   const template = { metadata: { labels: { app: "x" }, annotations }, spec: { containers } }
   put("apps/v1", "DaemonSet", "speaker", { spec: { selector: { matchLabels: { app: "x" } }, template } })
   put("v1", "Pod", "speaker-2", { spec: { containers }, status: { phase: "Pending" } })
+
   const yaml = plant("configmap-yaml")
   const block = plant("configmap-block")
   const frr = plant("frr")
@@ -230,6 +235,7 @@ test.serial("the archive contains no secret", async (t) => {
       "notes.txt": `the router wants ${basic}`,
     },
   })
+
   const annotation = plant("annotation")
   api.objects.put({
     ...service("web"),
@@ -243,6 +249,7 @@ test.serial("the archive contains no secret", async (t) => {
       },
     },
   })
+
   api.objects.put({
     apiVersion: "v1",
     kind: "Event",
@@ -252,6 +259,7 @@ test.serial("the archive contains no secret", async (t) => {
     reason: "Failed",
     message: `dial with ${basic}; Authorization: Bearer ${plant("event-bearer")}; token=${plant("event-token")}`,
   })
+
   pod("speaker-1", "speaker")
   const logged = [
     `plain ${basic} and ${peer} and ${gossip}`,

@@ -20,6 +20,7 @@ async function start(t: ExecutionContext, time: Time = systemTime) {
   const server = await startEmbeddedApi({ listen: [{}], definitions: crds })
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
   server.objects.put(pool("p", "10.0.0.0/24"))
+
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-failures-"))
   const kubeconfig = path.join(directory, "config")
   fs.writeFileSync(
@@ -31,12 +32,14 @@ async function start(t: ExecutionContext, time: Time = systemTime) {
       "current-context": "x",
     }),
   )
+
   const cluster = await loadApiClient({ kubeconfig, time })
   if (!cluster.ok) throw new Error(cluster.error)
   const log = recordingLog()
   const api = createClusterApi(cluster.value, { namespace, log, time })
   const system = startActorSystem({ name: "test", environment: createRealEnvironment(), log })
   system.spawn({ id: "controller", actor: controllerActor, config: { api, namespace } })
+
   // Every address that each Service has had, by uid. An unchanged address appears once.
   const had = new Map<string, string[]>()
   api.watch(
@@ -51,6 +54,7 @@ async function start(t: ExecutionContext, time: Time = systemTime) {
       synced() {},
     },
   )
+
   const metrics = async () => {
     const response = await system.ask<AllocatorMessage, AllocatorMetrics>(
       createActorRef("/controller/allocator"),
@@ -59,6 +63,7 @@ async function start(t: ExecutionContext, time: Time = systemTime) {
     )
     return response.ok ? response.value : undefined
   }
+
   t.teardown(async () => {
     await system.stop()
     await api.stop()
@@ -66,6 +71,7 @@ async function start(t: ExecutionContext, time: Time = systemTime) {
     await server.close()
     fs.rmSync(directory, { recursive: true })
   })
+
   const writes = () =>
     cluster.value
       .counters()
@@ -92,6 +98,7 @@ test("allocation survives API failures, Service churn and crashing pools", async
   const applies = (_: string, at: string) =>
     failures().filter(({ fields }) => at.endsWith(`/${path.basename(String(fields["service"]))}/status`)).length < 5
   Object.assign(server.chaos, { errorRate: 0.3, delayMs: 3, applies })
+
   const count = 64
   for (let i = 0; i < count; i++) {
     server.objects.put(service(`s${i}`))
@@ -103,6 +110,7 @@ test("allocation survives API failures, Service churn and crashing pools", async
     await new Promise((resolve) => setTimeout(resolve, 10))
   }
   await until(() => served(server, count))
+
   Object.assign(server.chaos, { errorRate: 0, delayMs: 0 })
   await until(async () => (await metrics())?.pools[0]?.inUse === BigInt(count))
   t.deepEqual(duplicates(server), [])

@@ -79,6 +79,7 @@ test.serial("the metrics of MetalLB's dashboards exist and are correct", async (
   const one = controller("one", longLease)
   await until(async () => (await one.debugGet("/readyz")) === "ok\n")
   await until(() => [...addresses(api).values()].filter((ip) => ip !== "").length === 2)
+
   // The pending Service's condition is written too. A write may be repeated, and each causes another reconcile.
   const first = await scrapeWhen(
     one,
@@ -91,6 +92,7 @@ test.serial("the metrics of MetalLB's dashboards exist and are correct", async (
       now.get('troupe_services{state="assigned"}') === 2 &&
       (now.get(`rest_client_requests_total{code="200",host="${new URL(api.url).host}",method="PUT"}`) ?? 0) >= 2,
   )
+
   const kernels = ["network_receive_bytes_total", "network_transmit_bytes_total", "virtual_memory_max_bytes"]
   for (const name of kernels) t.true((first.get(`process_${name}`) ?? 0) > 0, name)
   t.deepEqual(histogramErrors(first), [])
@@ -112,6 +114,7 @@ test.serial("the metrics of MetalLB's dashboards exist and are correct", async (
     'controller_runtime_reconcile_errors_total{controller="service"}': 0,
   }))
     t.is(first.get(key), value, key)
+
   // Alerts compare this with `metallb_speaker_announced`. It has one series per address, labelled with its Service.
   t.deepEqual(
     [...first.keys()].filter((key) => key.startsWith("troupe_assigned_address")).sort(),
@@ -119,6 +122,7 @@ test.serial("the metrics of MetalLB's dashboards exist and are correct", async (
       .flatMap(([name, ip]) => (ip === "" ? [] : [`troupe_assigned_address{ip="${ip}",service="default/${name}"}`]))
       .sort(),
   )
+
   const decided = first.get('controller_runtime_reconcile_total{controller="service",result="success"}') ?? 0
   t.true(decided >= 3)
   t.is(first.get('workqueue_queue_duration_seconds_count{controller="service",name="service"}'), decided)
@@ -126,12 +130,14 @@ test.serial("the metrics of MetalLB's dashboards exist and are correct", async (
   t.is(first.get('controller_runtime_reconcile_time_seconds_count{controller="service"}'), decided)
   t.true((first.get("metallb_k8s_client_updates_total") ?? 0) >= 4, "three Services and a configuration")
   t.true((first.get("metallb_k8s_client_update_errors_total") ?? 0) >= 1, "one has no address")
+
   // Two views of the same requests.
   const total = (prefix: string) =>
     [...first].filter(([key]) => key.startsWith(prefix)).reduce((sum, [, n]) => sum + n, 0)
   t.true(total("rest_client_requests_total{") > 5)
   t.is(total("rest_client_requests_total{"), total("troupe_api_requests_total{"))
   t.is(total("rest_client_request_duration_seconds_count{"), total("troupe_api_requests_total{"))
+
   // An event loop without lag reports 0.
   t.true((first.get("nodejs_eventloop_lag_p99_seconds") ?? -1) >= 0)
   for (const name of [

@@ -90,6 +90,7 @@ test("foreign conditions are kept and count in the summary", async (t) => {
   const { api } = await client()
   api.reportConfiguration({ component: "controller", condition: fine })
   await until(() => verdict(server, "controller") === "Valid", "the verdict")
+
   const theirs = {
     type: "otherReconcilerValid",
     status: "False",
@@ -111,6 +112,7 @@ test("foreign conditions are kept and count in the summary", async (t) => {
   )
   await until(() => verdict(server, "controller") === "Invalid", "both counted")
   t.is(getObjectAt(state(server, "controller"), "status")["errorSummary"], "theirs")
+
   api.reportConfiguration({ component: "controller", condition: wrong })
   const summary = () => asString(getObjectAt(state(server, "controller"), "status")["errorSummary"])
   await until(() => summary().split("\n").length === 2, "both messages")

@@ -21,6 +21,7 @@ async function start(t: ExecutionContext, more: Partial<EmbeddedApiOptions> = {}
     ...more,
   })
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: "metallb-system" } })
+
   const file = path.join(temporaryDirectory(), "config")
   writeFileSync(file, kubeconfig(server.url))
   const time = accelerated(20)
@@ -28,12 +29,14 @@ async function start(t: ExecutionContext, more: Partial<EmbeddedApiOptions> = {}
   if (!cluster.ok) throw new Error(cluster.error)
   const log = memoryLog()
   const api = createClusterApi(cluster.value, { namespace: "metallb-system", log, time })
+
   t.teardown(async () => {
     await api.stop()
     await until(() => server.counts().watches === 0, "no watch open after stop")
     await cluster.value.close()
     await server.close()
   })
+
   const services = new Map<string, ParsedService>()
   let configuration: ConfigResources | undefined
   const watch = (wanted: WatchSelection) =>
@@ -178,6 +181,7 @@ test("all changes arrive despite a third of requests failing, broken watches and
     if (i % 11 === 0) server.compact()
     await new Promise((resolve) => setTimeout(resolve, 2))
   }
+
   await synced
   const names = () =>
     server.objects
@@ -186,6 +190,7 @@ test("all changes arrive despite a third of requests failing, broken watches and
       .sort()
   const delivered = () => [...services.values()].map(({ key, resourceVersion }) => `${key}@${resourceVersion}`).sort()
   await until(() => delivered().join() === names().join(), "the same Services on both sides")
+
   const addresses = () =>
     configuration()
       ?.pools.map(({ name, spec }) => `${name}=${spec.addresses.join()}`)

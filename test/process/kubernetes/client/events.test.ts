@@ -43,6 +43,7 @@ test("an Event has the fields that kubectl describe shows, and a repeat raises i
   const { recorder, sent, bodies, settled, pass } = await start(t)
   recorder.record(event())
   await settled(1)
+
   const [created] = bodies()
   const name = asString(getObjectAt(created?.body, "metadata")["name"])
   t.regex(name, /^web\.[0-9a-f]{16}$/)
@@ -62,6 +63,7 @@ test("an Event has the fields that kubectl describe shows, and a repeat raises i
     lastTimestamp: "2026-01-02T03:04:05Z",
     count: 1,
   })
+
   pass(60_000)
   recorder.record(event())
   recorder.record(event({ reason: "Other" }))

@@ -44,6 +44,7 @@ test("the Secret is created despite failures, and a missing Deployment or permis
   const missing = await ensureMemberlistSecret(cluster, wanted, time)
   t.regex(missing.ok ? "" : missing.error, /^cannot read Deployment metallb-system\/controller: .*not found/)
   t.is(server.objects.get("v1", "Secret", "memberlist", ours), undefined)
+
   const refused = await ensureMemberlistSecret(
     {
       request: async () => ({
@@ -58,6 +59,7 @@ test("the Secret is created despite failures, and a missing Deployment or permis
     refused.ok ? "" : refused.error,
     "cannot read the memberlist Secret metallb-system/memberlist: secrets is forbidden",
   )
+
   server.objects.create(deployment)
   server.chaos.errorRate = 0.33
   let failures = 0

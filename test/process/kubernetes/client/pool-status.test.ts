@@ -95,6 +95,7 @@ test("a deleted pool is skipped, a recreated or edited one is written again, and
   const { server, client } = await embeddedCluster(t)
   const { api } = await client()
   await new Promise<void>((synced) => api.watch({ configuration: true }, { synced }))
+
   const put = () =>
     server.objects.put({
       apiVersion: "metallb.io/v1beta1",
@@ -106,14 +107,17 @@ test("a deleted pool is skipped, a recreated or edited one is written again, and
   const small = { name: "blue", assignedIPv4: 1n, assignedIPv6: 0n, availableIPv4: 255n, availableIPv6: 0n }
   const statusWith = (assignedIPv4: number, availableIPv4: number) => () =>
     counters()["assignedIPv4"] === assignedIPv4 && counters()["availableIPv4"] === availableIPv4
+
   api.writePoolStatus(small)
   await until(() => api.writeCounts().ipaddresspools.rounds === 1, "one reconcile")
   put()
   await until(statusWith(1, 255), "written once it is there")
+
   await send(server, "PATCH", `${poolPath}/status`, { status: { assignedIPv4: 77 } })
   await until(statusWith(1, 255), "the edit undone")
   for (let n = 2n; n <= 20n; n++) api.writePoolStatus({ ...small, assignedIPv4: n, availableIPv4: 256n - n })
   await until(statusWith(20, 236), "the newest")
+
   api.clearDesiredState()
   await send(server, "PATCH", `${poolPath}/status`, { status: { assignedIPv4: 78 } })
   const { api: other } = await client()

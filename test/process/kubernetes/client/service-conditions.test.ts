@@ -27,6 +27,7 @@ async function withService(t: Parameters<typeof embeddedCluster>[0]) {
   const find = () =>
     fixture.server.objects.list("v1", "Service", "default").find(({ metadata }) => metadata.name === "web")
   const conditions = (): readonly JsonObject[] => asArray(getObjectAt(find(), "status")["conditions"]).filter(isObject)
+
   const { api } = await fixture.client()
   const seen: { facts?: ParsedService | undefined } = {}
   await new Promise<void>((resolve) =>
@@ -40,6 +41,7 @@ async function withService(t: Parameters<typeof embeddedCluster>[0]) {
       },
     ),
   )
+
   return {
     ...fixture,
     api,

@@ -171,6 +171,7 @@ test("200 Services converge despite failed requests, broken watches and foreign 
         .filter((i) => (i + round) % 5 !== 0)
         .map((i) => [`shop/s${i}`, i % 3 === round % 3 ? ["eth0"] : []]),
     )
+
   for (let round = 0; round < 6; round++) {
     api.setServiceStatuses(desired("layer2", "node-1", all(round)))
     server.closeWatches()
@@ -179,11 +180,13 @@ test("200 Services converge despite failed requests, broken watches and foreign 
     const [some] = custom(server, "ServiceL2Status")
     if (some) server.objects.delete("metallb.io/v1beta1", "ServiceL2Status", some.metadata.name ?? "", ours)
   }
+
   const wanted = Object.entries(all(5))
     .map(([service, list]) => `${service}@node-1 ${list.join()}`)
     .sort()
     .join("; ")
   await until(() => show(server) === wanted, "as desired")
+
   server.chaos.errorRate = 0
   const idle = () => {
     const { depth, delayed, active } = api.writeCounts().servicel2statuses

@@ -136,6 +136,7 @@ async function gateBefore(api: FakeApi, deadBackends = 0): Promise<Gate> {
   })
   server.listen(0, "127.0.0.1")
   await once(server, "listening")
+
   const forEachSocket = (act: (socket: Socket) => void) => {
     for (const socket of sockets) act(socket)
     sockets.clear()

@@ -15,6 +15,7 @@ test("a speaker gets a Service and its endpoints only once it is a LoadBalancer,
     log: memoryLog(),
     isSpeaker: true,
   })
+
   const events: unknown[] = []
   api.watch(
     { services: true, endpoints: true },
@@ -25,12 +26,14 @@ test("a speaker gets a Service and its endpoints only once it is a LoadBalancer,
     },
   )
   await until(() => events.includes("synced"), "the first lists")
+
   for (const type of ["LoadBalancer", "NodePort"]) fake.put(serviceCollection.path, { metadata, spec: { type } })
   fake.remove(serviceCollection.path, "web")
   await until(() => events.includes("deleted"), "the deletion of the Service")
   fake.remove(endpointSliceCollection.path, "web")
   await until(() => events.includes(0), "the deletion of the slice")
   t.deepEqual(events, ["synced", "LoadBalancer", 1, "NodePort", "deleted", 0])
+
   await api.stop()
   await cluster.close()
   await fake.close()

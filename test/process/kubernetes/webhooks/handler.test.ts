@@ -109,6 +109,7 @@ test("without the API server everything is denied, and the message names the fai
     await fake.close()
   })
   const answering = createWebhookHandler({ cluster, namespace: ours, log: memoryLog() })
+
   const judge = async (kind: string, list: string, spec: object, version?: string) => {
     fake.intercept(({ url }) => url.pathname.endsWith(`/${list}`), status(403, "Forbidden", `no ${list} for you`))
     const body = JSON.stringify(admissionReview("CREATE", object(kind, "x", spec, version)))
@@ -120,6 +121,7 @@ test("without the API server everything is denied, and the message names the fai
     })
     return (answered(answer ?? { status: 0, type: "", body: "{}" })["status"] as { message: string }).message
   }
+
   const peer = { myASN: 1, peerASN: 2, peerAddress: "192.0.2.1" }
   for (const [kind, list, spec, version, text] of [
     [
@@ -147,6 +149,7 @@ test("a malformed request gets a 400 with the reason", async (t) => {
   const { post, answering, log } = await start(t)
   const path = pathOf("IPAddressPool")
   const good = admissionReview("CREATE", object("IPAddressPool", "p", { addresses: ["192.0.2.0/24"] }))
+
   for (const [what, body, pattern] of [
     ["no JSON", "{", /^the body is not JSON$/],
     ["no review", "{}", /^the request body is not an AdmissionReview with apiVersion /],
@@ -165,6 +168,7 @@ test("a malformed request gets a 400 with the reason", async (t) => {
     t.is(status.code, 400)
     t.regex(status.message, pattern, what)
   }
+
   for (const [what, body, pattern] of [
     ["no object", admissionReview("CREATE", undefined), /^request.object of the AdmissionReview is not an object$/],
     [
@@ -191,12 +195,14 @@ test("a malformed request gets a 400 with the reason", async (t) => {
     t.is(status?.code, 400)
     t.regex(status?.message ?? "", pattern, what)
   }
+
   t.is((await post(path, good, "text/plain")).status, 400)
   t.is((await answering.handle({ method: "GET", path, contentType: "", body: "" }))?.status, 405)
   t.is(
     await answering.handle({ method: "POST", path: "/other", contentType: "application/json", body: "{}" }),
     undefined,
   )
+
   const bad = answering.counts().find((count) => count.path === path && count.outcome === "bad-request")
   t.is(bad?.count, 12)
   t.true(log.lines.length > 0)
@@ -214,6 +220,7 @@ test("conversion converts all objects or none, and responds in the request's ver
     kind: "ConversionReview",
     request: { uid: "c-1", desiredAPIVersion, objects },
   })
+
   for (const version of ["v1beta1", "v1"]) {
     const answer = await post(
       "/convert",
@@ -231,6 +238,7 @@ test("conversion converts all objects or none, and responds in the request's ver
       },
     })
   }
+
   for (const [objects, desired, message] of [
     [
       [object("BGPPeer", "p", spec, "v1beta2"), object("Community", "c", {})],
@@ -250,6 +258,7 @@ test("conversion converts all objects or none, and responds in the request's ver
     t.regex(result.message, message)
     t.deepEqual(convertedObjects, [])
   }
+
   t.is((await post("/convert", "[]")).status, 400)
 })
 
@@ -281,6 +290,7 @@ test("arbitrary requests get a response and never throw", async (t) => {
     fc.json(),
     fc.string(),
   )
+
   await fc.assert(
     fc.asyncProperty(fc.constantFrom(...paths), bodies, async (path, body) => {
       const answer = await answering.handle({ method: "POST", path, contentType: "application/json", body })
@@ -292,6 +302,7 @@ test("arbitrary requests get a response and never throw", async (t) => {
     log.lines.filter((line) => line.includes("internal error")),
     [],
   )
+
   const deep = `${"[".repeat(200_000)}${"]".repeat(200_000)}`
   const nested = `{"apiVersion":"apiextensions.k8s.io/v1","kind":"ConversionReview","request":{"uid":"u","desiredAPIVersion":"metallb.io/v1beta1","objects":[{"apiVersion":"metallb.io/v1beta2","kind":"BGPPeer","spec":{},"metadata":${deep}}]}}`
   const answer = await answering.handle({

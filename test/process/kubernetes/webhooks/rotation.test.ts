@@ -28,6 +28,7 @@ async function start(t: ExecutionContext, { configured = true } = {}) {
   if (configured) server.objects.create(configuration)
   const started: { stop(): Promise<void> }[] = []
   t.teardown(() => Promise.all(started.map((rotation) => rotation.stop())))
+
   const rotate = async (clock = time) => {
     const { cluster } = await client()
     const served: KeyPair[] = []
@@ -44,6 +45,7 @@ async function start(t: ExecutionContext, { configured = true } = {}) {
     started.push(rotation)
     return { served, rotation }
   }
+
   const secret = () => server.objects.get("v1", "Secret", secretName, ours)
   const data = (file: string) => pem(getObjectAt(secret(), "data")[file])
   const bundles = () => {

@@ -76,6 +76,7 @@ for (let seed = 1; seed <= (isNightly ? 100 : 20); seed++)
     const environment = simulator.environment("controller")
     const { api, addresses, pools, system } = startController({}, { environment })
     injectWriteFailures(api, environment)
+
     const below = (n: number) => environment.random.u32() % n
     for (let step = 0; step < 150; step++) {
       const keys = [...api.services.keys()]
@@ -87,11 +88,13 @@ for (let seed = 1; seed <= (isNightly ? 100 : 20); seed++)
       else if (choice < 80) pools(layouts[below(layouts.length)] ?? {})
       await simulator.runFor(below(50))
     }
+
     api.beforeWrite = () => undefined
     pools(layouts[0] ?? {})
     await simulator.runUntil(() => [...api.services.keys()].every((key) => addresses(key) !== ""), {
       withinMs: 120_000,
     })
+
     const assigned = api.events
       .filter(({ reason }) => reason === "IPAllocated")
       .map(({ uid, message }) => `${uid} ${message}`)

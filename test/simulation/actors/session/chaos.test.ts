@@ -32,10 +32,12 @@ for (let seed = 1; seed <= (Number(process.env["SEEDS"]) || 12); seed++) {
       running.set(router, await startRouter(sim.environment(router, { addresses: [address] }), address, identity))
     }
     for (const router of routers) await boot(router)
+
     const environment = sim.environment("node", { addresses: ["10.1.0.9"] })
     const speaker = startSpeaker({ environment, config: {} })
     const wanted = new Map<Router, string[]>(routers.map((router) => [router, []]))
     const everWanted = new Map<Router, Set<string>>(routers.map((router) => [router, new Set()]))
+
     const publish = (): void => {
       const peers = [...wanted].map(
         ([router, prefixes]): DesiredBgpPeer => ({
@@ -46,6 +48,7 @@ for (let seed = 1; seed <= (Number(process.env["SEEDS"]) || 12); seed++) {
       )
       speaker.want(...peers)
     }
+
     const change = (router: Router): void => {
       const network = routers.indexOf(router) + 1
       const prefixes = Array.from({ length: roll(40) }, () => `10.2${network}.0.${roll(60)}/32`)
@@ -53,6 +56,7 @@ for (let seed = 1; seed <= (Number(process.env["SEEDS"]) || 12); seed++) {
       for (const prefix of prefixes) everWanted.get(router)?.add(prefix)
       publish()
     }
+
     publish()
     for (let step = 0; step < steps; step++) {
       const router = routers[roll(routers.length)] ?? "r1"
@@ -85,6 +89,7 @@ for (let seed = 1; seed <= (Number(process.env["SEEDS"]) || 12); seed++) {
         for (const prefix of router.routes()) t.true(everWanted.get(name)?.has(prefix), `${name} has ${prefix}`)
       }
     }
+
     for (const router of routers) sim.network.heal("node", router)
     const converged = (): boolean =>
       routers.every((router) => {
@@ -99,6 +104,7 @@ for (let seed = 1; seed <= (Number(process.env["SEEDS"]) || 12); seed++) {
       })
     // The bound is the maximum backoff, plus a connect timeout and a hold time.
     await sim.runUntil(converged, { withinMs: 120_000 + 60_000 + 9_000 })
+
     await sim.runFor(60_000)
     t.true(converged(), "and it stays so")
     for (const { protocolErrors } of running.values()) t.deepEqual(protocolErrors, [])

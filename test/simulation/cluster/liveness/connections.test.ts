@@ -33,11 +33,13 @@ for (const [family, address] of [
     it.moves.length = 0
     const leader = it.cache.get(address) ?? ""
     const { network } = it.sim
+
     return {
       ...it,
       network,
       leader,
       others: it.hosts.filter((host) => host !== leader),
+
       /** Lets ten new clients a second ask once each, and returns the distinct results. */
       async ask(forMs: number): Promise<readonly string[]> {
         const results = new Set<string>()
@@ -47,12 +49,14 @@ for (const [family, address] of [
         }
         return [...results]
       },
+
       /** Lets one host ask until it has a reply, as its kernel would. Returns the number of unanswered requests. */
       async insist(intervalMs: number): Promise<number> {
         let misses = 0
         for (; misses < 20 && (await it.resolve(address)).length === 0; misses++) await it.sim.runFor(intervalMs)
         return misses
       },
+
       deletePod: () => it.sim.settle(it.leave(leader, true), { withinMs: 4000 }),
       async repeat(times: number, set: (isOn: boolean) => void, onMs: number, offMs: number) {
         for (let i = 0; i < times; i++) {

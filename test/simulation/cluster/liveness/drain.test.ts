@@ -86,6 +86,7 @@ test("the only speaker stops without waiting", async (t) => {
 test("a drain by command loses no request and survives actor crashes", async (t) => {
   await bySeed({}, async (it, seed) => {
     t.like(layer2Of(await it.drainStatus("charlie")), { state: "announced", to: "bravo", isOnlyCandidate: false })
+
     it.drain("charlie", true)
     goesTo(t, await requestRepeatedly(it, 3000), "bravo", seed)
     const status = await it.drainStatus("charlie")
@@ -97,16 +98,19 @@ test("a drain by command loses no request and survives actor crashes", async (t)
         `Node "charlie" gave up ${web} on eth0 because the node was drained with \`troupe drain\`. Node "bravo" took over.`,
       ],
     )
+
     for (const path of ["/speaker/announcer", "/speaker/layer2", "/speaker/cluster", "/speaker/announcer/api"]) {
       t.true(await it.killActor("charlie", path))
       goesTo(t, await requestRepeatedly(it, 4000), "bravo", seed)
       t.true((await it.drainStatus("charlie")).command, path)
     }
+
     // The drained node does not take over when its successor fails.
     it.sim.network.killProcess("bravo")
     await it.answeredBy("alpha", 2000)
     it.start("bravo")
     await it.answeredBy("bravo", 10_000)
+
     it.drain("charlie", false)
     goesTo(t, await requestRepeatedly(it, 3000), "charlie", seed)
     t.deepEqual(

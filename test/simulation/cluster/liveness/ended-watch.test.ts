@@ -34,6 +34,7 @@ test("a connection that closes after the watch has ended does not restart it", a
           return { local: undefined, remote: to, send: () => false, end: () => undefined, destroy: () => undefined }
         },
       },
+
       packets: {
         ...packets,
         open(at, on) {
@@ -58,16 +59,20 @@ test("a connection that closes after the watch has ended does not restart it", a
       },
     }
   }
+
   const it = cluster(1, { environmentOf, restartMs: 60_000 })
   await it.settled()
   await it.answeredBy("charlie", 1000)
+
   it.sim.network.pause("charlie", "process")
   held = []
   await it.sim.runFor(300)
   t.true(held.length > 0)
+
   it.sim.network.setLink("bravo", "eth0", false)
   await it.sim.runFor(200)
   t.deepEqual(held, [])
+
   connections = 0
   await it.sim.runFor(1000)
   t.is(connections, 0)

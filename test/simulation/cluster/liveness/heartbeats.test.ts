@@ -126,6 +126,7 @@ test("no node sends more than 70 heartbeats a second while all start, one fails,
       led.map(([each]) => model.answering(each)),
       led.map(([, ranking]) => [ranking[rank]]),
     )
+
   const { heartbeats, arp } = measureRates(model, () => {
     model.run(15_000)
     leader.canSend = leader.canReceive = false
@@ -143,6 +144,7 @@ test("no node sends more than 70 heartbeats a second while all start, one fails,
     model.run(1000)
     expectRank(0)
   })
+
   t.true(heartbeats <= 70, `${heartbeats} heartbeats`)
   t.true(arp <= 10, `${arp} ARP packets`)
   t.is(takeovers(model).length, 2 * led.length)

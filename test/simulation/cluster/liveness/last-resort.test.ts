@@ -84,6 +84,7 @@ async function join(over: Partial<ParsedNode>, hasJustBooted: boolean) {
     environmentOf,
     speakerOf: (host) => ({ healthChecks: { hasJustBooted: hasJustBooted && host === "charlie" } }),
   })
+
   const endpoints = ["10.244.1.5", "10.0.0.1"].map((address) => ({
     addresses: [address],
     nodeName: "alpha",
@@ -91,6 +92,7 @@ async function join(over: Partial<ParsedNode>, hasJustBooted: boolean) {
   }))
   it.api.putEndpoints({ key: "default/web-0", endpoints })
   mark(it, "charlie", over)
+
   for (const host of ["alpha", "bravo"]) it.start(host)
   await it.sim.runFor(8000)
   await it.answeredBy("bravo", 1000)

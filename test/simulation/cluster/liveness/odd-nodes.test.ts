@@ -101,6 +101,7 @@ for (const address of [web, web6]) {
       }
       return { ...environment, packets: { ...packets, interfaces, watchInterfaces } }
     }
+
     const extra = Object.fromEntries(hosts.map((host, i) => [host, [`2001:db8::1:${i}`]]))
     const it = cluster(1, { ...base, extra, environmentOf })
     // The IPv4 address belongs to a dual-stack Service.
@@ -111,13 +112,16 @@ for (const address of [web, web6]) {
       await it.sim.runFor(ms)
       return listLeaders(it)
     }
+
     isTentative = true
     t.deepEqual(await electAfter(2500), [first], "duplicate address detection may still succeed")
     t.deepEqual(await electAfter(3000), [second])
+
     await it.shutDown(first)
     it.start(first)
     await it.sim.runFor(3000)
     t.deepEqual(await listLeaders(it), [second])
+
     isTentative = false
     t.deepEqual(await electAfter(2000), [first])
   })

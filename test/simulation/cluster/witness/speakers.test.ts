@@ -107,12 +107,14 @@ test("another node's newer claim is reported, and withdraws nothing", async (t) 
       await it.pass(500)
     }
   }
+
   await it.change((api) => put(api, "web", web))
   await it.members("alpha", "bravo", "charlie")
   await it.layer2Report({ macs: ["02:00:00:00:00:0c"] })
   await pass(5000)
   t.deepEqual(it.addresses(), [web])
   t.deepEqual(memory.holders(web), ["charlie"])
+
   // bravo has different facts, and announces the same address.
   const store = memory.store()
   const renew = async (epoch?: number) =>
@@ -126,6 +128,7 @@ test("another node's newer claim is reported, and withdraws nothing", async (t) 
       await renew(2)
     }
   }
+
   await both(25)
   t.deepEqual(it.addresses(), [web])
   t.true(
@@ -135,6 +138,7 @@ test("another node's newer claim is reported, and withdraws nothing", async (t) 
         event.startsWith('splitBrain: split brain: Redis (--witness) shows that node "charlie" (02:00:00:00:00:0c)'),
       ),
   )
+
   await it.kill("/speaker/witness")
   await pass(2000)
   t.deepEqual(memory.holders(web), ["bravo", "charlie"], "a restarted witness actor gets the state again")

@@ -17,6 +17,7 @@ test("the cache converges despite failures, and each object's events arrive in o
       const api = await fakeApi()
       const time = accelerated(500)
       const cluster = await connectTo(api, { time })
+
       const delivered = new Map<string, string>()
       const wrong: string[] = []
       const reflector = new Reflector<string>({

@@ -294,6 +294,7 @@ test("the condition is written with the status, and lists once why each pool was
   api.putService(service("ns/late"))
   const condition = (key: string) => api.services.get(key)?.conditions?.["troupe.dev/AddressAssigned"]
   await until(() => condition("ns/late") !== undefined)
+
   t.deepEqual(condition("ns/web"), {
     status: "True",
     reason: "AutomaticPool",
@@ -304,6 +305,7 @@ test("the condition is written with the status, and lists once why each pool was
     reason: "NoAddressAvailable",
     message: "no pool can serve this Service. p: no free IPv4 address; q: autoAssign is false",
   })
+
   // A second reconcile writes nothing.
   const { reconciles } = await metrics()
   api.changeService("ns/late", { labels: { a: "b" } })
@@ -316,6 +318,7 @@ test("the condition is written with the status, and lists once why each pool was
     api.events.map(({ key, reason }) => `${key} ${reason}`),
     ["ns/web IPAllocated", "ns/late AllocationFailed"],
   )
+
   api.changeService("ns/web", { type: "ClusterIP" })
   await until(() => condition("ns/web") === undefined && condition("ns/late")?.status === "True")
   await system.stop()

@@ -90,6 +90,7 @@ test("a release during a reconcile prevents caching and requeues the waiting Ser
     now.services.set("ns/web", entry)
     now.running = { key: "ns/web", mode: "converge", mayHaveChanged: false }
     if (meanwhile) onAddressReleased(now, "a")
+
     const decision = { state: "waiting", isWaitingForRelease: true, ingress: [] }
     const verdict = { decision, reasons: [refusal("a"), { kind: "not-assigned", refusal: { kind: "none-available" } }] }
     const outcome = {
@@ -100,6 +101,7 @@ test("a release during a reconcile prevents caching and requeues the waiting Ser
       verdict,
     } as unknown as ServiceReconcileResult
     onReconciled(now, { kind: "reconciled", key: "ns/web", outcome, hasTimedOut: false }, context)
+
     t.deepEqual([...now.directory.exhausted], meanwhile ? [] : ["a"])
     t.deepEqual([...now.converging], meanwhile ? ["ns/web"] : [])
     t.deepEqual(

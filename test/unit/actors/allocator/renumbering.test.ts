@@ -34,6 +34,7 @@ for (const retentionMs of [3_600_000, 0])
         lan("fc00:a"),
         retentionMs,
       )
+
       const names = Array.from({ length: 50 }, (_, i) => ({ name: `s${i}`, rank: environment.random.u32() }))
         .sort((a, b) => a.rank - b.rank)
         .map(({ name }) => name)
@@ -42,6 +43,7 @@ for (const retentionMs of [3_600_000, 0])
         await create(name, { ...(name.length === 2 ? ipv6 : dualStack), ...(name.endsWith("7") && shared) })
       }
       await create("z-shares", { ...ipv6, ...requesting("::1f0", { "metallb.io/allow-shared-ip": "l" }) })
+
       const before = names.map(addressOf)
       const listIpv4 = () => names.map((name) => addressOf(name).match(/10\.\S+/)?.[0]).join()
       const seen = new Set([listIpv4()])
@@ -50,6 +52,7 @@ for (const retentionMs of [3_600_000, 0])
         check(...event)
         seen.add(listIpv4())
       }
+
       const change = () => {
         api.putService(service("ns/a-new", ipv6))
         pools(lan("fc00:b"))
@@ -67,6 +70,7 @@ for (const retentionMs of [3_600_000, 0])
         })
       }
       await advance(1_000)
+
       t.deepEqual(
         names.map(addressOf),
         before.map((addresses) => addresses.replace(":a:", ":b:")),

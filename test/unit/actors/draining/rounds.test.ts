@@ -30,6 +30,7 @@ async function start() {
     remove: write,
     scanConnections: () => ok(undefined),
   }
+
   const host = sim.environment("n1")
   // The simulator has no loopback interface.
   const packets: Environment["packets"] = {
@@ -39,12 +40,14 @@ async function start() {
   const environment = { ...host, packets, openPassTable: () => table }
   const system = startActorSystem({ name: "test", environment, log: recordingLog() })
   const actor = system.spawn({ id: "draining", actor: drainingActor, config: { nodeName: "n1", tableName: "troupe" } })
+
   function moveTo(node: string, ...pods: readonly string[]): void {
     const endpoints = pods.map((pod) => ip(pod))
     const address: DrainingAddress = { announcers: { active: [node] }, tcpPorts: [80], endpoints, approaches: [] }
     const entries = new Map([[ip("192.0.2.200"), address]])
     system.send(actor, { kind: "announcers", update: { isFull: false, header, entries } })
   }
+
   moveTo("n1")
   await sim.runFor(10_000)
   Object.assign(calls, { reads: 0, writes: 0 })

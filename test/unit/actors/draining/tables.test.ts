@@ -60,9 +60,11 @@ function createSite(count: number, left: readonly string[] = []) {
       scanConnections: (visit) => ok(visit("198.51.100.2", web)),
     }
   }
+
   const addresses = new Map<Ip, DrainingAddress>()
   const tables = new Tables("n1", open, addresses)
   const listKeepers = () => tables.listKeepers().map(([, keeper]) => keeper)
+
   /** Names of nodes, or single addresses of them. */
   const silent = new Set<string>()
   function answer({ sequence, destinationPort }: { sequence: number; destinationPort: number }): void {
@@ -71,6 +73,7 @@ function createSite(count: number, left: readonly string[] = []) {
     const address = table?.link?.nodes[destinationPort - 1] ?? ""
     if (!silent.has(getName(address)) && !silent.has(address)) table?.answeredMs.set(getName(address), kernel.nowMs)
   }
+
   const write = () => listKeepers().forEach((keeper) => keeper.write(kernel.nowMs))
   return {
     tables,
@@ -78,19 +81,23 @@ function createSite(count: number, left: readonly string[] = []) {
     kernel,
     silent,
     write,
+
     setAnnouncers(address: Ip, announcers: Announcers | undefined, ...approaches: readonly Approach[]) {
       setOrDelete(addresses, address, announcers && { announcers, tcpPorts: [80], endpoints: [], approaches })
       tables.onAddress(address)
     },
+
     change(address: Ip, change: Partial<DrainingAddress>) {
       const known = addresses.get(address)
       setOrDelete(addresses, address, known && { ...known, ...change })
       tables.onAddress(address)
     },
+
     setNodes(changes: Readonly<Record<string, Partial<DrainingNode>>> = {}, links = [toLink("eth0", 2, "192.0.2.1")]) {
       const nodes = listNames(count).map((name) => ({ ...toNode(name), ...changes[name] }))
       tables.setNetwork(nodes, links)
     },
+
     run(ms: number) {
       for (const endMs = kernel.nowMs + ms; kernel.nowMs < endMs; write()) {
         write()
@@ -99,6 +106,7 @@ function createSite(count: number, left: readonly string[] = []) {
         for (const keeper of listKeepers()) keeper.checkProbes(kernel.nowMs)
       }
     },
+
     getKeeper: () => listKeepers()[0],
     listHops: () => byName.get(undefined)?.entries.get(web)?.hops.map(getName),
   }

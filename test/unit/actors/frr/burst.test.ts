@@ -26,6 +26,7 @@ function started() {
       ? err({ kind: "refused", status: 404, reason: "NotFound", message: "not found" })
       : ok(object)
   }
+
   const informer = <T>(): Informer<T> => ({
     values: new Map(),
     isListed: true,
@@ -35,6 +36,7 @@ function started() {
     relist: async () => undefined,
     stop: async () => undefined,
   })
+
   const cluster = { request } as unknown as ApiClient
   const host = createFrrK8sBackend("node-a", {
     cluster,
@@ -44,6 +46,7 @@ function started() {
     log: memoryLog(),
     time,
   })
+
   let services = 0
   const addService = () => {
     const prefixes = Array.from({ length: ++services }, (_, i) => `198.51.100.${i}/32`)

@@ -67,6 +67,7 @@ test("every neighbor field is set, except sourceAddress and localASN", (t) => {
       timers: { holdMs: 10_000, keepaliveMs: 10_000 / 3 },
     },
   })
+
   t.deepEqual(spec.bgp, {
     routers: [
       {

@@ -114,6 +114,7 @@ test("every setting of a neighbor has its line, in MetalLB's order", (t) => {
       timers: { holdMs: 0, keepaliveMs: 0 },
     },
   }
+
   const text = textOf(peer)
   const from = text.indexOf("  bgp router-id")
   t.is(
@@ -132,6 +133,7 @@ test("every setting of a neighbor has its line, in MetalLB's order", (t) => {
   neighbor fd00::1 bfd profile quick
 `,
   )
+
   t.is(
     text.slice(text.indexOf("\nbfd\n") + 1),
     `bfd

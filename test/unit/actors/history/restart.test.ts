@@ -36,6 +36,7 @@ function startProcess(t: ExecutionContext, file: string, maxEntries = 1000) {
     config: { maxEntries, files },
     mailbox: historyMailbox,
   })
+
   const query = async <R>(make: (replyTo: ActorRef<R>) => HistoryCommand): Promise<R> => {
     const reply = await system.ask<HistoryCommand, R>(historyRef, make, answerWithinMs)
     if (!reply.ok) throw new Error(JSON.stringify(reply.error))
@@ -48,6 +49,7 @@ function startProcess(t: ExecutionContext, file: string, maxEntries = 1000) {
       waitMs,
       replyTo,
     }))
+
   return {
     system,
     record: (entry: HistoryEntry) => system.send(historyRef, { kind: "entry", entry }),

@@ -23,6 +23,7 @@ async function advertise(t: ExecutionContext, outcomes: readonly SendResult[], r
     (level: LogLine["level"]) =>
     (message: string, fields: Readonly<Record<string, unknown>> = {}): void =>
       void lines.push({ level, message, fields })
+
   const environment = createRealEnvironment({
     clock: { monotonicMs: () => nowMs, wallMs: () => nowMs },
     timers: {
@@ -45,6 +46,7 @@ async function advertise(t: ExecutionContext, outcomes: readonly SendResult[], r
       },
     },
   })
+
   const log = { debug: write("debug"), info: write("info"), warn: write("warn"), error: write("error") }
   const system = startActorSystem({ name: "advertiser-test", environment, log })
   system.spawn({ id: "advertiser", actor: routerAdvertiserActor, config: { device: "eth0" } })
@@ -106,6 +108,7 @@ test.serial("each link with an unnumbered peer has one sender, until its last su
     },
   })
   t.teardown(() => speaker.system.stop())
+
   const peer = (name: string, address: string, device?: string): DesiredBgpPeer => ({
     name,
     session: omitUndefined({
@@ -125,13 +128,16 @@ test.serial("each link with an unnumbered peer has one sender, until its last su
       .at(-1)
       ?.sessions.map(({ name }) => name)
       .join("") === names
+
   speaker.want(a, b, c, ...numbered)
   await until(() => listed("abcde"), "all peers")
   t.deepEqual(devices.sort(), ["eth0", "eth1"])
+
   // The sender on eth0 continues without a restart when one of its two peers is removed.
   speaker.want(b, ...numbered)
   await until(() => listed("bde"), "peers gone")
   t.deepEqual(devices, ["eth0", "eth1"])
+
   // The sender on eth1 was stopped, so a new one starts with its peer.
   speaker.want(b, c, ...numbered)
   await until(() => devices.length > 2, "back")

@@ -100,6 +100,7 @@ test("routes are sent with an IPv6 address that is added or replaced later", asy
       destroy: () => tcp.destroy(),
     }
   }
+
   const speaker = startSpeaker({
     environment: { ...environment, network: { ...environment.network, connectTcp } },
     config: {},
@@ -109,6 +110,7 @@ test("routes are sent with an IPv6 address that is added or replaced later", asy
   const routes = [{ localPref: 0, communities: [], prefixes }]
   speaker.want({ name: "a", session: { ...settings, families: ["ipv4", "ipv6"] }, routes })
   await sim.runUntil(() => router.routes().length === 1, { withinMs: 1_000 })
+
   interfaceAddresses = [...interfaceAddresses, "2001:db8::9"]
   await sim.runUntil(() => router.routes().join() === prefixes.join(), { withinMs: 6_000 })
 

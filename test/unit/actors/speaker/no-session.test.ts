@@ -21,6 +21,7 @@ async function cluster(peer: Partial<BGPPeerSpec> = {}) {
     put(api, "shop", "192.0.2.10")
   })
   await harness.members("alpha", "bravo", "charlie")
+
   const session = (state: "established" | "active") =>
     harness.bgpReport({
       kind: "bgp-report",
@@ -28,6 +29,7 @@ async function cluster(peer: Partial<BGPPeerSpec> = {}) {
     })
   await session("established")
   await harness.pass(20_000)
+
   return {
     ...harness,
     session,

@@ -46,6 +46,7 @@ test("a speaker answers for the addresses that it leads, and advertises all by B
     port: 179,
     holdSeconds: 90,
   })
+
   t.deepEqual(eventMessages(speaker, "web"), [assigned("bgp"), assigned("layer2")])
   t.deepEqual(eventMessages(speaker, "mail"), [assigned("bgp")])
   t.true(speaker.cluster.events.every(({ component, type }) => component === "metallb-speaker" && type === "Normal"))
@@ -395,9 +396,11 @@ test("while IPv6 is renumbered, the IPv4 address of a dual-stack Service is neve
         annotations: { "metallb.io/ip-allocated-from-pool": "first" },
       }),
     )
+
   await renumber("fc00:a")
   await move("web", "192.0.2.10", "fc00:a::10")
   await move("api", "192.0.2.11", "fc00:a::11")
+
   for (const step of [
     () => renumber("fc00:b"),
     () => move("web", "192.0.2.10", "fc00:b::10"),
@@ -410,6 +413,7 @@ test("while IPv6 is renumbered, the IPv4 address of a dual-stack Service is neve
     )
     t.false((await speaker.metrics()).isConfigurationStale)
   }
+
   t.deepEqual(
     speaker.addresses()?.filter((ip) => ip.includes(":")),
     ["fc00:b::10", "fc00:b::11"],

@@ -38,6 +38,7 @@ function server({ nodes, encrypted }: { nodes: number; encrypted: boolean }) {
       settled() {},
     },
   })
+
   /** `fetches` is true if the client reads its responses. */
   const connect = (address: string, fetches = true) => {
     const client = { open: true, sent: 0 }
@@ -58,6 +59,7 @@ function server({ nodes, encrypted }: { nodes: number; encrypted: boolean }) {
       },
     }
   }
+
   return { streams, requests, faults: errors, connect }
 }
 /** Builds a state that expects `count` members, one of them at a known address. */

@@ -31,11 +31,13 @@ function start({ self = "a", nodes = names, down = new Set<string>() } = {}) {
     next = result.nextRound
     return { round, report: result.report }
   }
+
   probe()
   return {
     down,
     stalled,
     probe,
+
     /** Runs the rounds that begin within `forMs`. */
     run(forMs: number) {
       const results = []
@@ -45,10 +47,12 @@ function start({ self = "a", nodes = names, down = new Set<string>() } = {}) {
       const silent = new Set(reports.flatMap(({ silentForMs }) => [...silentForMs.keys()]))
       return { rounds, reports, silent: [...silent], probed: [...new Set(rounds.flatMap(({ nodes }) => nodes))] }
     },
+
     setNodes(probed: readonly string[], existing = probed) {
       schedule = withWatchedNodes(schedule, self, probed, new Set(existing))
       next = planProbeRound(schedule, nowMs)
     },
+
     hearHeartbeats(responsive: readonly string[], silent: readonly string[] = []) {
       const result = applyHeartbeats(schedule, { responsive, silent }, nowMs)
       schedule = result.schedule

@@ -30,6 +30,7 @@ test("a planned state is stable under further reconciles and a controller restar
   const simulation = { loadBalancerClass: "", namespace: options.installNamespace }
   const step = fc.oneof({ weight: 4, arbitrary: arbitraryService }, { weight: 1, arbitrary: arbitraryPools })
   const isService = (one: ParsedService | PoolSpecs): one is ParsedService => typeof one["resourceVersion"] === "string"
+
   const run = (first: PoolSpecs, steps: readonly (ParsedService | PoolSpecs)[], order: readonly string[]) => {
     const allocation = new AllocationSimulator(simulation)
     let configuration = { ...nothing, pools: poolResourcesOf(first) }
@@ -49,6 +50,7 @@ test("a planned state is stable under further reconciles and a controller restar
         if (allocation.configure(next).length === 0) configuration = next
       }
       allocation.settle()
+
       const before = held(allocation)
       for (const key of order) {
         const facts = allocation.service(key)
@@ -57,6 +59,7 @@ test("a planned state is stable under further reconciles and a controller restar
         t.is(decision.ingress.join(" "), before[key] ?? "", key)
         t.deepEqual(decision.annotations, {}, key)
       }
+
       const restarted = new AllocationSimulator(simulation)
       restarted.start(
         [...allocation.keys()].flatMap((key) => allocation.service(key) ?? []),
@@ -66,6 +69,7 @@ test("a planned state is stable under further reconciles and a controller restar
       t.deepEqual(held(restarted), before)
     }
   }
+
   const shuffled = fc.shuffledSubarray(serviceKeys, { minLength: serviceKeys.length })
   fc.assert(fc.property(arbitraryPools, fc.array(step, { minLength: 3, maxLength: 10 }), shuffled, run), {
     numRuns: isNightly ? 500 : 30,

@@ -137,6 +137,7 @@ test("a powered-off node is shown as down while Kubernetes still reports it as R
       answered,
     },
   })
+
   const names = ["node-1", "node-2", "node-3"]
   const cluster = names.flatMap((name) => [node(name), speaker(name, true)])
   const speakers = (...reports: readonly JsonObject[]) =>
@@ -144,10 +145,12 @@ test("a powered-off node is shown as down while Kubernetes still reports it as R
       ...rules,
       answering: new Map(),
     }).nodes.map((one) => one.speaker)
+
   // The last report of node-1 is from before it lost its power, and does not count.
   const gone = [report("node-1", ["node-3"], ["node-2"]), report("node-2", ["node-1"], ["node-3"])]
   t.deepEqual(speakers(...gone), ["silent", "ready", "ready"])
   t.deepEqual(speakers(report("node-1", ["node-2", "node-3"], [])), ["ready", "ready", "ready"], "its own link is cut")
+
   const ahead = report("node-2", ["node-1"], ["node-3"], "1970-01-01T00:05:00.000000Z")
   t.deepEqual(speakers(ahead), ["silent", "ready", "ready"], "the writer's clock is ahead")
   t.deepEqual(speakers(ahead, speaker("node-2", false)), ["ready", "not-ready", "ready"], "the writer is gone")

@@ -37,6 +37,7 @@ test("for any changes, the table matches the reference, valid addresses are kept
     const table = new AllocationTable(poolsOf(first))
     const naive = new ReferenceTable(poolsOf(first))
     const services = new Map<string, ParsedService>()
+
     const reconcile = (facts: ParsedService) => {
       const present = facts.ingress.map(({ ip }) => ip)
       const mayKeep = keepable(facts, naive)
@@ -46,6 +47,7 @@ test("for any changes, the table matches the reference, valid addresses are kept
       t.deepEqual(decision.annotations, expected.annotations)
       t.is(decision.state, expected.state)
       if (mayKeep) t.deepEqual(decision.ingress.slice(0, present.length), present)
+
       // The reconcile after the status write must change nothing.
       const again = decideAllocation(asWritten(facts, decision), table).decision
       t.deepEqual(again.ingress, decision.ingress)
@@ -53,6 +55,7 @@ test("for any changes, the table matches the reference, valid addresses are kept
       services.set(facts.key, { ...facts, ...holding(...decision.ingress) })
       assertNoDuplicates(table)
     }
+
     for (const step of sequence) {
       if (step.kind === "service") {
         const present = services.get(step.service.key)?.ingress ?? []
@@ -73,6 +76,7 @@ test("for any changes, the table matches the reference, valid addresses are kept
       t.is(counted, BigInt(new Set(naive.entries.flatMap(({ addresses }) => addresses)).size))
     }
   }
+
   const assertNoDuplicates = (table: AllocationTable) => {
     const held = serviceKeys.flatMap((key) => table.getAssignment(key) ?? [])
     for (const a of held)
@@ -84,6 +88,7 @@ test("for any changes, the table matches the reference, valid addresses are kept
         t.false(a.terms.ports.some((port) => b.terms.ports.includes(port)))
       }
   }
+
   fc.assert(fc.property(arbitraryPools, steps, run), { numRuns: isNightly ? 400 : 40 })
 })
 

@@ -143,6 +143,7 @@ test("the condition names the rule that chose the pool", (t) => {
     automatic: "AutomaticPool",
     "second-ip-family": "AutomaticPool",
   }
+
   const allocation = fc.option(
     fc.record({
       priority: fc.nat(3),
@@ -153,6 +154,7 @@ test("the condition names the rule that chose the pool", (t) => {
   )
   const spec = fc.record({ autoAssign: fc.boolean(), serviceAllocation: allocation })
   const requestFields = fc.constantFrom({}, requests("address-pool", "p0"), requests("loadBalancerIPs", "10.0.1.1"))
+
   fc.assert(
     fc.property(fc.array(spec, { maxLength: 3 }), requestFields, fc.boolean(), (specs, overrides, labelled) => {
       const named = specs.map(({ autoAssign, serviceAllocation }, i) => [

@@ -393,6 +393,7 @@ test("speakers with the same facts elect exactly one leader, or none without can
             }),
           ),
         )
+
         const leaders = verdicts.filter(({ decision }) => decision.kind === "announce").length
         const selecting = advertisements.filter(({ serviceSelectors }) => serviceSelectors !== db)
         const candidates = alive.filter(

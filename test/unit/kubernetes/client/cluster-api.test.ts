@@ -45,6 +45,7 @@ async function start(t: ExecutionContext, prepare: (api: FakeApi) => void = () =
     await cluster.close()
     await fake.close()
   })
+
   /** Starts a watch and records its notifications. */
   const listen = (wanted: WatchSelection) => {
     const calls: string[] = []
@@ -67,6 +68,7 @@ async function start(t: ExecutionContext, prepare: (api: FakeApi) => void = () =
     const waitFor = (line: string) => until(() => calls.includes(line), line)
     return { calls, configurations, watch, synced, waitFor }
   }
+
   return { fake, api, log, listen }
 }
 

@@ -54,6 +54,7 @@ function candidate(simulation: LeaseSimulation, id: string, drainMs = 0): Candid
     machine,
   )
   if (!result.ok) throw new Error(result.error)
+
   const candidate: Candidate = {
     id,
     machine,
@@ -83,6 +84,7 @@ test("despite failures, no write is allowed that was decided after a takeover, a
         for (const { id, election } of working(all))
           if (id !== holder) void election.confirm().then((isAllowed) => isAllowed && usurpers.push(id))
       }
+
       const any = () => all[Math.floor(simulation.random() * count)]
       let hasFaults = true
       const injectFault = () => {
@@ -97,10 +99,12 @@ test("despite failures, no write is allowed that was decided after a takeover, a
         else simulation.faultRate = simulation.random() < 0.5 ? 0.05 : 1.5 * simulation.random()
         simulation.at(8_000 * simulation.random(), injectFault)
       }
+
       injectFault()
       await simulation.runUntil(200_000, check)
       hasFaults = false
       simulation.faultRate = 0
+
       for (const { terms, reasons } of all) {
         t.deepEqual(
           terms,
@@ -110,12 +114,14 @@ test("despite failures, no write is allowed that was decided after a takeover, a
         starts += terms.length
         losses += reasons.length
       }
+
       await simulation.runUntil(300_000, check)
       t.deepEqual(usurpers, [], `seed ${seed}`)
       t.is(working(all).length, 1, `no leader at the end, seed ${seed}`)
     }),
     { numRuns },
   )
+
   // Otherwise the test would have exercised nothing.
   t.true(starts > (5 / 3) * numRuns, `${starts} starts`)
   t.true(losses > (2 / 3) * numRuns, `${losses} losses`)
@@ -207,6 +213,7 @@ test("an overwritten or deleted Lease ends leadership with a reason", async (t) 
     () => {},
     () => a.atWork,
   )
+
   const spec = { ...getObjectAt(simulation.lease, "spec"), holderIdentity: "intruder" }
   simulation.serve({ verb: "update", path: "", resource: "", body: { ...simulation.lease, spec } })
   await simulation.runUntil(
@@ -216,6 +223,7 @@ test("an overwritten or deleted Lease ends leadership with a reason", async (t) 
   )
   t.regex(a.reasons[0] ?? "", /is held by intruder$/)
   t.is(a.election.getHolder(), "intruder")
+
   // The intruder does not renew, so its lease expires.
   await simulation.runUntil(
     60_000,
@@ -223,6 +231,7 @@ test("an overwritten or deleted Lease ends leadership with a reason", async (t) 
     () => a.atWork,
   )
   t.deepEqual(a.terms, [0, 1])
+
   simulation.lease = undefined
   await simulation.runUntil(90_000, () => {})
   t.true(a.atWork)
@@ -248,6 +257,7 @@ test("a stopped election leaves no timer that keeps the process alive", async (t
       }
     },
   }
+
   const options = { namespace: "ours", name: "controller", identity: "a" }
   const started = await new Promise<Election>((resolve) => {
     const started = () => void setImmediate(() => election.ok && resolve(election.value))
@@ -259,6 +269,7 @@ test("a stopped election leaves no timer that keeps the process alive", async (t
       time,
     )
   })
+
   await started.stop()
   t.is(pending.size, 0)
 })

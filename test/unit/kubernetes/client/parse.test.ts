@@ -36,6 +36,7 @@ test("a Service is converted to facts", (t) => {
     },
     status: { loadBalancer: { ingress: [{ ip: "192.168.1.1", ipMode: "VIP" }, { hostname: "elsewhere" }] } },
   })
+
   t.deepEqual(facts, {
     key: "shop/web",
     hasStrayFields: true,
@@ -106,6 +107,7 @@ test("a Node's facts have its labels, internal addresses and network availabilit
     externalIPs: ["203.0.113.1"],
   })
   t.false(node("False").networkUnavailable)
+
   const tainted = (taints: unknown) => parseNode({ metadata: { name: "n1" }, spec: { taints: taints as [] } }).taints
   t.is(tainted([]), undefined)
   t.deepEqual(
@@ -120,6 +122,7 @@ test("a Node's facts have its labels, internal addresses and network availabilit
       { key: "troupe.dev/drain", value: "", effect: "NoSchedule" },
     ],
   )
+
   t.is(parseSpeakerPod({ metadata: { name: "speaker-x" }, status: { phase: "Pending" } }), undefined)
 })
 

@@ -42,6 +42,7 @@ async function follow(t: ExecutionContext, prepare: (api: FakeApi) => void = () 
     after: (ms, run) => (ms === idleTimeoutMs && !mayIdle ? () => {} : quick.after(ms, run)),
   }
   const cluster = await connectTo(api, { time })
+
   const calls: string[] = []
   const reflector = new Reflector<string>({
     cluster,
@@ -58,6 +59,7 @@ async function follow(t: ExecutionContext, prepare: (api: FakeApi) => void = () 
       unwatchable: (reason) => calls.push(`unwatchable: ${reason}`),
     },
   })
+
   t.teardown(async () => {
     await reflector.stop()
     await cluster.close()

@@ -41,6 +41,7 @@ test("names, versions and columns are MetalLB's", (t) => {
     spec.versions.map(({ name, storage }) => (storage ? `${name}*` : name)).join(" "),
     (spec.versions.at(-1)?.additionalPrinterColumns ?? []).map(({ name }) => name).join(", "),
   ])
+
   t.deepEqual(summary, [
     ["AddressSource", "addresssources", "v1beta1*", "Ready, Reason, Renewed, Prefix, Node"],
     ["BFDProfile", "bfdprofiles", "v1beta1*", "Passive Mode, Transmit Interval, Receive Interval, Multiplier"],

@@ -293,6 +293,7 @@ test("printer columns have the right paths, types and priorities", (t) => {
       ),
     ),
   )
+
   const peers = (version: string) => [
     `BGPPeer ${version} | Address | .spec.peerAddress | string`,
     `BGPPeer ${version} | ASN | .spec.peerASN | string`,
@@ -327,6 +328,7 @@ test("printer columns have the right paths, types and priorities", (t) => {
     "ServiceL2Status v1beta1 | Service Name | .status.serviceName | string",
     "ServiceL2Status v1beta1 | Service Namespace | .status.serviceNamespace | string",
   ])
+
   t.is(ofMetallb.length, 9)
   for (const { spec } of crds) {
     t.is(spec.scope, "Namespaced")

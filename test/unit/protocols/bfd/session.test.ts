@@ -324,6 +324,7 @@ test("for any events, one transmit timer runs unless the RFC forbids packets, an
       requiredMinEchoRxUs: fc.constantFrom(0, 1, 50_000, 2 ** 32 - 1),
     })
     .map((fields) => receive(fields.state, fields))
+
   const anyEvent = fc.oneof(
     anyPacket,
     fc.constantFrom<BfdEvent>(enable, { kind: "disable" }, expire("transmit"), expire("detect"), expire("echo")),
@@ -347,6 +348,7 @@ test("for any events, one transmit timer runs unless the RFC forbids packets, an
       ),
     fc.nat(5).map((sequence): BfdEvent => ({ kind: "echo-received", sequence })),
   )
+
   fc.assert(
     fc.property(fc.array(anyEvent, { maxLength: 40 }), fc.nat(full), (events, random) => {
       let session = started()
@@ -363,6 +365,7 @@ test("for any events, one transmit timer runs unless the RFC forbids packets, an
           }
         }
         session = next
+
         const { remote, state, poll } = session
         const silent =
           (session.settings.passive && remote === undefined) ||

@@ -121,21 +121,25 @@ test(`${runs / 10} mutated messages as a chunked stream leave the session in a v
   const connection = { open: false }
   let maxBuffered = 0
   const states = new Set<string>()
+
   const feed = (event: BgpEvent): void => {
     const [next, effects] = stepBgp(session, event, mutations.below(2 ** 32))
     session = next
     states.add(next.state)
     if (effects.some(({ kind }) => kind === "close")) [rest, connection.open] = [new Uint8Array(0), false]
   }
+
   feed({ kind: "start" })
   for (let run = 0; run < runs / 10; run++) {
     if (session.state === "connect" || session.state === "active")
       feed({ kind: "tcp-opened", local: "192.0.2.1" as Ip })
     if (session.state === "idle") feed({ kind: "retry-timer" })
+
     // Often send a valid message, so that the later states are reached.
     const good = session.state === "open-sent" ? opens : session.state === "open-confirm" ? keepalives : goldens
     const chosen = mutations.below(100) < 50 ? good[mutations.below(good.length)] : undefined
     const message = chosen ?? mutations.next()
+
     connection.open = true
     for (let at = 0; connection.open && at < message.length; ) {
       const size = 1 + mutations.below(message.length)
@@ -151,6 +155,7 @@ test(`${runs / 10} mutated messages as a chunked stream leave the session in a v
     }
     maxBuffered = Math.max(maxBuffered, rest.length)
   }
+
   t.true(maxBuffered < 65_535, `${maxBuffered} octets waited`)
   t.true(states.has("established") && states.has("idle"), [...states].join())
 })

@@ -49,6 +49,7 @@ test("every prefix is advertised once, in valid messages of at most 4096 octets"
           ...attributes,
           ...(communities > 0 ? { communities: Array.from({ length: communities }, (_, i) => i) } : {}),
         }
+
         const advertised: string[] = []
         for (const { bytes } of packUpdates([{ attributes: set, prefixes }], context)) {
           const decoded = decodeBgpMessage(bytes, context)
@@ -56,12 +57,14 @@ test("every prefix is advertised once, in valid messages of at most 4096 octets"
           if (decoded.value.errors.length > 0) return false
           advertised.push(...decoded.value.nlri.map(({ text }) => text))
         }
+
         const withdrawn: string[] = []
         for (const { bytes } of packWithdrawals(prefixes)) {
           const decoded = decodeBgpMessage(bytes, context)
           if (bytes.length > maxBgpMessageLength || !decoded.ok || decoded.value.kind !== "update") return false
           withdrawn.push(...decoded.value.withdrawn.map(({ text }) => text))
         }
+
         const want = prefixes.map(({ text }) => text).join()
         return advertised.join() === want && withdrawn.join() === want
       },
@@ -136,6 +139,7 @@ test("every IPv6 prefix is advertised and withdrawn once, in valid messages with
           ...packUpdates([{ attributes: { origin, asPath }, mp, prefixes }], context, limit),
           ...packWithdrawals(prefixes, limit),
         ]
+
         const announced: string[] = []
         const withdrawn: string[] = []
         for (const { bytes } of messages) {
@@ -146,6 +150,7 @@ test("every IPv6 prefix is advertised and withdrawn once, in valid messages with
           announced.push(...routes.announced.map(({ text }) => text))
           withdrawn.push(...routes.withdrawn.map(({ text }) => text))
         }
+
         const want = prefixes.map(({ text }) => text).join()
         return announced.join() === want && withdrawn.join() === want
       },

@@ -121,6 +121,7 @@ test("an invalid route is rejected with a reason and withdrawn, and other routes
     sent,
     ebgp,
   )
+
   t.deepEqual(refused, [
     { prefix: "2001:db8::1/128", reason: "the peer does not support IPv6 unicast" },
     { prefix: "10.0.0.1/24", reason: '"10.0.0.1/24" is not a prefix in canonical CIDR notation' },
@@ -148,6 +149,7 @@ test("comparing whole groups gives the same result as comparing each prefix", (t
     })
   const isUnsorted = ([first = 0]: readonly number[]): boolean => first % 30 === 9
   const someSet = fc.tuple(someGroup(["1:1"]), someGroup(["1:2"]), someGroup([]))
+
   let quick = 0
   fc.assert(
     fc.property(
@@ -161,6 +163,7 @@ test("comparing whole groups gives the same result as comparing each prefix", (t
           const slow = diffAdjRibOut(groups, sent, context)
           const diff = diffAdjRibOut(groups, sent, context, whole)
           if (whole !== undefined) quick++
+
           const send = ({ announce, withdraw }: AdjRibOutDiff): string =>
             JSON.stringify([
               announce.flatMap(({ key, prefixes }) => prefixes.map(({ text }) => `${text} ${key}`)).sort(),
@@ -168,6 +171,7 @@ test("comparing whole groups gives the same result as comparing each prefix", (t
             ])
           if (send(diff) !== send(slow) || diff.wanted !== slow.wanted) return false
           if (JSON.stringify(diff.refused) !== JSON.stringify(slow.refused)) return false
+
           for (const { key, prefixes } of diff.announce) for (const { text } of prefixes) sent.set(text, key)
           for (const { text } of diff.withdraw) sent.delete(text)
           whole = diff.baseline

@@ -530,6 +530,7 @@ test("for any events, there is at most one connection, none leaks, and the sessi
             if (!retry) continue
             retry = false
           }
+
           const [next, effects] = stepBgp(session, event, random)
           for (const effect of effects) {
             if (effect.kind === "connect") connections++
@@ -539,6 +540,7 @@ test("for any events, there is at most one connection, none leaks, and the sessi
             if (effect.kind === "send" && connections !== 1) return false
           }
           session = next
+
           const connected = session.state !== "idle" && session.state !== "active"
           if (connections !== (connected ? 1 : 0)) return false
           if (session.isStarted && !connected && !retry) return false

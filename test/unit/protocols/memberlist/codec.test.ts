@@ -303,6 +303,7 @@ test("every message round-trips with arbitrary field values", (t) => {
   const text = fc.string({ maxLength: 300, unit: "grapheme" })
   const source = { sourceAddr: filled, sourcePort: port, sourceNode: text }
   const accusation = { incarnation: u32, node: text, from: text }
+
   const any: fc.Arbitrary<GossipUdpMessage> = fc.oneof(
     fc.record({ kind: fc.constant("ping" as const), seqNo: u32, node: text, ...source }),
     fc.record({
@@ -329,6 +330,7 @@ test("every message round-trips with arbitrary field values", (t) => {
     }),
     fc.record({ kind: fc.constant("user" as const), payload: fc.uint8Array({ maxLength: 300 }) }),
   )
+
   fc.assert(
     fc.property(
       fc.array(any, { minLength: 1, maxLength: 20 }),

@@ -14,12 +14,14 @@ function start(length = 64, isRouterGone = false) {
     { kind: "configure", settings: { length, isRouterGone, within: parsePrefixes(["2000::/3"]) } },
     0,
   )
+
   let nowMs = 0
   const routers = new Map<string, readonly AdvertisedPrefix[]>()
   const send = (from: string, prefixes = routers.get(from) ?? []) => {
     const decoded = decodeRouterFrame(toRouterFrame(from, encodeAdvertisement(prefixes)))
     if (decoded.ok) [tracker] = stepTracker(tracker, { kind: "received", advertisement: decoded.value }, nowMs)
   }
+
   return {
     routers,
     send,
@@ -32,6 +34,7 @@ function start(length = 64, isRouterGone = false) {
       )
       send(from)
     },
+
     /** Returns the prefix after that time. `answerFirst` answers each solicitation before the routers do. */
     wait: (seconds: number, answerFirst?: () => void) => {
       for (let i = 0; i < seconds; i++) {

@@ -115,6 +115,7 @@ test("responses are matched to their probe, and others are ignored", (t) => {
     const answer = decodeProbeResponse(frame)
     return answer.ok ? classifyResponse(of, answer.value) : answer.error
   }
+
   // The sequence number wraps around.
   const answer = { ...back, acknowledgement: 0, ack: true }
   const mac = "02:00:00:00:00:02"
@@ -123,11 +124,13 @@ test("responses are matched to their probe, and others are ignored", (t) => {
   t.is(outcome(buildTcpFrame(us, them, { ...answer, acknowledgement: 5 })), undefined)
   t.is(outcome(buildTcpFrame(us, them, { ...answer, destinationPort: 61_441 })), undefined)
   t.deepEqual(outcome(buildTcpFrame(us, them, request)), { outcome: "looped-back", mac })
+
   t.deepEqual(outcome(icmp("192.0.2.1" as Ip, 3, 0, request)), {
     outcome: "unreachable",
     unreachable: { by: "192.0.2.1", reason: "no route to the network" },
   })
   t.is(outcome(icmp("192.0.2.1" as Ip, 3, 0, syn({ destinationPort: 81 }))), undefined)
+
   const six = syn({ source: "2001:db8::1" as Ip, destination: "2001:db8::2" as Ip })
   t.deepEqual(outcome(icmp("2001:db8::3" as Ip, 1, 1, six), six), {
     outcome: "unreachable",

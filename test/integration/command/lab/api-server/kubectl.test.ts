@@ -48,6 +48,7 @@ async function user(t: ExecutionContext): Promise<User> {
     await api.close()
     rmSync(homeDirectory, { recursive: true })
   })
+
   const env = { PATH: process.env["PATH"] ?? "", HOME: homeDirectory, KUBECONFIG: "/dev/null", EDITOR: "true" }
   const spawnKubectl = (line: string) =>
     spawn(kubectl, ["--server", api.url, ...line.split(" ")], { env, stdio: "pipe" })
@@ -60,6 +61,7 @@ async function user(t: ExecutionContext): Promise<User> {
     const [code] = (await once(child, "close")) as [number]
     return { code, ...text }
   }
+
   return {
     api,
     run,
@@ -68,6 +70,7 @@ async function user(t: ExecutionContext): Promise<User> {
       t.is(code, 0, `kubectl ${line}: ${err}`)
       return out
     },
+
     start: (line) => {
       const child = spawnKubectl(line)
       let out = ""
@@ -209,14 +212,17 @@ live("describe shows the addresses and the events", async (t) => {
     lastTimestamp: new Date().toISOString(),
     count: 1,
   })
+
   const service = api.objects.get("v1", "Service", "web", "default")
   t.truthy(service)
   if (service !== undefined)
     api.objects.put({ ...service, status: { loadBalancer: { ingress: [{ ip: "192.0.2.1" }] } } })
+
   const text = await ok("describe svc web")
   t.regex(text, /LoadBalancer Ingress: +192\.0\.2\.1/)
   t.regex(text, /Normal +IPAllocated +\S+ +metallb-controller +Assigned IP \["192\.0\.2\.1"\]/)
   t.regex(await ok("get events"), /IPAllocated +service\/web +Assigned IP/)
+
   api.objects.put({
     apiVersion: "v1",
     kind: "Node",

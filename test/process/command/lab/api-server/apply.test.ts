@@ -25,6 +25,7 @@ test("a field that a manager no longer applies is removed, unless another manage
     ),
   )
   await http.apply(s("b"), applied({ ports: [{ name: "http", port: 80 }] }, { labels: { x: "1" } }))
+
   const { body } = await http.apply(s("a"), applied({ type: "LoadBalancer", ports: [{ name: "https", port: 443 }] }))
   t.deepEqual(
     body.spec.ports.map((port: Json) => port["port"]),
@@ -32,6 +33,7 @@ test("a field that a manager no longer applies is removed, unless another manage
     "b still wants port 80",
   )
   t.deepEqual(body.metadata.labels, { x: "1" })
+
   const last = await http.apply(s("b"), applied({}))
   t.deepEqual(
     last.body.spec.ports.map((port: Json) => port["port"]),

@@ -52,6 +52,7 @@ test("every watcher converges to the listed state", async (t) => {
       for (const selector of ["", "l%3Dx", "l%21%3Dx"]) {
         watchers.push({ selector, state: new Map(), version: "0", watchStream: await open(selector, "0"), seen: 0 })
       }
+
       for (const one of steps) {
         if (one.kind === "put") {
           const body = configMap(one.name, { value: String(one.value) }, { labels: { l: one.label } })
@@ -70,6 +71,7 @@ test("every watcher converges to the listed state", async (t) => {
           watcher.seen = 0
         }
       }
+
       // A bookmark at the last revision means that all earlier events were delivered.
       const revision = api.revision()
       for (const watcher of watchers) {
@@ -87,6 +89,7 @@ test("every watcher converges to the listed state", async (t) => {
         t.deepEqual(parsed(watcher.state), parsed(expected))
         await watcher.watchStream.stop()
       }
+
       for (const name of names) {
         await http.merge(`${configMaps}/${name}`, { metadata: { finalizers: null } })
         await http.delete(`${configMaps}/${name}`)

@@ -308,6 +308,7 @@ test("a new CRD is served at once, and deleting it deletes its objects", async (
     spec: {},
   })
   t.is(wrong.status, 422)
+
   const created = await http.post(crds, {
     apiVersion: "apiextensions.k8s.io/v1",
     kind: "CustomResourceDefinition",
@@ -321,6 +322,7 @@ test("a new CRD is served at once, and deleting it deletes its objects", async (
     ),
   )
   t.is((await http.post(things, thing("a", { size: 1 }))).status, 201)
+
   const stream = await http.watch(things)
   await http.delete(`${crds}/things.example.org`)
   const lines = await stream.until((all) => all.length === 2)

@@ -119,6 +119,7 @@ test("both Event APIs share one store, and select by involved object", async (t)
     action: "announce",
     eventTime: "2026-01-01T00:00:00.000000Z",
   })
+
   const old = await http.get(
     "/api/v1/namespaces/default/events?fieldSelector=involvedObject.name%3Dweb,involvedObject.uid%3Du1",
   )
@@ -129,11 +130,13 @@ test("both Event APIs share one store, and select by involved object", async (t)
       ["by node-1", "speaker"],
     ],
   )
+
   const now = await http.get("/apis/events.k8s.io/v1/namespaces/default/events")
   t.deepEqual(
     now.body.items.map((item) => item.note),
     ["Assigned IP", "by node-1"],
   )
+
   const table = await http.get("/api/v1/namespaces/default/events", {
     accept: "application/json;as=Table;v=v1;g=meta.k8s.io",
   })

@@ -248,6 +248,7 @@ test("any JSON for any write gets a client error or works", async (t) => {
     ["POST", "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews", "application/json"],
     ["DELETE", `${configMaps}/nothing`, "application/json"],
   ] as const
+
   // Objects with the field names that the server reads, and values of every type.
   const key = fc.constantFrom(
     ..."apiVersion kind metadata name namespace labels annotations finalizers managedFields ownerReferences spec status ports port protocol targetPort nodePort type clusterIP clusterIPs ipFamilies ipFamilyPolicy externalIPs selector loadBalancer ingress ip conditions addresses endpoints versions names group scope schema taints $patch $retainKeys $setElementOrder/ports op path value __proto__".split(
@@ -277,11 +278,13 @@ test("any JSON for any write gets a client error or works", async (t) => {
     ),
     fc.string({ maxLength: 5 }),
   )
+
   const json = fc.letrec((tie) => ({
     any: fc.oneof({ maxDepth: 4 }, leaf, tie("object"), fc.array(tie("any"), { maxLength: 3 })),
     object: fc.dictionary(key, tie("any"), { maxKeys: 5 }),
   }))
   const full = json.object.map((body) => ({ apiVersion: "v1", kind: "Service", ...(body as object) }))
+
   await fc.assert(
     fc.asyncProperty(fc.constantFrom(...targets), fc.oneof(json.any, full), async ([method, path, type], body) => {
       const { status, body: answer } = await http.send(method, path, JSON.stringify(body), { "content-type": type })

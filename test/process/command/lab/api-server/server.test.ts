@@ -67,6 +67,7 @@ test("objects can be seeded and accessed without HTTP", async (t) => {
   ]
   const { api, http } = await server(t, { seeds })
   t.is((await http.get("/api/v1/namespaces/lab/configmaps/a")).body.data?.x, "1")
+
   const node = {
     apiVersion: "v1",
     kind: "Node",
@@ -80,15 +81,18 @@ test("objects can be seeded and accessed without HTTP", async (t) => {
   const table = await http.get("/api/v1/nodes", { accept: "application/json;as=Table;v=v1;g=meta.k8s.io" })
   t.deepEqual(table.body.rows[0].cells.slice(0, 3), ["node-1", "Ready", "<none>"])
   t.is(table.body.rows[0].cells[5], "192.0.2.11")
+
   api.objects.put({ ...node, metadata: { name: "node-1", labels: { a: "b" } } })
   t.deepEqual(api.objects.get("v1", "Node", "node-1")?.metadata.labels, { a: "b" })
   t.deepEqual(
     api.objects.list("v1", "ConfigMap").map((object) => object.metadata.name),
     ["a"],
   )
+
   const copy = api.objects.get("v1", "ConfigMap", "a", "lab")
   if (copy !== undefined) copy["data"] = {}
   t.deepEqual(api.objects.get("v1", "ConfigMap", "a", "lab")?.["data"], { x: "1" }, "the returned object is a copy")
+
   api.objects.delete("v1", "ConfigMap", "a", "lab")
   t.is(api.objects.get("v1", "ConfigMap", "a", "lab"), undefined)
 })
