@@ -3,7 +3,7 @@
 //
 //     node bin/with-node.mjs test/bench/as-installed.ts --metallb DIRECTORY --manifest metallb-frr-k8s.yaml [--samples 5] [--seconds 30]
 //
-// DIRECTORY has the programs of MetalLB and frr-k8s (CONTRIBUTING.md). Needs root.
+// DIRECTORY has the programs of MetalLB and frr-k8s (test/README.md). Needs root.
 import fs from "node:fs"
 import { setTimeout } from "node:timers/promises"
 import { formatTable } from "../../command/admin/table.ts"

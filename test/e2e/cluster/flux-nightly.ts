@@ -1,5 +1,5 @@
 // Follows "With Flux" in the migration guide, there and back, with MetalLB 0.16 and its native BGP. One client keeps asking over
-// layer 2, and another over BGP. CONTRIBUTING.md explains the variables.
+// layer 2, and another over BGP. test/README.md explains the variables.
 
 import assert from "node:assert/strict"
 import path from "node:path"

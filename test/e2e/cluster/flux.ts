@@ -37,7 +37,7 @@ const defineSource = (kind: string, plural: string) => ({
  */
 export async function startFlux(cluster: DevCluster, charts: Readonly<Record<string, string>>) {
   const programs = process.env["TROUPE_TEST_FLUX"]
-  assert(programs, "Set TROUPE_TEST_FLUX (CONTRIBUTING.md).")
+  assert(programs, "Set TROUPE_TEST_FLUX (test/README.md).")
   const kubectl = (...args: string[]) => cluster.kubectl(["--namespace=flux-system", ...args])
 
   const archives = new Map<string, Buffer>()

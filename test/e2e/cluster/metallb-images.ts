@@ -7,7 +7,7 @@ import { writeArchive } from "../../../deploy/image/oci.ts"
 
 /**
  * Builds substitutes for the images that MetalLB's `manifest` names, and imports them on each node. `programs` holds the static
- * programs of MetalLB and frr-k8s (CONTRIBUTING.md). Only the FRR sidecar needs the `source`, for its reloader.
+ * programs of MetalLB and frr-k8s (test/README.md). Only the FRR sidecar needs the `source`, for its reloader.
  */
 export async function importMetallbImages(
   cluster: DevCluster,

@@ -1,11 +1,11 @@
-// The MetalLB that the nightly stages install. CONTRIBUTING.md explains the variables.
+// The MetalLB that the nightly stages install. test/README.md explains the variables.
 import assert from "node:assert/strict"
 import fs from "node:fs"
 import path from "node:path"
 import { hasTrait } from "../../../command/admin/metallb/versions.ts"
 
 const { TROUPE_TEST_METALLB: speaker, TROUPE_TEST_METALLB_SOURCE: source, TROUPE_TEST_METALLB_CHART } = process.env
-assert(speaker && source, "Set TROUPE_TEST_METALLB and TROUPE_TEST_METALLB_SOURCE (CONTRIBUTING.md).")
+assert(speaker && source, "Set TROUPE_TEST_METALLB and TROUPE_TEST_METALLB_SOURCE (test/README.md).")
 const [, version = ""] =
   /^appVersion: (\S+)/m.exec(fs.readFileSync(`${source}/charts/metallb/Chart.yaml`, "utf8")) ?? []
 

@@ -1,5 +1,5 @@
 // Replaces MetalLB while BGP runs, and goes back. It installs MetalLB's own chart and manifest, unchanged. The router
-// has no graceful restart. CONTRIBUTING.md explains the variables.
+// has no graceful restart. test/README.md explains the variables.
 //
 //     node bin/with-node.mjs test/e2e/cluster/real-metallb.ts [manifest] [chart]    # 0.16, with frr-k8s
 //     node bin/with-node.mjs test/e2e/cluster/real-metallb.ts [printed]             # an older version

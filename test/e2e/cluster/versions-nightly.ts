@@ -1,4 +1,4 @@
-// An install that logs no warning, an upgrade and a failover with the Kubernetes and the Helm 4 of TROUPE_TEST_KUBERNETES (CONTRIBUTING.md).
+// An install that logs no warning, an upgrade and a failover with the Kubernetes and the Helm 4 of TROUPE_TEST_KUBERNETES (test/README.md).
 // Helm applies on the server, as in Flux. To upgrade from an earlier build, pass the archive of its image.
 import assert from "node:assert/strict"
 import { buildImage } from "../../../deploy/image/image.ts"

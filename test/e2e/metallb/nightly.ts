@@ -1,5 +1,5 @@
 // Runs `troupe diagnose` against MetalLB's own programs and manifests, with frr-k8s and with its native BGP. A version before
-// 0.16 comes from its chart, with the FRR sidecar. CONTRIBUTING.md explains the variables.
+// 0.16 comes from its chart, with the FRR sidecar. test/README.md explains the variables.
 // Names select backends and steps. `--record` renews the recordings of the quick tests.
 //
 //     node bin/with-node.mjs test/e2e/metallb/nightly.ts [--record] [frr-k8s] [native] [TROUBLE…] [commands] [mixed]

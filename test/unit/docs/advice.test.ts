@@ -11,7 +11,7 @@ const files = fs.globSync(
   ],
   { exclude: ["docs/next.md"] },
 )
-const byTest = parse(fs.readFileSync("test/unit/docs/advice.yaml", "utf8")) as Record<string, readonly string[]>
+const inventory = parse(fs.readFileSync("test/unit/docs/advice.yaml", "utf8")) as Record<string, readonly string[]>
 
 /** Removes what a release changes in the pages: the version, and the place of its files. */
 const normalize = (command: string): string =>
@@ -20,8 +20,9 @@ const normalize = (command: string): string =>
     .replace(" CHART ", " deploy/chart ")
     .replace(" --namespace ", " -n ")
 
-test("each command that we print and that changes something is listed under a test that runs it", (t) => {
-  const listed = new Set(Object.values(byTest).flat())
+// This does not prove that the named test runs the command. Only a review does.
+test("the inventory lists each printed command that changes something, under a file that exists", (t) => {
+  const listed = new Set(Object.values(inventory).flat())
   const unlisted = files.flatMap((file) =>
     readChanging(file)
       .map(normalize)
@@ -29,7 +30,7 @@ test("each command that we print and that changes something is listed under a te
   )
   t.deepEqual(unlisted, [], 'See "Advice" in CONTRIBUTING.md.')
   t.deepEqual(
-    Object.keys(byTest).filter((file) => !fs.existsSync(file)),
+    Object.keys(inventory).filter((file) => !fs.existsSync(file)),
     [],
   )
 })
