@@ -1,8 +1,7 @@
 import { shell } from "../common/plain-text.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { BgpMode } from "../config/modes.ts"
 import type { Advice, DiagnosisFinding, ServiceCheck, CheckSubject } from "./diagnosis.ts"
-import type { DiagnosisInput, MetallbDaemons } from "./input.ts"
+import type { DiagnosisInput, Balancer } from "./input.ts"
 import type { ObservationByProbe, ProbeResult, ProbeName } from "./observations.ts"
 
 /** Returns the result of one diagnostic probe on a node, or an error that says why the result is missing. */
@@ -105,21 +104,17 @@ export const suggestClientTest = (address: string, port: number): Advice => ({
     : shell`curl -v -m 5 http://${address}:${port}/`,
 })
 
-/** Returns the advice for an invalid configuration. MetalLB's rules depend on its BGP backend. */
+/** Returns the advice for an invalid configuration. */
 export function suggestConfigCheck({
   installNamespace,
-  metallb,
+  balancer,
 }: {
   readonly installNamespace: string
-  readonly metallb?: Pick<MetallbDaemons, "backend">
+  readonly balancer: Pick<Balancer, "mode">
 }): Advice {
-  const mode = metallb === undefined ? "" : shell` --mode ${getMetallbMode(metallb)}`
+  const mode = balancer.mode === undefined ? "" : shell` --mode ${balancer.mode}`
   return { text: "Show the errors", run: shell`troupe config check --troupe-namespace ${installNamespace}` + mode }
 }
-
-/** Returns the rules by which MetalLB validates a configuration. */
-export const getMetallbMode = ({ backend }: Pick<MetallbDaemons, "backend">): BgpMode =>
-  backend === "native" ? "metallb-native" : backend
 
 /** Builds a check with the result `unknown`, for a probe that `probingNode` did not complete. */
 export function buildUnprobedCheck(

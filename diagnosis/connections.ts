@@ -105,7 +105,7 @@ export function dropLimited(series: readonly ClientConnection[]): readonly Clien
  */
 export function planWatchers(
   input: DiagnosisInput,
-  { announcers }: ProbePlan,
+  { announcers, watchers }: ProbePlan,
   previous?: Diagnosis,
 ): readonly string[] {
   if (planConnections(input).length === 0) return []
@@ -113,8 +113,7 @@ export function planWatchers(
   const others = deduplicate([...input.disruptions.map(({ by }) => by), ...input.speakers]).filter(
     (node) => input.speakers.includes(node) && !input.silentSpeakers.has(node) && !announcers.includes(node),
   )
-  const able = announcers.filter((node) => !input.metallb?.speakers.has(node))
-  return [...able, ...(result === "passed" ? [] : others.slice(0, maxOtherWatchers))]
+  return [...watchers, ...(result === "passed" ? [] : others.slice(0, maxOtherWatchers))]
 }
 
 /** Lists the command's connections. */

@@ -1,4 +1,5 @@
 import type { HostBitsCidr } from "../config/host-bits.ts"
+import type { BgpMode } from "../config/modes.ts"
 import type { AllocationVerdict } from "../decisions/allocation/outcome.ts"
 import type { ServiceVerdict } from "../decisions/announcement/service.ts"
 import type { EndpointSliceEntry, ParsedNode, ParsedService } from "../config/objects.ts"
@@ -15,11 +16,16 @@ export interface DiagnosisInput {
   /** Pod names by endpoint address. */
   readonly pods: ReadonlyMap<string, string>
   readonly installNamespace: string
+  readonly balancer: Balancer
   readonly allocation: AllocationState
   /** The Services that have an address and the same sharing key. */
   readonly sharers?: readonly ParsedService[]
   /** The controller's Event about a write of the Service's status that the API server refused. */
   readonly refusedWrite?: string
+  /** The newest Event in which the controller says why it assigns no address, if `allocation` may not tell. */
+  readonly failureEvent?: { readonly reason: string; readonly message: string }
+  /** True if the ServiceLB of k3s is known to manage the Service too. It is looked up only where no history would show it. */
+  readonly hasServiceLb?: boolean
   readonly announced: ServiceAnnouncers
   /** The aggregated routes to a Local Service that nodes without its endpoints advertise too. */
   readonly aggregates: readonly {
@@ -79,6 +85,20 @@ export interface DiagnosisInput {
   readonly metallb?: MetallbState
 }
 
+/** What a message or a fix must know about the installed load balancer. */
+export interface Balancer {
+  /** "Troupe" as soon as one of its speakers runs. */
+  readonly name: "Troupe" | "MetalLB"
+  /** The prefix of the Service annotations that the controller reads. */
+  readonly annotationPrefix: string
+  /** The arguments with which `kubectl logs` finds the controller. */
+  readonly controller: readonly string[]
+  /** True if the controller understands a request for a host part. */
+  readonly hasHostParts: boolean
+  /** The `--mode` of `troupe config check` that has its rules. Absent for the default. */
+  readonly mode?: BgpMode
+}
+
 /** MetalLB's daemons. They answer no request of the command. */
 export interface MetallbDaemons {
   /** The name of each speaker's Pod, by node. */
@@ -96,12 +116,8 @@ export interface MetallbDaemons {
 
 /** MetalLB's daemons, and what they report about one Service. Older versions report less. */
 export interface MetallbState extends MetallbDaemons {
-  /** The prefix of the Service annotations that the controller reads. */
-  readonly annotationPrefix: string
   /** The Service's requests with another prefix. `DiagnosisInput.service` lacks them. */
   readonly ignoredAnnotations: ParsedService["annotations"]
-  /** True if the ServiceLB of k3s manages the Service too. */
-  readonly hasServiceLb: boolean
   /** True if the speakers may have rejected the configuration, although no object says so. */
   readonly mayBeStale: boolean
   /** The cordoned nodes, if this version announces nothing from them. */

@@ -1,6 +1,5 @@
 import type { CauseExplanation } from "./diagnosis.ts"
 import type { DiagnosisInput } from "./input.ts"
-import { getProductName } from "./text.ts"
 
 /**
  * Looks for a resource that Troupe ignores because it is in the wrong namespace.
@@ -17,7 +16,7 @@ export function findMisplacedResource(
     found && {
       cause: "resource-in-wrong-namespace",
       certainty: name === undefined ? "probable" : "certain",
-      reason: `${found.kind} ${found.name} is in namespace ${found.namespace}, but ${getProductName(input)} reads only namespace ${installNamespace}`,
+      reason: `${found.kind} ${found.name} is in namespace ${found.namespace}, but ${input.balancer.name} reads only namespace ${installNamespace}`,
       fix: [{ text: `Create the ${found.kind} in namespace ${installNamespace}` }],
     }
   )

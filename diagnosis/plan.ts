@@ -15,8 +15,10 @@ export interface ProbePlan {
   readonly announcers: readonly string[]
   /** By node name, the probes that the node's speaker runs. */
   readonly probeNames: ReadonlyMap<string, readonly ProbeName[]>
-  /** True if one of MetalLB's nodes announces the Service. Then no node probes, and only Troupe's watch. */
-  readonly hasMetallb: boolean
+  /** The announcing nodes that can watch the command's connections. */
+  readonly watchers: readonly string[]
+  /** True if no node probes, so that the client's end must decide. That is so if one of MetalLB's nodes announces the Service. */
+  readonly isClientOnly: boolean
 }
 
 /**
@@ -66,17 +68,29 @@ export function planProbes(input: DiagnosisInput): ProbePlan {
 
   const announcers = deduplicate([...(leader === undefined || announced.isStandIn ? [] : [leader]), ...routed])
   for (const node of announcers) add(node, "interfaces", "returnPath", "endpoints")
+
+  const canProbe = (node: string) => !input.metallb?.speakers.has(node)
   const all = [...(leader === undefined ? [] : [leader]), ...announced.bgp.map(({ node }) => node)]
-  if (all.some((node) => input.metallb?.speakers.has(node))) {
+  if (!all.every(canProbe)) {
     // MetalLB reports its sessions late, so the command connects even if all seem to be down.
     const possible = announcers.length > 0 ? announcers : deduplicate(all)
-    return { leader, resolvers: [], nextHops, announcers: possible, probeNames: new Map(), hasMetallb: true }
+    const watchers = possible.filter(canProbe)
+    return {
+      leader,
+      resolvers: [],
+      nextHops,
+      announcers: possible,
+      watchers,
+      probeNames: new Map(),
+      isClientOnly: true,
+    }
   }
+
   const hosts = deduplicate(endpoints.flatMap(({ nodeName }) => nodeName ?? [])).filter((node) =>
     speakers.includes(node),
   )
   if (announcers.length > 0) for (const node of hosts.slice(0, maxEndpointNodes)) add(node, "endpoints")
-  return { leader, resolvers, nextHops, announcers, probeNames, hasMetallb: false }
+  return { leader, resolvers, nextHops, announcers, watchers: announcers, probeNames, isClientOnly: false }
 }
 
 /**

@@ -71,12 +71,4 @@ export const formatSysctlName = (interfaceName: string, setting: string): string
 /** Removes duplicates and keeps the order. */
 export const deduplicate = <T>(items: readonly T[]): readonly T[] => [...new Set(items)]
 
-/** Names the load balancer that the cluster runs. */
-export const getProductName = ({ metallb }: Pick<DiagnosisInput, "metallb">): string =>
-  metallb === undefined || metallb.isMixed ? "Troupe" : "MetalLB"
-
-/** Returns the prefix for a Service annotation that a fix names. An old MetalLB reads only its former one. */
-export const getAnnotationPrefix = ({ metallb }: Pick<DiagnosisInput, "metallb">): string =>
-  metallb?.annotationPrefix ?? "metallb.io"
-
 export const getFamilyName = (address: string): string => (address.includes(":") ? "IPv6" : "IPv4")

@@ -86,7 +86,7 @@ function describePartialEffect(
 
 export function formatOutcomeLine(
   input: DiagnosisInput,
-  { hasMetallb }: ProbePlan,
+  { isClientOnly }: ProbePlan,
   checks: readonly StepCheck[],
   summary: CheckSummary,
   warnings: number,
@@ -101,7 +101,7 @@ export function formatOutcomeLine(
   const place = `at ${addresses} from ${proofs === answers ? "the nodes" : describeMachine(input)}${suffix}`
   const unrouted = checks.find(({ isUnrouted }) => isUnrouted)?.address
   // No node has confirmed more than that.
-  const verb = hasMetallb ? "answers" : "works"
+  const verb = isClientOnly ? "answers" : "works"
   if (proofs !== own || unrouted === undefined) return `${key} ${verb} ${place}`
   return `${key} ${verb} over ${getFamilyName(addresses)} ${place}; ${getFamilyName(unrouted)} was not tested`
 }

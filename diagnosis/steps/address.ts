@@ -15,7 +15,7 @@ import { findMisplacedResource } from "../misplaced.ts"
 import { formatPoolEdit } from "../pool-edit.ts"
 import { buildFailedCheck, buildPassedCheck, suggestConfigCheck, suggestCreation } from "../checks.ts"
 import type { DiagnosisInput } from "../input.ts"
-import { getAnnotationPrefix, listServiceAddresses, formatList, deduplicate, inflect } from "../text.ts"
+import { listServiceAddresses, formatList, deduplicate, inflect } from "../text.ts"
 import { apiGroup } from "../../common/api-group.ts"
 import { checkRequest } from "./metallb/requests.ts"
 
@@ -107,11 +107,8 @@ function explainInvalidPools(input: DiagnosisInput, errors: readonly string[]): 
   }
 }
 
-/** The Events in which MetalLB's controller says why it assigns no address. */
-const failureReasons = new Set(["AllocationFailed", "LoadBalancerFailed", "InternalError"])
-
 function explainUnwrittenStatus(
-  { service, installNamespace, refusedWrite, metallb }: DiagnosisInput,
+  { service, installNamespace, refusedWrite, failureEvent: failure, balancer }: DiagnosisInput,
   wanted: readonly string[],
 ): DiagnosisFinding {
   const effect = describeMissingAddress(service.key)
@@ -128,7 +125,7 @@ function explainUnwrittenStatus(
         },
       ],
     }
-  const failure = metallb?.events.find(({ reason }) => failureReasons.has(reason))
+
   return {
     cause: "controller-does-not-write",
     certainty: "probable",
@@ -145,7 +142,7 @@ function explainUnwrittenStatus(
     fix: [
       {
         text: "Check the controller's log",
-        run: shell`kubectl -n ${installNamespace} logs ${metallb?.controller ?? ["-l", "component=controller"]} --tail=50`,
+        run: shell`kubectl -n ${installNamespace} logs ${balancer.controller} --tail=50`,
       },
     ],
   }
@@ -246,7 +243,7 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Caus
           reason: `the requested pool ${quoteText(refusal.pool)} does not exist in namespace ${installNamespace}`,
           fix: [
             {
-              text: `Set the annotation ${getAnnotationPrefix(input)}/address-pool to an existing pool. To list the pools, run`,
+              text: `Set the annotation ${input.balancer.annotationPrefix}/address-pool to an existing pool. To list the pools, run`,
               run: shell`kubectl -n ${installNamespace} get ipaddresspools`,
             },
           ],
@@ -270,7 +267,7 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Caus
         fix: [
           {
             text:
-              refusal.addresses.some(isHostPart) && input.metallb?.controller === undefined
+              refusal.addresses.some(isHostPart) && input.balancer.hasHostParts
                 ? `A host part needs a pool with the annotation ${apiGroup}/keep-host-bits, and must lie in that pool's ranges`
                 : "Request another address, or add it to a pool",
             run: formatPoolEdit(input),
@@ -294,7 +291,7 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Caus
         reason: `the requested address is in use by ${formatList(refusal.others)}`,
         fix: [
           {
-            text: `Request another address, or give both Services the same ${getAnnotationPrefix(input)}/allow-shared-ip annotation and different ports`,
+            text: `Request another address, or give both Services the same ${input.balancer.annotationPrefix}/allow-shared-ip annotation and different ports`,
           },
         ],
       }
@@ -328,7 +325,9 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Caus
       return {
         cause: "request-invalid",
         reason: `the requested host part ${refusal.address} fits the pools ${formatList(refusal.pools)}`,
-        fix: [{ text: `Name one of them in the annotation ${getAnnotationPrefix(input)}/address-pool`, run: edit }],
+        fix: [
+          { text: `Name one of them in the annotation ${input.balancer.annotationPrefix}/address-pool`, run: edit },
+        ],
       }
     case "none-available":
     case "requested-twice":
@@ -360,7 +359,7 @@ function explainUnshared(input: DiagnosisInput, names: readonly string[], full: 
     reason: `${full.reason}, and no Service there has the sharing key ${quoteText(terms.sharing)}`,
     fix: [
       {
-        text: `To share an address, give the Service that has it the same ${getAnnotationPrefix(input)}/allow-shared-ip annotation`,
+        text: `To share an address, give the Service that has it the same ${input.balancer.annotationPrefix}/allow-shared-ip annotation`,
       },
     ],
   }
@@ -429,7 +428,7 @@ function explainNoPool(input: DiagnosisInput, reasons: readonly AllocationReason
       fix: [
         {
           text: `If this Service is meant to be reachable in pool ${manual[0]}, request the pool`,
-          run: shell`kubectl -n ${service.namespace} annotate service ${service.name} ${getAnnotationPrefix(input)}/address-pool=${manual[0] ?? ""}`,
+          run: shell`kubectl -n ${service.namespace} annotate service ${service.name} ${input.balancer.annotationPrefix}/address-pool=${manual[0] ?? ""}`,
         },
       ],
     }

@@ -41,7 +41,8 @@ function checkAnnouncers(input: DiagnosisInput, plan: ProbePlan): readonly Servi
     const fix = [{ text: "Try again when that speaker is back, or after --restart-time has moved the address" }]
     return [buildUnknownCheck({ node }, message, { fix }), ...more]
   }
-  const faults = input.metallb?.speakers.has(node) ? checkLayer2Reports(input, node) : []
+
+  const faults = checkLayer2Reports(input, node)
   if (faults.length > 0) return [...faults, ...more]
   const standby = listCandidates(verdicts.get(node)).filter((other) => other !== node)
   return [
@@ -73,13 +74,13 @@ function checkUnused(input: DiagnosisInput, protocol: AnnouncementProtocol): rea
   ]
 }
 
-function checkSessions(input: DiagnosisInput, { nextHops, hasMetallb }: ProbePlan): readonly ServiceCheck[] {
+function checkSessions(input: DiagnosisInput, { nextHops, isClientOnly }: ProbePlan): readonly ServiceCheck[] {
   const { sessions = [], service, announced } = input
   // Only the first node's sessions are probed. The one that it lost last has carried the Service's traffic.
   const [first] = sessions
     .filter(({ node }) => node === sessions[0]?.node)
     .sort((a, b) => (b.lostMs ?? 0) - (a.lostMs ?? 0))
-  if (nextHops.length === 0 && hasMetallb && hasRoutedReply(input))
+  if (nextHops.length === 0 && isClientOnly && hasRoutedReply(input))
     return [buildPassedCheck({}, "the address is routed")]
   if (nextHops.length === 0 && first !== undefined) return [buildFailedCheck({}, explainSessionsDown(input, first))]
   const condition = service.conditions?.[reachableCondition.type]

@@ -100,7 +100,7 @@ export function classifySuccess(
   if (all.some(({ node, made }) => node === "" && isUnseen(input, plan, made)))
     return mac && isForeignTo([...input.nodes.keys()]) ? { kind: "stranger-connected", mac } : { kind: "unseen", mac }
   const located = all.filter(({ node }) => node !== "")
-  if (plan.hasMetallb && located.length < all.length) {
+  if (plan.isClientOnly && located.length < all.length) {
     const count = served.filter(({ made }) => made.ending !== "silent").length
     return count === 0 ? { kind: "half-open" } : { kind: "answered", count }
   }

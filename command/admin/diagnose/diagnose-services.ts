@@ -91,7 +91,7 @@ export async function diagnoseServices(name: string | undefined, request: Diagno
         if (input === undefined && key === service) throw new UserError(`there is no Service ${key}`)
         // Skip a Service that has been deleted since the diagnosis began.
         if (input === undefined) return void (attempts.delete(key) && keys.delete(key))
-        const unreachable = input.metallb && planProbes(input).hasMetallb ? undefined : gathered.unreachable
+        const unreachable = planProbes(input).isClientOnly ? undefined : gathered.unreachable
         const skipped = request.probe === false ? "--no-probe" : unreachable
         const earlier = attempts.get(key) ?? []
         const found =
@@ -122,7 +122,7 @@ async function probeAndDiagnose(
   previous: Diagnosis | undefined,
 ): Promise<Diagnosis> {
   const fromState = diagnose(input)
-  const { probeNames, hasMetallb } = planProbes(input)
-  if (fromState.state === "unmanaged" || (probeNames.size === 0 && !hasMetallb)) return fromState
+  const { probeNames, isClientOnly } = planProbes(input)
+  if (fromState.state === "unmanaged" || (probeNames.size === 0 && !isClientOnly)) return fromState
   return diagnose({ ...input, network: await prober.probe(input, previous) })
 }

@@ -89,7 +89,7 @@ export class SpeakerProber {
 
   /** Reads the client's neighbor cache, which stands in for the probes that MetalLB's nodes cannot make. */
   async #readNeighbors(input: DiagnosisInput, solicited: readonly string[]) {
-    if (!planProbes(input).hasMetallb || planConnections(input).length === 0) return undefined
+    if (!planProbes(input).isClientOnly || planConnections(input).length === 0) return undefined
     return this.#client?.readNeighbors(listServiceAddresses(input), solicited)
   }
 

@@ -1,6 +1,8 @@
 import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
 import { compileUsable } from "../../../config/compile.ts"
+import { deduplicate } from "../../../diagnosis/text.ts"
 import { checkSources, listSources } from "../address-sources.ts"
+import type { BalancerView } from "./balancer-view.ts"
 import { collectClocks } from "./clocks.ts"
 import type { ClusterState } from "./cluster-state.ts"
 import { areSourcesOff } from "../manifests/load-balancer-class.ts"
@@ -14,97 +16,44 @@ import {
   type RestartCost,
 } from "./configuration.ts"
 import { type PodHealth, readPodHealth, selectWorkloads } from "./pods.ts"
-import { checkSessions, checkSpeakers, type SessionHealth } from "./speakers.ts"
-import { suggestConfigCheck } from "../../../diagnosis/checks.ts"
-import { findMetallb } from "../metallb/installation.ts"
+import { checkSessions, checkSpeakers, type SessionHealth, type SpeakerAnswers } from "./speakers.ts"
+
+export interface InstallationHealth extends Pick<Installation, "running" | "controller"> {
+  readonly findings: readonly HealthFinding[]
+  /** The errors of the configuration, for the diagnosis of a Service. */
+  readonly errors: readonly string[]
+}
 
 /** Lists the findings about Troupe itself, its nodes and its sessions, causes before their effects. */
 export function assessInstallation(
   state: ClusterState,
-  cluster: ParsedCluster,
+  view: BalancerView,
   listKind: Installation["listKind"],
   sessions: readonly SessionHealth[],
-  configurationErrors: readonly string[],
-): Pick<Installation, "running" | "controller"> & {
-  readonly findings: readonly HealthFinding[]
-  /** The errors that the daemons report, or else `configurationErrors`. */
-  readonly errors: readonly string[]
-} {
-  const { nodes, configuration } = cluster
-  const { installNamespace, statuses, hasAllPods = false, leader } = state
-  const clocks = collectClocks(state)
-  const pods = readPodHealth(listKind("Pod"), listKind("Event"), clocks)
-  const speakers = pods.filter(({ component }) => component === "speaker")
-  const answers = state.polled ?? state
-  const asked = new Set([
-    ...answers.statuses.map(({ node }) => node),
-    ...(answers.isForbidden ? [] : answers.silent.keys()),
-  ])
-  const partial = findPartialSpeakers(listKind, configuration).difference(asked)
-  const told = readCost(answers.statuses)
-  const restarted = [...told.restarted, ...partial].sort()
-  const ready = speakers.filter(({ isReady }) => isReady)
-  const seen = new Set(
-    [...ready, ...statuses].map(({ node }) => node).concat(told.omissions === "all" ? [] : restarted),
-  )
-  const running = hasAllPods || speakers.length + seen.size > 0 ? seen : undefined
-  const controller = assessController(state, pods)
-  const installation = { installNamespace, clocks, leader, listKind, nodes, pods, running, restarted, controller }
+): InstallationHealth {
+  const cluster = view.forSpeakers
+  const installation = readInstallation(state, cluster, listKind)
+  const { installNamespace, nodes, running, controller } = installation
+  const computed = listComputedErrors(state, view)
+  const exact = view.hasExactErrors ? computed : []
+
   const absence = checkPresence(state, installation)
-  if (absence?.kind === "not-installed") return { findings: [absence], running, controller, errors: [] }
+  if (absence?.kind === "not-installed") return { findings: [absence], running, controller, errors: exact }
+
   const byNodes = absence === undefined ? checkNodes(installation) : [absence]
   const noSpeaker = running?.size === 0
   const down = new Set(noSpeaker ? nodes.keys() : byNodes.flatMap((finding) => finding.nodes ?? []))
   // The BGPSessionStates and ConfigurationStates of a speaker that is down are stale.
   const isCurrent = (node: string) =>
-    statuses.some((status) => status.node === node) || (!down.has(node) && (running?.has(node) ?? true))
-  const reported = listReportedErrors(listKind).flatMap(({ node, text }) =>
-    node === "" || isCurrent(node) ? text : [],
-  )
-  // Only a speaker's own answer names the object and the field.
-  const rejected = answers.statuses.flatMap((status) => status.configuration.errors)
-  const errors = [rejected, reported].find((list) => list.length > 0) ?? configurationErrors
-  // MetalLB may report no session at all.
-  const isExpected = (running?.size ?? 0) > 0 && errors.length === 0 && !speakers.some((pod) => pod.isMetallb)
-  const unreported = configuration.peers
-    .filter(
-      ({ name, spec }) => isExpected && !spec.nodeSelectors?.length && !sessions.some(({ peer }) => peer === name),
-    )
-    .map(
-      ({ name: peer }): HealthFinding => ({
-        kind: "unchecked",
-        result: "unknown",
-        message: `no speaker reports a BGP session to ${peer}`,
-        peer,
-      }),
-    )
-  // A speaker that says why it is not ready needs no second finding.
-  const hasReason = (node: string) =>
-    statuses.some((one) => one.node === node && (one.gossipError !== undefined || (one.lacksNetRaw && one.layer2Duty)))
-  const isExplained = ({ kind, nodes: names = [] }: HealthFinding) => kind === "speaker-down" && names.every(hasReason)
-  const metallb = findMetallb(listKind("Pod"), installNamespace)
-  // Without a speaker's answer, the resources tell the cost. They do not show an error in a Secret.
-  function estimateCost(): RestartCost | undefined {
-    const omissions = metallb?.speakers.size ? "all" : compileUsable(configuration, {}).omissions
-    const mayBeStale = listReportedErrors(listKind).some(({ node }) => node !== "" && !asked.has(node))
-    return omissions !== undefined || mayBeStale ? { omissions, restarted, isKept: ready.length > 0 } : undefined
-  }
-  const cost = rejected.length > 0 || errors.length === 0 ? { ...told, restarted } : estimateCost()
+    state.statuses.some((status) => status.node === node) || (!down.has(node) && (running?.has(node) ?? true))
 
+  const answers = state.polled ?? state
+  const invalid = assessConfiguration(installation, answers, view, computed, isCurrent)
   const findings = [
     ...checkController(installation),
-    ...byNodes.filter((finding) => !isExplained(finding)),
-    ...(state.findings ?? []).map((finding) =>
-      finding.kind === "webhook-unreachable" && controller === "does-not-run"
-        ? { ...finding, fix: [{ text: "The controller serves the webhook, so repair the controller first" }] }
-        : finding,
-    ),
-    ...checkConfiguration(errors, cost).map((finding) =>
-      // An old MetalLB has no ConfigurationStates to show.
-      metallb !== undefined && reported.length === 0
-        ? { ...finding, fix: [suggestConfigCheck({ installNamespace, metallb })] }
-        : finding,
-    ),
+    ...byNodes.filter((finding) => !isExplained(finding, state)),
+    ...listRequestFindings(state, installation),
+    ...invalid.findings,
     ...checkSpeakers(answers, down),
     ...checkSessions(sessions.filter(({ node }) => isCurrent(node))),
     ...checkSources(
@@ -113,9 +62,109 @@ export function assessInstallation(
       installNamespace,
       areSourcesOff(listKind("Pod"), installNamespace),
     ),
-    ...unreported,
+    ...(invalid.errors.length === 0 ? checkUnreportedPeers(installation, cluster, sessions) : []),
   ]
-  return { findings, running, controller, errors }
+  return { findings, running, controller, errors: exact.length > 0 ? exact : deduplicate(invalid.errors) }
+}
+
+/** Finds out which daemons run, from their Pods and their answers. */
+function readInstallation(
+  state: ClusterState,
+  { nodes, configuration }: ParsedCluster,
+  listKind: Installation["listKind"],
+): Installation {
+  const { installNamespace, statuses, hasAllPods = false, leader } = state
+  const clocks = collectClocks(state)
+  const pods = readPodHealth(listKind("Pod"), listKind("Event"), clocks)
+
+  const answers = state.polled ?? state
+  const partial = findPartialSpeakers(listKind, configuration).difference(listAskedNodes(answers))
+  const told = readCost(answers.statuses)
+  const restarted = [...told.restarted, ...partial].sort()
+
+  const speakers = pods.filter(({ component }) => component === "speaker")
+  const ready = speakers.filter(({ isReady }) => isReady)
+  const seen = new Set(
+    [...ready, ...statuses].map(({ node }) => node).concat(told.omissions === "all" ? [] : restarted),
+  )
+  const running = hasAllPods || speakers.length + seen.size > 0 ? seen : undefined
+
+  const controller = assessController(state, pods)
+  return { installNamespace, clocks, leader, listKind, nodes, pods, running, restarted, controller }
+}
+
+const listAskedNodes = ({ statuses, silent, isForbidden }: SpeakerAnswers): ReadonlySet<string> =>
+  new Set([...statuses.map(({ node }) => node), ...(isForbidden ? [] : silent.keys())])
+
+/** Lists the errors that the speakers have just named, or else those that they should find. */
+function listComputedErrors({ statuses }: ClusterState, { errors }: BalancerView): readonly string[] {
+  const rejected = deduplicate(statuses.flatMap(({ configuration }) => configuration.errors))
+  return rejected.length > 0 ? rejected : errors.map(({ object, text }) => `${object.kind} ${object.name}: ${text}`)
+}
+
+/** Returns the errors that the daemons report, or else the `computed` ones, and the finding that says what they cost. */
+function assessConfiguration(
+  { listKind, pods, restarted }: Installation,
+  answers: SpeakerAnswers,
+  { forSpeakers, rejectsAll, errorAdvice }: BalancerView,
+  computed: readonly string[],
+  isCurrent: (node: string) => boolean,
+): Pick<InstallationHealth, "errors" | "findings"> {
+  const reported = listReportedErrors(listKind).flatMap(({ node, text }) =>
+    node === "" || isCurrent(node) ? text : [],
+  )
+  // Only a speaker's own answer names the object and the field.
+  const rejected = answers.statuses.flatMap((status) => status.configuration.errors)
+  const errors = [rejected, reported].find((list) => list.length > 0) ?? computed
+  if (errors.length === 0) return { errors, findings: [] }
+
+  // Without a speaker's answer, the resources tell the cost. They do not show an error in a Secret.
+  function estimateCost(): RestartCost | undefined {
+    const omissions = rejectsAll ? "all" : compileUsable(forSpeakers.configuration, {}).omissions
+    const asked = listAskedNodes(answers)
+    const mayBeStale = listReportedErrors(listKind).some(({ node }) => node !== "" && !asked.has(node))
+    const isKept = pods.some(({ component, isReady }) => component === "speaker" && isReady)
+    return omissions !== undefined || mayBeStale ? { omissions, restarted, isKept } : undefined
+  }
+
+  const cost = rejected.length > 0 ? { ...readCost(answers.statuses), restarted } : estimateCost()
+  const findings = checkConfiguration(errors, cost)
+  if (errorAdvice === undefined || reported.length > 0) return { errors, findings }
+  return { errors, findings: findings.map((finding) => ({ ...finding, fix: [errorAdvice] })) }
+}
+
+/** A speaker that says why it is not ready needs no second finding. */
+function isExplained({ kind, nodes = [] }: HealthFinding, { statuses }: ClusterState): boolean {
+  const hasReason = (node: string) =>
+    statuses.some((one) => one.node === node && (one.gossipError !== undefined || (one.lacksNetRaw && one.layer2Duty)))
+  return kind === "speaker-down" && nodes.every(hasReason)
+}
+
+/** Lists the findings that needed a request of their own. */
+const listRequestFindings = ({ findings = [] }: ClusterState, { controller }: Installation): readonly HealthFinding[] =>
+  findings.map((finding) =>
+    finding.kind === "webhook-unreachable" && controller === "does-not-run"
+      ? { ...finding, fix: [{ text: "The controller serves the webhook, so repair the controller first" }] }
+      : finding,
+  )
+
+/** Reports each BGPPeer that selects all nodes, and yet has no session. */
+function checkUnreportedPeers(
+  { pods, running }: Installation,
+  { configuration }: ParsedCluster,
+  sessions: readonly SessionHealth[],
+): readonly HealthFinding[] {
+  // MetalLB may report no session at all.
+  if (!running?.size || pods.some(({ component, isMetallb }) => component === "speaker" && isMetallb)) return []
+
+  return configuration.peers
+    .filter(({ name, spec }) => !spec.nodeSelectors?.length && !sessions.some(({ peer }) => peer === name))
+    .map(({ name: peer }) => ({
+      kind: "unchecked",
+      result: "unknown",
+      message: `no speaker reports a BGP session to ${peer}`,
+      peer,
+    }))
 }
 
 /** Without any speaker, another program may announce the addresses. That is no failure, and nothing more can be said. */

@@ -5,7 +5,7 @@ import { findIgnoredRequests } from "../../../diagnosis/ignored.ts"
 import { formatList, listServiceAddresses } from "../../../diagnosis/text.ts"
 import type { DiagnosisIndex } from "../diagnose/diagnosis-index.ts"
 import type { DiagnosisInput } from "../../../diagnosis/input.ts"
-import { hasUnknownSessions } from "../../../diagnosis/steps/metallb/reports.ts"
+import { hasUnknownSessions, suggestMetricsAccess } from "../../../diagnosis/steps/metallb/reports.ts"
 import { findAbsence } from "../../../diagnosis/steps/troupe.ts"
 
 /** What is wrong with one Service. `line` names it, and `reason` does not. */
@@ -50,9 +50,7 @@ function findDoubts(input: DiagnosisInput): readonly ServiceFault[] {
   if (input.isConfirmed && !hasUnknownSessions(input)) return []
   const service = input.service.key
   const reason = input.isConfirmed ? "the state of the BGP sessions is unknown" : "no speaker confirms the announcement"
-  const text =
-    "This version of MetalLB reports more in its metrics. To read them, you need the permission to get pods/proxy, and the API server must reach the speakers' metrics ports (7472 and 7473 by default)"
-  const fix = input.metallb?.lacksMetrics ? [{ text }] : []
+  const fix = suggestMetricsAccess(input)
   return [{ kind: "unchecked", result: "unknown", service, line: `${service}: ${reason}`, reason, fix }]
 }
 

@@ -32,7 +32,7 @@ import type { NodeSession } from "../../../diagnosis/input.ts"
 import type { SourceObject } from "../../../config/address-source/source.ts"
 import { explainSources, listSources } from "../address-sources.ts"
 import { indexByKind } from "../../../kubernetes/objects.ts"
-import { findMetallb, toMetallbView } from "../metallb/installation.ts"
+import { findMetallb, applyInstalledRules } from "../metallb/installation.ts"
 import { AllocationSimulator } from "./allocation.ts"
 import { predictAnnouncements, type ActiveConfiguration, compileActiveConfig } from "./announcements.ts"
 import { checkConfiguration, findPartialSpeakers, readCost } from "../health/configuration.ts"
@@ -106,15 +106,19 @@ export function createExplainer(
 ): (key: ServiceKey) => ServiceExplanation | undefined {
   const asWritten = parseClusterObjects(objects, options.installNamespace)
   const listKind = indexByKind(objects.values())
-  const metallb = findMetallb(listKind("Pod"), options.installNamespace)
-  const parsed = metallb === undefined ? asWritten : toMetallbView(asWritten, metallb)
+  const { forSpeakers, forController } = applyInstalledRules(
+    asWritten,
+    findMetallb(listKind("Pod"), options.installNamespace),
+  )
+
   const pods = readPodHealth([...objects.values()]).filter(({ component }) => component === "speaker")
   const ready = new Set(pods.flatMap(({ node, isReady }) => (isReady ? node : [])))
-  const speakers = ready.union(findPartialSpeakers(listKind, parsed.configuration))
-  const parsedObjects = options.hasAllPods === true ? { ...parsed, speakers } : parsed
+  const speakers = ready.union(findPartialSpeakers(listKind, forSpeakers.configuration))
+  const parsedObjects = options.hasAllPods === true ? { ...forSpeakers, speakers } : forSpeakers
+
   const allocation = new AllocationSimulator({ ...options, namespace: options.installNamespace, objects })
-  const allocated = metallb?.controller === undefined ? asWritten : parsed
-  const errors = allocation.start(allocated.services.values(), allocated.configuration)
+  const errors = allocation.start(forController.services.values(), forController.configuration)
+
   const active = compileActiveConfig(parsedObjects, options.installNamespace)
   const reported = readReportedStatus(objects.values())
   const sources = listSources(objects.values(), options.installNamespace)

@@ -8,9 +8,9 @@ import type { DiagnosisInput } from "../../input.ts"
 import { formatList, listServiceAddresses } from "../../text.ts"
 
 /** Names each annotation that this version does not read, unless the Service has it with the old prefix too. */
-export function describeIgnoredAnnotations({ metallb, service }: DiagnosisInput): readonly string[] {
+export function describeIgnoredAnnotations({ metallb, balancer, service }: DiagnosisInput): readonly string[] {
   return Object.keys(metallb?.ignoredAnnotations ?? {}).flatMap((key) => {
-    const read = key.replace("metallb.io", metallb?.annotationPrefix ?? "")
+    const read = key.replace("metallb.io", balancer.annotationPrefix)
     return read in service.annotations
       ? []
       : `MetalLB ${metallb?.version} ignores the annotation ${key}. It reads only ${read}`
@@ -32,7 +32,7 @@ export function checkRequest(input: DiagnosisInput): readonly ServiceCheck[] {
           evidence: ignored,
           fix: [
             {
-              text: `Write the annotation with the prefix ${metallb.annotationPrefix}/. The Service then gives up its current address`,
+              text: `Write the annotation with the prefix ${input.balancer.annotationPrefix}/. The Service then gives up its current address`,
             },
           ],
         }

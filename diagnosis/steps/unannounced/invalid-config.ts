@@ -1,7 +1,7 @@
 import { suggestConfigCheck } from "../../checks.ts"
 import type { DiagnosisFinding } from "../../diagnosis.ts"
 import type { DiagnosisInput } from "../../input.ts"
-import { suggestSpeakerLog } from "../metallb/reports.ts"
+import { suggestStaleCheck } from "../metallb/reports.ts"
 
 /** Blames the configuration's errors. A speaker may have kept an older configuration, or left a part of this one out. */
 export const explainInvalidConfig = (input: DiagnosisInput): Omit<DiagnosisFinding, "effect"> => ({
@@ -9,5 +9,5 @@ export const explainInvalidConfig = (input: DiagnosisInput): Omit<DiagnosisFindi
   reason: "the configuration is invalid, so the speakers do not advertise the address",
   measured: "the speakers have rejected what the address needs",
   evidence: input.configurationErrors.slice(0, 5),
-  fix: [...(input.metallb?.mayBeStale ? suggestSpeakerLog(input) : []), suggestConfigCheck(input)],
+  fix: [...suggestStaleCheck(input), suggestConfigCheck(input)],
 })

@@ -3,7 +3,7 @@ import { describeLayer2Reason, type Layer2Reason } from "../../../decisions/anno
 import type { ServiceVerdict } from "../../../decisions/announcement/service.ts"
 import type { DiagnosisFinding } from "../../diagnosis.ts"
 import type { DiagnosisInput } from "../../input.ts"
-import { getAnnotationPrefix, formatList } from "../../text.ts"
+import { formatList } from "../../text.ts"
 import { describeMissingInterface } from "../interfaces.ts"
 import { explainIneligibleNodes } from "./nodes.ts"
 import { listLayer2Reasons } from "./reasons.ts"
@@ -46,7 +46,7 @@ export function explainNoLayer2(
       fix: [
         { text: "Remove serviceSelectors from the L2Advertisement", run: edit },
         {
-          text: `Alternatively, stop sharing the address: remove the annotation ${getAnnotationPrefix(input)}/allow-shared-ip from the Service`,
+          text: `Alternatively, stop sharing the address: remove the annotation ${input.balancer.annotationPrefix}/allow-shared-ip from the Service`,
         },
       ],
     }
