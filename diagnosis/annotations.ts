@@ -24,6 +24,7 @@ export function findAnnotationWarnings(
   )
   const misplaced = Object.keys(labels).filter((key) => supported.has(key) && annotations[key] === undefined)
   const hostname = annotations[hostnameAnnotation]
+
   return [
     ...(hostname !== undefined && validateName("label", hostname) !== undefined
       ? [`the annotation ${hostnameAnnotation} has no effect. It must be one DNS label, in lower case`]

@@ -21,6 +21,7 @@ export function combineAttempts(earlier: Diagnosis, later: Diagnosis): Diagnosis
   const failure = earlier.checks.find(({ result }) => result === "failed")
   // A pass is only repeated after a failure, and it carries the warning about that.
   if (failure === undefined) return earlier.state === "works" && later.state === "works" ? earlier : later
+
   const repeated = later.checks.filter((check) =>
     (["step", "address", "protocol", "port", "node"] as const).every((field) => check[field] === failure[field]),
   )
@@ -29,6 +30,7 @@ export function combineAttempts(earlier: Diagnosis, later: Diagnosis): Diagnosis
   const isUnconfirmed =
     repeated.some(({ result }) => result === "unknown") && !repeated.some(({ result }) => result === "failed")
   if (isUnconfirmed || later.skippedReason !== undefined) return earlier
+
   if (later.state === "broken") return later
   return {
     ...later,

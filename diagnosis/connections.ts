@@ -134,6 +134,7 @@ export type Sighting = ObservedHandshake & { readonly node: string }
 export function listSightings(input: DiagnosisInput, connection: ClientConnection): readonly Sighting[] {
   const { source, outcome } = connection
   if (source === undefined) return []
+
   const all = input.speakers.flatMap((node) =>
     (getObservation(input, node, "handshakes")?.handshakes ?? [])
       .filter((seen) => isSameTarget(seen, connection))
@@ -141,11 +142,13 @@ export function listSightings(input: DiagnosisInput, connection: ClientConnectio
   )
   const exact = all.filter((seen) => seen.source === source.address && seen.sourcePort === source.port)
   if (exact.length > 0) return exact
+
   // A client that hears nothing repeats its SYN.
   const others = all.filter(({ fromProbePort, syns }) => !fromProbePort && (outcome !== "silent" || syns > 1))
   const samePort = others.filter(({ sourcePort }) => sourcePort === source.port)
   // No router translates between neighbors, so the rest is from other clients.
   if (samePort.length > 0 || isOnLink(input, connection)) return samePort
+
   const fitting = others.filter(
     ({ reply }) => outcome === "silent" || (reply?.accepted === true) === (outcome === "accepted"),
   )

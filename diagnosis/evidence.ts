@@ -41,6 +41,7 @@ function isOutranked(input: DiagnosisInput, check: StepCheck, all: readonly Step
       protocol === wanted &&
       (check.client === undefined || check.client === client),
   )
+
   // The port of an endpoint is not the Service's.
   const ports =
     check.port === undefined || check.step === "endpoints"
@@ -59,6 +60,7 @@ function isRefuted(input: DiagnosisInput, check: StepCheck, all: readonly StepCh
   const { layer2, bgp } = input.announced
   const entrances = deduplicate(bgp.flatMap(({ peers }) => peers)).length + Number(layer2 !== undefined)
   if (entrances > 1 && (check.step === "found" || check.peer !== undefined)) return false
+
   // A neighbor cache lets connections succeed long after ARP or NDP has broken.
   const hasResolved = listConnections(input).some(
     (made) => made.address === check.address && getNeighborMac(input, made) && !made.wasCached,
@@ -67,14 +69,16 @@ function isRefuted(input: DiagnosisInput, check: StepCheck, all: readonly StepCh
   return isOutranked(input, check, check.node === undefined ? all : all.filter(({ node }) => node === check.node))
 }
 
+interface WeighedChecks {
+  readonly checks: readonly StepCheck[]
+  readonly warnings: readonly string[]
+}
+
 /**
  * Applies the order. A failure that is refuted becomes a warning, and one on another path a partial fault. The past is a
  * failure only if nothing fails now.
  */
-export function weighChecks(
-  input: DiagnosisInput,
-  all: readonly StepCheck[],
-): { readonly checks: readonly StepCheck[]; readonly warnings: readonly string[] } {
+export function weighChecks(input: DiagnosisInput, all: readonly StepCheck[]): WeighedChecks {
   const passed = all.filter(({ result }) => result === "passed")
   const outranked = new Set(
     all.filter(
@@ -82,42 +86,56 @@ export function weighChecks(
     ),
   )
   const refuted = new Set([...outranked].filter((check) => isRefuted(input, check, passed)))
+
   // A probe that fails on a node that works says nothing by failing in the same way on the other nodes.
   const getSymptom = ({ finding, address, port }: StepCheck) => `${finding?.cause} ${address} ${port}`
   const falseSymptoms = new Set([...refuted].map(getSymptom))
   const clientFailures = all.filter(({ step, result }) => step === "client" && result === "failed")
   const warnings = new Map<string, string>()
-  const checks = all.map((check): StepCheck => {
+
+  function weigh(check: StepCheck): StepCheck {
     const unrouted = all.find(({ isUnrouted, address }) => isUnrouted && address === check.address)
     if (check.needsClient && unrouted?.untestable && passed.some(({ step }) => step === "client"))
       return { ...check, untestable: unrouted.untestable }
     // The client's failure at this port answers the doubt about the probe through the router.
     if (check.needsClient && check.peer && clientFailures.some((one) => isSameTarget(one, check)))
       return { ...check, result: "not-applicable" }
-    if (!outranked.has(check)) return check
+    return outranked.has(check) ? weighOutranked(check) : check
+  }
+
+  function weighOutranked(check: StepCheck): StepCheck {
     const { finding, advice: _, ...rest } = check
     const { message, step } = check
-    const settled: StepCheck = { ...rest, result: "not-applicable" }
     if (finding !== undefined && !falseSymptoms.has(getSymptom(check)))
       return {
         ...check,
         finding: { ...finding, effect: describeUnreliable(input.service.key, listAddresses(input, check)) },
       }
+
     // Where some of the client's connections fail, a probe that fails too is no news.
     const isKnown = clientFailures.some(({ address }) => address === check.address)
     if (finding !== undefined && (finding.isPast || !isKnown))
       warnings.set(getSymptom(check), finding.isPast ? message : `the address accepts connections, although ${message}`)
     else if (check.isWarning) warnings.set(message, message)
+
+    const settled: StepCheck = { ...rest, result: "not-applicable" }
     const path = check.peer === undefined ? toSomeNodes : `through ${check.peer}`
     return refuted.has(check) ? settled : { step, ...buildUntestableCheck(settled, ["path", path], message) }
-  })
+  }
+
+  const checks = all.map(weigh)
+  return demotePast({ checks, warnings: [...warnings.values()] })
+}
+
+/** Turns the failures of the past into warnings if something fails now. */
+function demotePast({ checks, warnings }: WeighedChecks): WeighedChecks {
   const isFailingNow = checks.some(({ finding, isUnreached }) => isUnreached || (finding && !finding.isPast))
   const past = checks.filter(({ finding }) => isFailingNow && finding?.isPast)
   return {
     checks: checks.map((check) =>
       past.includes(check) ? { step: check.step, result: "not-applicable", message: check.message } : check,
     ),
-    warnings: [...warnings.values(), ...past.map(({ message }) => message)],
+    warnings: [...warnings, ...past.map(({ message }) => message)],
   }
 }
 

@@ -32,19 +32,20 @@ export function selectPathFindings({
   endpoints,
 }: DiagnosisInput): readonly HealthFinding[] {
   if (findings.length === 0) return findings
+
   const { l2Advertisements = [], bgpAdvertisements = [] } = pool ?? {}
   const isOnPath = (node: string) =>
     node === announced.layer2?.node ||
     [...l2Advertisements, ...bgpAdvertisements].some(({ nodes }) => nodes.has(node)) ||
     endpoints.some(({ nodeName }) => nodeName === node)
   const isUsed = (peer: string) => bgpAdvertisements.some(({ peers }) => peers.length === 0 || peers.includes(peer))
-  return findings.filter(
-    ({ result, nodes, peer, pool: name, services }) =>
-      result !== "forbidden" &&
-      ((name ?? services) === undefined ||
-        pool?.name.split(",").includes(name ?? "") ||
-        services?.includes(service.key)) &&
-      (nodes?.some(isOnPath) ?? true) &&
-      (peer === undefined || isUsed(peer)),
-  )
+
+  function isAboutService({ pool: name, services }: HealthFinding) {
+    if (name === undefined && services === undefined) return true
+    return pool?.name.split(",").includes(name ?? "") || services?.includes(service.key)
+  }
+
+  return findings
+    .filter((finding) => finding.result !== "forbidden" && isAboutService(finding))
+    .filter(({ nodes, peer }) => (nodes?.some(isOnPath) ?? true) && (peer === undefined || isUsed(peer)))
 }

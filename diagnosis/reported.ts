@@ -80,12 +80,13 @@ export function preferReported(
   const reports = selectPathFindings(input)
   for (const { kind, explains, cause = finding.cause, advice, describe } of explanations) {
     if (!explains.includes(finding.cause)) continue
-    for (const { message, nodes = [], fix = advice ? [{ text: advice }] : [] } of reports.filter(
-      (report) => report.kind === kind,
-    )) {
-      const node = nodes.find((name) => suspects.includes(name))
-      if (node !== undefined)
-        return { ...finding, cause, reason: describe(node), evidence: [message], candidates: [], fix, commands: [] }
+
+    for (const report of reports) {
+      const node = report.kind === kind ? report.nodes?.find((name) => suspects.includes(name)) : undefined
+      if (node === undefined) continue
+
+      const { message, fix = advice ? [{ text: advice }] : [] } = report
+      return { ...finding, cause, reason: describe(node), evidence: [message], candidates: [], fix, commands: [] }
     }
   }
   return finding

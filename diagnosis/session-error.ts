@@ -61,6 +61,7 @@ export function classifyFailure({
       reason: lastError,
       remedy: "Correct the value on the node or the BGPPeer's annotation, or leave the node out with nodeSelectors",
     }
+
   const notified = notification && {
     ...classifyNotification(notification),
     ...(routerAsn !== undefined && { remedy: `Set peerASN to ${routerAsn}, the AS number that the router sends` }),
@@ -73,12 +74,14 @@ export function classifyFailure({
       certainty: "probable",
       reason: "the router accepts the connection but sends no OPEN",
     }
+
   if (kind === "notification" && notified !== undefined)
     return state === "connect" && !isOpenError ? { ...notified, certainty: "probable" } : notified
   // Routers reject connections for minutes after an error, and for good after a shutdown. The cause may be gone by now,
   // except for an error in OPEN, which recurs until a setting changes.
   if (notified !== undefined && (kind === "refused" || kind === "closed") && lastingCauses.has(notified.cause))
     return isOpenError ? notified : { ...notified, certainty: "probable" }
+
   if (kind === "refused") return { cause: "bgp-port-closed", reason: `connections to port ${port} are refused` }
   if (kind === "closed")
     return {

@@ -33,6 +33,7 @@ export const describeEffect = (
 function describeDeadPorts(input: DiagnosisInput, checks: readonly StepCheck[], cause: StepCheck) {
   const { address } = cause
   if (address === undefined || cause.finding?.isPartial) return undefined
+
   const judge = (port: ServicePort) => {
     const tests = checks.filter(
       (check) => isSameTarget(check, { ...port, address }) && (check.finding || isAnswer(check)),
@@ -44,6 +45,7 @@ function describeDeadPorts(input: DiagnosisInput, checks: readonly StepCheck[], 
     const strongest = own.length > 0 ? own : probes
     return strongest.some(isAnswer) ? "open" : strongest.length > 0 ? "dead" : "untested"
   }
+
   const { open, dead } = Object.groupBy(input.service.ports, judge)
   if (open === undefined || dead === undefined) return undefined
   const from = cause.step === "client" ? ` from ${describeMachine(input)}` : ""
@@ -74,11 +76,13 @@ function describePartialEffect(
   // The narrow link may be that of the probing node, so the failed checks do not count the affected nodes.
   if (first.finding?.cause === "large-packets-lost" || first.finding?.cause === "some-connections-fail")
     return undefined
+
   const field = first.peer === undefined ? "node" : "peer"
   const all =
     field === "node" ? nextHops.map(({ node }) => node) : deduplicate(checks.flatMap(({ peer }) => peer ?? []))
   const bad = all.filter((name) => failed.some((check) => check[field] === name))
   if (!bad.includes(first[field] ?? "") || bad.length === all.length) return undefined
+
   const addresses = formatList(first.address === undefined ? listServiceAddresses(input) : [first.address])
   const share = `${bad.length} of ${all.length} ${field === "node" ? "nodes" : "routers"} ${inflect(bad, "fails", "fail")}`
   return `${input.service.key} is unreliable at ${addresses} (${share})`
@@ -93,12 +97,14 @@ export function formatOutcomeLine(
 ): string {
   const { key } = input.service
   if (summary.state !== "works") return `${key} was not fully tested because ${summary.unknown[0] ?? "no check passed"}`
+
   const suffix = warnings === 0 ? "" : `, with ${pluralize(warnings, "warning")}`
   const answers = checks.filter(isAnswer)
   const own = answers.filter(({ step }) => step === "client")
   const proofs = own.length > 0 ? own : answers
   const addresses = formatList(deduplicate(proofs.flatMap(({ address }) => address ?? [])))
   const place = `at ${addresses} from ${proofs === answers ? "the nodes" : describeMachine(input)}${suffix}`
+
   const unrouted = checks.find(({ isUnrouted }) => isUnrouted)?.address
   // No node has confirmed more than that.
   const verb = isClientOnly ? "answers" : "works"
@@ -127,6 +133,7 @@ export function formatUnreachedLine(
   )
   const at = addresses.length < listServiceAddresses(input).length ? ` at ${formatList(addresses)}` : ""
   const on = ports.length < tried.length ? ` on ${formatPorts(ports)}` : ""
+
   const isOpen = ({ address, protocol, port }: StepCheck) =>
     checks.some((one) => isAnswer(one) && one.address === address && one.protocol === protocol && one.port === port)
   const nodes = unreached.every(isOpen)

@@ -103,6 +103,7 @@ export function explainSources(
     const { name, status } = object
     const isWaiting = isWaitingOn(object, cluster)(service)
     if (!isWaiting && !pools.includes(name)) return []
+
     const leases = status.leases?.filter(({ address }) => service.ingress.some(({ ip }) => ip === address)) ?? []
     const hasIpv6 = pools.includes(name) && service.ingress.some(({ ip }) => ip.includes(":"))
     return [
@@ -133,10 +134,12 @@ export function predictPool(
     return {
       note: `AddressSource ${name} has no effect, because an IPAddressPool of this name exists without the label ${sourceLabel}`,
     }
+
   const note = `AddressSource ${name} gets addresses from the network. This plan knows only those that it has now`
   const source = compileSource(object)
   const built = source.ok ? buildPool(source.value, readLearned(stored) ?? object.status) : undefined
   if (built === undefined) return { note }
+
   const { spec, ...metadata } = built
   const pool = {
     apiVersion: "metallb.io/v1beta1",

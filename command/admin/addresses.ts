@@ -47,6 +47,7 @@ export async function importAddresses(
   const conflicts = findConflicts(backup, assigned)
   const accepted = [...backup].filter(([key]) => !conflicts.has(key) && !assigned.has(key))
   const claimed = new Set(accepted.flatMap(([, { addresses }]) => addresses))
+
   // The import writes only the ConfigMap of reserved addresses. It never modifies a Service.
   const store = openConfigMapStore(cluster, namespace, retentionConfigMap, noLog)
   for (let attempt = 1; ; attempt++) {
@@ -55,6 +56,7 @@ export async function importAddresses(
       throw new UserError(
         "Nothing was imported. The controller runs with --address-retention=0, so it does not reserve addresses for Services.",
       )
+
     for (const [key, { addresses }] of records)
       if (!assigned.has(key) && addresses.some((ip) => claimed.has(ip))) records.delete(key)
     for (const [key, { addresses }] of accepted) records.set(key, { addresses, releasedAtMs: nowMs })
@@ -63,6 +65,7 @@ export async function importAddresses(
       throw new UserError(
         `Nothing was imported. The address reservations would not fit into ConfigMap ${namespace}/${retentionConfigMap} (limit: ${maxRecordBytes} bytes).`,
       )
+
     const written = await store.apply({ ...stored?.data, assignments }, stored?.resourceVersion)
     if (written.ok) return [...conflicts.values()]
     if (written.error !== "conflict" || attempt === maxAttempts)

@@ -26,12 +26,14 @@ export function formatTable(
     const minWidth = Math.min(width, Math.max(title.length, layout?.minWidth ?? width))
     return { ...layout, title, cells, width, minWidth }
   })
+
   const sum = (field: "width" | "minWidth") =>
     columns.reduce((total, column) => total + column[field] + gap.length, -gap.length)
   for (let i = columns.length - 1; i >= 0 && sum("minWidth") > maxWidth; i--)
     if (columns[i]?.isOptional === true) columns.splice(i, 1)
   while (sum("width") > Math.max(maxWidth, sum("minWidth")))
     columns.reduce((a, b) => (b.width / b.minWidth >= a.width / a.minWidth ? b : a)).width--
+
   const shorten = (text: string, width: number) => (text.length > width ? truncateLine(text, width) : text)
   const padded = columns.map(({ title, cells, width, hasNames }) =>
     [title, ...(hasNames === true ? abbreviate(cells, width) : cells)].map((cell) =>

@@ -35,12 +35,14 @@ async function listCandidates({ command, pending, values, operands }: Line, last
   if (pending !== undefined) return pending.argChoices ?? fetchNames(optionKinds[pending.attributeName()])
   if (last.startsWith("-"))
     return [...listOptions(command).flatMap(({ long, hidden }) => (hidden ? [] : (long ?? []))), "--help"]
+
   const types = argumentTypes[command.name()] ?? []
   const findType = (word: string) => types.find((type) => type === parseResourceType(word))
   if (operands.length > 0) return fetchNames(findType(operands.join(" ")))
   const [prefix = ""] = last.split("/")
   if (last.includes("/") && findType(prefix) !== undefined)
     return (await fetchNames(findType(prefix))).map((name) => `${prefix}/${name}`)
+
   if (command.name() === "get") return types.map((type) => resourceTypeNames[type][0])
   return [
     ...listSubcommands(command).map((subcommand) => subcommand.name()),

@@ -39,6 +39,7 @@ async function readNames(kind: CompletionNameKind, options: ClusterOptions & Ser
         .map(getServiceKey)
         .map((key) => (key.startsWith(`${current}/`) ? key.slice(current.length + 1) : key))
     }
+
     const collection =
       kind === "pool" || kind === "peer"
         ? configurationCollections(await findInstallNamespace(options))[`${kind}s`]

@@ -25,6 +25,7 @@ export function createTroupeProgram(exit: (code: number) => void): TroupeCommand
     .description("LoadBalancer Services for bare-metal Kubernetes, by ARP/NDP or BGP")
     .version(pkg.version, "-V, --version", "Show the version")
     .helpOption("-h, --help", "Show this help")
+
   program.commandsGroup("Inspect a cluster:")
   addStatusCommands(program, exit)
   addGetCommand(program, exit)
@@ -37,16 +38,19 @@ export function createTroupeProgram(exit: (code: number) => void): TroupeCommand
   addCollectCommand(program, exit)
   addActorsCommand(program, exit)
   addCheckCommand(program, exit)
+
   program.commandsGroup("Change a cluster:")
   addDrainCommands(program, exit)
   addAddressesCommands(program, exit)
   addCleanupCommand(program, exit)
   addChaosCommand(program, exit)
+
   program.commandsGroup("Run Troupe:")
   addLabCommand(program, exit)
   program.command("controller").description("Run the controller, which assigns addresses")
   program.command("speaker").description("Run the speaker, which announces addresses")
   addFrrMetricsCommand(program, exit)
+
   program.commandsGroup("Other commands:")
   addProgramCommands(program, exit)
   program.helpCommand("help [command]", "Show the help of a command")

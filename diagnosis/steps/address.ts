@@ -25,6 +25,7 @@ export function checkAddress(input: DiagnosisInput): readonly ServiceCheck[] {
   const conflict = findStatusConflict(input)
   const overwritten = conflict === undefined ? [] : [buildFailedCheck({}, conflict)]
   if (conflict !== undefined && !conflict.isPast) return overwritten
+
   const addresses = listServiceAddresses(input)
   if (addresses.length > 0 || allocation.kind === "other-class")
     return [
@@ -32,6 +33,7 @@ export function checkAddress(input: DiagnosisInput): readonly ServiceCheck[] {
       ...checkRequest(input),
       ...addresses.map((address) => checkRouterAddress(input, address) ?? checkNodeAddress(input, address)),
     ]
+
   if (allocation.kind === "no-valid-pools") return [buildFailedCheck({}, explainInvalidPools(input, allocation.errors))]
   const { decision, reasons } = allocation.verdict
   if (decision.state === "assigned") return [buildFailedCheck({}, explainUnwrittenStatus(input, decision.ingress))]
@@ -77,6 +79,7 @@ function checkNodeAddress(
   if (owner === undefined) return buildPassedCheck({ address }, described)
   const measured = `${described} is the address of node ${owner}`
   if (owner === announced.layer2?.node || nodes.size === 1) return buildPassedCheck({ address }, measured)
+
   return buildFailedCheck(
     { address },
     {
@@ -351,6 +354,7 @@ function explainUnshared(input: DiagnosisInput, names: readonly string[], full: 
       .filter((address) => blocks.some((block) => prefixContains(block, address)))
       .map((address) => checkSharing(terms, address, [getSharingConstraints(other)])),
   )
+
   const refusal = partners.find(Boolean)
   if (refusal !== undefined) return explainRefusal(input, refusal)
   if (partners.length > 0) return full
@@ -377,10 +381,12 @@ function explainExhaustedPools(
     const isOptional = service.ipFamilyPolicy !== "RequireDualStack" && families.length < wanted.length
     return { pool, families: isOptional ? [] : families }
   })
+
   const full = lacking.filter(({ families }) => families.length === 0)
   const names = deduplicate((full.length > 0 ? full : lacking).map(({ pool }) => pool))
   const list = formatList(names)
   const run = formatPoolEdit(input, names[0])
+
   const blocked = refusals.find(({ router }) => router !== undefined)
   if (blocked !== undefined && names.length === 1 && names[0] === blocked.pool)
     return {
@@ -388,23 +394,22 @@ function explainExhaustedPools(
       reason: `${blocked.router}, and pool ${list} has no other address to give`,
       fix: [{ text: "Replace the router's address in the pool with unused addresses", run }],
     }
+
   if (full.length > 0)
     return explainUnshared(input, names, {
       cause: "pool-full",
       reason: inflect(names, `pool ${list} has no free address`, `pools ${list} have no free address`),
       fix: [{ text: "Add addresses to the pool", run }],
     })
+
   const families = deduplicate(lacking.flatMap((entry) => entry.families.map((family) => ipFamilyNames[family])))
+  const lack = inflect(names, `pool ${list} has`, `pools ${list} have`)
   return {
     cause: "pool-lacks-family",
     reason:
       families.length > 1
         ? "the Service requires IPv4 and IPv6 from one pool, and no available pool has both"
-        : inflect(
-            names,
-            `the Service requires an ${families.join()} address, and pool ${list} has no ${families.join()} range`,
-            `the Service requires an ${families.join()} address, and pools ${list} have no ${families.join()} range`,
-          ),
+        : `the Service requires an ${families.join()} address, and ${lack} no ${families.join()} range`,
     fix: [
       { text: "Add an address range of the missing IP family to the pool", run },
       { text: "Or change ipFamilyPolicy and ipFamilies of the Service" },
@@ -419,6 +424,7 @@ function explainNoPool(input: DiagnosisInput, reasons: readonly AllocationReason
     cause !== "auto-assign-off" && cause.kind === "pool-exhausted" ? [cause] : [],
   )
   if (full.length > 0) return explainExhaustedPools(input, full)
+
   const { service } = input
   const manual = skipped.flatMap(({ pool, cause }) => (cause === "auto-assign-off" ? [pool] : []))
   if (manual.length > 0)
@@ -432,6 +438,7 @@ function explainNoPool(input: DiagnosisInput, reasons: readonly AllocationReason
         },
       ],
     }
+
   return {
     cause: "pool-for-others",
     reason: "all pools are reserved for other namespaces or Services",

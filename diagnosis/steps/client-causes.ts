@@ -60,7 +60,6 @@ export function explainUnserved(
   { node, protocol, port, source, reply }: Sighting,
   { outcome }: ClientConnection,
 ): CauseExplanation {
-  const isRejected = reply !== undefined || outcome !== "silent"
   if (protocol === "UDP" && outcome === "refused")
     return {
       cause: "udp-port-closed",
@@ -68,6 +67,8 @@ export function explainUnserved(
       candidates: [{ text: `A Pod does not listen on the target port, or a firewall on ${node} rejects ${source}` }],
       fix: [],
     }
+
+  const isRejected = reply !== undefined || outcome !== "silent"
   return {
     cause: isRejected ? "node-refuses-traffic" : "node-drops-traffic",
     reason: `${node} receives requests for ${protocol} port ${port} and ${isRejected ? "rejects them" : "does not reply"}`,
@@ -102,6 +103,7 @@ export function explainLostReply(
       ],
       fix: [],
     }
+
   return {
     ...common,
     reason: describeAsymmetry(node, arrival, departure),
@@ -131,6 +133,7 @@ export function explainStall(input: DiagnosisInput, seen: Sighting, connection: 
       ],
       fix: [],
     }
+
   const firewall = isOnLink(input, connection) ? "the switch or hypervisor" : "the router"
   return {
     cause: "client-handshake-stalls",
@@ -158,6 +161,7 @@ export function explainWrongNode(
     agesMs.length === 0
       ? "does not announce the address"
       : `announced the address until ${formatElapsed(Math.min(...agesMs))} ago`
+
   const [entry, notice] = address.includes(":") ? ["neighbor", "unsolicited advertisements"] : ["ARP", "gratuitous ARP"]
   const sender = isOnLink(input, connection) ? describeMachine(input) : "the router"
   const isResolved =
@@ -200,6 +204,7 @@ export function explainSomeFailures(
     text: `The way from ${formatList(nodes)} to the Pods on ${formatList(others)} loses forwarded packets. On a virtual card, the tunnel's checksum offload can cause this`,
     run: "ethtool --show-offload TUNNEL-INTERFACE",
   }
+
   return {
     cause: "some-connections-fail",
     certainty: "probable",

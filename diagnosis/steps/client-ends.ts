@@ -88,6 +88,7 @@ export function classifySuccess(
   const announcer = plan.announcers.find((name) => name === owner)
   const isForeignTo = (nodes: readonly string[]) =>
     owner === undefined && nodes.every((name) => listNodeInterfaces(input, name).length > 0)
+
   if (first.protocol === "UDP") {
     // A TCP port, if there is one, tells better who answers.
     const hasTcp = input.service.ports.some(({ protocol }) => protocol === "TCP")
@@ -95,15 +96,18 @@ export function classifySuccess(
       ? { kind: "stranger-replied", mac }
       : { kind: "replied", node: announcer }
   }
+
   // An XDP program takes a packet before a watch can see it. The MAC then tells where it went.
   const all = served.map((attempt) => ({ ...attempt, node: attempt.seen?.node ?? announcer ?? "" }))
   if (all.some(({ node, made }) => node === "" && isUnseen(input, plan, made)))
     return mac && isForeignTo([...input.nodes.keys()]) ? { kind: "stranger-connected", mac } : { kind: "unseen", mac }
+
   const located = all.filter(({ node }) => node !== "")
   if (plan.isClientOnly && located.length < all.length) {
     const count = served.filter(({ made }) => made.ending !== "silent").length
     return count === 0 ? { kind: "half-open" } : { kind: "answered", count }
   }
+
   if (located.length === 0) return { kind: "unwatched" }
   const open = located.filter(({ made, seen }) => made.ending !== "silent" || seen?.closed)
   return open.length === 0 ? { kind: "half-open" } : { kind: "served", open }

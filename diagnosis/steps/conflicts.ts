@@ -30,6 +30,7 @@ export function findAddressConflict(
   )
   const other = replies.find(({ node }) => node !== leader)
   if (other === undefined) return undefined
+
   const { address, mac, node } = other
   const senders = deduplicate(
     replies.map((reply) => (reply.node === undefined ? reply.mac : `${reply.node} (${reply.mac})`)),
@@ -47,6 +48,7 @@ export function explainOtherHost(input: DiagnosisInput, address: string, mac: st
   const addresses = deduplicate(
     neighbors.flatMap((entry) => (entry.mac === mac && entry.address !== address ? entry.address : [])),
   )
+
   return {
     cause: "address-used-by-another-host",
     reason: `another host answers for the address (MAC ${mac})`,
@@ -84,6 +86,7 @@ function explainOtherNode(input: DiagnosisInput, address: string, other: string,
       ],
       commands: [{ text: `On ${other}`, run: shell`ip address show to ${address}` }],
     }
+
   if (input.gossipPartitions.some((pair) => pair.includes(other) && pair.includes(leader)))
     return {
       cause: "two-nodes-announce",
@@ -97,6 +100,7 @@ function explainOtherNode(input: DiagnosisInput, address: string, other: string,
       ],
       fix: [],
     }
+
   const proxy = interfaces.find(({ proxyArp }) => isIpv4 && proxyArp)
   if (proxy !== undefined)
     return {
@@ -110,6 +114,7 @@ function explainOtherNode(input: DiagnosisInput, address: string, other: string,
         },
       ],
     }
+
   return {
     cause: "two-nodes-announce",
     certainty: "probable",

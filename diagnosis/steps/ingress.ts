@@ -66,57 +66,79 @@ export const explainExcludedClient = ({ service, sourceRanges }: DiagnosisInput,
 
 /** Checks each port of each address on each announcing node and through each router. */
 export function checkIngress(input: DiagnosisInput, plan: ProbePlan): readonly ServiceCheck[] {
-  const { leader, resolvers, nextHops } = plan
-  const checkPath = (path: Path) => input.service.ports.map((port) => checkPort(input, path, port))
-  function checkNode(kind: Path["kind"], node: string, address: string, probers: readonly string[]) {
-    const isStoodIn = kind === "layer2" && input.announced.isStandIn
-    const [name, subject] = isStoodIn ? ["the node without a speaker", { address }] : [node, { address, node }]
-    const probeName = kind === "layer2" ? "ingress" : "nextHop"
-    const unprobed = kind === "layer2" ? resolvers.filter((from) => !getObservation(input, from, "answerers")) : []
-    if (probers.length === 0 && unprobed.length > 0)
-      return unprobed.map((from) => buildUnprobedCheck(input, from, "answerers", subject))
-    const hasAsked = (from: string) =>
-      getObservation(input, from, "answerers")?.some((sent) => sent.address === address)
-    if (probers.length === 0 && kind === "layer2" && resolvers.some(hasAsked))
-      return [buildUntestableCheck(subject, ["path", toSomeNodes], `no other node could resolve ${address}`)]
-    if (probers.length === 0)
-      return [
-        buildUntestableCheck(
-          subject,
-          ["path", toSomeNodes],
-          `${node} cannot be probed because ${explainNoProber(input)}`,
-        ),
-      ]
-    return probers.flatMap((from) => {
-      // Each MAC that answers is probed, and what another host does says nothing about this node.
-      const rivals = kind === "layer2" && !isStoodIn ? listRivalMacs(input, node, from) : []
-      const probes = getObservation(input, from, probeName)?.filter(
-        (probe) => probe.address === address && !rivals.includes(probe.mac),
-      )
-      if (probes === undefined) return buildUnprobedCheck(input, from, probeName, subject)
-      return checkPath({ kind, subject, name, probes: probes.map((probe) => ({ ...probe, from })) })
-    })
-  }
-  const direct = listServiceAddresses(input).flatMap((address) => {
-    const hasResolved = (node: string) =>
-      getObservation(input, node, "answerers")?.some(
-        (resolution) => resolution.address === address && resolution.byBroadcast.replies.length > 0,
-      )
-    return [
-      ...(leader === undefined || !usesProtocol(input, address, "layer2")
-        ? []
-        : checkNode("layer2", leader, address, resolvers.filter(hasResolved))),
-      ...(usesProtocol(input, address, "bgp") ? nextHops : []).flatMap(({ node, prober }) => {
-        const canProbe = prober !== undefined && !isProbeInapplicable(input, prober, "nextHop")
-        return checkNode("next-hop", node, address, canProbe ? [prober] : [])
-      }),
-    ]
-  })
+  const direct = listServiceAddresses(input).flatMap((address) => [
+    ...checkLeader(input, plan, address),
+    ...checkNextHops(input, plan, address),
+  ])
   const routed = collectRouterProbes(input, plan).flatMap(({ address, peer, probes }) =>
-    checkPath({ kind: "router", subject: { address, peer }, name: peer, probes }),
+    checkPath(input, { kind: "router", subject: { address, peer }, name: peer, probes }),
   )
   return [...direct, ...routed].map((check, _, all) => requireTcpTest(input, check, all))
 }
+
+/** Checks the path to the node that answers ARP or NDP, from each node that could resolve the address. */
+function checkLeader(
+  input: DiagnosisInput,
+  { leader, resolvers }: ProbePlan,
+  address: string,
+): readonly ServiceCheck[] {
+  if (leader === undefined || !usesProtocol(input, address, "layer2")) return []
+
+  const { isStandIn } = input.announced
+  const name = isStandIn ? "the node without a speaker" : leader
+  const subject = isStandIn ? { address } : { address, node: leader }
+  const listRequests = (from: string) =>
+    getObservation(input, from, "answerers")?.filter((sent) => sent.address === address) ?? []
+
+  const probers = resolvers.filter((from) =>
+    listRequests(from).some(({ byBroadcast }) => byBroadcast.replies.length > 0),
+  )
+  if (probers.length > 0)
+    return probers.flatMap((from) => {
+      // Each MAC that answers is probed, and what another host does says nothing about this node.
+      const rivals = isStandIn ? [] : listRivalMacs(input, leader, from)
+      return checkProbes(input, { kind: "layer2", subject, name }, from, rivals)
+    })
+
+  const unprobed = resolvers.filter((from) => !getObservation(input, from, "answerers"))
+  if (unprobed.length > 0) return unprobed.map((from) => buildUnprobedCheck(input, from, "answerers", subject))
+  if (resolvers.some((from) => listRequests(from).length > 0))
+    return [buildUntestableCheck(subject, ["path", toSomeNodes], `no other node could resolve ${address}`)]
+  return [reportNoProber(input, subject, leader)]
+}
+
+/** Checks the path to each node that announces the address by BGP. */
+function checkNextHops(input: DiagnosisInput, { nextHops }: ProbePlan, address: string): readonly ServiceCheck[] {
+  if (!usesProtocol(input, address, "bgp")) return []
+
+  return nextHops.flatMap(({ node, prober }) => {
+    const subject = { address, node }
+    if (prober === undefined || isProbeInapplicable(input, prober, "nextHop"))
+      return reportNoProber(input, subject, node)
+    return checkProbes(input, { kind: "next-hop", subject, name: node }, prober)
+  })
+}
+
+const reportNoProber = (input: DiagnosisInput, subject: CheckSubject, node: string): ServiceCheck =>
+  buildUntestableCheck(subject, ["path", toSomeNodes], `${node} cannot be probed because ${explainNoProber(input)}`)
+
+/** Checks a path to a node by the probes that `from` has sent, except those to the MACs in `rivals`. */
+function checkProbes(
+  input: DiagnosisInput,
+  path: Omit<Path, "probes">,
+  from: string,
+  rivals: readonly string[] = [],
+): readonly ServiceCheck[] {
+  const probeName = path.kind === "layer2" ? "ingress" : "nextHop"
+  const all = getObservation(input, from, probeName)
+  if (all === undefined) return [buildUnprobedCheck(input, from, probeName, path.subject)]
+
+  const probes = all.filter(({ address, mac }) => address === path.subject.address && !rivals.includes(mac))
+  return checkPath(input, { ...path, probes: probes.map((probe) => ({ ...probe, from })) })
+}
+
+const checkPath = (input: DiagnosisInput, path: Path): readonly ServiceCheck[] =>
+  input.service.ports.map((port) => checkPort(input, path, port))
 
 /** A path may go untested only if each of its TCP ports accepts connections on another path. */
 function requireTcpTest(input: DiagnosisInput, check: ServiceCheck, all: readonly ServiceCheck[]): ServiceCheck {
@@ -139,8 +161,10 @@ function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: Servic
   const [name, place] = [formatPorts([subject]), describePath(path)]
   if (protocol !== "TCP" && protocol !== "UDP")
     return buildUntestableCheck(subject, ["sctp", name], `${protocol} is not probed`)
+
   const all = path.probes.filter((probe) => probe.protocol === protocol && probe.port === port)
   if (all.length === 0) return buildUnknownCheck(subject, `${name} was not probed ${place}`)
+
   const reportUntestable = (reason: string) =>
     buildUntestableCheck(
       subject,
@@ -152,10 +176,25 @@ function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: Servic
     return reportUntestable(
       `the other nodes have no ${subject.address.includes(":") ? "IPv6" : "IPv4"} address on that network`,
     )
+
   const allowed = sent.filter(({ source = "", outcome }) => outcome === "accepted" || isSourceAllowed(input, source))
   if (allowed.length === 0)
     return reportUntestable("loadBalancerSourceRanges excludes the nodes that send the test packets")
+
   const probes = allowed.filter(({ outcome }) => path.kind !== "router" || outcome !== "looped-back")
+  return judgeProbes(input, path, subject, probes)
+}
+
+/** Judges a port by those of its `probes` that could have got an answer. */
+function judgeProbes(
+  input: DiagnosisInput,
+  path: Path,
+  subject: CheckSubject & ClientTarget,
+  probes: readonly Probe[],
+): ServiceCheck {
+  const { protocol } = subject
+  const [name, place] = [formatPorts([subject]), describePath(path)]
+
   // This comes first, because chance then explains any difference between two single probes.
   for (const { sample, from } of probes)
     if (sample !== undefined && sample.failed > 0 && sample.failed < sample.sent)
@@ -164,6 +203,7 @@ function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: Servic
         effect: describeShare(input.service.key, subject.address, sample.failed, sample.sent),
         measured: `${sample.failed} of ${sample.sent} connections to ${name} fail ${place} (probed from ${from})`,
       })
+
   const bad = probes.find(({ outcome }) => outcome !== "accepted" && (protocol === "TCP" || outcome !== "silent"))
   if (bad !== undefined) {
     const finding = explainPortFailure(input, path, bad)
@@ -173,10 +213,12 @@ function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: Servic
     const message = `${finding.reason} for the nodes, which may not apply to clients`
     return buildClientOnlyCheck(input, subject, message, finding.candidates)
   }
+
   if (protocol === "UDP") {
     const message = `${name} returned no ICMP error, so the port is open or filtered`
     return { ...buildUntestableCheck(subject, ["udp", name], message), needsClient: true }
   }
+
   const narrow = probes.find(({ lostBytes }) => lostBytes !== undefined)
   if (narrow !== undefined) return buildFailedCheck(subject, explainLostSize(input, path, narrow))
   if (probes.length > 0) return buildPassedCheck(subject, `${name} accepts connections ${place}`)
@@ -219,38 +261,49 @@ export function explainUnbackedPort(input: DiagnosisInput, target: ClientTarget)
   }
 }
 
+const isRejected = ({ outcome }: Probe): boolean => outcome === "refused" || outcome === "unreachable"
+
+const describeSymptom = (path: Path, probe: Probe): string =>
+  `${formatPorts([probe])} ${isRejected(probe) ? "is rejected" : "times out"} ${describePath(path)}`
+
 function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): DiagnosisFinding {
-  const { address, protocol, from, outcome, unreachable } = probe
-  const [name, place] = [formatPorts([probe]), describePath(path)]
-  const isRejected = outcome === "refused" || outcome === "unreachable"
-  const symptom = `${name} ${isRejected ? "is rejected" : "times out"} ${place}`
+  const isOnSegment = path.kind === "layer2" && !input.announced.isStandIn
+  const cause =
+    explainUnbackedPort(input, probe) ??
+    explainNotReady(input, path) ??
+    (isOnSegment ? findSegmentProblem(input, path, probe) : undefined) ??
+    guessCause(input, path, probe)
+
+  const { address, from, unreachable } = probe
   const icmp = unreachable === undefined ? "" : `, ICMP from ${unreachable.by}: ${unreachable.reason}`
-  const common = {
+  return {
     effect: describeUnreachable(input.service.key, [address]),
-    measured: `${symptom} (probed from ${from}${icmp})`,
-    fix: [],
+    measured: `${describeSymptom(path, probe)} (probed from ${from}${icmp})`,
+    ...cause,
   }
-  const isIpv6 = address.includes(":")
-  const unbacked = explainUnbackedPort(input, probe)
-  if (unbacked !== undefined) return { ...common, ...unbacked }
+}
+
+function explainNotReady(input: DiagnosisInput, path: Path): CauseExplanation | undefined {
   const notReady = input.nodes.get(path.subject.node ?? "")?.notReady
-  if (notReady !== undefined)
-    return {
-      ...common,
-      cause: "node-not-ready",
-      certainty: "probable",
-      reason: `${path.name} is NotReady${notReady === "" ? "" : ` (${notReady})`}`,
-      fix: [
-        { text: "Find out why the node is not Ready", run: shell`kubectl describe node ${path.name}` },
-        {
-          text: "A drain can move its addresses meanwhile. To see where to",
-          run: shell`troupe drain ${path.name} --status`,
-        },
-      ],
-    }
-  const specific =
-    path.kind === "layer2" && !input.announced.isStandIn ? findSegmentProblem(input, path, probe) : undefined
-  if (specific !== undefined) return { ...common, ...specific }
+  if (notReady === undefined) return undefined
+  return {
+    cause: "node-not-ready",
+    certainty: "probable",
+    reason: `${path.name} is NotReady${notReady === "" ? "" : ` (${notReady})`}`,
+    fix: [
+      { text: "Find out why the node is not Ready", run: shell`kubectl describe node ${path.name}` },
+      {
+        text: "A drain can move its addresses meanwhile. To see where to",
+        run: shell`troupe drain ${path.name} --status`,
+      },
+    ],
+  }
+}
+
+/** Lists the usual causes of the symptom, for a failure that no known fact explains. */
+function guessCause(input: DiagnosisInput, path: Path, probe: Probe): CauseExplanation {
+  const { address, protocol, unreachable } = probe
+  const name = formatPorts([probe])
   const node = path.subject.node ?? "the nodes"
   const firewall = { text: `A firewall on ${node} blocks ${name}`, run: "nft list ruleset; iptables-save -c" }
   const proxy = {
@@ -258,11 +311,12 @@ function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): Di
     run: shell`(nft list ruleset; iptables-save; ipvsadm -Ln) | grep -F ${address}`,
   }
   const uncertain = {
-    ...common,
     certainty: "probable",
-    reason: symptom,
+    reason: describeSymptom(path, probe),
+    fix: [],
     commands: [{ text: `On ${node}`, run: shell`tcpdump -ni any host ${address}` }],
   } as const
+
   if (protocol === "UDP" && unreachable?.reason === icmpReasons.portClosed)
     return {
       ...uncertain,
@@ -270,6 +324,7 @@ function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): Di
       reason: `${name} is closed`,
       candidates: [{ text: "A Pod does not listen on the target port", run: formatSliceQuery(input) }, proxy, firewall],
     }
+
   if (path.kind === "router")
     return {
       ...uncertain,
@@ -281,7 +336,10 @@ function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): Di
         },
       ],
     }
-  if (isRejected) return { ...uncertain, cause: "node-refuses-traffic", candidates: [firewall, proxy] }
+
+  if (isRejected(probe)) return { ...uncertain, cause: "node-refuses-traffic", candidates: [firewall, proxy] }
+
+  const isIpv6 = address.includes(":")
   const network = {
     text: "The switch or hypervisor drops packets to or from the Service's address, or a NetworkPolicy blocks the test traffic",
   }
@@ -310,6 +368,7 @@ function findSegmentProblem(
       .filter((other) => other.port === probe.port && other.mac !== mac && other.outcome === "accepted")
       .map((other) => findInterfaceName(other.mac)),
   )
+
   if (working.length > 0) {
     const isFiltered = isDroppedByRpFilter(input, node, findInterfaceName(mac), source)
     const problem = isFiltered
@@ -331,6 +390,7 @@ function findSegmentProblem(
       ],
     }
   }
+
   const isAttached = [node, probe.from].some((name) => findAttachedInterfaces(input, name, address).length > 0)
   if (isAttached || probes.some(({ outcome }) => outcome === "accepted")) return undefined
   return {

@@ -63,6 +63,7 @@ function checkLayer2(
     const why = hasMissingProbes ? "the other nodes' probes did not complete" : explainNoProber(input)
     return [buildClientOnlyCheck(input, subject, `${protocol} to ${node} was not tested: ${why}`), ...subnetChecks]
   }
+
   // Group the ARP and NDP probes by network segment. If the address's subnet is unknown, assume that interfaces of the same name
   // share a segment.
   const segments = Map.groupBy(resolutions, (attempt) => (hasSubnet ? "" : attempt.interface))
@@ -80,6 +81,7 @@ function checkLayer2(
         subject,
         `${node} answers ${protocol} requests from ${formatList(deduplicate(answered.map((attempt) => attempt.node)))}`,
       )
+
     const isNeeded = hasSubnet || input.announced.layer2?.interfaces !== "all" || !resolutions.some(isAnswered)
     if (isNeeded) return buildFailedCheck(subject, explainUnanswered(input, node, address, lost))
     return buildUnknownCheck(subject, `${node} does not answer ${protocol} requests on ${name}`, {
@@ -109,6 +111,7 @@ function checkBgpOnly(input: DiagnosisInput, resolution: ResolutionAttempt): rea
   const subnet = findAttachedSubnet(input, node, address)?.text
   if (subnet === undefined) return [buildUnprobedCheck(input, node, "interfaces", { address })]
   if (input.client !== undefined && findSubnet(input.client, [subnet]) === undefined) return []
+
   const protocol = getNeighborProtocol(address)
   const [reply] = resolution.byBroadcast.replies
   if (reply !== undefined)
@@ -119,6 +122,7 @@ function checkBgpOnly(input: DiagnosisInput, resolution: ResolutionAttempt): rea
         { candidates: [{ text: `The cause may be proxy ${protocol} or an address conflict` }] },
       ),
     ]
+
   const pool = input.pool?.name ?? ""
   return [
     buildFailedCheck(

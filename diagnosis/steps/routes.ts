@@ -31,6 +31,7 @@ export function collectRouterProbes(input: DiagnosisInput, plan: ProbePlan): rea
   const isDown = (node: string, peer: string) =>
     sessions.some((session) => session.node === node && session.peer === peer && session.state !== "established")
   const peers = deduplicate(announced.bgp.flatMap((route) => route.peers.filter((peer) => !isDown(route.node, peer))))
+
   const all = listRouterProbers(plan).flatMap((from) =>
     (getObservation(input, from, "routers") ?? []).map((probe) => ({ ...probe, from })),
   )
@@ -39,6 +40,7 @@ export function collectRouterProbes(input: DiagnosisInput, plan: ProbePlan): rea
       const known = sessions.filter((session) => session.peer === peer && session.state === "established")
       return known.length === 0 || known.some((session) => findFamilyBlock(session, address) === undefined)
     })
+
   return listServiceAddresses(input).flatMap((address) =>
     (usesProtocol(input, address, "bgp") ? selectPeers(address) : []).map((peer) => ({
       address,
@@ -55,15 +57,18 @@ export function checkRoutes(input: DiagnosisInput, plan: ProbePlan): readonly Se
       (node) => getObservation(input, node, "routers") === undefined && !isProbeInapplicable(input, node, "routers"),
     )
     .map((node) => buildUnprobedCheck(input, node, "routers", {}))
+
   const checks = collectRouterProbes(input, plan).map(({ address, peer, probes }) => {
     if (probes.some(({ outcome }) => outcome === "accepted" || outcome === "looped-back"))
       return buildPassedCheck({ address, peer }, `${peer} forwards packets for ${address}`)
+
     const filtered: readonly string[] = [icmpReasons.portClosed, icmpReasons.prohibited]
     const rejected = probes.find(
       ({ unreachable }) => unreachable !== undefined && !filtered.includes(unreachable.reason),
     )
     if (rejected !== undefined)
       return buildFailedCheck({ address, peer }, explainMissingRoute(input.service.key, rejected))
+
     // Silence proves nothing about the route. `checkIngress` decides what it means for each port.
     return buildUntestableCheck(
       { address, peer },

@@ -16,6 +16,7 @@ export function checkTroupe(input: DiagnosisInput, { announcers, leader }: Probe
   const { service, findings, runningSpeakers, controller } = input
   const absence = findAbsence(input)
   if (absence !== undefined) return [buildUnknownCheck({}, absence.message, { fix: absence.fix ?? [] })]
+
   const addresses = listServiceAddresses(input)
   const fail = ({ message, fix = [] }: HealthFinding, cause: DiagnosisCause, effect: string) => [
     buildFailedCheck(
@@ -23,14 +24,17 @@ export function checkTroupe(input: DiagnosisInput, { announcers, leader }: Probe
       { cause, effect, reason: message, measured: message, fix, isPast: cause === "speaker-crashes" },
     ),
   ]
+
   const missing = findings.find(({ kind }) => kind === (addresses.length === 0 ? "no-controller" : "no-speaker"))
   if (missing?.result === "failed")
     return addresses.length === 0
       ? fail(missing, "controller-does-not-run", `${service.key} has no address`)
       : fail(missing, "no-speaker", describeUnreachable(service.key, addresses))
+
   const near = findings.filter(({ nodes }) => nodes?.some((node) => announcers.includes(node)))
   const denied = near.find(({ kind, nodes }) => kind === "no-net-raw" && nodes?.includes(leader ?? ""))
   if (denied !== undefined) return fail(denied, "leader-does-not-reply", describeUnreachable(service.key, addresses))
+
   const crashes = near
     .filter(({ kind }) => kind === "speaker-crashes")
     .flatMap((crash) => fail(crash, "speaker-crashes", `${service.key} is unstable at ${formatList(addresses)}`))
@@ -38,6 +42,7 @@ export function checkTroupe(input: DiagnosisInput, { announcers, leader }: Probe
   const stale = near.filter(({ kind }) => ["node-down", "kube-proxy-down", "api-unreachable"].includes(kind))
   const faults = [...crashes, ...stale.map(({ message }) => buildUnknownCheck({}, message))]
   if (faults.length > 0) return faults
+
   if (runningSpeakers === undefined) return [buildUnknownCheck({}, "the speaker Pods cannot be listed")]
   const controllers = { runs: "a controller", "does-not-run": "no controller", "not-known": "perhaps a controller" }
   return [buildPassedCheck({}, `running: ${pluralize(runningSpeakers, "speaker")} and ${controllers[controller]}`)]

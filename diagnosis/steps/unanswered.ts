@@ -28,35 +28,19 @@ export function explainUnanswered(
   const nodes = formatList(deduplicate(attempts.map(({ node }) => node)))
   const links = formatList(deduplicate(attempts.map((attempt) => attempt.interface)))
   const measured = `${nodes} got no reply to ${protocol} requests for ${address} on ${links}`
+
   const misconfigured = explainWrongSegment(input, leader, address, attempts)
   if (misconfigured !== undefined) return { ...misconfigured, effect, measured }
+
   if (attempts.every(({ byUnicast }) => byUnicast?.replies.length)) {
     const kind = protocol === "ARP" ? "broadcast" : "multicast"
     return {
-      cause: "arp-broadcasts-lost",
+      ...explainLostBroadcasts(leader, address, kind),
       effect,
-      reason:
-        protocol === "ARP"
-          ? `${leader} answers unicast ARP requests, but broadcast requests are lost`
-          : `${leader} answers unicast NDP requests, but multicast requests are lost`,
-      measured:
-        protocol === "ARP"
-          ? `${nodes} got no reply to broadcast ARP requests for ${address} on ${links}`
-          : `${nodes} got no reply to multicast NDP requests for ${address} on ${links}`,
-      candidates: [
-        {
-          text: `The network card drops ${kind} ${protocol} requests. To try promiscuous mode, set --layer2-promiscuous on the speakers`,
-        },
-        { text: `The switch or access point drops ${kind} ${protocol} requests` },
-      ],
-      fix: [],
-      commands: [suggestCapture(leader, address)],
+      measured: `${nodes} got no reply to ${kind} ${protocol} requests for ${address} on ${links}`,
     }
   }
-  const counts = getObservation(input, leader, "receivedRequests")?.find((counters) => counters.address === address)
-  const probes = counts?.probes.filter(({ mac }) => attempts.some(({ ownMac }) => ownMac === mac)) ?? []
-  const received = probes.reduce((sum, probe) => sum + probe.byBroadcast + probe.unicastToThisNode, 0)
-  const replied = probes.reduce((sum, probe) => sum + probe.repliesSent, 0)
+
   if (!attempts.some(({ forNodeAddress }) => forNodeAddress?.replies.length))
     return {
       cause: "segment-split",
@@ -75,12 +59,46 @@ export function explainUnanswered(
       fix: [],
       commands: [{ text: `On ${leader}`, run: shell`tcpdump -eni ${attempts[0]?.interface ?? "any"}` }],
     }
-  const evidence = [`Node ${leader} is reachable on layer 2: it answers ${protocol} requests for its own IP address.`]
-  if (counts === undefined) return { ...describeLosses(input, leader, address).NoReply, measured, evidence }
+
+  return locateLoss(input, leader, address, attempts, measured)
+}
+
+function explainLostBroadcasts(leader: string, address: string, kind: "broadcast" | "multicast"): Omit<Loss, "effect"> {
+  const protocol = getNeighborProtocol(address)
   return {
-    ...describeLosses(input, leader, address)[
-      received === 0 ? "RequestsLost" : replied === 0 ? "NotAnswering" : "RepliesLost"
+    cause: "arp-broadcasts-lost",
+    reason: `${leader} answers unicast ${protocol} requests, but ${kind} requests are lost`,
+    candidates: [
+      {
+        text: `The network card drops ${kind} ${protocol} requests. To try promiscuous mode, set --layer2-promiscuous on the speakers`,
+      },
+      { text: `The switch or access point drops ${kind} ${protocol} requests` },
     ],
+    fix: [],
+    commands: [suggestCapture(leader, address)],
+  }
+}
+
+/** The leader is within reach. Its counters show whether the requests or the replies are lost. */
+function locateLoss(
+  input: DiagnosisInput,
+  leader: string,
+  address: string,
+  attempts: readonly ResolutionAttempt[],
+  measured: string,
+): DiagnosisFinding {
+  const protocol = getNeighborProtocol(address)
+  const evidence = [`Node ${leader} is reachable on layer 2: it answers ${protocol} requests for its own IP address.`]
+  const losses = describeLosses(input, leader, address)
+  const counts = getObservation(input, leader, "receivedRequests")?.find((counters) => counters.address === address)
+  if (counts === undefined) return { ...losses.NoReply, measured, evidence }
+
+  const probes = counts.probes.filter(({ mac }) => attempts.some(({ ownMac }) => ownMac === mac))
+  const received = probes.reduce((sum, probe) => sum + probe.byBroadcast + probe.unicastToThisNode, 0)
+  const replied = probes.reduce((sum, probe) => sum + probe.repliesSent, 0)
+  const afterArrival = replied === 0 ? losses.NotAnswering : losses.RepliesLost
+  return {
+    ...(received === 0 ? losses.RequestsLost : afterArrival),
     measured: `${measured}. The announcing node ${leader} received ${pluralize(received, "test request")} and sent ${pluralize(replied, "reply", "replies")}`,
     evidence,
   }
@@ -95,12 +113,14 @@ function explainWrongSegment(
   const names = input.announced.layer2?.interfaces ?? "all"
   const attached = findAttachedInterfaces(input, leader, address).map(({ name }) => name)
   const run = shell`kubectl -n ${input.installNamespace} edit l2advertisements`
+
   if (attached.length > 0 && names !== "all" && !attached.some((name) => names.includes(name)))
     return {
       cause: "interface-in-other-subnet",
       reason: `${leader} announces the address on ${formatList(names)}, but the address's subnet is on ${formatList(attached)}`,
       fix: [{ text: `Add ${formatList(attached)} to spec.interfaces`, run }],
     }
+
   if (attached.length > 0 || !attempts.some(({ isInSubnet }) => isInSubnet)) return undefined
   return {
     cause: "node-in-other-subnet",
@@ -143,6 +163,7 @@ function describeLosses({ service, installNamespace }: DiagnosisInput, leader: s
     run: shell`troupe status layer2 --node ${leader}`,
   }
   const common = { fix: [], commands: [suggestCapture(leader, address)] }
+
   return {
     RequestsLost: {
       ...common,

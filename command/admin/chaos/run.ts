@@ -128,6 +128,7 @@ async function awaitRecovery(
         unrecovered.push(daemon.name)
       }
     }
+
     const sessions = before.map(({ node, peer, sinceMs }) => {
       const now = after.find((session) => session.node === node && session.peer === peer)
       return { node, peer, outcome: now === undefined ? "lost" : now.sinceMs > sinceMs ? "restarted" : "kept" } as const
@@ -149,6 +150,7 @@ async function followAddresses(cluster: ApiClient) {
   const first = new Map((await list()).flatMap(({ uid, ips }) => (ips === "" ? [] : [[uid, ips] as const])))
   const changed = new Set<string>()
   let listedMs = performance.now()
+
   async function compare(): Promise<string | undefined> {
     listedMs = performance.now()
     try {
@@ -159,6 +161,7 @@ async function followAddresses(cluster: ApiClient) {
       return error.message
     }
   }
+
   return {
     poll: async () => performance.now() - listedMs >= listEveryMs && compare(),
     async end(): Promise<Pick<ChaosRun, "changedServices" | "servicesError">> {

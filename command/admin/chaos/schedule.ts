@@ -35,6 +35,7 @@ export function scheduleKills(
   // The first number of this generator hardly depends on a small seed.
   generator.jump()
   const draw = <T>(all: readonly T[]) => all[uniformInt(generator, 0, all.length - 1)] as T
+
   const all = [...trees].flatMap(([daemon, tree]) => listKills(daemon, tree, scope))
   const sorted = all.toSorted((a, b) => (`${a.daemon} ${a.path}` < `${b.daemon} ${b.path}` ? -1 : 1))
   const daemons = groupBy(sorted, "daemon").map((kills) => ({
@@ -42,6 +43,7 @@ export function scheduleKills(
     nestedKinds: groupBy(kills.filter(isNested), "kind"),
     topLevelDueMs: 0,
   }))
+
   const schedule: Kill[] = []
   for (let atMs = 0; atMs < durationMs; atMs += intervalMs) {
     const candidates = daemons.filter((daemon) => atMs >= daemon.topLevelDueMs || daemon.nestedKinds.length > 0)

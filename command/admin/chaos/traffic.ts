@@ -63,6 +63,7 @@ export async function startTraffic(targets: readonly Target[], send: Sender = se
     agents: Array.from({ length: openConnection.count }, () => new http.Agent({ keepAlive: true })),
   }))
   const close = () => sites.forEach(({ agents }) => agents.forEach((agent) => agent.destroy()))
+
   for (const { target, agents } of sites) {
     const outcomes = await Promise.all(agents.map((agent) => send(target, 5_000, agent)))
     const error = outcomes.find((outcome) => outcome.error !== undefined)?.error
@@ -70,6 +71,7 @@ export async function startTraffic(targets: readonly Target[], send: Sender = se
     close()
     throw new UserError(`${formatTarget(target)} does not answer HTTP requests from this machine: ${error}`)
   }
+
   const stopped = new AbortController()
   const reports = Promise.all(sites.map(({ target, agents }) => measure(target, agents, send, stopped.signal)))
   return {

@@ -53,11 +53,13 @@ export function judgeChaos(run: ChaosRun): ChaosVerdict {
     lost.length > 0 && `the BGP session did not come back: ${formatList(lost)}`,
     unrecovered.length > 0 && `${formatList(unrecovered)} did not come back`,
   ]
+
   const unknown: readonly (string | false)[] = [
     ...kills.map(({ daemon, error }) => error !== undefined && `cannot kill an actor of ${daemon}: ${error}`),
     !kills.some(({ outcome }) => outcome === "killed") && "no actor was killed",
     servicesError ?? false,
   ]
+
   const toChecks = (result: CheckOutcome["result"], messages: readonly (string | false)[]) =>
     messages.flatMap((message) => (message === false ? [] : { result, message }))
   const summary = summarizeChecks([
@@ -88,6 +90,7 @@ export function formatChaos(run: ChaosRun, { result, reasons }: ChaosVerdict): s
       ? []
       : `First failure at ${formatTarget(target)}, after ${formatSeconds(first.atMs - startMs)}: ${first.error}`,
   )
+
   return [
     formatTable([["KIND", "KILLS"], ...kinds.map(([kind, all]) => [kind, String(all.length)])]),
     "",

@@ -35,6 +35,7 @@ export async function selectCluster({ kubeconfig, context, lab }: ClusterOptions
   // Reject an empty value, as from `--context "$UNSET"`. It would otherwise select the default cluster.
   for (const [flag, value] of Object.entries({ kubeconfig, context, lab }))
     if (value === "") throw new UserError(`--${flag} needs a value.`)
+
   if (lab !== undefined) {
     if (kubeconfig !== undefined || context !== undefined)
       throw new UserError("--lab cannot be combined with --kubeconfig or --context.")
@@ -45,6 +46,7 @@ export async function selectCluster({ kubeconfig, context, lab }: ClusterOptions
     const others = running.length === 0 ? "No test lab is running." : `Available: ${running.join(", ")}.`
     throw new UserError(`--lab ${lab}: lab not found. ${others}`)
   }
+
   const defaultFiles = kubeconfig === undefined ? findDefaultKubeconfig() : [kubeconfig]
   // Without a kubeconfig, use the test lab that is running on this machine.
   if (defaultFiles === undefined && context === undefined) {
@@ -55,6 +57,7 @@ export async function selectCluster({ kubeconfig, context, lab }: ClusterOptions
       )
     return running[0] === undefined ? {} : selectLab(running[0])
   }
+
   const [file, ...others] = defaultFiles === "in-cluster" || defaultFiles === undefined ? [] : defaultFiles
   const owner = file === undefined || others.length > 0 ? undefined : findLabByKubeconfig(file)
   const isLab = file !== undefined && owner !== undefined && (context ?? readCurrentContext(file)) === labContext

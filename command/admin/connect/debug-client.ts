@@ -61,6 +61,7 @@ export async function fetchSpeakerStatus(
   const budget = createBudget(maxStatusMs)
   const shape = orNull(node === "" ? speakerStatus : { ...speakerStatus, node: oneOf(node) })
   const maxPages = query.services === "none" || query.service !== undefined ? 1 : maxStatusPages
+
   for (let pages = 0; pages < maxPages; pages++) {
     const path = `/debug/status?${parameters.toString()}`
     const page = await requestJson<SpeakerStatus | null>(shape, endpoint, "GET", path, { budget })
@@ -231,12 +232,14 @@ async function sendRequest(
   const token = method === "POST" && typeof at === "object" ? await at.token?.() : undefined
   const stream = typeof at === "object" && "connect" in at ? await at.connect() : undefined
   stream?.on("error", () => undefined)
+
   // If there is a port-forward stream, send the request over it. Set no HTTP agent in that case, because an agent would
   // open its own connection.
   const location =
     stream === undefined
       ? { ...(typeof at === "string" ? { socketPath: at } : at), agent: false as const }
       : { createConnection: () => stream, host: "localhost" }
+
   try {
     const headers = omitUndefined<http.OutgoingHttpHeaders>({
       connection: "close",
@@ -255,6 +258,7 @@ async function sendRequest(
 function readResponse(at: DebugEndpoint, budget: Budget, options: http.RequestOptions): Promise<string> {
   const name = describeEndpoint(at)
   const untilMs = Math.min(budget.untilMs, performance.now() + (options.timeout ?? 0) + maxTransferMs)
+
   return new Promise((resolve, reject) => {
     const fail = (error: Error) => reject(new UserError(`no response from ${name}: ${describeSystemError(error)}`))
     const request = http.request(options, (response) => {
@@ -269,6 +273,7 @@ function readResponse(at: DebugEndpoint, budget: Budget, options: http.RequestOp
         reject(buildBadReply(at, budget.bytes < 0 ? `it exceeds ${maxReplyBytes / 2 ** 20} MiB` : "it does not end"))
         request.destroy()
       })
+
       response.on("error", fail).on("end", () => {
         if (response.statusCode === 200) return resolve(body)
         const message = toSingleLine(truncateText(body.trim(), 1_000)) || `HTTP ${response.statusCode}`
@@ -276,6 +281,7 @@ function readResponse(at: DebugEndpoint, budget: Budget, options: http.RequestOp
         reject(response.statusCode === 429 ? new RateLimitError(message) : new UserError(message))
       })
     })
+
     const abort = () => request.destroy(new Error("the request timed out"))
     // The `timeout` option works only on real sockets. A Kubernetes port-forward stream needs this separate timer.
     const timer = setTimeout(abort, options.timeout).unref()

@@ -16,6 +16,7 @@ export async function readTail(
       bytes = limitBytes
     }
   }
+
   const tail = Buffer.concat(kept).subarray(-limitBytes)
   const text = tail.toString("utf8")
   if (total <= limitBytes) return { text, omittedBytes: 0 }

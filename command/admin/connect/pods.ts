@@ -36,10 +36,12 @@ export function selectDaemonPods(pods: readonly Pod[], includesFrrK8s = false): 
         names.includes(candidate),
     )
     if (component === undefined || (labels["app.kubernetes.io/component"] === "frr-k8s" && !includesFrrK8s)) return []
+
     const container = main.find(({ name }) => name === component || name === `metallb-${component}`) ?? {}
     // In a shared namespace, other programs have controllers too.
     const isOther = component === "controller" && main.every(runsMetallb) && main.length > 0
     if (isOther && !/metallb|frr/i.test(JSON.stringify([metadata?.name, labels, main]))) return []
+
     const restarted = listContainerStatuses(pod).filter(({ restartCount }) => Number(restartCount) > 0)
     return [
       {

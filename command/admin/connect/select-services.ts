@@ -51,25 +51,27 @@ export function selectServices(
   const listKind = indexByKind(objects)
   const inScope = listKind("Service").filter(createScopeFilter(scope))
   if (name === undefined) return inScope.filter((service) => service.spec?.type === "LoadBalancer")
+
   const ip = parseIp(name)
+  if (ip !== undefined) {
+    const holders = inScope.filter((service) => hasAddress(service, ip))
+    if (holders.length > 0) return holders
+    const location = scope.namespace === undefined ? "" : ` in namespace ${scope.namespace}`
+    throw new UserError(`No Service${location} has the address ${ip}.`)
+  }
+
   const key = resolveServiceKey(name, scope, defaultNamespace)
   const namesakes = inScope.filter((service) => getServiceKey(service).endsWith(`/${name}`))
-  const found =
-    ip !== undefined
-      ? inScope.filter((service) =>
-          [...getIngressAddresses(service), ...asStringArray(service.spec?.externalIPs)].some(
-            (address) => parseIp(address) === ip,
-          ),
-        )
-      : key === undefined
-        ? namesakes
-        : inScope.filter((service) => getServiceKey(service) === key)
+  const found = key === undefined ? namesakes : inScope.filter((service) => getServiceKey(service) === key)
   if (found.length > 0) return found
-  const location = scope.namespace === undefined ? "" : ` in namespace ${scope.namespace}`
-  if (ip !== undefined) throw new UserError(`No Service${location} has the address ${ip}.`)
   const hint = namesakes[0] === undefined ? "" : ` Did you mean ${getServiceKey(namesakes[0])}?`
   throw new UserError(`Service ${key ?? name} not found.${hint}`)
 }
+
+const hasAddress = (service: Service, ip: string): boolean =>
+  [...getIngressAddresses(service), ...asStringArray(service.spec?.externalIPs)].some(
+    (address) => parseIp(address) === ip,
+  )
 
 /**
  * Lists the Services of a cluster and applies `selectServices`.

@@ -18,6 +18,7 @@ export function listAggregates(
       .flatMap(({ prefix }) => findSubnet(address, [prefix]) ?? [])
       .toSorted((a, b) => b.length - a.length)
     if (longest === undefined || longest.length === getAddressBits(longest.family)) return []
+
     const nodes = new Set(
       services
         .values()

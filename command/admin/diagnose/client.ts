@@ -38,8 +38,10 @@ export async function openTestClient({ kubeconfig }: ClusterSelection): Promise<
   // Merged files do not tell whose network the addresses belong to.
   if (labs.some((other) => other !== lab)) return undefined
   if (lab !== undefined) return enterNamespace(getLabNamespace(lab, "client"), "lab")
+
   const namespace = process.env["TROUPE_CLIENT_NETNS"]
   if (namespace) return enterNamespace(namespace, "host")
+
   const kind = files === "in-cluster" ? "pod" : "host"
   return {
     machine: { kind, addresses: listOwnAddresses() },
@@ -58,17 +60,20 @@ async function enterNamespace(namespace: string, kind: ClientMachine["kind"]): P
   })
   const addresses = await Promise.race([ended, new Promise<string[]>((resolve) => child.once("message", resolve))])
   if (addresses === undefined) return undefined
+
   const waiting = new Map<number, (result: never) => void>()
   let nextId = 0
   child.on("message", ({ id, result }: { id: number; result: never }) => {
     waiting.get(id)?.(result)
     waiting.delete(id)
   })
+
   function call<Result>(request: ClientRequest): Promise<Result | undefined> {
     const id = nextId++
     child.send({ id, ...request })
     return Promise.race([ended, new Promise<Result>((resolve) => waiting.set(id, resolve))])
   }
+
   return {
     machine: { kind, addresses },
     connect: (target, count) => call({ target, count }),

@@ -14,9 +14,9 @@ import { scopeAdvice, scopeFindings } from "../connect/scope.ts"
 import { parseServiceName } from "../connect/service-name.ts"
 import { checkWebhook } from "../health/read.ts"
 import { findServiceFaults, groupServiceFaults } from "../health/services.ts"
-import { openTestClient } from "./client.ts"
-import { gatherClusterState } from "./gather.ts"
-import { buildDiagnosisIndex } from "./diagnosis-index.ts"
+import { openTestClient, type TestClient } from "./client.ts"
+import { gatherClusterState, type GatheredClusterState } from "./gather.ts"
+import { buildDiagnosisIndex, type DiagnosisIndex } from "./diagnosis-index.ts"
 import { SpeakerProber } from "./prober.ts"
 import { SparedPorts } from "./spared-ports.ts"
 
@@ -50,70 +50,105 @@ export interface DiagnoseResult {
  * @throws {UserError} if the cluster cannot be read, or the Service or namespace does not exist.
  */
 export async function diagnoseServices(name: string | undefined, request: DiagnoseRequest): Promise<DiagnoseResult> {
-  const { namespace, only, from = "here", lbClass, signal = new AbortController().signal } = request
-  const { troupeNamespace: installNamespace, spared = new SparedPorts() } = request
+  const { namespace, from = "here", signal = new AbortController().signal, spared = new SparedPorts() } = request
   const parsedName = name === undefined ? undefined : parseServiceName(name, namespace)
   const client = parseIp(from)
   const isFromNodes = from === "nodes"
   if (client === undefined && !isFromNodes && from !== "here")
     throw new UserError(`--from ${from} is not "here", "nodes" or an IP address`)
+
   setMaxListeners(0, signal)
   const selection = await selectCluster(request)
   const opening = request.probe === false || from !== "here" ? undefined : openTestClient(selection)
+
   return withCluster(request, async (cluster) => {
     const service = parsedName?.toNamespacedName(cluster.namespace ?? "default")
-    const isSelected = (key: ServiceKey) => namespace === undefined || key.startsWith(`${namespace}/`)
-    const attempts = new Map<ServiceKey, readonly Diagnosis[]>()
+    const { troupeNamespace: installNamespace, lbClass } = request
     const webhook = request.probe === false ? undefined : checkWebhook(cluster, installNamespace)
-    let findings: readonly HealthFinding[] = []
-    let pending: Set<ServiceKey> | undefined
-    // Test failing Services again, so that a lost packet, a rollout or a failover is not reported as a lasting failure.
-    do {
-      const gathered = await gatherClusterState(cluster, selection, {
-        installNamespace,
-        lbClass,
-        client,
-        service,
-        webhook,
-      })
-      const index = buildDiagnosisIndex(gathered)
-      if (namespace !== undefined && !index.hasNamespace(namespace))
-        throw new UserError(`Namespace ${namespace} not found.`)
-      const keys = (pending ??= new Set(
-        service === undefined ? (only ?? index.services.filter(isSelected)) : [service],
-      ))
-      const testClient = await opening
-      const origin = omitUndefined({ isFromNodes, machine: testClient?.machine })
-      const prober = new SpeakerProber(gathered.speakers, testClient, spared, signal)
-      for (const key of keys) attempts.set(key, attempts.get(key) ?? [])
-      const tests = [...keys].map(async (key) => {
-        const input = index.getInput(key)
-        if (input === undefined && key === service) throw new UserError(`there is no Service ${key}`)
-        // Skip a Service that has been deleted since the diagnosis began.
-        if (input === undefined) return void (attempts.delete(key) && keys.delete(key))
-        const unreachable = planProbes(input).isClientOnly ? undefined : gathered.unreachable
-        const skipped = request.probe === false ? "--no-probe" : unreachable
-        const earlier = attempts.get(key) ?? []
-        const found =
-          skipped === undefined
-            ? await probeAndDiagnose({ ...input, ...origin }, prober, earlier.at(-1))
-            : diagnose({ ...input, network: { kind: "skipped", reason: skipped } })
-        const all = [...earlier, found]
-        attempts.set(key, all)
-        if (skipped !== undefined || isDiagnosisConclusive(all)) keys.delete(key)
-        request.onProgress?.(attempts.size - keys.size, attempts.size)
-      })
-      await Promise.all(tests)
-      const unmanaged = [...attempts].flatMap(([key, [first]]) => (first?.state === "unmanaged" ? key : []))
-      findings = [...index.findings, ...groupServiceFaults(findServiceFaults(index, unmanaged))]
-    } while (pending.size > 0 && !signal.aborted)
-    const diagnoses = [...attempts.values()].map((all) => {
-      const found = all.reduce(combineAttempts)
-      const scope = (advice: readonly Advice[]) => scopeAdvice(advice, request)
-      return { ...found, candidates: scope(found.candidates), fix: scope(found.fix), commands: scope(found.commands) }
-    })
-    return { diagnoses, findings: scopeFindings(findings, request) }
+    const gather = () => gatherClusterState(cluster, selection, { installNamespace, lbClass, client, service, webhook })
+
+    const { diagnoses, findings } = await testRepeatedly({ request, service, gather, opening, spared, signal })
+    return {
+      diagnoses: diagnoses.map((found) => scopeDiagnosis(found, request)),
+      findings: scopeFindings(findings, request),
+    }
   }).finally(() => void opening?.then((opened) => opened?.close()))
+}
+
+/** What stays the same for all attempts of one diagnosis. */
+interface TestRun {
+  readonly request: DiagnoseRequest
+  /** The Service that the user has named. */
+  readonly service: ServiceKey | undefined
+  readonly gather: () => Promise<GatheredClusterState>
+  readonly opening: Promise<TestClient | undefined> | undefined
+  readonly spared: SparedPorts
+  readonly signal: AbortSignal
+}
+
+/** Tests failing Services again, so that a lost packet, a rollout or a failover is not reported as a lasting failure. */
+async function testRepeatedly({ request, service, gather, opening, spared, signal }: TestRun): Promise<DiagnoseResult> {
+  const { namespace } = request
+  const attempts = new Map<ServiceKey, readonly Diagnosis[]>()
+  let findings: readonly HealthFinding[] = []
+  let pending: Set<ServiceKey> | undefined
+
+  do {
+    const gathered = await gather()
+    const index = buildDiagnosisIndex(gathered)
+    if (namespace !== undefined && !index.hasNamespace(namespace))
+      throw new UserError(`Namespace ${namespace} not found.`)
+
+    const keys = (pending ??= new Set(service === undefined ? selectKeys(index, request) : [service]))
+    for (const key of keys) attempts.set(key, attempts.get(key) ?? [])
+
+    const testClient = await opening
+    const origin = omitUndefined({ isFromNodes: request.from === "nodes", machine: testClient?.machine })
+    const prober = new SpeakerProber(gathered.speakers, testClient, spared, signal)
+
+    const tests = [...keys].map(async (key) => {
+      const input = index.getInput(key)
+      if (input === undefined && key === service) throw new UserError(`there is no Service ${key}`)
+      // Skip a Service that has been deleted since the diagnosis began.
+      if (input === undefined) return void (attempts.delete(key) && keys.delete(key))
+
+      const skipped = findSkipReason(request, gathered, input)
+      const earlier = attempts.get(key) ?? []
+      const found =
+        skipped === undefined
+          ? await probeAndDiagnose({ ...input, ...origin }, prober, earlier.at(-1))
+          : diagnose({ ...input, network: { kind: "skipped", reason: skipped } })
+
+      const all = [...earlier, found]
+      attempts.set(key, all)
+      if (skipped !== undefined || isDiagnosisConclusive(all)) keys.delete(key)
+      request.onProgress?.(attempts.size - keys.size, attempts.size)
+    })
+    await Promise.all(tests)
+
+    const unmanaged = [...attempts].flatMap(([key, [first]]) => (first?.state === "unmanaged" ? key : []))
+    findings = [...index.findings, ...groupServiceFaults(findServiceFaults(index, unmanaged))]
+  } while (pending.size > 0 && !signal.aborted)
+
+  return { diagnoses: [...attempts.values()].map((all) => all.reduce(combineAttempts)), findings }
+}
+
+const selectKeys = ({ services }: DiagnosisIndex, { only, namespace }: DiagnoseRequest): Iterable<ServiceKey> =>
+  only ?? services.filter((key) => namespace === undefined || key.startsWith(`${namespace}/`))
+
+/** Returns why the network is not probed. A test from the client alone needs no speaker. */
+function findSkipReason(
+  { probe }: DiagnoseRequest,
+  { unreachable }: GatheredClusterState,
+  input: DiagnosisInput,
+): string | undefined {
+  if (probe === false) return "--no-probe"
+  return unreachable === undefined || planProbes(input).isClientOnly ? undefined : unreachable
+}
+
+function scopeDiagnosis(found: Diagnosis, request: DiagnoseRequest): Diagnosis {
+  const scope = (advice: readonly Advice[]) => scopeAdvice(advice, request)
+  return { ...found, candidates: scope(found.candidates), fix: scope(found.fix), commands: scope(found.commands) }
 }
 
 async function probeAndDiagnose(

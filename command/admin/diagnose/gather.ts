@@ -58,6 +58,7 @@ export async function gatherClusterState(
     readWorkloads(cluster, installNamespace),
   ])
   await refuseLegacyPools(cluster, listed.objects, installNamespace)
+
   const speakers = found.daemons.filter(({ component }) => component === "speaker")
   const [{ answers, silent, isForbidden }, { responses }, refusals, metallbReports] = await Promise.all([
     readSpeakerStatuses(speakers, (daemon) =>
@@ -69,6 +70,7 @@ export async function gatherClusterState(
     readRefusedWrites(cluster, listed.objects),
     readMetallbReports(cluster, [...listed.objects, ...workloads], installNamespace, service),
   ])
+
   const hasController = responses.some(({ history }) => history.component === "controller")
   const isControllerSilent =
     !hasController && answers.length > 0 && found.lab === undefined && speakers.length < found.daemons.length
@@ -77,6 +79,7 @@ export async function gatherClusterState(
       ? [{ kind: "unchecked", result: "unknown", message }]
       : [],
   )
+
   return omitUndefined({
     objects: createObjectSet(listed.objects, installNamespace),
     hasAllPods: !listed.listErrors.has("pods"),

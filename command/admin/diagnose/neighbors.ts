@@ -47,11 +47,13 @@ export async function readNeighbors(
   solicited: readonly string[],
 ): Promise<readonly Neighbor[]> {
   if (process.platform !== "linux") return []
+
   const wanted = [...addresses, ...solicited]
   const read = async () =>
     [...readArpCache(), ...(wanted.some((address) => address.includes(":")) ? await readNdpCache() : [])]
       .filter(({ address }) => wanted.includes(address))
       .toSorted((a, b) => b.mac.length - a.mac.length)
+
   let entries = await read()
   const listUnresolved = () => solicited.filter((address) => !entries.some((one) => one.address === address && one.mac))
   for (const address of listUnresolved()) {
@@ -59,6 +61,7 @@ export async function readNeighbors(
     socket.unref().on("error", () => undefined)
     socket.send("", discardPort, address, () => socket.close())
   }
+
   for (const waitMs of waitsMs) {
     if (listUnresolved().length === 0) break
     await sleep(waitMs)

@@ -49,13 +49,16 @@ export class SpeakerProber {
     const finished = Promise.withResolvers<void>()
     this.#queue = this.#queue.then(() => this.#admit(input, watchers, finished.promise))
     await this.#queue
+
     try {
       if (this.#signal.aborted) return { kind: "skipped", reason: timedOut }
+
       const before = await this.#readNeighbors(input, [])
       const [probed, { watched, connections }] = await Promise.all([
         this.#run(input, previous?.cause?.startsWith("arp-") === true),
         this.#connect(input, watchers),
       ])
+
       const after = await this.#resolveNeighbors(input)
       const wasCached = (entry: Neighbor) => before?.some(({ address, mac }) => address === entry.address && mac !== "")
       const neighbors = after?.map((entry) => ({ ...entry, wasCached: wasCached(entry) === true }))
@@ -148,8 +151,10 @@ export class SpeakerProber {
       const answers = Object.fromEntries(probeNames.map((name) => [name, { error: { reason: "failed", message } }]))
       return { service, node, atMs: Date.now(), durationMs: 0, answers }
     }
+
     const speaker = this.#speakers.find(({ name }) => name === node)
     if (speaker === undefined || input.silentSpeakers.has(node)) return buildFailure("the speaker does not respond")
+
     for (let retries = 0; ; retries++) {
       try {
         // A speaker reports only for its own node.
@@ -169,6 +174,7 @@ export class SpeakerProber {
 function subtractCounters(before: Observations, after: Observations): readonly Observations[] {
   const [old, now] = [before.answers.receivedRequests, after.answers.receivedRequests]
   if (old === undefined || now === undefined || !("observation" in old) || !("observation" in now)) return []
+
   const observation = now.observation.map((counts) => ({
     ...counts,
     probes: counts.probes.map((count) => {

@@ -24,11 +24,13 @@ export class SparedPorts {
     this.#entries = this.#entries.filter(({ untilMs }) => performance.now() < untilMs)
     const spared = this.#entries.filter(({ target }) => targets.some((one) => isSameTarget(one, target)))
     const fresh = targets.filter((one) => !spared.some(({ target }) => isSameTarget(one, target)))
+
     const { connections, watched } = await run(fresh)
     const added = fresh
       .map((target) => ({ target, watched, connections: connections.filter((made) => isSameTarget(made, target)) }))
       .filter((entry) => entry.connections.some(({ stoppedBy }) => stoppedBy !== undefined))
     this.#entries = [...this.#entries, ...added.map((entry) => ({ ...entry, untilMs: performance.now() + restMs }))]
+
     const listEarlier = (node: string): readonly ObservedHandshake[] =>
       spared.flatMap(({ target, watched: earlier }) =>
         earlier

@@ -36,17 +36,20 @@ export function withObservedLeader(
   const standIn = statuses.find(({ liveness }) => liveness?.report?.standingIn?.some((ip) => ip === address))
   if (standIn !== undefined)
     return { ...prediction, layer2: { interfaces: "all", ...prediction.layer2, node: standIn.node }, isStandIn: true }
+
   const hasTaken = ({ liveness }: SpeakerStatus) => liveness?.report?.taken.some((ip) => ip === address) === true
   function isElected({ node, liveness }: SpeakerStatus): boolean {
     const decision = prediction.verdicts.get(node)?.decision
     const hasYielded = liveness?.report?.yielded.some((ip) => ip === address) === true
     return decision?.kind === "considered" && decision.layer2.decision.kind === "announce" && !hasYielded
   }
+
   const claimants = [...statuses.filter(hasTaken), ...statuses.filter(isElected)]
   // If several nodes announce the address, gossip may be partitioned. Choose the node that sees the most live members.
   const node =
     claimants.toSorted((a, b) => listAliveMembers(b).length - listAliveMembers(a).length)[0]?.node ?? written[0]
   if (node === undefined || prediction.layer2 === undefined || node === prediction.layer2.node) return prediction
+
   const covering = pool?.l2Advertisements.filter(
     ({ nodes, serviceSelectors }) => nodes.has(node) && selectorsAllow(serviceSelectors, service.labels),
   )

@@ -20,6 +20,7 @@ export function describeDiagnosis(diagnosis: Diagnosis, width: number, isVerbose
   const shown = selectSteps(diagnosis, isVerbose).map((one) =>
     one.step === "troupe" && metallb === "all" ? { ...one, step: "daemons" } : one,
   )
+
   const column = Math.max(...shown.map(({ step }) => step.length)) + 2
   const format = (items: readonly (Advice | string)[]) =>
     items.map((item) => describeAdvice(typeof item === "string" ? { text: item } : item, width))
@@ -29,6 +30,7 @@ export function describeDiagnosis(diagnosis: Diagnosis, width: number, isVerbose
   const evidence = format(diagnosis.evidence)
   const commands = format(diagnosis.commands)
   const warnings = format(diagnosis.warnings)
+
   const formatSection = (title: string, items: readonly (readonly string[])[]) =>
     items.length === 0 ? [] : [`${title}:`, ...items.flat()]
   const render = (...last: readonly string[]) =>
@@ -45,10 +47,13 @@ export function describeDiagnosis(diagnosis: Diagnosis, width: number, isVerbose
     ]
       .flatMap((lines) => (lines.length === 0 ? [] : lines.join("\n")))
       .join("\n\n")
+
   let text = render()
   if (isVerbose || state === "works") return text
+
   const isTooTall = () => text.split("\n").reduce((sum, row) => sum + Math.ceil((row.length || 1) / width), 0) > maxRows
-  for (const [items, keep] of [
+  /** The lists in the order in which they are shortened, each with the number of items that stay. */
+  const cuts = [
     // Beside MetalLB, these commands are the only way to the nodes' end.
     [commands, metallb === undefined ? 0 : 2],
     [steps, 1],
@@ -60,7 +65,8 @@ export function describeDiagnosis(diagnosis: Diagnosis, width: number, isVerbose
     [commands, 0],
     [candidates, 1],
     [fix, 1],
-  ] as const)
+  ] as const
+  for (const [items, keep] of cuts)
     while (items.length > keep && isTooTall()) {
       items.pop()
       text = render("Use --verbose to see the rest.")
@@ -127,54 +133,68 @@ export function describeDiagnoses(
   cluster: ClusterOptions = {},
 ): string {
   if (diagnoses.length === 0) return "No LoadBalancer Services found. Nothing was tested."
-  const { works = [], broken = [], unknown = [], unmanaged = [] } = Object.groupBy(diagnoses, ({ state }) => state)
+
+  const closing = listClosingLines(diagnoses)
+  const summary = summarizeDiagnoses(diagnoses)
+  const wrap = (lines: readonly string[]) => lines.flatMap((line) => wrapText(line, width, "", "  "))
+  if (isVerbose) {
+    const details = diagnoses.map((diagnosis) => `${describeDiagnosis(diagnosis, width, true, true)}\n`)
+    return [...details, ...wrap(summary), ...wrap(closing)].join("\n")
+  }
+
+  const details = [
+    ...formatFailureLines(diagnoses),
+    ...formatUnknownLines(diagnoses),
+    ...formatWarnings(diagnoses, shown),
+  ]
+  return [...wrap(details), ...wrap(summary), ...suggestDetails(diagnoses, cluster), ...wrap(closing)].join("\n")
+}
+
+/** Describes the Services that were not fully tested, with one line for each reason. */
+function formatUnknownLines(diagnoses: readonly Diagnosis[]): readonly string[] {
+  const unknown = diagnoses.filter(({ state }) => state === "unknown")
   const unreached = unknown.filter(({ unreachedFrom }) => unreachedFrom !== undefined)
-  const details = isVerbose
-    ? diagnoses.map((diagnosis) => `${describeDiagnosis(diagnosis, width, true, true)}\n`)
-    : [
-        ...formatFailureLines(diagnoses),
-        ...formatByReason(
-          unreached,
-          ({ unreachedFrom }) => unreachedFrom,
-          (count, machine) => `${count} Services do not answer from ${machine}`,
-        ),
-        ...formatByReason(
-          unknown.filter(({ unreachedFrom }) => unreachedFrom === undefined),
-          ({ checks, silent }) => (silent ? "no answer was expected" : summarizeChecks(checks).unknown[0]),
-          (count, reason) => `${count} Services were not fully tested because ${reason}`,
-        ),
-        ...formatWarnings(diagnoses, shown),
-      ]
-  const counts = (
-    [
-      [works, inflect(works, "works", "work")],
-      [broken, "broken"],
-      [unknown, "not fully tested"],
-      [
-        unmanaged,
-        diagnoses.some(({ metallb }) => metallb === "all") ? "not managed by MetalLB" : "not managed by Troupe",
-      ],
-    ] as const
-  ).flatMap(([group, state]) => (group.length === 0 ? [] : `${group.length} ${state}`))
+  return [
+    ...formatByReason(
+      unreached,
+      ({ unreachedFrom }) => unreachedFrom,
+      (count, machine) => `${count} Services do not answer from ${machine}`,
+    ),
+    ...formatByReason(
+      unknown.filter(({ unreachedFrom }) => unreachedFrom === undefined),
+      ({ checks, silent }) => (silent ? "no answer was expected" : summarizeChecks(checks).unknown[0]),
+      (count, reason) => `${count} Services were not fully tested because ${reason}`,
+    ),
+  ]
+}
+
+/** Counts the Services by their state, and says what could not be tested. */
+function summarizeDiagnoses(diagnoses: readonly Diagnosis[]): readonly string[] {
+  const { works = [], broken = [], unknown = [], unmanaged = [] } = Object.groupBy(diagnoses, ({ state }) => state)
+  const product = diagnoses.some(({ metallb }) => metallb === "all") ? "MetalLB" : "Troupe"
+  const groups = [
+    [works, inflect(works, "works", "work")],
+    [broken, "broken"],
+    [unknown, "not fully tested"],
+    [unmanaged, `not managed by ${product}`],
+  ] as const
+  const counts = groups.flatMap(([group, state]) => (group.length === 0 ? [] : `${group.length} ${state}`))
+
   const { untestable } = summarizeChecks(works.flatMap(({ checks }) => checks))
   const omitted = untestable.length - maxUntestable
-  const summary = [
+  return [
     `${pluralize(diagnoses.length, "Service")}: ${counts.join(", ")}.`,
     ...untestable.slice(0, maxUntestable),
     ...(omitted > 0 ? [`${pluralize(omitted, "more check")} gave no result.`] : []),
   ]
-  const hint = isVerbose
-    ? []
-    : [...broken, ...unknown.filter(({ skippedReason, silent }) => skippedReason === undefined && !silent)]
-        .slice(0, 1)
-        .map(({ service }) => `For details, run: ${scopeCommand(shell`troupe diagnose service ${service}`, cluster)}`)
-  const wrap = (lines: readonly string[]) => lines.flatMap((line) => wrapText(line, width, "", "  "))
-  return [
-    ...(isVerbose ? details : wrap(details)),
-    ...wrap(summary),
-    ...hint,
-    ...wrap(listClosingLines(diagnoses)),
-  ].join("\n")
+}
+
+/** Names the command for the first Service about which there is more to say. */
+function suggestDetails(diagnoses: readonly Diagnosis[], cluster: ClusterOptions): readonly string[] {
+  const { broken = [], unknown = [] } = Object.groupBy(diagnoses, ({ state }) => state)
+  return [...broken, ...unknown.filter(({ skippedReason, silent }) => skippedReason === undefined && !silent)]
+    .slice(0, 1)
+    .map(({ service }) => `For details, run: ${scopeCommand(shell`troupe diagnose service ${service}`, cluster)}`)
 }
 
 const maxUntestable = 4

@@ -47,67 +47,91 @@ function suggestCrashLog(pods: readonly PodHealth[], namespace: string): readonl
   return [{ text: "Read the log of the run that crashed", run }]
 }
 
+const suggestSpeakerCheck = (pods: readonly PodHealth[], namespace: string): readonly Advice[] => [
+  ...suggestCrashLog(pods, namespace),
+  { text: "Check the speaker Pods", run: shell`kubectl -n ${namespace} describe daemonsets,pods` },
+]
+
 /** Reports each node with a speaker at most once, by its most basic fault. */
 export function checkNodes(installation: Installation): readonly HealthFinding[] {
-  const { listKind, nodes, pods, running, restarted, clocks, installNamespace } = installation
+  const { pods, running, installNamespace } = installation
   const speakers = pods.filter(({ component }) => component === "speaker")
-  const [daemonSet] = selectWorkloads(listKind("DaemonSet"), "speaker")
-  const whyMissing = daemonSet && explainMissingPods(daemonSet, listKind("Event"))
-  const check = { text: "Check the speaker Pods", run: shell`kubectl -n ${installNamespace} describe daemonsets,pods` }
-  const suggest = (own: readonly PodHealth[]) => [...suggestCrashLog(own, installNamespace), check]
-  // The API server gives this refusal no reason of its own, so only its text tells.
-  const whenMissing =
-    daemonSet && whyMissing?.includes("violates PodSecurity")
-      ? suggestPodSecurity(installNamespace, getName(daemonSet))
-      : [check]
+  const missing = findMissingSpeakers(installation)
+
   if (running?.size === 0) {
-    const reason = speakers.length === 0 ? whyMissing : speakers.find((pod) => pod.reason !== undefined)?.reason
-    const fix = speakers.length === 0 ? whenMissing : suggest(speakers)
+    const reason = speakers.length === 0 ? missing.reason : speakers.find((pod) => pod.reason !== undefined)?.reason
+    const fix = speakers.length === 0 ? missing.fix : suggestSpeakerCheck(speakers, installNamespace)
     return [{ kind: "no-speaker", result: "failed", message: `no speaker is ready${because(reason)}`, fix }]
   }
-  const silent = findSilentNodes(listKind("SilentNodeReport"), pods, clocks)
-  // `ParsedNode.notReady` leaves out a Node whose kubelet is silent.
-  const notReady = new Map(
+
+  const podsByNode = Map.groupBy(speakers, ({ node }) => node)
+  const findings = groupByText(listNodeFaults(installation, podsByNode)).map((finding) => {
+    if (finding.kind === "node-down") return finding
+    const own = (finding.nodes ?? []).flatMap((node) => podsByNode.get(node) ?? [])
+    return { ...finding, fix: suggestSpeakerCheck(own, installNamespace) }
+  })
+
+  const { count, reason, fix } = missing
+  if (count > 0) {
+    const message = `${pluralize(count, "speaker Pod")} ${count === 1 ? "is" : "are"} missing${because(reason)}`
+    findings.push({ kind: "speaker-missing", result: "failed", message, fix })
+  }
+  return findings
+}
+
+/** Returns how many Pods the speakers' DaemonSet has not created, why, and what to do about it. */
+function findMissingSpeakers({ listKind, installNamespace }: Installation) {
+  const [daemonSet] = selectWorkloads(listKind("DaemonSet"), "speaker")
+  const { desiredNumberScheduled: desired, currentNumberScheduled: current } = daemonSet?.status ?? {}
+  const reason = daemonSet && explainMissingPods(daemonSet, listKind("Event"))
+
+  // The API server gives this refusal no reason of its own, so only its text tells.
+  const fix =
+    daemonSet && reason?.includes("violates PodSecurity")
+      ? suggestPodSecurity(installNamespace, getName(daemonSet))
+      : suggestSpeakerCheck([], installNamespace)
+  return { count: asNumber(desired) - asNumber(current), reason, fix }
+}
+
+/** Returns the reason of each Node that is not Ready. `ParsedNode.notReady` leaves out a Node whose kubelet is silent. */
+const findUnreadyNodes = (listKind: KindLister): ReadonlyMap<string, string> =>
+  new Map(
     listKind("Node").flatMap((node) => {
       const { status = "True", reason, message } = findCondition(node, "Ready") ?? {}
       const why = asString(message) || asString(reason)
       return status === "True" ? [] : [[getName(node), why] as const]
     }),
   )
-  const podsByNode = Map.groupBy(speakers, ({ node }) => node)
+
+function listNodeFaults(
+  { listKind, nodes, pods, running, restarted, clocks }: Installation,
+  podsByNode: ReadonlyMap<string, readonly PodHealth[]>,
+) {
+  const silent = findSilentNodes(listKind("SilentNodeReport"), pods, clocks)
+  const notReady = findUnreadyNodes(listKind)
+
   function findFault(node: string): readonly [HealthFinding["kind"], string] | undefined {
-    const own = podsByNode.get(node) ?? []
-    const ineligible = findIneligibleReason({ nodes, nodeName: "", ignoreExcludeLoadBalancer: true }, node)
-    const crashing = own.find(({ isCrashing }) => isCrashing)
     const why = notReady.get(node)
     if (why !== undefined) return ["node-down", `the Node is NotReady${why === "" ? "" : ` (${why})`}`]
+
+    const ineligible = findIneligibleReason({ nodes, nodeName: "", ignoreExcludeLoadBalancer: true }, node)
     if (ineligible === "network-unavailable" || ineligible === "out-of-service")
       return ["node-down", `nothing is announced because ${describeIneligible(ineligible)}`]
+
+    const own = podsByNode.get(node) ?? []
+    const crashing = own.find(({ isCrashing }) => isCrashing)
     if (crashing !== undefined) return ["speaker-crashes", `the speaker is in a crash loop (${crashing.reason})`]
     if (own.length > 0 && !own.some(({ isReady }) => isReady) && !restarted.includes(node))
       return ["speaker-down", `the speaker is not ready${because(own[0]?.reason)}`]
+
     return silent.has(node) ? ["speaker-down", "other nodes get no response from it"] : undefined
   }
+
   // A node without a speaker counts too if it is NotReady, because it may hold endpoints.
-  const faults = [...new Set([...podsByNode.keys(), ...(running ?? []), ...notReady.keys()])]
-    .toSorted()
-    .flatMap((node) => {
-      const [kind, text] = findFault(node) ?? []
-      return kind === undefined || text === undefined ? [] : [{ node: node || "a node", kind, text }]
-    })
-  const { desiredNumberScheduled: desired, currentNumberScheduled: current } = daemonSet?.status ?? {}
-  const lacking = asNumber(desired) - asNumber(current)
-  const missing = `${pluralize(lacking, "speaker Pod")} ${lacking === 1 ? "is" : "are"} missing${because(whyMissing)}`
-  return [
-    ...groupByText(faults).map((finding) =>
-      finding.kind === "node-down"
-        ? finding
-        : { ...finding, fix: suggest((finding.nodes ?? []).flatMap((node) => podsByNode.get(node) ?? [])) },
-    ),
-    ...(lacking > 0
-      ? [{ kind: "speaker-missing", result: "failed", message: missing, fix: whenMissing } as const]
-      : []),
-  ]
+  return [...new Set([...podsByNode.keys(), ...(running ?? []), ...notReady.keys()])].toSorted().flatMap((node) => {
+    const [kind, text] = findFault(node) ?? []
+    return kind === undefined || text === undefined ? [] : [{ node: node || "a node", kind, text }]
+  })
 }
 
 /** Makes one finding of the faults that have the same text on several nodes. */
@@ -135,11 +159,13 @@ export function checkController({
     ...suggestCrashLog(own, installNamespace),
     { text: "Check the controller Pods", run: shell`kubectl -n ${installNamespace} describe deployments,pods` },
   ]
+
   const [deployment] = selectWorkloads(listKind("Deployment"), "controller")
   const reason = own.length === 0 ? deployment && explainMissingPods(deployment, listKind("Event")) : bad[0]?.reason
   const fail = (kind: HealthFinding["kind"], message: string) => [
     omitUndefined<HealthFinding>({ kind, result: "failed", message, fix }),
   ]
+
   if (controller === "does-not-run")
     return fail("no-controller", `no controller is ${own.length === 0 ? "running" : "ready"}${because(reason)}`)
   if (leader === "none")
@@ -151,6 +177,7 @@ export function checkController({
       `the controller ${inflect(bad, `${names} is`, `Pods ${names} are`)} not healthy${because(reason)}`,
     )
   }
+
   if (leader === "unconfirmed")
     return [{ kind: "unchecked", result: "unknown", message: "only standby controllers responded", fix }]
   return controller === "not-known"
@@ -169,12 +196,14 @@ export function findSilentNodes(
 ): ReadonlySet<string> {
   const writers = new Map(pods.flatMap((pod) => (pod.component === "speaker" && pod.isReady ? [[pod.node, pod]] : [])))
   const hasClocks = writers.keys().some((node) => clocks.has(node))
+
   function isFresh({ nodeName, renewed }: ParsedSilentNodeReport): boolean {
     const [nowMs, writer] = [clocks.get(nodeName), writers.get(nodeName)]
     if (nowMs !== undefined) return nowMs - Date.parse(renewed) < freshMs
     // If no speaker could be asked, a report counts as long as the process that wrote it is ready.
     return !hasClocks && writer !== undefined && Date.parse(renewed) >= (writer.startedMs ?? 0)
   }
+
   const freshReports = reports.flatMap((report) => parseSilentNodeReport(report) ?? []).filter(isFresh)
   const silent = new Set(
     freshReports.flatMap(({ silentForMs, answered }) => (answered.length > 0 ? [...silentForMs.keys()] : [])),

@@ -176,6 +176,7 @@ function checkPresence(
     pods.some((pod) => pod.component === component) || selectWorkloads(listKind(kind), component).length > 0
   if (state.workloads === undefined || running?.size !== 0 || state.silent.size > 0 || has("speaker", "DaemonSet"))
     return undefined
+
   return state.hasController === true || has("controller", "Deployment")
     ? {
         kind: "controller-only",

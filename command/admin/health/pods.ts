@@ -44,9 +44,11 @@ export function readPodHealth(
     const status = pod.status ?? {}
     const hasEnded = status.phase === "Succeeded" || status.phase === "Failed"
     if (daemon === undefined || hasEnded) return []
+
     const ready = findCondition(pod, "Ready")
     const isReady = ready === undefined ? asString(status.podIP) !== "" : ready.status === "True"
     if (!isReady && pod.metadata?.deletionTimestamp !== undefined) return []
+
     const containers = listContainerStatuses(pod)
     const { name, node, component, isMetallb } = daemon
     const nowMs = clocks.get(name) ?? clocks.get(node)
@@ -55,6 +57,7 @@ export function readPodHealth(
     const crashed = containers.find((container) => describeCrashLoop(container, isRecent))
     const crash = crashed && describeCrashLoop(crashed, isRecent)
     const reason = crash ?? (isReady ? undefined : (describeWait(pod) ?? findWarning(events, pod)))
+
     const main = containers.find((container) => [component, `metallb-${component}`].includes(asString(container.name)))
     const startedMs = Date.parse(asString(main?.state?.running?.startedAt)) || undefined
     return omitUndefined({

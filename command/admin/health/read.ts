@@ -74,11 +74,13 @@ export async function checkWebhook(
 ): Promise<readonly HealthFinding[]> {
   const daemons = [podCollection(namespace), defineCollection("apps/v1", "daemonsets", "DaemonSet", namespace)]
   if (findMetallb(await listAllowed(cluster, daemons), namespace) !== undefined) return []
+
   const communities = metallbCollection(namespace, "communities", "Community")
   const { apiVersion, kind } = communities
   const body: ApiObject = { apiVersion, kind, metadata: { name: `dry-run-${randomUUID()}`, namespace }, spec: {} }
   const answer = await requestObject(cluster, communities, { verb: "create", query: { dryRun: "All" }, body })
   if (answer.ok) return []
+
   const { message } = answer.error
   const status = answer.error.kind === "refused" ? answer.error.status : undefined
   // The API server gives these outcomes no reason of their own, so only its text tells them apart.
@@ -97,6 +99,7 @@ export async function checkWebhook(
         ],
       },
     ]
+
   if (status === 403)
     return [
       {

@@ -21,6 +21,7 @@ export function findServiceFaults({ getInput }: DiagnosisIndex, keys: readonly S
     const input = getInput(service)
     if (input === undefined || findAbsence(input) !== undefined) return []
     const { state, line, reason = "", cause, fix } = diagnose(input)
+
     const ignored = findIgnoredRequests(input).flatMap((request): readonly ServiceFault[] =>
       request.isForTroupe
         ? [
@@ -35,6 +36,7 @@ export function findServiceFaults({ getInput }: DiagnosisIndex, keys: readonly S
           ]
         : [],
     )
+
     if (cause === "no-endpoint") return [toIdleFault(service), ...ignored]
     // A crash loop has a finding of its own.
     if (state === "broken" && cause !== "speaker-crashes") {

@@ -33,6 +33,7 @@ const failWith = (path: string, text: string): ObjectCheck => ({
 /** Validates a `metallb.io` object as the API server would (name, schema, unknown fields, CEL). Other objects pass. */
 export function checkObject(object: JsonObject): ObjectCheck {
   if (!isMetalLBResource(object)) return passed
+
   const { apiVersion, kind } = object
   const found = crds.find(({ spec }) => spec.names.kind === kind)
   if (found === undefined) return failWith("kind", describeUnknownKind(asString(kind)))
@@ -41,6 +42,7 @@ export function checkObject(object: JsonObject): ObjectCheck {
     const known = found.spec.versions.map(({ name }) => `${found.spec.group}/${name}`).join(", ")
     return failWith("apiVersion", `${asString(kind)} has no version ${asString(apiVersion)}. Available: ${known}`)
   }
+
   // The API server ignores the status of an applied object.
   const { metadata: _, status: __, ...body } = object
   const schema = version.schema.openAPIV3Schema as OpenApiSchema
@@ -48,6 +50,7 @@ export function checkObject(object: JsonObject): ObjectCheck {
   pruneUnknownFields(schema, body, "", unknown)
   const invalid = validateAgainstSchema(schema, body)
   const broken = invalid.length > 0 ? invalid : checkCelRules(schema, body, undefined, "")
+
   const deprecation = version.deprecationWarning
   return {
     errors: [

@@ -62,15 +62,16 @@ export type ObjectWithSource = Omit<Manifest, "file"> & { readonly file?: string
 export function checkManifests(
   manifests: readonly ObjectWithSource[],
   errors: ParsedManifests["errors"],
-  { mode, installNamespace, isComplete, unrendered = [] }: ManifestCheckOptions,
+  options: ManifestCheckOptions,
 ): ManifestReport {
+  const { mode, installNamespace, unrendered = [] } = options
   const findings: ManifestFinding[] = errors.map((error) => ({ severity: "error", ...error }))
   for (const { errors, ...warning } of unrendered)
     findings.push(
       { severity: "warning", ...warning },
       ...errors.map((error): ManifestFinding => ({ severity: "error", ...error })),
     )
-  const isPartial = unrendered.length > 0
+
   const known = new Map<string, ObjectWithSource>()
   const add = (severity: ManifestFinding["severity"], manifest: ObjectWithSource, field: string, text: string) =>
     findings.push(createFinding(severity, manifest, installNamespace, field, text))
@@ -80,6 +81,7 @@ export function checkManifests(
     for (const { path, text } of errors) add("error", manifest, path, text)
     for (const { path, text } of warnings) add("warning", manifest, path, text)
     for (const { path, text } of checkNamespace(manifest.object, installNamespace)) add("error", manifest, path, text)
+
     const before = known.get(key)
     if (before !== undefined && isMetalLBResource(manifest.object)) {
       const location = before.file === undefined ? "" : `, first at ${before.file}:${before.findLine("")}`
@@ -87,25 +89,9 @@ export function checkManifests(
     }
     if (isReadable) known.set(key, manifest)
   }
-  const resources = parseClusterObjects(
-    new Map([...known].map(([key, { object }]) => [key, object])),
-    installNamespace,
-    true,
-  ).configuration
-  const withNodes = withExampleNodes(resources)
-  const findManifest = (id: ObjectId) => known.get(toObjectKey(id))
-  for (const error of compileErrors(withNodes, mode, installNamespace))
-    if (!(isPartial && error.isTransient))
-      findings.push(toConfigurationFinding(error, findManifest, installNamespace, isComplete))
-  const sources = listSources(
-    [...known.values()].map(({ object }) => object),
-    installNamespace,
-  )
-  const warnings = [...(isPartial ? [] : findConfigWarnings(resources, sources)), ...findModeWarnings(mode, withNodes)]
-  for (const { object, field, text } of warnings) {
-    const manifest = findManifest({ ...object, namespace: installNamespace })
-    findings.push(createFinding("warning", manifest, installNamespace, field, text, object, toFieldPath(field)))
-  }
+
+  for (const finding of checkConfiguration(known, options)) findings.push(finding)
+
   for (const manifest of manifests)
     if (isOldConfiguration(manifest)) {
       const text =
@@ -113,6 +99,7 @@ export function checkManifests(
       add("warning", manifest, "", text)
     } else if (isBgpExtras(manifest, installNamespace) && mode !== "frr")
       add("warning", manifest, "data.extras", "this FRR configuration is ignored unless the BGP mode is frr")
+
   return {
     valid: findings.every(({ severity }) => severity === "warning"),
     mode,
@@ -120,6 +107,35 @@ export function checkManifests(
       .length,
     unrendered: unrendered.length,
     findings: findings.toSorted(compareByLocation),
+  }
+}
+
+/** Checks the readable objects together, as the daemons would. */
+function* checkConfiguration(
+  known: ReadonlyMap<string, ObjectWithSource>,
+  { mode, installNamespace, isComplete, unrendered = [] }: ManifestCheckOptions,
+): Iterable<ManifestFinding> {
+  const isPartial = unrendered.length > 0
+  const resources = parseClusterObjects(
+    new Map([...known].map(([key, { object }]) => [key, object])),
+    installNamespace,
+    true,
+  ).configuration
+  const withNodes = withExampleNodes(resources)
+  const findManifest = (id: ObjectId) => known.get(toObjectKey(id))
+
+  for (const error of compileErrors(withNodes, mode, installNamespace))
+    if (!(isPartial && error.isTransient))
+      yield toConfigurationFinding(error, findManifest, installNamespace, isComplete)
+
+  const sources = listSources(
+    [...known.values()].map(({ object }) => object),
+    installNamespace,
+  )
+  const warnings = [...(isPartial ? [] : findConfigWarnings(resources, sources)), ...findModeWarnings(mode, withNodes)]
+  for (const { object, field, text } of warnings) {
+    const manifest = findManifest({ ...object, namespace: installNamespace })
+    yield createFinding("warning", manifest, installNamespace, field, text, object, toFieldPath(field))
   }
 }
 
@@ -139,6 +155,7 @@ function toConfigurationFinding(
   const located = findManifest({ ...object, namespace: installNamespace })
   if (other === undefined)
     return createFinding(severity, located, installNamespace, field ?? "", `${text}${hint}`, object, toFieldPath(field))
+
   // If only one of two conflicting objects comes from a manifest file, report the error on that one, which the user can edit.
   const second = findManifest({ kind: object.kind, namespace: installNamespace, name: other })
   const [first, rest] =

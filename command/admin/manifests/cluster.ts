@@ -88,6 +88,7 @@ export async function listClusterObjects(
   const listAll = (collections: readonly Collection[]) =>
     Promise.all(collections.map((collection) => listCollection(cluster, collection)))
   const [needed, others] = await Promise.all([listAll(essential), listAll(useful)])
+
   const failed = needed.filter((found) => "failure" in found)
   const forbidden = failed.filter(({ failure }) => failure.startsWith("forbidden"))
   // Report all missing RBAC permissions together. Of other errors, report only the first, since they usually share a cause.
@@ -96,6 +97,7 @@ export async function listClusterObjects(
   )
   if (forbidden.length > 0) errors.push("`troupe get services` needs fewer RBAC permissions than this command.")
   if (errors.length > 0) throw new UserError(errors.join("\n"))
+
   const objects = needed.flatMap((found) => ("objects" in found ? found.objects : []))
   const listErrors = new Map<string, string>()
   for (const found of others)
@@ -123,6 +125,7 @@ export async function listCollection<Kind extends string>(
   const { resource, kind, apiVersion } = collection
   const objects: ObjectOf<Kind>[] = []
   let next: string | undefined
+
   for (let page = 0; page < maxPages; page++) {
     const query = { limit: pageSize, continue: next }
     const answer = await requestList(cluster, collection, { query, hasExactIntegers })

@@ -18,9 +18,11 @@ export function inferClusterFamilies(objects: ObjectSet): {
   const own = services.find((service) => asString(getObjectAt(service, "metadata")["name"]) === "kubernetes")
   const ranges = listKind("ServiceCIDR").flatMap((object) => asStringArray(getObjectAt(object, "spec")["cidrs"]))
   const networks = listKind("Node").flatMap((object) => asStringArray(getObjectAt(object, "spec")["podCIDRs"]))
+
   const candidates = [...[own, ...services].map((service) => listClusterIps(service)[0] ?? ""), ...ranges, ...networks]
   const primary = candidates.map(getFamily).find((family) => family !== undefined) ?? "IPv4"
   const other = primary === "IPv4" ? "IPv6" : "IPv4"
+
   const shown = [...services.flatMap(listClusterIps), ...ranges, ...(ranges.length > 0 ? [] : networks)]
   const isDualStack = shown.some((text) => getFamily(text) === other)
   return {
@@ -51,6 +53,7 @@ export function applyServiceDefaults(
   const status = type === "LoadBalancer" ? service["status"] : { ...getObjectAt(service, "status"), loadBalancer: {} }
   const existingIPs = listClusterIps(service)
   if (type === "ExternalName" || existingIPs.includes("None")) return { ...service, spec: { ...spec, type }, status }
+
   const policy = asString(spec["ipFamilyPolicy"]) || "SingleStack"
   const named = asStringArray(spec["ipFamilies"])
   const [first = families[0]] = named.length > 0 ? named : existingIPs.flatMap((ip) => getFamily(ip) ?? [])
@@ -58,6 +61,7 @@ export function applyServiceDefaults(
   const isDualStack = policy === "RequireDualStack" || (policy === "PreferDualStack" && families.length === 2)
   const ipFamilies = isDualStack ? [first, second] : [first]
   const ips = ipFamilies.map((family) => existingIPs.find((ip) => getFamily(ip) === family) ?? getPlaceholderIp(family))
+
   return {
     ...service,
     spec: {

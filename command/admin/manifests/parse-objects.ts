@@ -58,15 +58,18 @@ export function parseClusterObjects(
   const secrets: ParsedSecret[] = []
   const speakers = new Set<string>()
   const gateways: NodeGateways[] = []
+
   const readSecret = createSecretParser()
   const { configuration, unreadable } = readResources(objects, installNamespace)
   const keys = listAnnotationKeys(configuration.peers)
+
   for (const object of objects.values()) {
     const { kind, namespace, name } = getObjectId(object, installNamespace)
     const whole = { ...object, metadata: { ...getObjectAt(object, "metadata"), namespace } }
     if (kind === "ConfigurationState" && namespace === installNamespace)
       gateways.push(...[parseGateways(object) ?? []].flat())
     if (isMetalLBResource(object)) continue
+
     if (kind === "Service") services.set(`${namespace}/${name}`, parseService(whole))
     else if (kind === "EndpointSlice") {
       const slice = parseEndpointSlice(whole)
@@ -81,6 +84,7 @@ export function parseClusterObjects(
     else if (kind === "Pod" && namespace === installNamespace && isSpeaker(object))
       speakers.add(asString(getObjectAt(object, "spec")["nodeName"]))
   }
+
   return {
     services,
     endpoints: new Map([...endpoints].map(([key, all]) => [key, { key, endpoints: all }])),

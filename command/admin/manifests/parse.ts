@@ -76,12 +76,14 @@ function parseSource({ name: file, text }: ManifestSource, manifests: Manifest[]
         text: `the input has more than ${maxObjects} objects, so the rest is ignored`,
       })
   }
+
   // Large JSON dumps are parsed natively. The slower YAML parser runs only when a line number is needed.
   const json = /^\s*[{[]/.test(text) ? parseJson(text) : undefined
   if (json !== undefined) {
     let findLine: LineFinder | undefined
     return add(json, (path) => (findLine ??= createJsonLineFinder(text))(path))
   }
+
   const counter = new LineCounter()
   // Omit source excerpts from errors, because they may contain a password.
   const documents = parseAllDocuments(text, { lineCounter: counter, prettyErrors: false, merge: true, customTags })
@@ -89,6 +91,7 @@ function parseSource({ name: file, text }: ManifestSource, manifests: Manifest[]
   const withoutBraces = text.replaceAll(/\$\{(\w[^{}\n]{0,200})\}/g, (_, inner: string) => `$(${inner})`)
   if (withoutBraces !== text && documents.some(({ errors }) => errors.length > 0))
     return parseSource({ name: file, text: withoutBraces }, manifests, errors)
+
   for (const document of Array.isArray(documents) ? documents : []) {
     const [syntaxError] = document.errors
     const templateAt = text.indexOf("{{", document.range[0])
@@ -96,6 +99,7 @@ function parseSource({ name: file, text }: ManifestSource, manifests: Manifest[]
       errors.push({ file, line: counter.linePos(templateAt).line, text: templateDocumentMessage })
       continue
     }
+
     if (syntaxError) {
       errors.push({
         file,
@@ -104,6 +108,7 @@ function parseSource({ name: file, text }: ManifestSource, manifests: Manifest[]
       })
       continue
     }
+
     const findLine = createLineFinder(document, counter)
     try {
       const value: unknown = document.toJS({ maxAliasCount: 1000 })
@@ -149,6 +154,7 @@ function addObject(
   const { apiVersion, kind, items } = value
   if (typeof kind !== "string" || kind === "") return addError("the object has no kind")
   if (typeof apiVersion !== "string" || apiVersion === "") return addError(`the ${kind} has no apiVersion`)
+
   if (kind.endsWith("List") && Array.isArray(items)) {
     for (const [index, item] of items.entries()) {
       // The items of a typed list, such as a ServiceList, may omit `kind` and `apiVersion`. Derive both from the list.
@@ -173,12 +179,14 @@ function createLineFinder({ contents, range }: Document.Parsed, counter: LineCou
 /** Returns the position in the YAML text of a field such as `spec.addresses[0]`, or of its closest parent that exists. */
 function findOffset(node: Node | null, path: string): number | undefined {
   if (path === "") return node?.range?.[0]
+
   if (isSeq(node)) {
     const [step, index] = /^\[(\d+)\]\.?/.exec(path) ?? []
     const item = node.items[Number(index)] as Node | null | undefined
     if (step === undefined || item === undefined) return undefined
     return findOffset(item, path.slice(step.length)) ?? item?.range?.[0]
   }
+
   if (!isMap(node)) return undefined
   for (const { key, value } of node.items) {
     if (!isScalar(key)) continue

@@ -18,10 +18,12 @@ export function* findPoolWarnings(resources: ConfigResources) {
     const { name, entries, excluded = [], avoidBuggyIPs } = pool
     const blocks = listBlocks(pool)
     const object = { kind: "IPAddressPool", name } as const
+
     for (const cidr of findHostBits(entries.map(({ text }) => text)))
       yield { object, field: "addresses", text: describeHostBits(cidr) }
     for (const cidr of findHostBits(splitExcluded(exclusions.get(name) ?? "")))
       yield { object, field: "metadata.annotations", text: `in ${excludeAnnotation}, ${describeHostBits(cidr)}` }
+
     const inUse = uses
       .filter(([ip]) => contains(blocks, ip) && !contains(excluded, ip))
       .filter(([ip]) => !(avoidBuggyIPs && isBuggyAddress(ipToNumber(ip), getIpFamily(ip))))
@@ -34,6 +36,7 @@ export function* findPoolWarnings(resources: ConfigResources) {
       lines.push(`To keep an address from being assigned, list it in the annotation ${excludeAnnotation}.`)
       yield { object, field: "addresses", text: lines.join("\n") }
     }
+
     const outside = excluded.find(
       (prefix) => !contains(blocks, prefix.address) && !blocks.some(({ address }) => prefixContains(prefix, address)),
     )

@@ -27,9 +27,11 @@ export function expandPeers(objects: readonly JsonObject[]): { items: JsonObject
   const taken = new Set(listKind("BGPPeer").map(getName))
   const warnings: string[] = []
   const added = new Map<string, string[]>()
+
   const peers = listKind("BGPPeer").flatMap((peer) => {
     const [name, spec] = [getName(peer), getObjectAt(peer, "spec")]
     if (!variesByNode(peer)) return [toManifest(peer, name, spec)]
+
     const byNode = new Map(states.flatMap((state) => (state["peerName"] === name ? [[state["node"], state]] : [])))
     const known = nodes.flatMap((node) => {
       const labels = node.metadata?.labels ?? {}
@@ -41,6 +43,7 @@ export function expandPeers(objects: readonly JsonObject[]): { items: JsonObject
       warnings.push(`BGPPeer ${name} leaves out ${getName(node)}: ${reason || "no speaker reports its values"}`)
       return []
     })
+
     const groups = Map.groupBy(known, ({ values }) => JSON.stringify(values, Object.keys(values).sort()))
     return [...groups.values()].map((group, index) => {
       const own = index === 0 ? name : reserveName(name, taken)
@@ -55,6 +58,7 @@ export function expandPeers(objects: readonly JsonObject[]): { items: JsonObject
       return toManifest(peer, own, plain["interface"] ? omitUndefined({ ...plain, peerAddress: undefined }) : plain)
     })
   })
+
   const advertisements = listKind("BGPAdvertisement").flatMap((advertisement) => {
     const spec = getObjectAt(advertisement, "spec")
     const named = asStringArray(spec["peers"])

@@ -42,6 +42,7 @@ export function classifyManifests(
   const patchFiles = new Set(
     kustomizations.flatMap((kustomization) => listReferencedFiles(kustomization, "patches", "patchesStrategicMerge")),
   )
+
   const complete: Manifest[] = []
   const unrendered: UnrenderedDocument[] = parseErrors.filter(needsRendering).map((patch) => ({ ...patch, errors: [] }))
   for (const manifest of manifests) {
@@ -53,12 +54,14 @@ export function classifyManifests(
         .map((error) => ({ file, line: findLine(error.path), text: `${error.path}: ${error.text}` }))
       unrendered.push({ file, line: findLine(field), text, errors })
     }
+
     const isPatch =
       patchFiles.has(path.resolve(file)) ||
       "$patch" in object ||
       (/patch/i.test(path.basename(file)) && schemaErrors.some(({ text }) => text.startsWith("Required value")))
     const variables = findVariables(object)
     const [first] = variables
+
     if (isKustomization(manifest)) {
       if (asArray(object["patches"]).some((patch) => "patch" in getObjectAt(patch)))
         skip("patches", patchDocumentMessage, () => true)
@@ -72,6 +75,7 @@ export function classifyManifests(
       skip(first.field, text, (error) => variables.some(({ field }) => field.startsWith(error.path)))
     } else complete.push(withKustomizedNamespace(manifest, kustomizations))
   }
+
   const namespace = inferInstallNamespace(complete.map(({ object }) => object))
   return { manifests: complete, errors: parseErrors.filter((error) => !needsRendering(error)), unrendered, namespace }
 }
@@ -104,11 +108,13 @@ function withKustomizedNamespace(manifest: Manifest, kustomizations: readonly Ma
  */
 function findVariables(object: JsonObject): readonly { readonly field: string; readonly name?: string }[] {
   if (!isMetalLBResource(object) && getObjectAt(object, "spec")["type"] !== "LoadBalancer") return []
+
   const { name, namespace, annotations } = getObjectAt(object, "metadata")
   const prefixes = [apiGroup, metallbApiGroup, "metallb.universe.tf"]
   const ownAnnotations = Object.entries(getObjectAt(annotations)).filter(([key]) =>
     prefixes.some((prefix) => key.startsWith(prefix)),
   )
+
   function search(value: unknown, field: string): ReturnType<typeof findVariables> {
     if (Array.isArray(value)) return value.flatMap((item, index) => search(item, `${field}[${index}]`))
     if (isObject(value)) return Object.entries(value).flatMap(([key, inner]) => search(inner, `${field}.${key}`))
@@ -117,6 +123,7 @@ function findVariables(object: JsonObject): readonly { readonly field: string; r
     if (variable !== undefined) return [{ field, name: variable }]
     return asString(value).includes("{{") ? [{ field }] : []
   }
+
   return [
     ...search({ name, namespace, annotations: Object.fromEntries(ownAnnotations) }, "metadata"),
     ...search(object["spec"], "spec"),

@@ -29,24 +29,45 @@ export function* findConfigWarnings(
   resources: ConfigResources,
   sources: readonly SourceObject[] = [],
 ): Iterable<ConfigurationWarning> {
+  yield* findMissingReferences(resources, sources)
+  yield* findUnadvertisedPools(resources)
+  yield* findIdleAdvertisements(resources)
+  yield* findSourceMismatches(resources, sources)
+  yield* findPoolWarnings(resources)
+  yield* findUnknownAnnotations("IPAddressPool", resources.pools)
+  yield* findUnknownAnnotations("L2Advertisement", resources.l2Advertisements)
+  yield* findUnknownAnnotations("BGPAdvertisement", resources.bgpAdvertisements)
+  yield* findUnknownAnnotations("BGPPeer", resources.peers)
+}
+
+const listAdvertisements = (resources: ConfigResources) => [
+  ...resources.l2Advertisements.map(({ name, spec }) => ({ kind: "L2Advertisement" as const, name, spec })),
+  ...resources.bgpAdvertisements.map(({ name, spec }) => ({ kind: "BGPAdvertisement" as const, name, spec })),
+]
+
+function* findMissingReferences(
+  resources: ConfigResources,
+  sources: readonly SourceObject[],
+): Iterable<ConfigurationWarning> {
   const pools = new Set([...resources.pools, ...sources].map(({ name }) => name))
-  const peers = new Set(resources.peers.map(({ name }) => name))
-  const advertisements = [
-    ...resources.l2Advertisements.map(({ name, spec }) => ({ kind: "L2Advertisement" as const, name, spec })),
-    ...resources.bgpAdvertisements.map(({ name, spec }) => ({ kind: "BGPAdvertisement" as const, name, spec })),
-  ]
-  for (const { kind, name, spec } of advertisements)
+  for (const { kind, name, spec } of listAdvertisements(resources))
     for (const [index, pool] of (spec.ipAddressPools ?? []).entries())
       if (!pools.has(pool)) {
         const text = `there is no IPAddressPool ${pool}`
         yield { object: { kind, name }, field: `ipAddressPools[${index}]`, text }
       }
+
+  const peers = new Set(resources.peers.map(({ name }) => name))
   for (const { name, spec } of resources.bgpAdvertisements)
     for (const [index, peer] of (spec.peers ?? []).entries())
       if (!peers.has(peer)) {
         const text = `there is no BGPPeer ${peer}`
         yield { object: { kind: "BGPAdvertisement", name }, field: `peers[${index}]`, text }
       }
+}
+
+function* findUnadvertisedPools(resources: ConfigResources): Iterable<ConfigurationWarning> {
+  const advertisements = listAdvertisements(resources)
   for (const { name, labels } of resources.pools) {
     const isAdvertised = advertisements.some(
       ({ spec }) =>
@@ -59,13 +80,22 @@ export function* findConfigWarnings(
       yield { object: { kind: "IPAddressPool", name }, field: "", text }
     }
   }
-  if (resources.bgpAdvertisements.length > 0 && resources.peers.length === 0)
-    for (const { name } of resources.bgpAdvertisements)
-      yield {
-        object: { kind: "BGPAdvertisement", name },
-        field: "",
-        text: "this advertisement has no effect because there is no BGPPeer",
-      }
+}
+
+function* findIdleAdvertisements(resources: ConfigResources): Iterable<ConfigurationWarning> {
+  if (resources.peers.length > 0) return
+  for (const { name } of resources.bgpAdvertisements)
+    yield {
+      object: { kind: "BGPAdvertisement", name },
+      field: "",
+      text: "this advertisement has no effect because there is no BGPPeer",
+    }
+}
+
+function* findSourceMismatches(
+  resources: ConfigResources,
+  sources: readonly SourceObject[],
+): Iterable<ConfigurationWarning> {
   for (const { name, labels } of resources.pools) {
     const hasSource = sources.some((source) => source.name === name)
     if (hasSource === (labels[sourceLabel] === name)) continue
@@ -74,11 +104,6 @@ export function* findConfigWarnings(
       : `there is no AddressSource ${name}, so nothing renews this pool's leases or follows its prefix`
     yield { object: { kind: "IPAddressPool", name }, field: "metadata.labels", text }
   }
-  yield* findPoolWarnings(resources)
-  yield* findUnknownAnnotations("IPAddressPool", resources.pools)
-  yield* findUnknownAnnotations("L2Advertisement", resources.l2Advertisements)
-  yield* findUnknownAnnotations("BGPAdvertisement", resources.bgpAdvertisements)
-  yield* findUnknownAnnotations("BGPPeer", resources.peers)
 }
 
 /** Warns about annotations that have Troupe's prefix but that Troupe does not support on this kind. */

@@ -114,6 +114,7 @@ export class AllocationSimulator {
     const deferred: ParsedService[] = []
     const pools = this.#pools
     if (pools === undefined) return results
+
     for (let remaining = maxReconcilesPerService * (this.#services.size + 1); remaining > 0; remaining--) {
       if (this.#queue[Symbol.iterator]().next().done) this.#confirmWrites()
       const [key] = this.#queue
@@ -121,11 +122,13 @@ export class AllocationSimulator {
       this.#queue.delete(key)
       const entry = this.#services.get(key)
       if (entry === undefined) continue
+
       // No pool contains the Service's previous address. A later manifest may add such a pool, so allocate later.
       if (expectsPools && this.#reservations.isRetainedPoolMissing(entry.service, pools)) {
         deferred.push(entry.service)
         continue
       }
+
       const before = this.#table.getAssignment(key)
       const verdict = this.#decide(entry.service)
       this.#holdLost(entry.service)
@@ -135,6 +138,7 @@ export class AllocationSimulator {
       results.push({ key, verdict })
       if (releasesAddress(before, this.#table.getAssignment(key))) this.#requeueWaiting()
     }
+
     for (const service of deferred) this.#queue.add(service)
     return results
   }
@@ -194,6 +198,7 @@ export class AllocationSimulator {
     this.#pools = pools
     this.#reservations.markAllChanged()
     this.#queue.clear()
+
     for (const key of orderAdoptions(
       [...this.#services].map(([key, { service }]) => [
         key,

@@ -34,6 +34,7 @@ export function compareAnnouncements(before: ServiceAnnouncers, after: ServiceAn
   const hasMoved = oldLeader !== newLeader
   const preferences = comparePreferences(before, after)
   const changed = new Set([...starts, ...stops, ...preferences].map(({ node }) => node))
+
   return {
     changes: hasMoved || changed.size > 0,
     layer2: omitUndefined({

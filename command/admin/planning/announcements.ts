@@ -122,6 +122,7 @@ export function omitUnresolvedPeers(
       return [node, peers.length === snapshot.peers.length ? snapshot : { ...snapshot, peers }]
     }),
   )
+
   const notes = [...Map.groupBy(missing, ({ name, reason }) => `${name} ${reason}`).values()].map(
     (same) =>
       `BGPPeer ${same[0]?.name} has no session on ${formatList(same.map(({ node }) => node))}, because ${same[0]?.reason}`,
@@ -142,6 +143,7 @@ function compileValidSubset(configuration: ConfigResources, namespace: string) {
     Community: "communities",
     BFDProfile: "bfdProfiles",
   } as const
+
   const without = new Set<string>()
   let left = configuration
   for (;;) {
@@ -181,11 +183,6 @@ export function predictAnnouncements(
   electsOnEveryNode = false,
 ): ServiceAnnouncers {
   const { snapshots, listSharers } = configurations
-  const verdicts = new Map<string, ServiceVerdict>()
-  const bgp: ServiceAnnouncers["bgp"][number][] = []
-  let leader: string | undefined
-  let layer2: ServiceAnnouncers["layer2"]
-  const speakers = listSpeakerNodes(clusterState, snapshots)
   // Those speakers of MetalLB read no annotation of a Service, not even `allow-shared-ip`.
   const seen = configurations.sharesWithSelectors ? { ...service, annotations: {} } : service
   const group = [{ service: seen, endpoints }, ...listSharers(service)]
@@ -196,11 +193,17 @@ export function predictAnnouncements(
   const decideOn = (nodeName: string, snapshot: ConfigSnapshot, shouldElect: boolean) =>
     clusterState.live?.getVerdict(nodeName, service.key) ??
     decide(buildClusterView(nodeName, snapshot, clusterState, shouldElect, configurations))
+
+  const verdicts = new Map<string, ServiceVerdict>()
+  const bgp: ServiceAnnouncers["bgp"][number][] = []
+  let leader: string | undefined
+  const speakers = listSpeakerNodes(clusterState, snapshots)
   for (const node of speakers) {
     const snapshot = snapshots.get(node)
     if (snapshot === undefined) continue
     const verdict = decideOn(node, snapshot, electsOnEveryNode || leader === undefined || leader === node)
     verdicts.set(node, verdict)
+
     const { decision } = verdict
     if (decision.kind !== "considered") continue
     leader ??= listCandidates(verdict)[0]
@@ -212,8 +215,10 @@ export function predictAnnouncements(
       if (selected.length > 0) bgp.push({ node, prefix, peers: selected })
     }
   }
+
   // Look up the configuration of the node that won the layer 2 election, to predict which interfaces it announces on.
   const own = leader === undefined ? undefined : snapshots.get(leader)
+  let layer2: ServiceAnnouncers["layer2"]
   if (leader !== undefined && own !== undefined) {
     const verdict = decideOn(leader, own, true)
     verdicts.set(leader, verdict)

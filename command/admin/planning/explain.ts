@@ -28,7 +28,7 @@ import { type ReportedStatus, readReportedStatus } from "../manifests/reported-s
 import { toSingleLine } from "../../../common/plain-text.ts"
 import { findAnnotationWarnings } from "../../../diagnosis/annotations.ts"
 import { listCandidates, listLayer2Reasons } from "../../../diagnosis/steps/unannounced/reasons.ts"
-import type { NodeSession } from "../../../diagnosis/input.ts"
+import type { NodeSession, ServiceAnnouncers } from "../../../diagnosis/input.ts"
 import type { SourceObject } from "../../../config/address-source/source.ts"
 import { explainSources, listSources } from "../address-sources.ts"
 import { indexByKind } from "../../../kubernetes/objects.ts"
@@ -126,6 +126,7 @@ export function createExplainer(
   const live = collectLiveState(statuses)
   const sessions = listSessions(statuses, reported.sessions)
   const context = { parsedObjects, allocation, errors, active, reported, sources, live, sessions }
+
   return (key) => {
     const service = parsedObjects.services.get(key)
     return service && explainOne(service, context, options)
@@ -144,12 +145,11 @@ interface ExplainContext {
 }
 
 function explainOne(service: ParsedService, context: ExplainContext, options: ExplainOptions): ServiceExplanation {
-  const { parsedObjects, allocation, errors, active, sources, live } = context
+  const { parsedObjects, allocation } = context
   const { key } = service
   const addresses = listServiceAddresses({ service })
   const pool = service.annotations[poolAnnotation]
-  const { statuses = [] } = options
-  const rejected = statuses.flatMap(({ configuration }) => configuration.errors)
+
   return omitUndefined({
     service: key,
     addresses,
@@ -163,24 +163,35 @@ function explainOne(service: ParsedService, context: ExplainContext, options: Ex
       .filter((other) => other.key !== key && other.ingress.some(({ ip }) => addresses.includes(ip)))
       .map((other) => other.key),
     announcements: explainAnnouncements(service, context, options),
-    notes: [
-      ...explainSources(sources, parsedObjects, service, pool?.split(",") ?? []),
-      ...errors.map(
-        ({ object, text }) =>
-          `the controller keeps using the last valid pool configuration because ${object.kind} ${object.name} is invalid: ${text}`,
-      ),
-      ...parsedObjects.unreadable.map(
-        ({ id, text }) => `${formatObjectId(id)} is ignored because it does not match its schema: ${text}`,
-      ),
-      ...checkConfiguration(rejected, readCost(statuses)).map(({ message }) => message),
-      ...(active.omitted === undefined || live !== undefined
-        ? []
-        : [
-            `this output ignores these invalid objects: ${active.omitted.join(", ")}. Until they restart, the speakers keep their last valid configuration instead, so the actual announcements may differ`,
-          ]),
-      ...(parsedObjects.speakers === "off" ? ["no speaker Pod was found, so every node is assumed to run one"] : []),
-    ],
+    notes: listNotes(service, context, options),
   })
+}
+
+/** Lists what else affects the Service, and what the explanation had to assume. */
+function listNotes(
+  service: ParsedService,
+  { parsedObjects, errors, active, sources, live }: ExplainContext,
+  { statuses = [] }: ExplainOptions,
+): readonly string[] {
+  const pool = service.annotations[poolAnnotation]
+  const rejected = statuses.flatMap(({ configuration }) => configuration.errors)
+  return [
+    ...explainSources(sources, parsedObjects, service, pool?.split(",") ?? []),
+    ...errors.map(
+      ({ object, text }) =>
+        `the controller keeps using the last valid pool configuration because ${object.kind} ${object.name} is invalid: ${text}`,
+    ),
+    ...parsedObjects.unreadable.map(
+      ({ id, text }) => `${formatObjectId(id)} is ignored because it does not match its schema: ${text}`,
+    ),
+    ...checkConfiguration(rejected, readCost(statuses)).map(({ message }) => message),
+    ...(active.omitted === undefined || live !== undefined
+      ? []
+      : [
+          `this output ignores these invalid objects: ${active.omitted.join(", ")}. Until they restart, the speakers keep their last valid configuration instead, so the actual announcements may differ`,
+        ]),
+    ...(parsedObjects.speakers === "off" ? ["no speaker Pod was found, so every node is assumed to run one"] : []),
+  ]
 }
 
 function describeRequest(service: ParsedService): readonly string[] {
@@ -214,12 +225,14 @@ function explainAllocation(
     ]
     return { state: "not-decided", reasons, pools: [] }
   }
+
   if (pools === undefined)
     return {
       state: "not-decided",
       reasons: ["the address assignment cannot be predicted because the IPAddressPools are invalid"],
       pools: [],
     }
+
   const verdict = allocation.preview(service)
   const { state, hasChanged, ingress } = verdict.decision
   const rule = verdict.decision.condition?.status === "True" ? verdict.decision.condition.message : undefined
@@ -244,6 +257,7 @@ function explainPools(service: ParsedService, pools: ReadonlyMap<string, Pool>, 
   const requestedName = getRequestedPool(service)
   const assigned = reasons.find((reason) => reason.kind === "assigned")
   const noNewAddress = "the Service gets no new address from this pool"
+
   return order.map((pool) => {
     const refusals = reasons.filter((reason) => reason.kind === "pool-skipped" && reason.pool === pool.name)
     const refused = checkPoolAccess(pool, service)
@@ -252,12 +266,14 @@ function explainPools(service: ParsedService, pools: ReadonlyMap<string, Pool>, 
         return `would assign ${assigned.addresses.join(", ")} (${assignmentMethodText[assigned.method]})`
       if (refusals.length > 0) return [...new Set(refusals.map(describeAllocationReason))].join("; ")
       if (refused !== undefined) return describeRefusal(refused)
+
       if (requested.ok && requested.value.length > 0)
         return "this pool is skipped because the Service requests specific addresses"
       if (requestedName !== "" && !getRequestedPools(service).includes(pool.name))
         return `this pool is skipped because the Service requests pool ${quoteName(requestedName)}`
       const refusal = reasons.findLast((reason) => reason.kind === "not-assigned")
       if (requestedName !== "") return refusal === undefined ? noNewAddress : describeAllocationReason(refusal)
+
       if (!pool.autoAssign)
         return describeAllocationReason({ kind: "pool-skipped", pool: pool.name, cause: "auto-assign-off" })
       if (!tried.includes(pool)) return "this pool is skipped because its serviceAllocation matches no namespace"
@@ -284,6 +300,7 @@ function explainAnnouncements(
     omitUndefined({ nodes, speakers, loadBalancerClass, live }),
     true,
   )
+
   // If the configuration is invalid, read the announcing nodes from the status resources that the speakers write.
   // The speakers may still run an older configuration, so a prediction could be wrong.
   // This fallback is not needed if the running speakers were queried for their live state.
@@ -293,41 +310,49 @@ function explainAnnouncements(
   const election = listLayer2Reasons(decided)
     .filter(({ rule }) => rule === "election" || rule === "candidate-excluded")
     .map(describeLayer2Reason)
+
+  const evaluated = [...verdicts].map(([node, verdict]): NodeExplanation => {
+    const isLeader = node === layer2?.node
+    return {
+      node,
+      layer2: { announces: isLeader, reasons: describeLayer2Reasons(verdict, isLeader, layer2?.node) },
+      bgp: explainBgp(node, verdict, bgp, { active, sessions }),
+    }
+  })
   const unevaluated = [...nodes.keys()].filter((node) => !verdicts.has(node)).sort()
+
   return omitUndefined({
     layer2: leader,
     order: listCandidates(decided),
     election,
-    nodes: [
-      ...[...verdicts].map(([node, verdict]): NodeExplanation => {
-        const isLeader = node === layer2?.node
-        const own = bgp.filter((route) => route.node === node)
-        const down = own.length === 0 ? [] : listDownSessions(sessions, node, own)
-        return {
-          node,
-          layer2: { announces: isLeader, reasons: describeLayer2Reasons(verdict, isLeader, layer2?.node) },
-          bgp: {
-            announces: own.some(({ peers }) => peers.some((peer) => !down.some((session) => session.peer === peer))),
-            reasons:
-              own.length > 0
-                ? [
-                    ...own.map(({ prefix, peers }) => `${prefix} to ${peers.join(", ")}`),
-                    ...down.map(describeDownSession),
-                  ]
-                : describeBgpReasons(verdict, active.snapshots.get(node)?.peers.length ?? 0),
-          },
-        }
-      }),
-      ...unevaluated.map((node): NodeExplanation => {
-        const reasons = [
-          active.snapshots.has(node)
-            ? "no speaker Pod runs on this node"
-            : `no valid configuration: ${active.errors[0]?.text ?? ""}`,
-        ]
-        return { node, layer2: { announces: false, reasons }, bgp: { announces: false, reasons } }
-      }),
-    ],
+    nodes: [...evaluated, ...unevaluated.map((node) => explainUnevaluated(node, active))],
   })
+}
+
+function explainBgp(
+  node: string,
+  verdict: ServiceVerdict,
+  routes: ServiceAnnouncers["bgp"],
+  { active, sessions }: Pick<ExplainContext, "active" | "sessions">,
+): ProtocolExplanation {
+  const own = routes.filter((route) => route.node === node)
+  if (own.length === 0)
+    return { announces: false, reasons: describeBgpReasons(verdict, active.snapshots.get(node)?.peers.length ?? 0) }
+
+  const down = listDownSessions(sessions, node, own)
+  return {
+    announces: own.some(({ peers }) => peers.some((peer) => !down.some((session) => session.peer === peer))),
+    reasons: [...own.map(({ prefix, peers }) => `${prefix} to ${peers.join(", ")}`), ...down.map(describeDownSession)],
+  }
+}
+
+function explainUnevaluated(node: string, active: ActiveConfiguration): NodeExplanation {
+  const reasons = [
+    active.snapshots.has(node)
+      ? "no speaker Pod runs on this node"
+      : `no valid configuration: ${active.errors[0]?.text ?? ""}`,
+  ]
+  return { node, layer2: { announces: false, reasons }, bgp: { announces: false, reasons } }
 }
 
 /** Returns the node's BGP sessions that should advertise these routes but are not established. */

@@ -78,37 +78,13 @@ export function planChanges(present: ObjectSet, manifests: readonly Manifest[], 
   const due = new Set(allocation.settle().flatMap(({ key, verdict }) => (verdict.decision.hasChanged ? [key] : [])))
 
   const applying = applyAll(present, manifests, installNamespace)
-  const reconciles: SimulatedReconcile[] = []
-  const existingPools = allocation.pools
-  let refused: readonly ValidationError[] = initialErrors
-  for (const { key, object } of applying.steps) {
-    if (object["kind"] === "Service") applyService(allocation, key, object, installNamespace)
-    else refused = allocation.configure(applying.getConfigurationAfter(key))
-    reconciles.push(
-      ...allocation.settle({
-        expectsPools: allocation.pools?.keys().some((name) => !existingPools?.has(name)) ?? false,
-      }),
-    )
-  }
-  reconciles.push(...allocation.settle())
+  const { reconciles, refused = initialErrors } = simulateSteps(allocation, applying, installNamespace)
+
   const planned = parseClusterObjects(applying.objects, installNamespace)
   const before = omitUnresolvedPeers(compileActiveConfig(current, installNamespace))
   const after = omitUnresolvedPeers(compileActiveConfig(planned, installNamespace, before))
-  const errors = [
-    ...applying.errors,
-    ...[...after.errors, ...refused]
-      .map(({ object, field, text, other }) =>
-        omitUndefined<PlanError>({
-          object: formatObjectId({ ...object, namespace: installNamespace }),
-          field,
-          text:
-            other === undefined
-              ? text
-              : `${text} of ${formatObjectId({ ...object, namespace: installNamespace, name: other })}`,
-        }),
-      )
-      .filter(({ object, text }, i, all) => all.findIndex((f) => f.object === object && f.text === text) === i),
-  ]
+  const errors = [...applying.errors, ...toPlanErrors([...after.errors, ...refused], installNamespace)]
+
   const compare = createComparer(current, before, planned, after, allocation, reconciles, options)
   const keys = [...new Set([...current.services.keys(), ...planned.services.keys()])].sort()
   const changes = keys.flatMap((key) => compare(key) ?? [])
@@ -117,6 +93,7 @@ export function planChanges(present: ObjectSet, manifests: readonly Manifest[], 
   const moving = changes
     .filter((change) => isChange(change) || startsToWait(change))
     .map((change) => withDue(change, due))
+
   return {
     valid: errors.length === 0,
     objects: applying.changes,
@@ -144,6 +121,39 @@ export function planChanges(present: ObjectSet, manifests: readonly Manifest[], 
   }
 }
 
+/** Shows the controller one applied object after the other. `refused` has the errors of the last configuration, if any was applied. */
+function simulateSteps(allocation: AllocationSimulator, applying: AppliedManifests, installNamespace: string) {
+  const reconciles: SimulatedReconcile[] = []
+  const existingPools = allocation.pools
+  let refused: readonly ValidationError[] | undefined
+
+  for (const { key, object } of applying.steps) {
+    if (object["kind"] === "Service") applyService(allocation, key, object, installNamespace)
+    else refused = allocation.configure(applying.getConfigurationAfter(key))
+    const expectsPools = allocation.pools?.keys().some((name) => !existingPools?.has(name)) ?? false
+    reconciles.push(...allocation.settle({ expectsPools }))
+  }
+
+  reconciles.push(...allocation.settle())
+  return { reconciles, refused }
+}
+
+/** The controller and the speakers can find the same error, which is listed once. */
+function toPlanErrors(errors: readonly ValidationError[], installNamespace: string): readonly PlanError[] {
+  return errors
+    .map(({ object, field, text, other }) =>
+      omitUndefined<PlanError>({
+        object: formatObjectId({ ...object, namespace: installNamespace }),
+        field,
+        text:
+          other === undefined
+            ? text
+            : `${text} of ${formatObjectId({ ...object, namespace: installNamespace, name: other })}`,
+      }),
+    )
+    .filter(({ object, text }, i, all) => all.findIndex((f) => f.object === object && f.text === text) === i)
+}
+
 interface AppliedManifests {
   readonly objects: ObjectSet
   /** One element per applied manifest, in order. Each holds the object as it is after that manifest was applied. */
@@ -165,6 +175,7 @@ function applyAll(present: ObjectSet, manifests: readonly Manifest[], installNam
   const changes: ObjectChange[] = []
   const errors: PlanError[] = []
   const notes: string[] = []
+
   for (const { object: manifest } of manifests) {
     const id = getObjectId(manifest, installNamespace)
     const key = toObjectKey(id)
@@ -172,12 +183,14 @@ function applyAll(present: ObjectSet, manifests: readonly Manifest[], installNam
     const schemaErrors = [...checkObject(manifest).errors, ...checkNamespace(manifest, installNamespace)]
     for (const { path, text } of schemaErrors)
       errors.push(omitUndefined({ object: formatObjectId(id), field: path || undefined, text }))
+
     const next = applyDefaults(applyManifest(existing, manifest), families, existing)
     const isUnchanged = existing !== undefined && isSameObject(applyDefaults(existing, families), next)
     const change =
       schemaErrors.length > 0 ? "refused" : isUnchanged ? "none" : existing === undefined ? "create" : "change"
     changes.push({ object: formatObjectId(id), change })
     if (change === "refused" || change === "none") continue
+
     objects.set(key, next)
     steps.push({ key, object: next })
     if (id.kind === "AddressSource") {
@@ -189,11 +202,13 @@ function applyAll(present: ObjectSet, manifests: readonly Manifest[], installNam
         steps.push({ key: poolKey, object: pool })
       }
     }
+
     if (!isCertain && getObjectAt(next, "spec")["ipFamilyPolicy"] === "PreferDualStack")
       notes.push(
         `${formatObjectId(id)} prefers dual-stack, but this plan assumes a single-stack cluster. No existing Service has a cluster IP of a second IP family`,
       )
   }
+
   const isConfiguration = (object: JsonObject) =>
     isMetalLBResource(object) || object["kind"] === "Node" || object["kind"] === "Namespace"
   const getConfigurationAfter = (key: string) => {
@@ -204,6 +219,7 @@ function applyAll(present: ObjectSet, manifests: readonly Manifest[], installNam
     }
     return parseClusterObjects(at, installNamespace).configuration
   }
+
   return { objects, steps, changes, errors, notes, getConfigurationAfter }
 }
 
@@ -256,6 +272,7 @@ function createComparer(
     active: ActiveConfiguration,
     at: SpeakerContext,
   ) => (service === undefined ? noAnnouncements : predictAnnouncements(service, endpoints, active, at))
+
   return (key) => {
     const previous = current.services.get(key)
     const written = planned.services.get(key)
@@ -265,10 +282,12 @@ function createComparer(
     )
       return undefined
     if ((service?.loadBalancerClass ?? "") !== loadBalancerClass) return undefined
+
     const assumesEndpoints = previous === undefined && !planned.endpoints.has(key)
     const endpoints = assumesEndpoints ? assumeEndpointsOnAllNodes(key, planned) : planned.endpoints.get(key)
     const old: ServiceAnnouncers = predict(previous, current.endpoints.get(key), before, contextBefore)
     const next: ServiceAnnouncers = predict(service, endpoints, after, contextAfter)
+
     const pool = service?.annotations[poolAnnotation]
     const addresses = listAddresses(service)
     return omitUndefined({
@@ -333,13 +352,16 @@ function findOrderDependence(
 ): readonly string[] {
   const last = applying.steps.findLast(({ object }) => object["kind"] !== "Service")
   if (applying.steps.length < 2) return []
+
   const other = new AllocationSimulator({ ...options, namespace: options.installNamespace, objects })
   other.start(current.services.values(), current.configuration)
   other.settle()
+
   if (last !== undefined) other.configure(applying.getConfigurationAfter(last.key))
   for (const { key, object } of applying.steps)
     if (object["kind"] === "Service") applyService(other, key, object, options.installNamespace)
   other.settle()
+
   return [...new Set([...current.services.keys(), ...other.keys()])].sort().flatMap((key) => {
     const [stepwiseAddresses, batchAddresses] = [
       listAddresses(stepwise.service(key)).join(", "),

@@ -49,6 +49,7 @@ export function describeSessions(sessions: readonly SessionView[], localMs: numb
     `${session.prefixesSent} of ${session.prefixesDesired}`,
     session.bfd ?? (bfd.map(({ state }) => state).join() || "-"),
   ])
+
   const errors = sessions.flatMap((view) => {
     const { name, state, lastError } = view.session
     const subject = `${name} on ${view.node}`
@@ -75,6 +76,7 @@ export function describeSession(view: SessionView, localMs: number): string {
   const { node, session, bfd, routes, nowMs = localMs } = view
   const { name, state, sinceMs } = session
   const lines = [`${name} on ${node}: ${state} for ${formatElapsed(nowMs - sinceMs)}, since ${formatTime(sinceMs)}`, ""]
+
   const items = [
     ...(session.failure?.kind === "unresolved" ? [] : describePeer(session)),
     ["came up", `${formatCount(session.ups)}, lost ${formatCount(session.downs)}`],
@@ -95,6 +97,7 @@ export function describeSession(view: SessionView, localMs: number): string {
         ? [["BFD", "disabled"]]
         : bfd.flatMap((report) => toKeyValueTableRows("BFD", describeBfd(report, nowMs)))),
   ]
+
   lines.push(formatTable(items.map(([label = "", text = ""]) => [`  ${label}`, text])), "")
   if (session.messages !== undefined) lines.push(formatMessageCounts(session.messages))
   if (routes !== undefined) lines.push("", ...describeRoutes(routes))

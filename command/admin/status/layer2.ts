@@ -29,6 +29,7 @@ export function describeLayer2(statuses: readonly SpeakerStatus[]): string {
   )
   const all = mergeLayer2States(statuses).filter(({ service, nodes }) => nodes.length > 0 || !byBgp.has(service))
   if (all.length === 0) return "No address is announced by layer 2."
+
   const head = ["SERVICE", "ADDRESS", "NODE", "INTERFACES", "STANDBY"]
   const standIns = new Map(
     statuses.flatMap(
@@ -44,6 +45,7 @@ export function describeLayer2(statuses: readonly SpeakerStatus[]): string {
       next.slice(0, 2).join(", ") || "-",
     ]),
   )
+
   const silent = all.flatMap(({ service, reasons }) => reasons.map((reason) => `${service}: ${reason}`))
   return [formatTable([head, ...rows]), ...(silent.length === 0 ? [] : ["", ...silent])].join("\n")
 }
@@ -79,43 +81,39 @@ function describeConfiguration({ loaded, partial, stale, omissions }: SpeakerSta
 /** Formats the status of one speaker. */
 export function describeSpeaker(status: SpeakerStatus): string {
   const { node, synced, connection, configuration, gossip, counts, sessions, liveness, policies, witness } = status
-  const up = sessions.filter(({ state }) => state === "established").length
-  const items = [
-    ["API server", describeConnection(synced, connection)],
-    ...(status.ineligibleReason === undefined
-      ? []
-      : [["announces", `no: ${describeIneligible(status.ineligibleReason)}`]]),
-    ...(status.lastResort === undefined ? [] : [["last resort", describeLastResort(status.lastResort)]]),
-    ["configuration", [describeConfiguration(configuration), ...configuration.errors].join("; ")],
-    ["gossip", describeGossip(gossip)],
-    ["liveness", liveness === undefined ? "disabled" : [liveness.state, liveness.reason].filter(Boolean).join(": ")],
-    ...(liveness?.state === "on"
-      ? toKeyValueTableRows("heartbeats", describeHeartbeats(liveness.report?.heartbeats ?? {}))
-      : []),
-    ...(liveness?.report?.standingIn === undefined
-      ? []
-      : [
-          [
-            "stands in",
-            `for ${liveness.report.standingIn.length} addresses, with the MAC of a node whose speaker is gone`,
-          ],
-        ]),
-    ...(policies === undefined ? [] : toKeyValueTableRows("elections", describePolicies(policies))),
-    ...(witness === undefined ? [] : toKeyValueTableRows("witness", describeWitness(witness))),
-    ...(status.draining === undefined ? [] : toKeyValueTableRows("draining", describeDraining(status.draining))),
+  const rows: (readonly string[])[] = [["API server", describeConnection(synced, connection)]]
+  if (status.ineligibleReason !== undefined)
+    rows.push(["announces", `no: ${describeIneligible(status.ineligibleReason)}`])
+  if (status.lastResort !== undefined) rows.push(["last resort", describeLastResort(status.lastResort)])
+  rows.push(["configuration", [describeConfiguration(configuration), ...configuration.errors].join("; ")])
+
+  rows.push(["gossip", describeGossip(gossip)], ...listLivenessRows(liveness))
+  if (policies !== undefined) rows.push(...toKeyValueTableRows("elections", describePolicies(policies)))
+  if (witness !== undefined) rows.push(...toKeyValueTableRows("witness", describeWitness(witness)))
+  if (status.draining !== undefined) rows.push(...toKeyValueTableRows("draining", describeDraining(status.draining)))
+
+  const bgp = `${sessions.filter(({ state }) => state === "established").length} of ${sessions.length} sessions established`
+  const bfd = `${status.bfd.filter(({ state }) => state === "up").length} of ${status.bfd.length} sessions up`
+  rows.push(
     ["layer 2", `${counts.layer2} Services announced, interfaces ${status.interfaces.join(", ") || "none"}`],
-    [
-      "BGP",
-      `${counts.bgp} Services announced, ${status.sessionsUnknown ? "sessions unknown" : `${up} of ${sessions.length} sessions established`}`,
-    ],
-    [
-      "BFD",
-      status.sessionsUnknown
-        ? "unknown"
-        : `${status.bfd.filter(({ state }) => state === "up").length} of ${status.bfd.length} sessions up`,
-    ],
+    ["BGP", `${counts.bgp} Services announced, ${status.sessionsUnknown ? "sessions unknown" : bgp}`],
+    ["BFD", status.sessionsUnknown ? "unknown" : bfd],
+  )
+
+  return `${node}\n${formatTable(rows.map(([label = "", text = ""]) => [`  ${label}`, text]))}`
+}
+
+function listLivenessRows(liveness: SpeakerStatus["liveness"]): readonly (readonly string[])[] {
+  if (liveness === undefined) return [["liveness", "disabled"]]
+
+  const { state, reason, report } = liveness
+  const rows = [
+    ["liveness", [state, reason].filter(Boolean).join(": ")],
+    ...(state === "on" ? toKeyValueTableRows("heartbeats", describeHeartbeats(report?.heartbeats ?? {})) : []),
   ]
-  return `${node}\n${formatTable(items.map(([label = "", text = ""]) => [`  ${label}`, text]))}`
+  if (report?.standingIn !== undefined)
+    rows.push(["stands in", `for ${report.standingIn.length} addresses, with the MAC of a node whose speaker is gone`])
+  return rows
 }
 
 function describeHeartbeats(interfaces: Readonly<Record<string, HeartbeatStatus>>): string[] {

@@ -23,6 +23,7 @@ export async function readSpeakerStatuses(
   const answers: SpeakerStatuses["answers"][number][] = []
   const silent = new Map<string, string>()
   let isForbidden = false
+
   async function read(daemon: Daemon) {
     try {
       const status = await fetchSpeakerStatus(daemon.at, getQuery?.(daemon), daemon.name)
@@ -35,6 +36,7 @@ export async function readSpeakerStatuses(
     }
     return []
   }
+
   for (let from = 0; from < speakers.length; from += batchSize)
     answers.push(...(await Promise.all(speakers.slice(from, from + batchSize).map(read))).flat())
   return { answers, silent, isForbidden }

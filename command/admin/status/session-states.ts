@@ -42,6 +42,7 @@ export function describeSessionStates(states: readonly SessionStateFields[], now
       bfdStatus,
     ]
   })
+
   const errors = sorted.flatMap(({ node, peerName, bgpStatus, lastError }) =>
     lastError === "" ? [] : [`${peerName} on ${node}${isSessionUp(bgpStatus) ? " (resolved)" : ""}: ${lastError}`],
   )

@@ -23,10 +23,12 @@ export function formatSpeakerTable(statuses: readonly SpeakerStatus[]): string {
       ...(hasDraining ? [summarizeDraining(status.draining)] : []),
     ]
   })
+
   const notes = statuses.flatMap(({ node, ineligibleReason, lastResort }) => {
     if (ineligibleReason !== undefined) return `${node} announces nothing: ${describeIneligible(ineligibleReason)}`
     return lastResort === undefined ? [] : `${node} is the last resort: ${describeLastResort(lastResort)}`
   })
+
   const titles = ["NODE", "L2 SERVICES", "BGP SERVICES", "BGP SESSIONS", "GOSSIP MEMBERS"]
   return [formatTable([hasDraining ? [...titles, "KEEPS CONNS"] : titles, ...rows]), ...notes].join("\n")
 }

@@ -1,7 +1,7 @@
 import { type JsonObject, asString } from "../../../common/json.ts"
 import { createMigrationFinding, type MigrationFinding } from "../migrate/finding.ts"
 import { detectInstallation } from "../migrate/installed.ts"
-import { indexByKind } from "../../../kubernetes/objects.ts"
+import { indexByKind, type KindLister } from "../../../kubernetes/objects.ts"
 import { getName } from "../../../kubernetes/client/connection/metadata.ts"
 import { checkHostPorts } from "./host-ports.ts"
 
@@ -24,6 +24,7 @@ export function* checkBeforeInstall(input: PreInstallCheckInput): Iterable<Migra
   const { objects, installNamespace, installations, version, forbidden } = input
   const listKind = indexByKind(objects)
   const installed = detectInstallation(objects, installNamespace)
+
   const { major, minor } = version
   if (major === 1 && minor < oldestMinor)
     yield createMigrationFinding(
@@ -31,12 +32,14 @@ export function* checkBeforeInstall(input: PreInstallCheckInput): Iterable<Migra
       `Kubernetes ${major}.${minor}`,
       `Troupe needs version 1.${oldestMinor} or newer`,
     )
+
   if (forbidden.length > 0)
     yield createMigrationFinding(
       "first",
       "RBAC permissions",
       `You lack the permission to ${forbidden.join(", ")}. Install as a cluster administrator.`,
     )
+
   const namespace = listKind("Namespace").find((object) => getName(object) === installNamespace)
   const level = namespace?.metadata?.labels?.[podSecurity]
   if (level !== undefined && level !== "privileged")
@@ -45,6 +48,7 @@ export function* checkBeforeInstall(input: PreInstallCheckInput): Iterable<Migra
       `Namespace ${installNamespace}`,
       `The Pod Security level ${level} forbids hostNetwork, which the speakers need. Set the namespace's label ${podSecurity} to privileged.`,
     )
+
   for (const node of listKind("Node")) {
     const { operatingSystem, architecture } = node.status?.nodeInfo ?? {}
     const name = `Node ${getName(node)}`
@@ -58,6 +62,7 @@ export function* checkBeforeInstall(input: PreInstallCheckInput): Iterable<Migra
       `The speaker does not support ${asString(operatingSystem)} on ${asString(architecture)}.`,
     )
   }
+
   yield* checkHostPorts(objects, installed)
   if (installed !== undefined) return
 
@@ -68,19 +73,22 @@ export function* checkBeforeInstall(input: PreInstallCheckInput): Iterable<Migra
       "MetalLB or Troupe is already installed in this namespace. To examine that installation, run:",
       `troupe check --troupe-namespace ${other}`,
     )
-  const daemons = listKind("DaemonSet").map(getName)
-  const definitions = listKind("CustomResourceDefinition").map(getName)
-  const cni = daemons.includes("calico-node")
-    ? "Calico"
-    : daemons.includes("kube-router")
-      ? "kube-router"
-      : definitions.some((name) => /^ciliumbgp\w*\.cilium\.io$/.test(name))
-        ? "Cilium"
-        : undefined
+
+  const cni = findBgpCni(listKind)
   if (cni !== undefined)
     yield createMigrationFinding(
       "different",
       cni,
       "If this CNI uses BGP, Troupe cannot peer with the same router from the same address. Layer 2 is not affected.",
     )
+}
+
+/** Names the installed CNI if it can speak BGP itself. */
+function findBgpCni(listKind: KindLister): string | undefined {
+  const daemons = listKind("DaemonSet").map(getName)
+  if (daemons.includes("calico-node")) return "Calico"
+  if (daemons.includes("kube-router")) return "kube-router"
+
+  const definitions = listKind("CustomResourceDefinition").map(getName)
+  return definitions.some((name) => /^ciliumbgp\w*\.cilium\.io$/.test(name)) ? "Cilium" : undefined
 }

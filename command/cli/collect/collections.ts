@@ -21,6 +21,7 @@ export function listArchivedCollections(namespace: string): readonly ArchivedCol
   })
   const createMetallbCollection = (resource: string, kind: string, version = "v1beta1") =>
     createCollection(`metallb.io/${version}`, resource, kind, true)
+
   return [
     createMetallbCollection("ipaddresspools", "IPAddressPool"),
     createMetallbCollection("l2advertisements", "L2Advertisement"),

@@ -78,6 +78,7 @@ export async function collectDaemon({ name, transports }: DaemonToCollect): Prom
         isReachable = false
         break
       }
+
       // Keep the response of /readyz even if it is a 503, because the body says why the daemon is not ready. A 404 from /debug/
       // is expected: the controller has no status page, and the history may be disabled.
       if (result.status === 200 || path === "/readyz") files[file] = result.body
@@ -86,6 +87,7 @@ export async function collectDaemon({ name, transports }: DaemonToCollect): Prom
     }
     if (isReachable) return { files, failures: [...gaps, ...(await addStatusPages(files, name, transport))] }
   }
+
   return {
     files: {},
     failures: failures.length > 0 ? failures : [`${name}: no debug socket or port is known for this daemon`],

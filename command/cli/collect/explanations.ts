@@ -24,6 +24,7 @@ export function explainAllServices(
       hasAddress: Boolean(service.status?.loadBalancer?.ingress?.length),
     }))
     .sort((a, b) => Number(a.hasAddress) - Number(b.hasAddress) || (a.key < b.key ? -1 : 1))
+
   const files: { name: string; content: string }[] = []
   const failures: string[] = []
   if (services.length > limit)
@@ -31,6 +32,7 @@ export function explainAllServices(
       `the output of \`troupe explain\` was collected for only the first ${limit} of ${services.length} Services`,
     )
   if (services.length === 0) return { files, failures }
+
   try {
     const explain = createExplainer(createObjectSet(clusterObjects, options.installNamespace), options)
     for (const { key } of services.slice(0, limit)) {

@@ -49,6 +49,7 @@ export async function* readLocalFiles(limitBytes: number): AsyncGenerator<LocalF
       yield { file, failure: `${[program, ...args].join(" ")}: ${describeError(error)}` }
     }
   }
+
   for (const path of files) {
     const file = path.slice(1).replaceAll("/", "-")
     try {
@@ -57,6 +58,7 @@ export async function* readLocalFiles(limitBytes: number): AsyncGenerator<LocalF
       yield { file, failure: `${path}: ${describeError(error)}` }
     }
   }
+
   yield { file: "interface-settings.txt", content: readInterfaceSettings() }
 }
 

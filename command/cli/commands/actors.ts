@@ -31,6 +31,7 @@ export const runActorsCommand = (options: ActorsOptions): Promise<number> =>
         silent.push(thrown.message)
       }
     }
+
     if (isStructuredOutput(options.output)) printStructured(options.output, answers)
     else
       for (const [name, { tree, counters, topics }] of Object.entries(answers)) {
@@ -40,6 +41,7 @@ export const runActorsCommand = (options: ActorsOptions): Promise<number> =>
         print(`${actors} actors, ${restarts} restarts, ${messages} messages, ${deadLetters} undeliverable messages\n`)
         if (topics.length > 0) print(`${renderTopics(topics)}\n`)
       }
+
     for (const error of silent) printError(`troupe: ${error}`)
     return silent.length > 0 ? exitCode.unknown : exitCode.ok
   })

@@ -33,9 +33,11 @@ export async function runCaptureCommand(target: CommandTarget, options: CaptureO
   const seconds =
     options.seconds === undefined ? Number.POSITIVE_INFINITY : parsePositiveInteger("--seconds", options.seconds)
   const write = createWriter(options.write)
+
   return withDaemons(options, async ({ daemons, missing }) => {
     const speakers = selectSpeakers(daemons, options.nodes)
     const address = await resolveTargetAddress(target, speakers, options)
+
     const signal = createStopSignal()
     const id = randomBytes(8).toString("hex")
     const file = new PcapngWriter(write)
@@ -43,6 +45,7 @@ export async function runCaptureCommand(target: CommandTarget, options: CaptureO
     const endMs = performance.now() + seconds * 1000
     let [packets, dropped] = [0, 0]
     let lastResponseMs = performance.now()
+
     while (!signal.aborted && packets < maxPackets) {
       const isLast = performance.now() >= endMs
       const refusing = new Set<string>()
@@ -63,12 +66,14 @@ export async function runCaptureCommand(target: CommandTarget, options: CaptureO
           }
         }),
       )
+
       file.add(frames.slice(0, maxPackets - packets))
       packets += frames.length
       if (isLast || refusing.size === speakers.length || performance.now() - lastResponseMs > responseTimeoutMs) break
       const delayMs = Math.max(0, Math.min(pollIntervalMs, endMs - performance.now()))
       await setTimeout(delayMs, undefined, { signal }).catch(() => undefined)
     }
+
     printError(`${Math.min(packets, maxPackets)} packets from ${speakers.length - problems.size} nodes`)
     if (dropped > 0) printError(`${dropped} packets were not captured because a speaker's capture buffer was full`)
     for (const error of missing) printError(`troupe: ${error}`)

@@ -35,14 +35,17 @@ export async function runChaosCommand(services: readonly string[], options: Comm
   const intervalMs = parseDuration("--interval", options.interval)
   const seed = options.seed === undefined ? randomInt(1_000_000) : parseInteger("--seed", options.seed, 2 ** 31 - 1)
   const port = options.port === undefined ? undefined : parseInteger("--port", options.port, 65_535)
+
   const selection = await selectCluster(options)
   return withCluster(options, async (cluster) => {
     const targets = new Map<string, Target>()
     for (const word of services)
       for (const service of await fetchServices(cluster, parseCommandTarget([word], ["service"]).name ?? word, options))
         for (const target of listTargets(service, port)) targets.set(formatTarget(target), target)
+
     const { daemons, missing } = await findDaemons(cluster, selection, { ...options, account: chaosAccount })
     if (missing.length > 0) throw new UserError(`Nothing was killed, because Troupe is not healthy. ${missing[0]}.`)
+
     // Only the first Ctrl-C is caught, so that a second one ends the wait for the recovery.
     const stop = new AbortController()
     process.once("SIGINT", () => stop.abort())
@@ -59,6 +62,7 @@ export async function runChaosCommand(services: readonly string[], options: Comm
       onKill: (kill, startMs) => printError(formatKill(kill, startMs)),
       stopped: stop.signal,
     })
+
     const verdict = judgeChaos(run)
     if (isStructuredOutput(options.output)) printStructured(options.output, { ...verdict, ...run })
     else print(`\n${formatChaos(run, verdict)}`)

@@ -59,11 +59,13 @@ export async function runCollectCommand(options: CollectOptions): Promise<number
   const sinceSeconds = parseSinceSeconds(options.since)
   const logLimitBytes = parseMibAsBytes("--max-log-size", options.maxLogSize)
   const limitBytes = parseMibAsBytes("--max-size", options.maxSize)
+
   const now = new Date()
   const directory = `troupe-collect-${now.toISOString().slice(0, 19).replaceAll(/[-:]/g, "").replace("T", "-")}`
   const selection = await selectCluster(options)
   const lab = selection.lab === undefined ? undefined : getLabDirectory(selection.lab)
   const cluster = await connectToCluster(options, selection)
+
   const usesStdout = options.out === "-"
   const file = options.out ?? `${directory}.tar.gz`
   const output = usesStdout ? process.stdout : await openOutput(file)
@@ -71,6 +73,7 @@ export async function runCollectCommand(options: CollectOptions): Promise<number
   const { troupeNamespace: namespace } = options
   const errors = cluster.ok ? [] : [`the cluster: ${cluster.error}`]
   const context = { archive, scrubber: new SecretScrubber(), errors, namespace, sinceSeconds, logLimitBytes }
+
   try {
     await collectAll(context, options, lab, cluster.ok ? cluster.value : undefined, now)
     await archive.finish()
@@ -80,6 +83,7 @@ export async function runCollectCommand(options: CollectOptions): Promise<number
   } finally {
     if (cluster.ok) await cluster.value.close()
   }
+
   const { files, bytes } = archive.counts()
   const size = `${(bytes / 1024 / 1024).toFixed(1)} MiB before compression`
   printError(`${usesStdout ? "the archive" : file}: ${files} files, ${size}`)
@@ -105,20 +109,24 @@ async function collectAll(
   if (version && !version.ok) context.errors.push(`the cluster: ${version.error.message}`)
   // Keep using the API server even if it refused `GET /version`. Give up on the server only if it is unreachable.
   const cluster = version?.ok || version?.error.kind === "refused" ? connection : undefined
+
   const lists = cluster ? await readObjects(cluster, context) : []
   // Redact all objects before writing any, since a secret of a later object may appear in an earlier one.
   const redacted = lists.map(({ file, objects }) => ({
     file,
     objects: objects.map((object) => redactObject(object, createSecretRecorder(context))),
   }))
+
   const about = describeCollection(context, options, connection, version?.ok ? version.value : undefined, now)
   await add(context, "about.json", about)
   for (const { file, objects } of redacted) await addObjects(context, file, objects)
   const all = lists.flatMap(({ objects }) => objects)
   if (all.length > 0) await addExplanations(context, all)
+
   const pods = selectDaemonPods(lists.find(({ file }) => file === "pods")?.objects ?? [], true)
   if (cluster && lab === undefined) for (const pod of pods) await addLogs(context, cluster, pod)
   if (lab !== undefined) await addLabLogs(context, lab)
+
   const daemons = [
     ...(options.socket ?? []).map((path) => ({
       name: getSocketName(path),
@@ -132,6 +140,12 @@ async function collectAll(
   ]
   for (const daemon of daemons) await addDaemon(context, daemon)
   if (options.local) await addLocal(context)
+
+  await addErrors(context)
+}
+
+/** Ends the archive with the list of what it lacks. */
+async function addErrors(context: CollectContext): Promise<void> {
   const { archive, errors } = context
   for (const name of archive.counts().omitted)
     errors.push(`${name} was omitted because the archive has reached --max-size`)

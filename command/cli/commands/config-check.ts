@@ -36,6 +36,7 @@ export async function runConfigCheckCommand(options: ConfigCheckOptions): Promis
   const parsed = await loadManifests(filename, recursive)
   for (const line of describeSkipped(parsed)) printError(line)
   const { unrendered, namespace: fileNamespace = defaultInstallNamespace } = parsed
+
   // If no files are given, check the cluster's configuration. If both files and a cluster are given, check the configuration that
   // applying the files would produce.
   const usesCluster = filename.length === 0 || [kubeconfig, context, lab].some((option) => option !== undefined)
@@ -44,6 +45,7 @@ export async function runConfigCheckCommand(options: ConfigCheckOptions): Promis
   const cluster = usesCluster
     ? await (await import("../../admin/manifests/cluster.ts")).readCluster(options, installNamespace, "configuration")
     : undefined
+
   const written = new Set(parsed.manifests.map(({ object }) => toObjectKey(getObjectId(object, installNamespace))))
   const present: readonly ObjectWithSource[] = (cluster?.objects ?? [])
     .filter((object) => !written.has(toObjectKey(getObjectId(object, installNamespace))))
@@ -55,11 +57,13 @@ export async function runConfigCheckCommand(options: ConfigCheckOptions): Promis
     isComplete,
     unrendered,
   })
+
   const warnings: readonly ManifestFinding[] = [...(cluster?.listErrors.values() ?? [])].map((text) => ({
     severity: "warning",
     text,
   }))
   const whole = { ...report, findings: [...warnings, ...report.findings] }
+
   const checked =
     filename.length === 0 ? report.resources : parsed.manifests.filter(({ object }) => isMetalLBResource(object)).length
   if (checked + unrendered.length === 0 && report.valid) {
@@ -70,6 +74,7 @@ export async function runConfigCheckCommand(options: ConfigCheckOptions): Promis
         : `No ${metallbApiGroup} resources found in ${filename.join(", ")}${describeKinds(parsed.manifests)}.`,
     )
   }
+
   if (isStructuredOutput(output)) printStructured(output, whole)
   else print(describeReport(whole))
   return report.valid ? exitCode.ok : exitCode.failed

@@ -36,6 +36,7 @@ export async function requireSuccessors(status: DrainStatus, others: readonly Da
     askOthers(others, routed),
     readSpeakerStatuses(successors, () => ({ services: "none" })),
   ])
+
   function explain(one: DrainedService): string | undefined {
     if (one.isOnlyCandidate)
       return `No other node can announce these Services by ${one.protocol === "bgp" ? "BGP" : "layer 2"}`
@@ -47,6 +48,7 @@ export async function requireSuccessors(status: DrainStatus, others: readonly Da
     if (!routed.includes(one) || peers.some((peer) => isAnnouncing(peer, one))) return undefined
     return `No other ${peers.length < others.length ? "speaker that responds" : "node"} has a BGP session for these Services`
   }
+
   const lines = [...Map.groupBy(announced, explain)].flatMap(([reason, group]) =>
     reason === undefined
       ? []

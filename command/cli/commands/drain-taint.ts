@@ -19,6 +19,7 @@ export async function setDrainTaint(
   for (let left = tries; ; left--) {
     const read = await requestObject(cluster, nodeCollection, { verb: "get", name: node })
     if (!read.ok) throw new UserError(`cannot read Node ${node}: ${read.error.message}`)
+
     const others = asObjectArray(read.value.spec?.taints).filter(({ key }) => key !== drainTaint)
     const { resourceVersion } = read.value.metadata ?? {}
     const written = await requestObject(cluster, nodeCollection, {
@@ -32,6 +33,7 @@ export async function setDrainTaint(
       },
     })
     if (written.ok) return
+
     const isConflict = written.error.kind === "refused" && written.error.status === 409
     if (!isConflict || left === 0)
       throw new UserError(`cannot change the taints of Node ${node}: ${written.error.message}`)

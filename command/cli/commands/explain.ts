@@ -66,12 +66,14 @@ async function explainOne(
   const statuses = responses.flatMap((response) => ("status" in response ? [response.status] : []))
   const explanation = explainService(objects, key, { installNamespace, loadBalancerClass, statuses, hasAllPods })
   if (explanation === undefined) throw new UserError(`Service ${key} not found.`)
+
   const reports = responses.map((response) => ("status" in response ? toSpeakerReport(response.status, key) : response))
   const isPending = explanation.addresses.length === 0 && options.state === undefined
   const workloads = isPending
     ? (await withCluster(options, (cluster) => readRefusedWrites(cluster, objects.values()))).events
     : []
   const problem = findProblem(key, { objects, workloads, installNamespace, loadBalancerClass, statuses, hasAllPods })
+
   return omitUndefined({
     problem,
     ...explanation,
@@ -172,35 +174,42 @@ export function describeExplanation(explanation: FullExplanation, cluster: Clust
   ]
   const addItem = (text: string) => lines.push(`  ${text.replaceAll("\n", "\n    ")}`)
   request.forEach(addItem)
+
   lines.push("", "Allocation")
   allocation.reasons.forEach(addItem)
   if (allocation.rule !== undefined) addItem(allocation.rule)
   allocation.due?.forEach(addItem)
   if (sharesWith.length > 0) addItem(`the Service shares its address with ${sharesWith.join(", ")}`)
+
   if (allocation.pools.length > 0) lines.push("", "Candidate pools")
   for (const { pool, result } of allocation.pools) addItem(`${pool}: ${result}`)
+
   const { layer2, election, nodes } = announcements
   lines.push("", `Layer 2 announcer: ${layer2 ?? "none"}`)
   election.forEach(addItem)
   for (const { node, layer2 } of nodes)
     addItem(`${node} ${layer2.announces ? "answers" : "does not answer"}: ${layer2.reasons.join("; ")}`)
+
   lines.push(
     "",
     `BGP announcers: ${nodes.flatMap(({ node, bgp }) => (bgp.announces ? [node] : [])).join(", ") || "none"}`,
   )
   for (const { node, bgp } of nodes)
     addItem(`${node} ${bgp.announces ? "announces" : "does not announce"}: ${bgp.reasons.join("; ")}`)
+
   if (live.length > 0) lines.push("", "Current announcements, as reported by each speaker")
-  for (const report of live) {
-    if ("failure" in report) addItem(`${report.speaker}: ${report.failure}`)
-    else {
-      const protocols = [...(report.layer2 ? ["ARP/NDP"] : []), ...(report.bgp ? ["BGP"] : [])].join(" and ")
-      const activity = protocols ? `${report.node} announces by ${protocols}` : `${report.node} announces nothing`
-      const sessions = report.sessions.length === 0 ? "" : `; sessions: ${report.sessions.join(", ")}`
-      addItem(`${activity} (${report.reasons.join("; ")})${sessions}`)
-    }
-  }
+  for (const report of live) addItem(describeReport(report))
+
   if (notes.length > 0) lines.push("")
   for (const note of notes) lines.push(`note: ${note}`)
   return lines.join("\n")
+}
+
+function describeReport(report: SpeakerReport | SpeakerError): string {
+  if ("failure" in report) return `${report.speaker}: ${report.failure}`
+
+  const protocols = [...(report.layer2 ? ["ARP/NDP"] : []), ...(report.bgp ? ["BGP"] : [])].join(" and ")
+  const activity = protocols ? `${report.node} announces by ${protocols}` : `${report.node} announces nothing`
+  const sessions = report.sessions.length === 0 ? "" : `; sessions: ${report.sessions.join(", ")}`
+  return `${activity} (${report.reasons.join("; ")})${sessions}`
 }

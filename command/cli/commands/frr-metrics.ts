@@ -32,8 +32,10 @@ export async function runFrrMetricsCommand(options: FrrMetricsOptions): Promise<
     throw new UserError(`--metrics-port ${options.metricsPort}: expected a port from 0 to 65535`)
   const settings = parseTlsSettings(options.tlsCipherSuites, options.tlsCurvePreferences, options.tlsMinVersion)
   if (!settings.ok) throw new UserError(`failed to parse TLS configuration: ${settings.error}`)
+
   const cluster = await loadApiClient(omitUndefined({ kubeconfig: options.kubeconfig }))
   if (!cluster.ok) throw new UserError(`failed to create k8s client: ${cluster.error}`)
+
   const log = createJsonLogger("info")
   const query: FrrQuery = (daemon, command) => queryFrr(options.frrDirectory, daemon, command)
   const ports = new HttpPorts(log)
@@ -49,6 +51,7 @@ export async function runFrrMetricsCommand(options: FrrMetricsOptions): Promise<
       log,
     })
   ports.keepOpen("metrics", open, ({ port }) => log.info("the metrics port is open", { port }))
+
   await new Promise<void>((resolve) => {
     for (const signal of ["SIGTERM", "SIGINT"] as const) process.once(signal, () => resolve())
   })

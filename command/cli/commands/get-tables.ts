@@ -9,7 +9,7 @@ import { formatServiceAge, formatAnnouncers, getServiceStatus } from "../../ui/t
 /** Values by column title. Undefined is printed as `<unknown>`, an empty string as `<none>`. */
 type Cells = Readonly<Record<string, string | number | undefined>>
 
-interface Row {
+export interface Row {
   /** The row as printed in JSON and YAML. Fields that could not be read are omitted. */
   readonly item: { readonly name: string; readonly [field: string]: unknown }
   readonly columns: Cells
@@ -29,6 +29,7 @@ const listServices: Listing = (model, couldRead) =>
     const seen = getServiceStatus(service)
     const status = seen === "Unannounced" && service.layer2.length > 0 && !couldRead("stand-ins") ? "Unknown" : seen
     const known = couldRead("ServiceL2Status", "ServiceBGPStatus") ? service : undefined
+
     return {
       item: {
         namespace,

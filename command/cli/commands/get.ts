@@ -31,7 +31,7 @@ import { getServiceStatus } from "../../ui/terminal/service-text.ts"
 import { buildViewModel } from "../../ui/model/build-view-model.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printStructured } from "../output.ts"
-import { resourceListings } from "./get-tables.ts"
+import { resourceListings, type Row } from "./get-tables.ts"
 import { expandPeers } from "../../admin/manifests/resolved-peers.ts"
 import { findMetallb, listUnwrittenKinds } from "../../admin/metallb/installation.ts"
 
@@ -50,51 +50,29 @@ const types: readonly ResourceType[] = ["service", "pool", "source", "peer", "no
  * @throws {UserError} if the type is unknown, the list fails, or the name is not found.
  */
 export function runGetCommand(words: readonly string[], options: GetOptions): Promise<number> {
-  const { troupeNamespace: installNamespace, output } = options
+  const { output } = options
   const { type: named, name } = parseCommandTarget(words, types)
   const isQualified = name !== undefined && (name.includes("/") || parseIp(name) !== undefined)
   if (named === undefined && !isQualified) throw unknownTypeError(name ?? "", types)
   const type = named ?? "service"
+
   if (options.resolved === true) {
     if (type !== "peer" || name !== undefined || options.selector)
       throw new UserError("--resolved applies to all peers together: troupe get peers --resolved")
     return withCluster(options, (cluster) => printResolved(cluster, options))
   }
+
   return withCluster(options, async (cluster) => {
     const spansNamespaces = options.allNamespaces === true || isQualified
     const scope = spansNamespaces
       ? options
       : { ...options, namespace: options.namespace ?? cluster.namespace ?? "default" }
-    const { objects, readErrors } = await read(cluster, type, name, scope)
-    const unwritten = listUnwrittenKinds(findMetallb(objects, installNamespace))
-    const loadBalancerClass = options.lbClass ?? findLoadBalancerClass(objects, installNamespace)
-    const context = {
-      cluster: "",
-      installNamespace,
-      loadBalancerClass,
-      atMs: Date.now(),
-      isListing: true,
-      answering: new Map(),
-      subnets: new Map(),
-    }
-    const objectSet = createObjectSet(objects, installNamespace)
-    let model = buildViewModel(objectSet, { ...context, readErrors })
-    if (type === "service" && model.services.some((service) => getServiceStatus(service) === "Unannounced")) {
-      const polled = await askStandIns(cluster, objects, options)
-      if (polled.silent.size > 0)
-        readErrors.set("stand-ins", "a speaker is down, and not all others could be asked whether they stand in")
-      model = buildViewModel(objectSet, { ...context, readErrors, health: { polled } })
-    }
-    const rows = resourceListings[type](
-      model,
-      (...kinds) => !kinds.some((kind) => readErrors.has(kind) || unwritten.includes(kind)),
-      objects,
-    ).filter(({ item }) => type === "service" || name === undefined || item.name === name)
-    for (const error of new Set(readErrors.values())) printError(`Warning: ${error}`)
+    const rows = await readRows(cluster, type, name, scope)
     if (name !== undefined && rows.length === 0)
       throw new UserError(
         type === "service" ? `Troupe does not manage the Service ${name}.` : `No ${type} is named ${name}.`,
       )
+
     const items = rows.map(({ item }) => item)
     if (isStructuredOutput(output))
       printStructured(output, name !== undefined && items.length === 1 ? items[0] : { items })
@@ -104,24 +82,60 @@ export function runGetCommand(words: readonly string[], options: GetOptions): Pr
           ? `No LoadBalancer Services found in namespace ${scope.namespace}. Use -A for all namespaces.`
           : `No ${type}s found.`,
       )
-    else {
-      const cells = rows.map(({ columns, wide }) =>
-        Object.entries({ ...columns, ...(output === "wide" && wide) }).filter(
-          ([title]) => spansNamespaces || title !== "NAMESPACE",
-        ),
-      )
-      const head = options.headers ? cells.slice(0, 1).map((row) => row.map(([title]) => title)) : []
-      print(
-        formatTable([
-          ...head,
-          ...cells.map((row) =>
-            row.map(([, value]) => String(value ?? "<unknown>").replaceAll(/\s+/g, " ") || "<none>"),
-          ),
-        ]),
-      )
-    }
+    else print(formatRows(rows, options, spansNamespaces))
     return exitCode.ok
   })
+}
+
+/** Reads the rows of the table, and warns of what could not be read. */
+async function readRows(
+  cluster: ApiClient,
+  type: ResourceType,
+  name: string | undefined,
+  options: GetOptions,
+): Promise<readonly Row[]> {
+  const { troupeNamespace: installNamespace } = options
+  const { objects, readErrors } = await read(cluster, type, name, options)
+
+  const loadBalancerClass = options.lbClass ?? findLoadBalancerClass(objects, installNamespace)
+  const context = {
+    cluster: "",
+    installNamespace,
+    loadBalancerClass,
+    atMs: Date.now(),
+    isListing: true,
+    answering: new Map(),
+    subnets: new Map(),
+  }
+  const objectSet = createObjectSet(objects, installNamespace)
+  let model = buildViewModel(objectSet, { ...context, readErrors })
+
+  if (type === "service" && model.services.some((service) => getServiceStatus(service) === "Unannounced")) {
+    const polled = await askStandIns(cluster, objects, options)
+    if (polled.silent.size > 0)
+      readErrors.set("stand-ins", "a speaker is down, and not all others could be asked whether they stand in")
+    model = buildViewModel(objectSet, { ...context, readErrors, health: { polled } })
+  }
+  for (const error of new Set(readErrors.values())) printError(`Warning: ${error}`)
+
+  const unwritten = listUnwrittenKinds(findMetallb(objects, installNamespace))
+  const couldRead = (...kinds: readonly string[]) =>
+    !kinds.some((kind) => readErrors.has(kind) || unwritten.includes(kind))
+  const rows = resourceListings[type](model, couldRead, objects)
+  return rows.filter(({ item }) => type === "service" || name === undefined || item.name === name)
+}
+
+function formatRows(rows: readonly Row[], { output, headers }: GetOptions, spansNamespaces: boolean): string {
+  const cells = rows.map(({ columns, wide }) =>
+    Object.entries({ ...columns, ...(output === "wide" && wide) }).filter(
+      ([title]) => spansNamespaces || title !== "NAMESPACE",
+    ),
+  )
+  const head = headers ? cells.slice(0, 1).map((row) => row.map(([title]) => title)) : []
+  const body = cells.map((row) =>
+    row.map(([, value]) => String(value ?? "<unknown>").replaceAll(/\s+/g, " ") || "<none>"),
+  )
+  return formatTable([...head, ...body])
 }
 
 /** No object shows a stand-in. So while a speaker is not ready, this asks those that are. */

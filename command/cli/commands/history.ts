@@ -31,6 +31,7 @@ export async function runHistoryCommand(target: CommandTarget, options: HistoryO
   if (options.at !== undefined && options.follow === true) throw new UserError("--at cannot be combined with --follow.")
   const atMs = options.at === undefined ? undefined : parseTimeMs("--at", options.at)
   const fromMs = parseSinceMs(options.since, Date.now())
+
   const { name } = target
   const names = await resolveSubjects(target, options)
   return withDaemons(options, async ({ daemons, missing }) => {
@@ -41,6 +42,7 @@ export async function runHistoryCommand(target: CommandTarget, options: HistoryO
       daemons,
       atMs === undefined ? { sinceMs: fromMs } : {},
     )
+
     const start = describeHistoryStart(responses.map(({ history }) => history))
     if (start !== undefined && !isStructuredOutput(options.output)) printError(start)
     if (atMs !== undefined) printHistoricalState(entries, atMs, responses, options.output)
@@ -48,6 +50,7 @@ export async function runHistoryCommand(target: CommandTarget, options: HistoryO
     else if (isStructuredOutput(options.output)) for (const entry of entries) printStreamItem(options.output, entry)
     else if (entries.length > 0) print(formatHistoryEntries(entries))
     else printError(`No entries${name === undefined ? "" : ` for ${name}`} since ${formatLocalTime(fromMs)}`)
+
     for (const error of [...missing, ...silent]) printError(`troupe: ${error}`)
     if (options.follow === true) await followHistories(responses, subjects, options.output)
     return missing.length + silent.length > 0 ? exitCode.unknown : exitCode.ok

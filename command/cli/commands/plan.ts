@@ -42,6 +42,7 @@ export async function runPlanCommand(options: PlanCommandOptions): Promise<numbe
   const { manifests, namespace: fileNamespace = defaultInstallNamespace } = files
   throwFirst([...files.errors, ...files.unrendered])
   if (manifests.length === 0) throw new UserError(`No Kubernetes objects found in ${options.filename.join(", ")}.`)
+
   const state = options.state && (await readState(options.state))
   // Find the namespace in which Troupe is installed. Fall back to the namespace of the manifests passed with -f.
   const installNamespace =
@@ -50,12 +51,14 @@ export async function runPlanCommand(options: PlanCommandOptions): Promise<numbe
   const { objects, warnings, namespace } = state
     ? toCurrentObjects(state, installNamespace)
     : await readCurrentObjects(options, installNamespace)
+
   const loadBalancerClass = options.lbClass ?? findLoadBalancerClass(objects.values(), installNamespace)
   const result = planChanges(
     objects,
     manifests.map((manifest) => withNamespace(manifest, options.namespace ?? namespace)),
     { installNamespace, loadBalancerClass },
   )
+
   const whole = { ...result, notes: [...warnings, ...result.notes] }
   if (isStructuredOutput(output)) printStructured(output, whole)
   else print(describePlan(whole))
@@ -94,6 +97,7 @@ export async function readCurrentObjects(
 ): Promise<CurrentObjects> {
   const { state } = options
   if (state !== undefined) return toCurrentObjects(await readState(state), installNamespace)
+
   // Load the Kubernetes client only here, because it is not needed when --state reads the objects from files.
   const { readCluster } = await import("../../admin/manifests/cluster.ts")
   const { objects, namespace, listErrors } = await readCluster(
@@ -144,6 +148,7 @@ function describeChange({ service, addresses, pool, announcements, notes }: Serv
   const isPending = after.length === 0
   const from = pool === undefined ? "" : ` (pool ${quoteName(pool)})`
   const { layer2, bgp } = announcements
+
   return [
     `Service ${service}`,
     hasMoved

@@ -200,6 +200,7 @@ export async function runStatusBgpCommand(peer: string | undefined, options: Sta
   if (options.objects === true) return printSessionStates(peer, options)
   if (options.routes === true && peer === undefined)
     throw new UserError("--routes needs a peer. Run: troupe status bgp PEER --routes")
+
   return showSpeakers(options, async (responses) => {
     const views: SessionView[] = []
     for (const { daemon, status } of responses) {
@@ -209,6 +210,7 @@ export async function runStatusBgpCommand(peer: string | undefined, options: Sta
         views.push(routes === null ? view : { ...view, routes })
       }
     }
+
     const unknown = responses.flatMap(({ status }) => (status.sessionsUnknown ? [status.node] : []))
     if (unknown.length > 0 && views.length === 0)
       throw new UserError(`The state of the BGP sessions on ${unknown.join(", ")} is unknown. Try again.`)
@@ -216,10 +218,12 @@ export async function runStatusBgpCommand(peer: string | undefined, options: Sta
       const nodes = responses.map(({ status }) => status.node).join(", ")
       throw new UserError(`No BGP session to peer ${peer} found on ${nodes}.`)
     }
+
     const nowMs = Date.now()
     if (isStructuredOutput(options.output)) printStructured(options.output, views)
     else if (peer !== undefined) print(views.map((view) => describeSession(view, nowMs)).join("\n\n"))
     else print(views.length === 0 ? "no BGP sessions" : describeSessions(views, nowMs))
+
     return checkStatuses(responses.map(({ status }) => status)).filter(
       (finding) =>
         finding.kind === "frr-not-applied" ||

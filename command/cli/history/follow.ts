@@ -23,6 +23,7 @@ export async function followHistories(
     if (isStructuredOutput(output)) for (const entry of entries) printStreamItem(output, entry)
     else print(formatHistoryEntries(entries))
   }
+
   async function follow({ daemon, history }: HistoryResponse): Promise<never> {
     let after = history.next
     let isErrorReported = false
@@ -34,6 +35,7 @@ export async function followHistories(
         await new Promise((resolve) => setTimeout(resolve, retryMs))
         continue
       }
+
       after = response.history.next
       if (response.history.entries.length === 0) continue
       isErrorReported = false
@@ -41,5 +43,6 @@ export async function followHistories(
       gathered.push(response)
     }
   }
+
   await Promise.all(responses.map(follow))
 }

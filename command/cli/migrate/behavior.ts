@@ -45,17 +45,20 @@ export function* checkBehaviorChanges(input: BehaviorCheckInput): Iterable<Migra
       `MetalLB ${installed.version}`,
       "Troupe can list behavior changes only for a migration from MetalLB 0.13 to 0.16.",
     )
+
   const wasLabelIgnored = hasTrait(installed, "ignoresExcludeLabel") || ignoresExcludeLabel(speaker.before)
   const settingsAfter = speaker.after ?? speaker.before
   // An image of unknown version may be one that ignores the label.
   const before = predictAnnouncedServices(input, speaker.before, wasLabelIgnored || !hasTrait(installed, "known"))
   const after = predictAnnouncedServices(input, settingsAfter, ignoresExcludeLabel(settingsAfter))
+
   const startsExcluding = wasLabelIgnored && !ignoresExcludeLabel(settingsAfter)
   for (const { isApplicable, impact, kind, names, text } of listBehaviorChanges(input, startsExcluding))
     if (isApplicable && names.length > 0) yield createMigrationFinding(impact, `${kind} ${names.join(", ")}`, text)
   for (const service of before.keys())
     if (!after.has(service))
       yield createMigrationFinding("lost", `Service ${service}`, "No node would announce this Service.")
+
   if (hasTrait(installed, "sharesWithSelectors") || !hasTrait(installed, "known")) yield* checkSharing(input)
   yield* checkFamilies(installed, input.objects, input.parsedObjects)
   // frr-k8s has its own handover, and its own check.
@@ -98,6 +101,7 @@ function predictAnnouncedServices(
     speakers: parsedObjects.speakers,
     loadBalancerClass: settings.get("--lb-class") ?? "",
   }
+
   return new Map(
     [...parsedObjects.services]
       .map(
@@ -118,6 +122,7 @@ function listBehaviorChanges(input: BehaviorCheckInput, startsExcluding: boolean
     all.filter(matches).map(({ name }) => name)
   const listKind = indexByKind(objects)
   const wasFrr = installed.bgp !== "native"
+
   return [
     {
       isApplicable: startsExcluding,

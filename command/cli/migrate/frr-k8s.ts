@@ -18,6 +18,7 @@ export function* checkFrrK8sHandover(
 ): Iterable<MigrationFinding> {
   const announcers = listAnnouncers(objects)
   if (announcers.size === 0 || by === "operator") return
+
   if (by === "manifests" && tool !== undefined)
     yield createMigrationFinding(
       "first",
@@ -30,6 +31,7 @@ export function* checkFrrK8sHandover(
       "frr-k8s",
       "If it came with MetalLB's chart, your deployment tool would delete it on all nodes at once, and the routers would lose all routes. Sync without pruning, and with the value frrk8s.enabled=true. Prune when all speakers are replaced.",
     )
+
   const { maxUnavailable } = getObjectAt(release?.values, "speaker", "updateStrategy", "rollingUpdate")
   if (release !== undefined && (maxUnavailable || 1) !== 1)
     yield createMigrationFinding(
@@ -38,6 +40,7 @@ export function* checkFrrK8sHandover(
       `Several nodes would restart their BGP sessions at once. To prevent that, ${describeSetOption(release)}`,
       formatHelmSetOption(release, "speaker.updateStrategy.rollingUpdate.maxUnavailable", "1"),
     )
+
   const sole = [...announcers].flatMap(([prefix, nodes]) => (nodes.size === 1 ? [prefix] : []))
   if (sole.length === 0) return
   const remedy = release

@@ -25,6 +25,7 @@ export function* checkScraping(
       `${component} metrics`,
       `HTTP port ${oldPort} becomes HTTPS port ${port ?? "9120 by default"}, named metricshttps. Scrapes need a bearer token. Update your own scrape configuration (${linkPage("docs/guides/monitoring.md")}).`,
     )
+
   const annotations = getPodTemplate(live).metadata?.annotations ?? {}
   if (annotations["prometheus.io/scrape"] !== "true" || port === undefined) return
   const isGenerated =
@@ -34,10 +35,12 @@ export function* checkScraping(
     ...(isGenerated && { "prometheus.io/port": port, "prometheus.io/scheme": "https" }),
     ...getObjectAt(release?.values, component, "podAnnotations"),
   }
+
   const formatEndpoint = (all: JsonObject, defaultPort: string) =>
     `${asString(all["prometheus.io/scheme"]) || "http"} port ${asString(all["prometheus.io/port"]) || defaultPort}`
   const [from, to, served] = [formatEndpoint(annotations, oldPort), formatEndpoint(next, port), `https port ${port}`]
   const subject = `${component} scrape annotations`
+
   if (to !== served)
     yield createMigrationFinding(
       "first",
@@ -93,11 +96,13 @@ export function* checkPrometheusRules(
   ).set("value prometheus.prometheusRule.extraAlerts", [
     ...asArray(getObjectAt(release?.values, "prometheus", "prometheusRule")["extraAlerts"]),
   ])
+
   const recorded = new Set([...rulesBySource.values()].flat().map((rule) => getObjectAt(rule)["record"]))
   const isAvailable = (name: string) =>
     recorded.has(name) ||
     (keepsFrrK8s && name.startsWith("frrk8s_")) ||
     exportedMetrics.some((pattern) => pattern.test(name))
+
   for (const [source, rules] of rulesBySource) {
     const names = [...new Set(rules.flatMap((rule) => findMetricNames(asString(getObjectAt(rule)["expr"]))))]
     const missing = names.filter((name) => !isAvailable(name))

@@ -18,16 +18,20 @@ export function listRefusedServices(
   const compiled = compileConfiguration(omitSpeakerConfig(configuration))
   const commands: string[] = []
   const split: string[] = []
+
   for (const service of services.values()) {
     const { key, namespace, name, annotations, loadBalancerIP } = service
     if (service.type !== "LoadBalancer") continue
+
     const pools = annotations[poolAnnotation]?.split(",", 2) ?? getRequestedPools(service)
     // A tenant can write anything into these annotations.
     if (pools.length === 2 && pools.every((pool) => /^[a-z0-9.-]{1,253}$/.test(pool)))
       split.push(`  ${key} (${pools.join(", ")})`)
+
     if (!compiled.ok || !getRequestedIps(service).some(isHostPart)) continue
     const addresses = resolveRequest(service, compiled.value.pools)
     if (!addresses.ok || addresses.value.some(isHostPart)) continue
+
     // Before 0.14.9, MetalLB reads only the old prefix.
     const requests = ["metallb.io/loadBalancerIPs", `${legacyAnnotationPrefix}/loadBalancerIPs`]
       .filter((annotation) => annotation in annotations)
@@ -38,6 +42,7 @@ export function listRefusedServices(
         : `patch service ${name} -p '{"spec":{"loadBalancerIP":"${addresses.value.join()}"}}'`
     commands.push(scopeCommand(`  kubectl -n ${namespace} ${change}`, options))
   }
+
   const section = (title: string, lines: readonly string[]) => (lines.length > 0 ? [title, ...lines, ""] : [])
   return [
     ...section("MetalLB refuses a request for a host part. Request the whole addresses:", commands),

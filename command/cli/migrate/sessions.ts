@@ -92,6 +92,7 @@ export function* checkPasswords(
     const secret = listKind("Secret").find((one) => getName(one) === getObjectAt(passwordSecret)["name"])
     const password = asString(plain) || Buffer.from(secret?.data?.["password"] ?? "", "base64").toString()
     const report = (text: string) => createMigrationFinding("first", `BGPPeer ${getName(peer)}`, text)
+
     if (bgp === "native" && password !== password.trim())
       yield report(
         "The password starts or ends with a space or a line break. MetalLB's native BGP uses these characters, and Troupe ignores them. Remove them from the password, also on the router.",

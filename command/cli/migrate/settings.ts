@@ -23,11 +23,13 @@ export function readSettings(component: MetallbComponent, container: Container):
     const flag = findFlag(component, setting)
     settings.set(flag === undefined ? setting : `--${flag.name}`, value)
   }
+
   for (const { name, value, valueFrom } of asObjectArray(container.env))
     set(
       asString(name),
       isObject(valueFrom) ? asString(valueFrom.fieldRef?.fieldPath) || JSON.stringify(valueFrom) : asString(value),
     )
+
   const words = [...asStringArray(container.command), ...asStringArray(container.args)]
   for (const [index, word] of words.entries()) {
     const [, name, value] = /^--?([^=]+)(?:=(.*))?$/s.exec(word) ?? []
@@ -82,6 +84,7 @@ export function predictSettings(
     const found = key.split(".").reduce<unknown>((at, name) => getObjectAt(at)[name], chart?.values)
     return typeof found === "number" || found === true ? String(found) : asString(found)
   }
+
   const { prefix, labels } = computeChartNames(chart)
   const own = getObjectAt(chart?.values, component)
   const hasGossip = getObjectAt(chart?.values, "speaker", "memberlist")["enabled"] !== false
@@ -105,6 +108,7 @@ export function predictSettings(
           "--ml-secret-key-path": "/etc/ml_secret_key",
         }),
   }
+
   const fromValues = Object.entries(getHelmValueKeys(component)).map(([flag, key]) => [flag, readValue(key)] as const)
   const isRendered = (setting: string) =>
     setting === "--bgp-debounce-timeout"

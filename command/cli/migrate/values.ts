@@ -47,12 +47,14 @@ export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFindin
       "Convert configInline to custom resources with MetalLB's tool configmaptocrs.",
       "false",
     )
+
   const { frr, bgpDebounceTimeout } = getObjectAt(values, "speaker")
   if (isValueSet(bgpDebounceTimeout) && getObjectAt(frr)["enabled"] !== true)
     yield reportIgnored(
       "speaker.bgpDebounceTimeout",
       "The BGP debounce timeout has no effect, because it applies only to FRR and speaker.frr.enabled is not true.",
     )
+
   for (const component of metallbComponents) {
     const image = getObjectAt(values, component, "image")
     const [repository, tag] = [asString(image["repository"]), asString(image["tag"])]
@@ -70,10 +72,12 @@ export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFindin
         "REGISTRY/troupe",
       )
   }
+
   for (const key of findUnknownKeys(values, schema))
     if (refusedKeys.includes(key) && release.subchartPath.length === 0)
       yield reportRejected(key, "Neither chart creates resources from this value.", "null")
     else yield reportIgnored(key, "This Helm value has no effect, because Troupe's chart does not define it.")
+
   for (const violation of findViolations(schema, values, ""))
     yield createMigrationFinding("first", `value ${violation.path}`, `This Helm value ${describeViolation(violation)}.`)
   for (const { path, schema: rule } of findViolations(patterns, values, ""))

@@ -45,6 +45,7 @@ export function readWorkloads(
       candidates.find((object) => /metallb/i.test(JSON.stringify(findDaemonContainer(object, component)))) ??
       candidates[0]
     if (live === undefined) return []
+
     const lastApplied = live.metadata?.annotations?.["kubectl.kubernetes.io/last-applied-configuration"]
     const rendered = release?.objects.find(({ object }) => findDaemonContainer(object, component) !== undefined)?.object
     const applied = rendered ?? getObjectAt(parseJson(asString(lastApplied)) ?? live)
@@ -52,6 +53,7 @@ export function readWorkloads(
     const workload = { component, live, applied, before }
     if (by === "operator") return { ...workload, after: before }
     if (by !== "manifests" && release === undefined) return { ...workload, after: undefined }
+
     // Find the environment variables that were added by hand.
     // They survive the upgrade, because Kubernetes merges `env` lists.
     const readVariables = (object: ApiObject) =>
@@ -105,21 +107,14 @@ export function* checkSettings(
       `The running Pods set ${flags}. Render Troupe's chart with helm template, and check that the output contains these settings.`,
     )
   }
+
   let unchanged = 0
   let extraArgs = asArray(getObjectAt(release?.values, component)["extraArgs"]).length
   for (const [setting, value] of before) {
     const next = getEffectiveValue(component, after, setting)
     const isFlag = setting.startsWith("--")
-    // Do not print the value of an environment variable, because it may be a credential.
-    const subject = isFlag
-      ? `${component} flag ${setting}${value === "true" ? "" : `=${value}`}`
-      : `${component} variable ${setting}`
-    const isRemoved = !after.has(setting) && setting !== "--port"
-    const flagChange = isRemoved ? "The migration removes this flag." : `The migration sets this flag to ${next}.`
-    const variableChange = isRemoved
-      ? "The migration removes this environment variable."
-      : "The migration changes the value of this environment variable."
-    const change = isFlag ? flagChange : variableChange
+    const { subject, change } = describeChange(component, setting, value, after)
+
     if (isFlag && findFlag(component, setting) === undefined)
       yield createMigrationFinding("lost", subject, "Troupe has no such flag.")
     else if (next === value) unchanged++
@@ -151,6 +146,7 @@ export function* checkSettings(
       )
     }
   }
+
   if (after.has("--ml-labels") && !before.has("--ml-labels"))
     yield createMigrationFinding(
       "different",
@@ -165,6 +161,26 @@ export function* checkSettings(
     )
 }
 
+/** Names a setting that now has `value`, and says what the migration does to it if it does not stay. */
+function describeChange(component: MetallbComponent, setting: string, value: string, after: WorkloadSettings) {
+  const isRemoved = !after.has(setting) && setting !== "--port"
+  if (setting.startsWith("--")) {
+    const next = getEffectiveValue(component, after, setting)
+    return {
+      subject: `${component} flag ${setting}${value === "true" ? "" : `=${value}`}`,
+      change: isRemoved ? "The migration removes this flag." : `The migration sets this flag to ${next}.`,
+    }
+  }
+
+  // Do not print the value of an environment variable, because it may be a credential.
+  return {
+    subject: `${component} variable ${setting}`,
+    change: isRemoved
+      ? "The migration removes this environment variable."
+      : "The migration changes the value of this environment variable.",
+  }
+}
+
 /** Reports the user's custom Pod settings, such as affinity and tolerations, that the migration to Troupe would remove. */
 export function* checkPodSpec(
   { component, live, applied }: MigratedWorkload,
@@ -176,6 +192,7 @@ export function* checkPodSpec(
     component === "speaker" && /^(node-role\.kubernetes\.io\/(master|control-plane)|troupe\.dev\/drain)$/.test(key)
   const values = { ...release?.values, ...getObjectAt(release?.values, component) }
   const listedKeys = asArray(values["tolerations"]).map((one) => asString(getObjectAt(one)["key"]))
+
   const customized = {
     affinity,
     imagePullSecrets,
@@ -187,6 +204,7 @@ export function* checkPodSpec(
     resources: findDaemonContainer(applied, component)?.resources,
     extraContainers: listContainers(applied).filter(({ name }) => !builtIn.test(asString(name))),
   }
+
   // Bitnami's chart has presets for both. Neither keeps a Pod from a node.
   const isPreset = (field: string) =>
     release !== undefined &&
@@ -224,6 +242,7 @@ export function* checkResourceLimits(
   // Limits that only the installed chart sets go away with it.
   const isOfChart = release !== undefined && isValueSet(findDaemonContainer(applied, component)?.resources?.limits)
   if (isOfChart && !isValueSet(getObjectAt(release.values, component)["resources"])) return
+
   const { memory, cpu } = findDaemonContainer(live, component)?.resources?.limits ?? {}
   const [, amount, unit = ""] = /^([\d.]+(?:e\d+)?)(\w*)$/.exec(asString(memory)) ?? []
   const neededMib = estimateMemoryMib(serviceCount)[component]
@@ -234,6 +253,7 @@ export function* checkResourceLimits(
       `The memory limit is ${memory}. For a cluster of this size, ${neededMib}Mi is recommended. ${release ? `To raise the limit, ${describeSetOption(release)}` : "Raise the limit."}`,
       release && formatHelmSetOption(release, `${component}.resources.limits.memory`, `${neededMib}Mi`),
     )
+
   if (cpu !== undefined)
     yield createMigrationFinding(
       "unknown",

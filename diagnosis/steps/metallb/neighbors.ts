@@ -77,12 +77,14 @@ export function checkNeighbors(input: DiagnosisInput, plan: ProbePlan): readonly
     if (entry?.mac === "") return checkUnresolved(input, leader, entry)
     const reportUnconfirmed = (why: string) => buildUntestableCheck({ address }, ["answerer", address], why)
     if (leader === undefined) return reportUnconfirmed("the address is routed")
+
     const owner = findResolvedNode(input, address)
     const hasLeaderMac = entry !== undefined && listNodeMacs(input, leader, entry).some(Boolean)
     if (entry === undefined || (owner === undefined && !hasLeaderMac))
       return reportUnconfirmed(`the MAC of ${leader} is not known`)
     if (owner === undefined || !listLeaders(input, leader).includes(owner))
       return checkRival(input, leader, owner, entry)
+
     const message = `${address} resolves to ${owner}`
     return entry.wasCached
       ? buildUntestableCheck({ address }, ["cached", protocol], message)
@@ -125,6 +127,7 @@ function explainSilence(input: DiagnosisInput, leader: string, entry: Neighbor):
     fix: [],
     commands: [suggestArping(address, device), { text: `On ${leader}`, run: shell`tcpdump -eni any ${filter}` }],
   } as const
+
   if (macs.length > 0 && !macs.some(Boolean))
     return {
       ...common,
@@ -135,6 +138,7 @@ function explainSilence(input: DiagnosisInput, leader: string, entry: Neighbor):
         { text: "This machine is in another VLAN, or in another network with the same range" },
       ],
     }
+
   const { interfaces = "all" } = input.announced.layer2 ?? {}
   return {
     ...common,
@@ -154,29 +158,10 @@ function explainSilence(input: DiagnosisInput, leader: string, entry: Neighbor):
 function checkRival(input: DiagnosisInput, leader: string, owner: string | undefined, entry: Neighbor): ServiceCheck {
   const { address, mac, device } = entry
   const isServed = listConnections(input).some((made) => made.address === address && made.outcome === "accepted")
-  const cause: Omit<CauseExplanation, "fix"> =
-    owner === undefined
-      ? {
-          cause: "address-used-by-another-host",
-          reason: `another MAC than that of ${leader} answers for the address (${mac})`,
-          candidates: [
-            { text: "Another host has the address, statically or by DHCP. Remove it there, or from the pool" },
-            { text: `A second interface of ${leader} answers. Name one in the L2Advertisement's spec.interfaces` },
-          ],
-        }
-      : {
-          cause: "two-nodes-announce",
-          reason: `${owner} answers for the address, although ${leader} announces it`,
-          candidates: [
-            { text: "A firewall blocks gossip between the nodes (by default, TCP and UDP port 7946)" },
-            { text: "kube-proxy uses IPVS without strictARP" },
-            ...(entry.wasCached ? [{ text: "This machine has kept an old neighbor entry" }] : []),
-          ],
-        }
   return buildFailedCheck(
     { address },
     {
-      ...cause,
+      ...explainRival(leader, owner, entry),
       certainty: "probable",
       isPartial: true,
       effect: (isServed ? describeUnreliable : describeUnreachable)(input.service.key, [address]),
@@ -185,4 +170,26 @@ function checkRival(input: DiagnosisInput, leader: string, owner: string | undef
       commands: [suggestArping(address, device)],
     },
   )
+}
+
+function explainRival(leader: string, owner: string | undefined, entry: Neighbor): Omit<CauseExplanation, "fix"> {
+  if (owner === undefined)
+    return {
+      cause: "address-used-by-another-host",
+      reason: `another MAC than that of ${leader} answers for the address (${entry.mac})`,
+      candidates: [
+        { text: "Another host has the address, statically or by DHCP. Remove it there, or from the pool" },
+        { text: `A second interface of ${leader} answers. Name one in the L2Advertisement's spec.interfaces` },
+      ],
+    }
+
+  return {
+    cause: "two-nodes-announce",
+    reason: `${owner} answers for the address, although ${leader} announces it`,
+    candidates: [
+      { text: "A firewall blocks gossip between the nodes (by default, TCP and UDP port 7946)" },
+      { text: "kube-proxy uses IPVS without strictARP" },
+      ...(entry.wasCached ? [{ text: "This machine has kept an old neighbor entry" }] : []),
+    ],
+  }
 }

@@ -19,32 +19,16 @@ export function describeIgnoredAnnotations({ metallb, balancer, service }: Diagn
 
 /** Fails if the Service has an address, but not the one that it requests. Clients may well use the requested one. */
 export function checkRequest(input: DiagnosisInput): readonly ServiceCheck[] {
-  const { metallb, service, installNamespace } = input
+  const { metallb, service } = input
   if (metallb?.controller === undefined) return []
+
   const ignored = describeIgnoredAnnotations(input)
   const annotations = { ...service.annotations, ...(ignored.length > 0 && metallb.ignoredAnnotations) }
   const wanted = describeUnmet(input, { ...service, annotations })
   if (wanted === undefined) return []
-  const explanation =
-    describeUnmet(input, service) === undefined
-      ? {
-          reason: `MetalLB ${metallb.version} ignores annotations that start with metallb.io/`,
-          evidence: ignored,
-          fix: [
-            {
-              text: `Write the annotation with the prefix ${input.balancer.annotationPrefix}/. The Service then gives up its current address`,
-            },
-          ],
-        }
-      : {
-          reason: "the controller has not followed the request",
-          fix: [
-            {
-              text: "Check the controller's log",
-              run: shell`kubectl -n ${installNamespace} logs ${metallb.controller} --tail=50`,
-            },
-          ],
-        }
+
+  const isPrefixOnly = describeUnmet(input, service) === undefined
+  const explanation = isPrefixOnly ? explainPrefix(input, metallb.version, ignored) : explainUnfollowed(input)
   return [
     buildFailedCheck(
       {},
@@ -58,6 +42,26 @@ export function checkRequest(input: DiagnosisInput): readonly ServiceCheck[] {
     ),
   ]
 }
+
+const explainPrefix = ({ balancer }: DiagnosisInput, version: string, ignored: readonly string[]) => ({
+  reason: `MetalLB ${version} ignores annotations that start with metallb.io/`,
+  evidence: ignored,
+  fix: [
+    {
+      text: `Write the annotation with the prefix ${balancer.annotationPrefix}/. The Service then gives up its current address`,
+    },
+  ],
+})
+
+const explainUnfollowed = ({ balancer, installNamespace }: DiagnosisInput) => ({
+  reason: "the controller has not followed the request",
+  fix: [
+    {
+      text: "Check the controller's log",
+      run: shell`kubectl -n ${installNamespace} logs ${balancer.controller} --tail=50`,
+    },
+  ],
+})
 
 function describeUnmet({ pool }: DiagnosisInput, service: ParsedService): string | undefined {
   const missing = getRequestedIps(service).filter((ip) => !parseCurrentAddresses(service).includes(ip))

@@ -27,59 +27,91 @@ export function explainUnwatched(
   made: ClientConnection,
   symptom: string,
 ): CauseExplanation {
-  const { service, sourceRanges } = input
-  const { address, protocol, outcome } = made
-  const nodes = formatList(plan.announcers, 2)
-  const capture = { text: `On ${nodes}`, run: shell`tcpdump -ni any host ${address}` }
-  const common = { fix: [], commands: [capture] }
   const unbacked = explainUnbackedPort(input, made)
   if (unbacked !== undefined) return { ...unbacked, commands: [] }
-  if (outcome === "refused")
+
+  const nodes = formatList(plan.announcers, 2)
+  if (made.outcome === "refused") return explainRefusal(input, made, nodes)
+  return isOnLink(input, made)
+    ? explainOnLink(input, made, nodes, symptom)
+    : explainRouted(input, plan, made, nodes, symptom)
+}
+
+const suggestCapture = (nodes: string, address: string): Advice => ({
+  text: `On ${nodes}`,
+  run: shell`tcpdump -ni any host ${address}`,
+})
+
+const explainRefusal = ({ service }: DiagnosisInput, made: ClientConnection, nodes: string): CauseExplanation => ({
+  cause: made.protocol === "UDP" ? "udp-port-closed" : "node-refuses-traffic",
+  reason: `${formatPorts([made])} is refused`,
+  candidates: [
+    {
+      text: "The Pods do not listen on the Service's targetPort, or only on localhost",
+      run: shell`kubectl -n ${service.namespace} describe service ${service.name}`,
+    },
+    { text: `A firewall rejects the port, or kube-proxy on ${nodes} has no rule for it` },
+  ],
+  fix: [],
+  commands: [suggestCapture(nodes, made.address)],
+})
+
+/** In the address's own subnet, the neighbor cache shows whether the client got as far as a node. */
+function explainOnLink(
+  input: DiagnosisInput,
+  { address, outcome }: ClientConnection,
+  nodes: string,
+  symptom: string,
+): CauseExplanation {
+  const capture = suggestCapture(nodes, address)
+  const candidates = [
+    { text: `A firewall on ${nodes} blocks the port, or kube-proxy has no rule for it` },
+    { text: "A NetworkPolicy blocks the client, or the Pods cannot be reached" },
+    { text: "The replies take another way back, or anti-spoofing drops them" },
+  ]
+
+  if (!findNeighbor(input, address)?.mac)
     return {
-      ...common,
-      cause: protocol === "UDP" ? "udp-port-closed" : "node-refuses-traffic",
-      reason: `${formatPorts([made])} is refused`,
-      candidates: [
-        {
-          text: "The Pods do not listen on the Service's targetPort, or only on localhost",
-          run: shell`kubectl -n ${service.namespace} describe service ${service.name}`,
-        },
-        { text: `A firewall rejects the port, or kube-proxy on ${nodes} has no rule for it` },
-      ],
+      cause: "client-cannot-connect",
+      reason: symptom,
+      candidates: [{ text: "Nobody answers ARP or NDP for the address" }, ...candidates],
+      fix: [],
+      commands: [suggestArping(address), capture],
     }
-  if (isOnLink(input, made)) {
-    const node = findResolvedNode(input, address)
-    const resolves = findNeighbor(input, address)?.mac ? `the address resolves${node ? ` to ${node}` : ""}, and ` : ""
-    return {
-      ...common,
-      cause:
-        resolves === ""
-          ? "client-cannot-connect"
-          : outcome === "silent"
-            ? "node-drops-traffic"
-            : "node-refuses-traffic",
-      reason: resolves + symptom,
-      candidates: [
-        ...(resolves === "" ? [{ text: "Nobody answers ARP or NDP for the address" }] : []),
-        { text: `A firewall on ${nodes} blocks the port, or kube-proxy has no rule for it` },
-        { text: "A NetworkPolicy blocks the client, or the Pods cannot be reached" },
-        { text: "The replies take another way back, or anti-spoofing drops them" },
-      ],
-      commands: resolves === "" ? [suggestArping(address), capture] : [capture],
-    }
+
+  const node = findResolvedNode(input, address)
+  return {
+    cause: outcome === "silent" ? "node-drops-traffic" : "node-refuses-traffic",
+    reason: `the address resolves${node ? ` to ${node}` : ""}, and ${symptom}`,
+    candidates,
+    fix: [],
+    commands: [capture],
   }
+}
+
+function explainRouted(
+  input: DiagnosisInput,
+  plan: ProbePlan,
+  made: ClientConnection,
+  nodes: string,
+  symptom: string,
+): CauseExplanation {
+  const { address } = made
+  const capture = suggestCapture(nodes, address)
   const byNodes: readonly Advice[] = [
-    ...(sourceRanges.length > 0 ? [{ text: "loadBalancerSourceRanges excludes this machine" }] : []),
+    ...(input.sourceRanges.length > 0 ? [{ text: "loadBalancerSourceRanges excludes this machine" }] : []),
     { text: "A firewall, a NetworkPolicy or rp_filter drops the packets" },
   ]
+
   if (isOutsideSubnet(input, plan, made))
     return {
-      ...common,
       cause: "pool-outside-node-subnets",
       reason: `${symptom}, and layer 2 pool ${input.pool?.name} is outside the subnet of ${nodes} and this machine`,
       candidates: [{ text: "No router has the pool's subnet on the nodes' segment" }, ...byNodes],
       fix: [{ text: "Use addresses from the nodes' subnet, or announce the pool by BGP" }],
+      commands: [capture],
     }
+
   const [route] = input.announced.bgp
   // The reports of frr-k8s can be out of date.
   const isEachUp = input.metallb?.backend === "frr" && input.sessions?.every(({ state }) => state === "established")

@@ -33,6 +33,7 @@ export function explainNoLayer2(
   const findReason = (rule: Layer2Reason["rule"]) => reasons.find((reason) => reason.rule === rule)
   const advertisements = pool?.l2Advertisements.map(({ name }) => name) ?? []
   const edit = shell`kubectl -n ${installNamespace} edit l2advertisement ${advertisements[0] ?? ""}`
+
   const shared = findReason("shared-ip-with-service-selector")
   if (shared !== undefined)
     return {
@@ -50,6 +51,7 @@ export function explainNoLayer2(
         },
       ],
     }
+
   const lacking = reasons.find((reason) => reason.rule === "leader-lacks-endpoint")
   if (lacking !== undefined)
     return {
@@ -62,6 +64,7 @@ export function explainNoLayer2(
         },
       ],
     }
+
   const others = findReason("no-advertisement-selects-service")
   if (others !== undefined)
     return {
@@ -70,12 +73,14 @@ export function explainNoLayer2(
       measured: describeLayer2Reason(others),
       fix: [{ text: "Make the L2Advertisement's serviceSelectors match the Service's labels", run: edit }],
     }
+
   // If a node is elected, the exclusion of the others explains nothing. Its speaker may have just started.
   if (findReason("election") !== undefined) return undefined
   const dropped = new Map(
     reasons.flatMap((reason) => (reason.rule === "candidate-excluded" ? [[reason.node, reason.reason] as const] : [])),
   )
   if (dropped.size > 0) return explainIneligibleNodes(input, dropped, "l2advertisements")
+
   const uncovered = findReason("no-advertisement-covers-node")
   if (uncovered !== undefined && findReason("members-unknown") === undefined)
     return {
