@@ -1,6 +1,6 @@
 import { type JsonObject, asString } from "../../../common/json.ts"
-import { createMigrationFinding, type MigrationFinding } from "../migrate/finding.ts"
-import { detectInstallation } from "../migrate/installed.ts"
+import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
+import { detectInstallation } from "./installed.ts"
 import { indexByKind, type KindLister } from "../../../kubernetes/objects.ts"
 import { getName } from "../../../kubernetes/client/connection/metadata.ts"
 import { checkHostPorts } from "./host-ports.ts"

@@ -1,11 +1,11 @@
 import { asString, type JsonObject } from "../../../common/json.ts"
 import { getName, getNamespace } from "../../../kubernetes/client/connection/metadata.ts"
 import { indexByKind, listContainers, type Pod } from "../../../kubernetes/objects.ts"
-import { createMigrationFinding, type MigrationFinding } from "../migrate/finding.ts"
-import type { DetectedInstallation } from "../migrate/installed.ts"
-import { findHelmRelease } from "../migrate/release.ts"
-import { getEffectiveValue, getHelmValueKeys, predictSettings, type WorkloadSettings } from "../migrate/settings.ts"
-import { readWorkloads } from "../migrate/workloads.ts"
+import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
+import type { DetectedInstallation } from "./installed.ts"
+import { findHelmRelease } from "./metallb/release.ts"
+import { getEffectiveValue, getHelmValueKeys, predictSettings, type WorkloadSettings } from "./metallb/settings.ts"
+import { readWorkloads } from "./metallb/workloads.ts"
 
 const gossipFlag = "--ml-bindport"
 

@@ -1,8 +1,8 @@
 import { toSingleLine } from "../../../common/plain-text.ts"
-import type { MigrationCheck } from "../migrate/check.ts"
-import { formatFindingSection, type MigrationImpact, migrationImpacts } from "../migrate/finding.ts"
-import type { DetectedInstallation } from "../migrate/installed.ts"
-import { uninstallWarning } from "../migrate/next-step.ts"
+import type { MigrationCheck } from "./metallb/check.ts"
+import { formatFindingSection, type MigrationImpact, migrationImpacts } from "./finding.ts"
+import type { DetectedInstallation } from "./installed.ts"
+import { uninstallWarning } from "./metallb/next-step.ts"
 
 const titles: Readonly<Record<MigrationImpact, string>> = {
   first: "DO THIS FIRST",

@@ -2,7 +2,7 @@
 import test from "ava"
 import { redactText } from "../../../../command/cli/collect/redact.ts"
 import { SecretScrubber } from "../../../../command/cli/collect/scrub.ts"
-import { checkPrometheusRules } from "../../../../command/cli/migrate/monitoring.ts"
+import { checkPrometheusRules } from "../../../../command/cli/check/metallb/monitoring.ts"
 import { parseDurationMs } from "../../../../common/duration.ts"
 import { validateLabelKey, validateLabelValue } from "../../../../config/name-syntax.ts"
 

@@ -1,7 +1,7 @@
 import test from "ava"
 import { createObjectSet } from "../../../../command/admin/manifests/objects.ts"
 import { parseClusterObjects } from "../../../../command/admin/manifests/parse-objects.ts"
-import { listRefusedServices } from "../../../../command/cli/migrate/refused-services.ts"
+import { listRefusedServices } from "../../../../command/cli/cleanup/refused-services.ts"
 import { installNamespace, pool, service } from "../../../support/cli/small-cluster.ts"
 
 test("a host part is replaced under the old prefix too, because an old MetalLB reads no other", (t) => {

@@ -1,11 +1,11 @@
-import { describeViolation } from "../../../config/resources/check.ts"
-import { findViolations } from "../../../config/resources/violations.ts"
-import patterns from "../../../deploy/chart/files/patterns.json" with { type: "json" }
-import refusedKeys from "../../../deploy/chart/files/refused-keys.json" with { type: "json" }
-import schema from "../../../deploy/chart/values.schema.json" with { type: "json" }
-import { isObject, type JsonObject, getObjectAt, asString } from "../../../common/json.ts"
-import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
-import { metallbComponents } from "./installed.ts"
+import { describeViolation } from "../../../../config/resources/check.ts"
+import { findViolations } from "../../../../config/resources/violations.ts"
+import patterns from "../../../../deploy/chart/files/patterns.json" with { type: "json" }
+import refusedKeys from "../../../../deploy/chart/files/refused-keys.json" with { type: "json" }
+import schema from "../../../../deploy/chart/values.schema.json" with { type: "json" }
+import { isObject, type JsonObject, getObjectAt, asString } from "../../../../common/json.ts"
+import { createMigrationFinding, type MigrationFinding } from "../finding.ts"
+import { metallbComponents } from "../installed.ts"
 import type { HelmRelease } from "./release.ts"
 
 /** Introduces the result of `formatHelmSetOption`. A tool would apply a value that is set earlier to MetalLB's chart. */

@@ -1,9 +1,9 @@
-import { getObjectId, formatObjectId, isMetalLBResource } from "../../admin/manifests/objects.ts"
-import { type JsonObject, getObjectAt } from "../../../common/json.ts"
-import { crds } from "../../../kubernetes/resources/definitions.ts"
-import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
+import { getObjectId, formatObjectId, isMetalLBResource } from "../../../admin/manifests/objects.ts"
+import { type JsonObject, getObjectAt } from "../../../../common/json.ts"
+import { crds } from "../../../../kubernetes/resources/definitions.ts"
+import { createMigrationFinding, type MigrationFinding } from "../finding.ts"
 import type { HelmRelease } from "./release.ts"
-import type { ApiObject } from "../../../kubernetes/objects.ts"
+import type { ApiObject } from "../../../../kubernetes/objects.ts"
 
 const roles = /(:controller|:speaker|-controller|-pod-lister|-prometheus|-metrics-reader)$/
 

@@ -1,12 +1,12 @@
-import { estimateMemoryMib } from "../../../daemon/memory-limit.ts"
-import { asArray, getObjectAt, parseJson, asString } from "../../../common/json.ts"
-import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
+import { estimateMemoryMib } from "../../../../daemon/memory-limit.ts"
+import { asArray, getObjectAt, parseJson, asString } from "../../../../common/json.ts"
+import { createMigrationFinding, type MigrationFinding } from "../finding.ts"
 import {
   type MetallbComponent,
   metallbComponents,
   findDaemonContainer,
   type DetectedInstallation,
-} from "./installed.ts"
+} from "../installed.ts"
 import type { HelmRelease } from "./release.ts"
 import {
   getEffectiveValue,
@@ -17,7 +17,7 @@ import {
   getHelmValueKeys,
 } from "./settings.ts"
 import { describeSetOption, isValueSet, formatHelmSetOption } from "./values.ts"
-import { type ApiObject, getPodTemplate, listContainers } from "../../../kubernetes/objects.ts"
+import { type ApiObject, getPodTemplate, listContainers } from "../../../../kubernetes/objects.ts"
 
 /** The Deployment or DaemonSet of a daemon, before and after the migration. */
 export interface MigratedWorkload {

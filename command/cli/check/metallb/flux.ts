@@ -1,10 +1,10 @@
 /** What Flux's helm-controller would do if the chart of MetalLB's HelmRelease changed. `test/e2e/cluster/flux-nightly.ts` runs it. */
-import { asNumber, asObjectArray, asString, getObjectAt, type JsonObject } from "../../../common/json.ts"
-import { type Collection, defineCollection } from "../../../kubernetes/client/connection/collections.ts"
-import { getName, getNamespace } from "../../../kubernetes/client/connection/metadata.ts"
-import { indexByKind } from "../../../kubernetes/objects.ts"
-import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
-import type { DetectedInstallation } from "./installed.ts"
+import { asNumber, asObjectArray, asString, getObjectAt, type JsonObject } from "../../../../common/json.ts"
+import { type Collection, defineCollection } from "../../../../kubernetes/client/connection/collections.ts"
+import { getName, getNamespace } from "../../../../kubernetes/client/connection/metadata.ts"
+import { indexByKind } from "../../../../kubernetes/objects.ts"
+import { createMigrationFinding, type MigrationFinding } from "../finding.ts"
+import type { DetectedInstallation } from "../installed.ts"
 
 const group = "helm.toolkit.fluxcd.io"
 

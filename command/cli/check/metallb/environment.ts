@@ -1,10 +1,10 @@
 import { parse } from "yaml"
-import { type JsonObject, asArray, getObjectAt, asString, asObjectArray } from "../../../common/json.ts"
-import { linkPage } from "../../../common/release.ts"
-import { formatObjectId, getObjectId } from "../../admin/manifests/objects.ts"
-import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
-import { type Container, indexByKind, listContainers } from "../../../kubernetes/objects.ts"
-import { findServiceLbTarget } from "../../admin/metallb/service-lb.ts"
+import { type JsonObject, asArray, getObjectAt, asString, asObjectArray } from "../../../../common/json.ts"
+import { linkPage } from "../../../../common/release.ts"
+import { formatObjectId, getObjectId } from "../../../admin/manifests/objects.ts"
+import { createMigrationFinding, type MigrationFinding } from "../finding.ts"
+import { type Container, indexByKind, listContainers } from "../../../../kubernetes/objects.ts"
+import { findServiceLbTarget } from "../../../admin/metallb/service-lb.ts"
 
 /** Finds competing load balancers, and environments in which layer 2 mode cannot work. */
 export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<MigrationFinding> {

@@ -1,9 +1,9 @@
 /** The commands that replace MetalLB and bring it back. `test/e2e/cluster/real-metallb.ts` runs them as printed. */
-import { asNumber, getObjectAt } from "../../../common/json.ts"
-import { shell } from "../../../common/plain-text.ts"
-import { linkPage, type Release } from "../../../common/release.ts"
-import { getName } from "../../../kubernetes/client/connection/metadata.ts"
-import { type DetectedInstallation, findDaemonContainer } from "./installed.ts"
+import { asNumber, getObjectAt } from "../../../../common/json.ts"
+import { shell } from "../../../../common/plain-text.ts"
+import { linkPage, type Release } from "../../../../common/release.ts"
+import { getName } from "../../../../kubernetes/client/connection/metadata.ts"
+import { type DetectedInstallation, findDaemonContainer } from "../installed.ts"
 import type { HelmRelease } from "./release.ts"
 import { inPlaceSetting } from "./flux.ts"
 

@@ -1,9 +1,9 @@
 import { gunzipSync } from "node:zlib"
-import { parseManifests } from "../../admin/manifests/parse.ts"
-import { isObject, type JsonObject, getObjectAt, parseJson, asString } from "../../../common/json.ts"
+import { parseManifests } from "../../../admin/manifests/parse.ts"
+import { isObject, type JsonObject, getObjectAt, parseJson, asString } from "../../../../common/json.ts"
 import { findStorageNamespace } from "./flux.ts"
-import { type DetectedInstallation, findDaemonContainer } from "./installed.ts"
-import { indexByKind } from "../../../kubernetes/objects.ts"
+import { type DetectedInstallation, findDaemonContainer } from "../installed.ts"
+import { indexByKind } from "../../../../kubernetes/objects.ts"
 
 /** The parts of a Helm release that belong to MetalLB's chart, which may be a subchart. */
 export interface HelmRelease {

@@ -1,8 +1,15 @@
-import { controllerFlags, speakerFlags } from "../../../daemon/flags/daemon.ts"
-import type { Flag } from "../../../daemon/flags/parse.ts"
-import { isObject, type JsonObject, getObjectAt, asString, asStringArray, asObjectArray } from "../../../common/json.ts"
-import type { MetallbComponent } from "./installed.ts"
-import type { Container } from "../../../kubernetes/objects.ts"
+import { controllerFlags, speakerFlags } from "../../../../daemon/flags/daemon.ts"
+import type { Flag } from "../../../../daemon/flags/parse.ts"
+import {
+  isObject,
+  type JsonObject,
+  getObjectAt,
+  asString,
+  asStringArray,
+  asObjectArray,
+} from "../../../../common/json.ts"
+import type { MetallbComponent } from "../installed.ts"
+import type { Container } from "../../../../kubernetes/objects.ts"
 
 /**
  * The flags (`--log-level`) and environment variables (`GOGC`) of a daemon, with their values. An environment variable that is

@@ -1,8 +1,8 @@
-import { asStringArray, getObjectAt, type JsonObject } from "../../../common/json.ts"
-import { getName } from "../../../kubernetes/client/connection/metadata.ts"
-import { indexByKind } from "../../../kubernetes/objects.ts"
+import { asStringArray, getObjectAt, type JsonObject } from "../../../../common/json.ts"
+import { getName } from "../../../../kubernetes/client/connection/metadata.ts"
+import { indexByKind } from "../../../../kubernetes/objects.ts"
 import { parseYamlObject } from "./environment.ts"
-import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
+import { createMigrationFinding, type MigrationFinding } from "../finding.ts"
 import type { HelmRelease } from "./release.ts"
 
 /** The patterns of MetalLB 0.13.11 to 0.15. Version 0.13.10 has most of them without anchors. */

@@ -1,11 +1,11 @@
-import { asObjectArray, asStringArray, getObjectAt, type JsonObject } from "../../../common/json.ts"
-import { getName } from "../../../kubernetes/client/connection/metadata.ts"
-import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
-import type { DetectedInstallation } from "./installed.ts"
+import { asObjectArray, asStringArray, getObjectAt, type JsonObject } from "../../../../common/json.ts"
+import { getName } from "../../../../kubernetes/client/connection/metadata.ts"
+import { createMigrationFinding, type MigrationFinding } from "../finding.ts"
+import type { DetectedInstallation } from "../installed.ts"
 import type { HelmRelease } from "./release.ts"
 import { describeSetOption, formatHelmSetOption } from "./values.ts"
-import { indexByKind } from "../../../kubernetes/objects.ts"
-import { linkPage } from "../../../common/release.ts"
+import { indexByKind } from "../../../../kubernetes/objects.ts"
+import { linkPage } from "../../../../common/release.ts"
 
 /**
  * Reports what would leave a router without a route while built-in BGP replaces frr-k8s. Mirrors

@@ -1,13 +1,13 @@
-import { getObjectId, formatObjectId } from "../../admin/manifests/objects.ts"
-import { type JsonObject, asArray, getObjectAt, asString } from "../../../common/json.ts"
-import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
-import { hasTrait } from "../../admin/metallb/versions.ts"
-import type { DetectedInstallation } from "./installed.ts"
+import { getObjectId, formatObjectId } from "../../../admin/manifests/objects.ts"
+import { type JsonObject, asArray, getObjectAt, asString } from "../../../../common/json.ts"
+import { createMigrationFinding, type MigrationFinding } from "../finding.ts"
+import { hasTrait } from "../../../admin/metallb/versions.ts"
+import type { DetectedInstallation } from "../installed.ts"
 import type { HelmRelease } from "./release.ts"
 import { getEffectiveValue } from "./settings.ts"
 import type { MigratedWorkload } from "./workloads.ts"
-import { getPodTemplate } from "../../../kubernetes/objects.ts"
-import { linkPage } from "../../../common/release.ts"
+import { getPodTemplate } from "../../../../kubernetes/objects.ts"
+import { linkPage } from "../../../../common/release.ts"
 
 /** Reports how the migration to Troupe changes a daemon's metrics endpoint and Prometheus scrape annotations. */
 export function* checkScraping(
