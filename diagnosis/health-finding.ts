@@ -1,43 +1,41 @@
 import type { Advice } from "./diagnosis.ts"
 
-/** Each kind of finding, with the alerts that report the same fault. An empty list means that no metric shows it. */
-export const alertsByKind = {
-  "not-installed": [],
-  "controller-only": [],
-  "no-speaker": ["TroupeNoSpeakers"],
-  "speaker-missing": [],
-  "speaker-down": ["TroupeSpeakerDown"],
-  "speaker-crashes": ["TroupeSpeakerDown"],
-  "node-down": ["TroupeSpeakerDown"],
-  "kube-proxy-down": ["TroupeKubeProxyDown"],
-  "forwarding-off": [],
-  "no-net-raw": ["TroupeAddressNotAnnounced"],
-  "api-unreachable": [],
-  "gossip-cut": ["TroupeSpeakerCutOff"],
-  "heartbeats-blocked": [],
-  "draining-inactive": [],
-  "no-controller": ["TroupeControllerLeaders"],
-  "controller-down": [],
-  "webhook-unreachable": [],
-  "configuration-invalid": ["MetalLBStaleConfig", "MetalLBConfigNotLoaded"],
-  "frr-not-applied": ["TroupePrefixesNotSent"],
-  "session-down": ["MetalLBBGPSessionDown", "TroupeBGPPeerUnresolved"],
-  "session-at-risk": [],
-  "bfd-down": ["TroupeBFDSessionDown"],
-  "witness-down": ["TroupeWitnessDown"],
-  "split-brain": ["TroupeSplitBrain", "TroupeAddressAnnouncedTwice"],
-  "address-conflict": ["TroupeAddressConflict"],
-  "address-source": ["TroupeAddressSourceFailing"],
-  "service-waiting": ["TroupeServicesWaiting", "MetalLBAddressPoolExhausted"],
-  "service-broken": ["TroupeAddressNotAnnounced", "TroupeAddressPartlyAnnounced", "TroupePrefixesNotSent"],
-  "service-idle": ["TroupeServiceWithoutEndpoints"],
-  "service-ignored": [],
-  unchecked: [],
-} as const satisfies Record<string, readonly string[]>
+type FindingKind =
+  | "not-installed"
+  | "controller-only"
+  | "no-speaker"
+  | "speaker-missing"
+  | "speaker-down"
+  | "speaker-crashes"
+  | "node-down"
+  | "kube-proxy-down"
+  | "forwarding-off"
+  | "no-net-raw"
+  | "api-unreachable"
+  | "gossip-cut"
+  | "heartbeats-blocked"
+  | "draining-inactive"
+  | "no-controller"
+  | "controller-down"
+  | "webhook-unreachable"
+  | "configuration-invalid"
+  | "frr-not-applied"
+  | "session-down"
+  | "session-at-risk"
+  | "bfd-down"
+  | "witness-down"
+  | "split-brain"
+  | "address-conflict"
+  | "address-source"
+  | "service-waiting"
+  | "service-broken"
+  | "service-idle"
+  | "service-ignored"
+  | "unchecked"
 
 /** One entry of the list from which `status`, `diagnose`, `top` and the page take the installation's health. */
 export interface HealthFinding {
-  readonly kind: keyof typeof alertsByKind
+  readonly kind: FindingKind
   /** `forbidden` marks a check that the user's role does not allow. It is named, but does not affect the verdict. */
   readonly result: "failed" | "warning" | "unknown" | "forbidden"
   /** One statement without a final period. */

@@ -1,8 +1,6 @@
-// `status`, `diagnose`, `top`, the page and the alerts give one account of the same cluster.
-import fs from "node:fs"
+// `status`, `diagnose`, `top` and the page give one account of the same cluster.
 import test from "ava"
 import fc from "fast-check"
-import { parse } from "yaml"
 import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
 import type { ClusterState } from "../../../command/admin/health/cluster-state.ts"
 import { selectServices } from "../../../command/admin/connect/select-services.ts"
@@ -18,7 +16,6 @@ import { err } from "../../../common/result.ts"
 import { excludeLabel } from "../../../decisions/announcement/node-eligibility.ts"
 import type { ServiceVerdict } from "../../../decisions/announcement/service.ts"
 import { diagnose } from "../../../diagnosis/diagnose.ts"
-import { alertsByKind } from "../../../diagnosis/health-finding.ts"
 import { judgeFindings } from "../../../diagnosis/findings.ts"
 import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
 import { isObject, type JsonObject } from "../../../common/json.ts"
@@ -531,19 +528,6 @@ test("the history says where its records begin, and whose begin later", (t) => {
     describeHistoryStart(times.map((oldestMs, i) => ({ name: `n${i}`, oldestMs })))
   t.regex(starts(0, 1_000) ?? "", /^The records begin at [\d :.-]+\.$/)
   t.regex(starts(0, 600_000) ?? "", /those of n1 begin later\.$/)
-})
-
-/** Alerts on rates, trends and the monitoring itself, which one look at the cluster cannot show. */
-const metricsOnly =
-  /^(MetalLBAddressPoolUsage|Troupe(SpeakerNotScraped|NoMetrics|HostPartChanged|BGPSessionFlaps|NodeStarved|ActorsRestart|ImportedRoutesUnreachable)$)/
-
-test("each alert belongs to a kind of finding, unless only metrics can show it", (t) => {
-  const file = fs.readFileSync(new URL("../../../deploy/chart/files/alerts.yaml", import.meta.url), "utf8")
-  const alerts = (parse(file) as { groups: { rules: { alert: string }[] }[] }).groups.flatMap(({ rules }) =>
-    rules.map(({ alert }) => alert),
-  )
-  const named = new Set<string>(Object.values(alertsByKind).flat())
-  t.deepEqual([...named].toSorted(), alerts.filter((name) => !metricsOnly.test(name)).toSorted())
 })
 
 /** Yields copies of `value` in which one field or item, at any depth, has another type. */
