@@ -1,4 +1,5 @@
 import type { ServiceKey } from "../config/objects.ts"
+import type { HealthFinding } from "./health-finding.ts"
 import type { CheckOutcome, CheckResult, CheckSummary } from "./summary.ts"
 
 /** The diagnosis of one Service. This is the JSON output of `troupe diagnose`. */
@@ -86,6 +87,8 @@ export interface CheckSubject {
 export interface ServiceCheck extends CheckOutcome, CheckSubject {
   /** The explanation of the failure. It is set only if the check failed. */
   readonly finding?: DiagnosisFinding
+  /** The reported fault that `message` states. No warning repeats it. */
+  readonly report?: HealthFinding
   /** What the user can do about an `unknown` result. */
   readonly advice?: Partial<Pick<Diagnosis, "candidates" | "fix" | "commands">>
   /** True if the result is `unknown` only because a node is no client. A client's connection settles it. */
@@ -125,6 +128,10 @@ export interface DiagnosisFinding
   readonly suspects?: readonly string[]
   /** For a client's failure, the steps whose failures could cause it. The default is all. */
   readonly explainedBy?: readonly StepName[]
+  /** The reported fault that `evidence` quotes. No warning repeats it. */
+  readonly report?: HealthFinding
+  /** True if `evidence` names the annotations that the controller ignores. No warning repeats them. */
+  readonly hasIgnoredAnnotations?: boolean
   /** The BGP sessions that `reason` names as down. No warning repeats them. */
   readonly sessions?: readonly { readonly node: string; readonly peer: string }[]
 }

@@ -116,7 +116,7 @@ export function weighChecks(input: DiagnosisInput, all: readonly StepCheck[]): W
     const isKnown = clientFailures.some(({ address }) => address === check.address)
     if (finding !== undefined && (finding.isPast || !isKnown))
       warnings.set(getSymptom(check), finding.isPast ? message : `the address accepts connections, although ${message}`)
-    else if (check.isWarning) warnings.set(message, message)
+    else if (check.isWarning && refuted.has(check)) warnings.set(message, message)
 
     const settled: StepCheck = { ...rest, result: "not-applicable" }
     const path = check.peer === undefined ? toSomeNodes : `through ${check.peer}`

@@ -41,6 +41,8 @@ export interface DiagnosisInput {
   readonly gatewayPeers?: readonly string[]
   /** Validation errors of the current configuration. Empty if it is valid. */
   readonly configurationErrors: readonly string[]
+  /** The finding that the last of those errors comes from, if only the metrics show a stale configuration. */
+  readonly staleReport?: HealthFinding
   readonly controller: "runs" | "does-not-run" | "not-known"
   /** The number of speakers that are ready or respond. Absent if unknown. */
   readonly runningSpeakers?: number

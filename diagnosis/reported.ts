@@ -86,7 +86,16 @@ export function preferReported(
       if (node === undefined) continue
 
       const { message, fix = advice ? [{ text: advice }] : [] } = report
-      return { ...finding, cause, reason: describe(node), evidence: [message], candidates: [], fix, commands: [] }
+      return {
+        ...finding,
+        cause,
+        reason: describe(node),
+        evidence: [message],
+        report,
+        candidates: [],
+        fix,
+        commands: [],
+      }
     }
   }
   return finding

@@ -37,20 +37,21 @@ export function checkAddress(input: DiagnosisInput): readonly ServiceCheck[] {
   if (allocation.kind === "no-valid-pools") return [buildFailedCheck({}, explainInvalidPools(input, allocation.errors))]
   const { decision, reasons } = allocation.verdict
   if (decision.state === "assigned") return [buildFailedCheck({}, explainUnwrittenStatus(input, decision.ingress))]
-  return [buildFailedCheck({}, explainSource(input) ?? explainUnassigned(input, reasons))]
+  return [checkSource(input) ?? buildFailedCheck({}, explainUnassigned(input, reasons))]
 }
 
-function explainSource({ service, findings }: DiagnosisInput): DiagnosisFinding | undefined {
-  const found = findings.find(({ kind, services }) => kind === "address-source" && services?.includes(service.key))
-  return (
-    found && {
-      cause: "source-has-no-address",
-      effect: describeMissingAddress(service.key),
-      reason: `the AddressSource ${found.pool} has none to give`,
-      measured: found.message,
-      fix: found.fix ?? [],
-    }
-  )
+function checkSource({ service, findings }: DiagnosisInput): ServiceCheck | undefined {
+  const report = findings.find(({ kind, services }) => kind === "address-source" && services?.includes(service.key))
+  if (report === undefined) return undefined
+
+  const finding: DiagnosisFinding = {
+    cause: "source-has-no-address",
+    effect: describeMissingAddress(service.key),
+    reason: `the AddressSource ${report.pool} has none to give`,
+    measured: report.message,
+    fix: report.fix ?? [],
+  }
+  return { ...buildFailedCheck({}, finding), report }
 }
 
 /** A Service keeps an address that it got before Troupe knew it as a router's. */

@@ -15,16 +15,10 @@ export const findAbsence = (input: DiagnosisInput): HealthFinding | undefined =>
 export function checkTroupe(input: DiagnosisInput, { announcers, leader }: ProbePlan): readonly ServiceCheck[] {
   const { service, findings, runningSpeakers, controller } = input
   const absence = findAbsence(input)
-  if (absence !== undefined) return [buildUnknownCheck({}, absence.message, { fix: absence.fix ?? [] })]
+  if (absence !== undefined)
+    return [{ ...buildUnknownCheck({}, absence.message, { fix: absence.fix ?? [] }), report: absence }]
 
   const addresses = listServiceAddresses(input)
-  const fail = ({ message, fix = [] }: HealthFinding, cause: DiagnosisCause, effect: string) => [
-    buildFailedCheck(
-      {},
-      { cause, effect, reason: message, measured: message, fix, isPast: cause === "speaker-crashes" },
-    ),
-  ]
-
   const missing = findings.find(({ kind }) => kind === (addresses.length === 0 ? "no-controller" : "no-speaker"))
   if (missing?.result === "failed")
     return addresses.length === 0
@@ -40,10 +34,16 @@ export function checkTroupe(input: DiagnosisInput, { announcers, leader }: Probe
     .flatMap((crash) => fail(crash, "speaker-crashes", `${service.key} is unstable at ${formatList(addresses)}`))
   // Such a node may still pass the probes, but it no longer follows changes.
   const stale = near.filter(({ kind }) => ["node-down", "kube-proxy-down", "api-unreachable"].includes(kind))
-  const faults = [...crashes, ...stale.map(({ message }) => buildUnknownCheck({}, message))]
+  const faults = [...crashes, ...stale.map((report) => ({ ...buildUnknownCheck({}, report.message), report }))]
   if (faults.length > 0) return faults
 
   if (runningSpeakers === undefined) return [buildUnknownCheck({}, "the speaker Pods cannot be listed")]
   const controllers = { runs: "a controller", "does-not-run": "no controller", "not-known": "perhaps a controller" }
   return [buildPassedCheck({}, `running: ${pluralize(runningSpeakers, "speaker")} and ${controllers[controller]}`)]
+}
+
+function fail(report: HealthFinding, cause: DiagnosisCause, effect: string): readonly ServiceCheck[] {
+  const { message, fix = [] } = report
+  const finding = { cause, effect, reason: message, measured: message, fix, isPast: cause === "speaker-crashes" }
+  return [{ ...buildFailedCheck({}, finding), report }]
 }

@@ -46,6 +46,7 @@ export function checkRequest(input: DiagnosisInput): readonly ServiceCheck[] {
 const explainPrefix = ({ balancer }: DiagnosisInput, version: string, ignored: readonly string[]) => ({
   reason: `MetalLB ${version} ignores annotations that start with metallb.io/`,
   evidence: ignored,
+  hasIgnoredAnnotations: true,
   fix: [
     {
       text: `Write the annotation with the prefix ${balancer.annotationPrefix}/. The Service then gives up its current address`,
