@@ -591,6 +591,7 @@ for (const [name, [cause, authentication, [unsigned, other, closed]]] of Object.
 
     const found = verdictOf([...routed, ...states], { kind: "probed", observations })
     t.is(found.cause, cause)
+    t.notRegex(JSON.stringify(found.candidates), /line break/, "Troupe removes it from a password")
     t.regex(found.steps.find(({ result }) => result === "failed")?.text ?? "", /\(lost 12m ago\)$/)
     t.true(
       found.evidence.some((text) =>
