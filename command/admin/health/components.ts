@@ -1,4 +1,4 @@
-import { shell } from "../../../common/plain-text.ts"
+import { quoteMessage, shell } from "../../../common/plain-text.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { ParsedSilentNodeReport } from "../../../config/cluster-api.ts"
 import type { ParsedNode } from "../../../config/objects.ts"
@@ -28,6 +28,13 @@ export interface Installation extends Pick<DiagnosisInput, "installNamespace" | 
 }
 
 const because = (reason: string | undefined): string => (reason === undefined ? "" : ` because ${reason}`)
+
+/** Returns the words to append to "is not ready": the first reason that one of the Pods has, or else an Event. */
+function explainUnready(pods: readonly PodHealth[]): string {
+  const reason = pods.find((pod) => pod.reason !== undefined)?.reason
+  const event = pods.find((pod) => pod.lastEvent !== undefined)?.lastEvent
+  return reason === undefined && event !== undefined ? ` (last Event: ${quoteMessage(event)})` : because(reason)
+}
 
 const suggestPodSecurity = (namespace: string, daemonSet: string): readonly Advice[] => [
   { text: "Speakers need the node's network. The label below allows privileged Pods in their whole namespace" },
@@ -59,9 +66,9 @@ export function checkNodes(installation: Installation): readonly HealthFinding[]
   const missing = findMissingSpeakers(installation)
 
   if (running?.size === 0) {
-    const reason = speakers.length === 0 ? missing.reason : speakers.find((pod) => pod.reason !== undefined)?.reason
+    const why = speakers.length === 0 ? because(missing.reason) : explainUnready(speakers)
     const fix = speakers.length === 0 ? missing.fix : suggestSpeakerCheck(speakers, installNamespace)
-    return [{ kind: "no-speaker", result: "failed", message: `no speaker is ready${because(reason)}`, fix }]
+    return [{ kind: "no-speaker", result: "failed", message: `no speaker is ready${why}`, fix }]
   }
 
   const podsByNode = Map.groupBy(speakers, ({ node }) => node)
@@ -122,7 +129,7 @@ function listNodeFaults(
     const crashing = own.find(({ isCrashing }) => isCrashing)
     if (crashing !== undefined) return ["speaker-crashes", `the speaker is in a crash loop (${crashing.reason})`]
     if (own.length > 0 && !own.some(({ isReady }) => isReady) && !restarted.includes(node))
-      return ["speaker-down", `the speaker is not ready${because(own[0]?.reason)}`]
+      return ["speaker-down", `the speaker is not ready${explainUnready(own)}`]
 
     return silent.has(node) ? ["speaker-down", "other nodes get no response from it"] : undefined
   }
@@ -161,20 +168,21 @@ export function checkController({
   ]
 
   const [deployment] = selectWorkloads(listKind("Deployment"), "controller")
-  const reason = own.length === 0 ? deployment && explainMissingPods(deployment, listKind("Event")) : bad[0]?.reason
+  const why =
+    own.length === 0 ? because(deployment && explainMissingPods(deployment, listKind("Event"))) : explainUnready(bad)
   const fail = (kind: HealthFinding["kind"], message: string) => [
     omitUndefined<HealthFinding>({ kind, result: "failed", message, fix }),
   ]
 
   if (controller === "does-not-run")
-    return fail("no-controller", `no controller is ${own.length === 0 ? "running" : "ready"}${because(reason)}`)
+    return fail("no-controller", `no controller is ${own.length === 0 ? "running" : "ready"}${why}`)
   if (leader === "none")
     return fail("no-controller", "no controller leads: each one waits for the Lease troupe-controller")
   if (bad.length > 0) {
     const names = formatList(bad.map(({ name }) => name))
     return fail(
       "controller-down",
-      `the controller ${inflect(bad, `${names} is`, `Pods ${names} are`)} not healthy${because(reason)}`,
+      `the controller ${inflect(bad, `${names} is`, `Pods ${names} are`)} not healthy${why}`,
     )
   }
 

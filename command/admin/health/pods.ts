@@ -31,6 +31,8 @@ export interface PodHealth extends Pick<DaemonPod, "name" | "node" | "component"
   readonly startedMs?: number
   /** Why the Pod crashes or is not ready, if Kubernetes says. */
   readonly reason?: string
+  /** The newest Warning Event of a Pod that is not ready. It need not be the cause. */
+  readonly lastEvent?: string
 }
 
 /** Reads the controller and speaker Pods among `objects`. Pods that are being deleted or have ended are left out. */
@@ -56,7 +58,7 @@ export function readPodHealth(
     const isRecent = (endMs: number) => (nowMs === undefined ? !isReady : nowMs - endMs < 60_000)
     const crashed = containers.find((container) => describeCrashLoop(container, isRecent))
     const crash = crashed && describeCrashLoop(crashed, isRecent)
-    const reason = crash ?? (isReady ? undefined : (describeWait(pod) ?? findWarning(events, pod)))
+    const reason = crash ?? (isReady ? undefined : describeWait(pod))
 
     const main = containers.find((container) => [component, `metallb-${component}`].includes(asString(container.name)))
     const startedMs = Date.parse(asString(main?.state?.running?.startedAt)) || undefined
@@ -71,6 +73,7 @@ export function readPodHealth(
       crashedContainer: crashed && asString(crashed.name),
       startedMs,
       reason,
+      lastEvent: isReady ? undefined : findWarning(events, pod),
     })
   })
 }

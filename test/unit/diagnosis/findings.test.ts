@@ -177,6 +177,20 @@ test("without a speaker nothing counts as announced, and the reason for the miss
   t.false(explained?.announcements.nodes.some(({ bgp }) => bgp.announces))
 })
 
+test("a Pod's warning Event is quoted as its last Event, and not as the cause", (t) => {
+  function describeUnready(component: string, ...names: readonly string[]) {
+    const involvedObject = { kind: "Pod", name: `${component}-${names.at(-1)}` }
+    const workloads = [own("v1", "Event", "dns", { involvedObject, message: "no ClusterDNS" })]
+    return assess([...healthy, ...names.map((at) => pod(component, at, false))], { workloads }).messages[0]
+  }
+
+  const event = '(last Event: "no ClusterDNS")'
+  t.is(describeUnready("speaker", "n2"), `n2: the speaker is not ready ${event}`)
+  t.is(describeUnready("speaker", ...nodes), `no speaker is ready ${event}`)
+  t.is(describeUnready("controller", "n1"), `no controller is ready ${event}`)
+  t.is(describeUnready("controller", "n2"), `the controller controller-n2 is not healthy ${event}`)
+})
+
 test("a viewer learns what a restart will cost, and after the restart sees one cause", (t) => {
   const states = nodes.map((at) => ({
     ...own("metallb.io/v1beta1", "ConfigurationState", at, { status: { errorSummary: "no such profile" } }),
