@@ -1,6 +1,7 @@
 import { shell } from "../common/plain-text.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { Advice, DiagnosisFinding, ServiceCheck, CheckSubject } from "./diagnosis.ts"
+import type { Advice } from "./advice.ts"
+import type { DiagnosisFinding, ServiceCheck, CheckSubject } from "./diagnosis.ts"
 import type { DiagnosisInput, Balancer } from "./input.ts"
 import type { ObservationByProbe, ProbeResult, ProbeName } from "./observations.ts"
 

@@ -1,4 +1,5 @@
 import type { ServiceKey } from "../config/objects.ts"
+import type { Advice } from "./advice.ts"
 import type { HealthFinding } from "./health-finding.ts"
 import type { CheckOutcome, CheckResult, CheckSummary } from "./summary.ts"
 
@@ -39,12 +40,6 @@ export interface Diagnosis {
   readonly skippedReason?: string
   /** Set if MetalLB serves the Service, so that no node has probed it. `some` means that other nodes run Troupe. */
   readonly metallb?: "all" | "some"
-}
-
-/** Advice in a diagnosis: a sentence without its final period, a command that the user can run, or both. */
-export interface Advice {
-  readonly text?: string
-  readonly run?: string
 }
 
 /** The combined result of the checks in one step of a diagnosis, such as `address` or `endpoints`. */

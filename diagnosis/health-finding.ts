@@ -1,4 +1,4 @@
-import type { Advice } from "./diagnosis.ts"
+import type { Advice } from "./advice.ts"
 
 type FindingKind =
   | "not-installed"

@@ -1,5 +1,6 @@
 import { shell } from "../../common/plain-text.ts"
-import type { Advice, DiagnosisFinding, ServiceCheck, CauseExplanation } from "../diagnosis.ts"
+import type { Advice } from "../advice.ts"
+import type { DiagnosisFinding, ServiceCheck, CauseExplanation } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { ObservedEndpoint } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"

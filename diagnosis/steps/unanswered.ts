@@ -1,5 +1,6 @@
 import { shell } from "../../common/plain-text.ts"
-import type { Advice, DiagnosisFinding } from "../diagnosis.ts"
+import type { Advice } from "../advice.ts"
+import type { DiagnosisFinding } from "../diagnosis.ts"
 import {
   summarizeSilentLeader,
   getNeighborProtocol,

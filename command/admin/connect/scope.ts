@@ -1,5 +1,5 @@
 import { shell } from "../../../common/plain-text.ts"
-import type { Advice } from "../../../diagnosis/diagnosis.ts"
+import type { Advice } from "../../../diagnosis/advice.ts"
 import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
 import type { ClusterOptions } from "./cluster.ts"
 import { getLabDirectory } from "./local-labs.ts"

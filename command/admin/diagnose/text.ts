@@ -1,4 +1,5 @@
-import type { Advice, Diagnosis, DiagnosisStep } from "../../../diagnosis/diagnosis.ts"
+import type { Advice } from "../../../diagnosis/advice.ts"
+import type { Diagnosis, DiagnosisStep } from "../../../diagnosis/diagnosis.ts"
 import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
 import { summarizeChecks } from "../../../diagnosis/summary.ts"
 import { formatList, pluralize, toSentence, deduplicate, inflect } from "../../../diagnosis/text.ts"

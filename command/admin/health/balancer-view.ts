@@ -1,6 +1,6 @@
 import type { ParsedService } from "../../../config/objects.ts"
 import type { ValidationError } from "../../../config/validation-error.ts"
-import type { Advice } from "../../../diagnosis/diagnosis.ts"
+import type { Advice } from "../../../diagnosis/advice.ts"
 import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
 import type { Balancer, DiagnosisInput, NodeSession } from "../../../diagnosis/input.ts"
 import { type ParsedCluster, parseClusterObjects } from "../manifests/parse-objects.ts"

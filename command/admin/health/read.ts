@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto"
 import { shell } from "../../../common/plain-text.ts"
 import { writeRefusedReason } from "../../../config/cluster-api.ts"
-import type { Advice } from "../../../diagnosis/diagnosis.ts"
+import type { Advice } from "../../../diagnosis/advice.ts"
 import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
 import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
 import {

@@ -5,7 +5,7 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { BGPPeerSpec } from "../../../config/objects.ts"
 import { selectorsAllow } from "../../../config/selector.ts"
 import { suggestConfigCheck } from "../../../diagnosis/checks.ts"
-import type { Advice } from "../../../diagnosis/diagnosis.ts"
+import type { Advice } from "../../../diagnosis/advice.ts"
 import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
 import type { MetallbDaemons, NodeSession, Balancer } from "../../../diagnosis/input.ts"
 import {

@@ -1,7 +1,8 @@
 /** Explains a failed connection from the client's end alone, and names the commands that show the other end. */
 import { shell } from "../../../common/plain-text.ts"
 import { isOnLink } from "../../connections.ts"
-import type { Advice, CauseExplanation } from "../../diagnosis.ts"
+import type { Advice } from "../../advice.ts"
+import type { CauseExplanation } from "../../diagnosis.ts"
 import type { ClientConnection, DiagnosisInput } from "../../input.ts"
 import type { ProbePlan } from "../../plan.ts"
 import { formatList, formatPorts } from "../../text.ts"

@@ -1,7 +1,8 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
 import type { ServiceExplanation } from "../../../admin/planning/explain.ts"
-import type { Advice, Diagnosis, DiagnosisStep } from "../../../../diagnosis/diagnosis.ts"
+import type { Advice } from "../../../../diagnosis/advice.ts"
+import type { Diagnosis, DiagnosisStep } from "../../../../diagnosis/diagnosis.ts"
 import type { Timeline, ServiceModel } from "../../model/view-model.ts"
 
 import { useRequest } from "./use-request.ts"
