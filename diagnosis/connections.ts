@@ -72,11 +72,8 @@ export function countConnections(input: DiagnosisInput, { announcers }: ProbePla
       ? endpoints.filter(({ nodeName = "" }) => announcers.includes(nodeName)).length
       : endpoints.length * Math.max(1, announcers.length)
   const share = Math.ceil(maxConnections.address / listClientPorts(input).filter(expectsAnswer).length)
-  return Math.min(
-    paths > 1 ? paths * connectionsPerPath : 2,
-    share,
-    isDnsPort(target) ? maxQueries : maxConnections.port,
-  )
+  const wanted = paths > 1 ? paths * connectionsPerPath : 2
+  return Math.min(wanted, share, isDnsPort(target) ? maxQueries : maxConnections.port)
 }
 
 /** A broken path is mistaken for a limit at most this often. */
@@ -90,10 +87,8 @@ export function dropLimited(series: readonly ClientConnection[]): readonly Clien
   const isAccepted = ({ outcome }: ClientConnection) => outcome === "accepted"
   const accepted = series.filter(isAccepted).length
   if (accepted === series.length) return series
-  const leading = series.slice(
-    0,
-    series.findIndex((made) => !isAccepted(made)),
-  )
+  const firstFailure = series.findIndex((made) => !isAccepted(made))
+  const leading = series.slice(0, firstFailure)
   // The chance that a random order begins with as many accepted connections.
   const chance = leading.reduce((product, _, i) => (product * (accepted - i)) / (series.length - i), 1)
   return chance > maxChance ? series : leading.map((made) => ({ ...made, stoppedBy: "limit" }))

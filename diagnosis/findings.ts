@@ -1,4 +1,5 @@
 import { exitCode } from "../common/exit-code.ts"
+import { coversPeer } from "../decisions/announcement/route.ts"
 import type { HealthFinding } from "./health-finding.ts"
 import type { DiagnosisInput } from "./input.ts"
 import { pluralize } from "./text.ts"
@@ -38,7 +39,7 @@ export function selectPathFindings({
     node === announced.layer2?.node ||
     [...l2Advertisements, ...bgpAdvertisements].some(({ nodes }) => nodes.has(node)) ||
     endpoints.some(({ nodeName }) => nodeName === node)
-  const isUsed = (peer: string) => bgpAdvertisements.some(({ peers }) => peers.length === 0 || peers.includes(peer))
+  const isUsed = (peer: string) => bgpAdvertisements.some((one) => coversPeer(one, peer))
 
   function isAboutService({ pool: name, services }: HealthFinding) {
     if (name === undefined && services === undefined) return true

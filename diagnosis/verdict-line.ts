@@ -38,12 +38,10 @@ function describeDeadPorts(input: DiagnosisInput, checks: readonly StepCheck[], 
     const tests = checks.filter(
       (check) => isSameTarget(check, { ...port, address }) && (check.finding || isAnswer(check)),
     )
-    const [own, probes] = [
-      tests.filter(({ step }) => step === "client"),
-      tests.filter(({ step }) => step === "ingress"),
-    ]
-    const strongest = own.length > 0 ? own : probes
-    return strongest.some(isAnswer) ? "open" : strongest.length > 0 ? "dead" : "untested"
+    const own = tests.filter(({ step }) => step === "client")
+    const strongest = own.length > 0 ? own : tests.filter(({ step }) => step === "ingress")
+    if (strongest.length === 0) return "untested"
+    return strongest.some(isAnswer) ? "open" : "dead"
   }
 
   const { open, dead } = Object.groupBy(input.service.ports, judge)
@@ -103,12 +101,12 @@ export function formatOutcomeLine(
   const own = answers.filter(({ step }) => step === "client")
   const proofs = own.length > 0 ? own : answers
   const addresses = formatList(deduplicate(proofs.flatMap(({ address }) => address ?? [])))
-  const place = `at ${addresses} from ${proofs === answers ? "the nodes" : describeMachine(input)}${suffix}`
+  const place = `at ${addresses} from ${own.length === 0 ? "the nodes" : describeMachine(input)}${suffix}`
 
   const unrouted = checks.find(({ isUnrouted }) => isUnrouted)?.address
   // No node has confirmed more than that.
   const verb = isClientOnly ? "answers" : "works"
-  if (proofs !== own || unrouted === undefined) return `${key} ${verb} ${place}`
+  if (own.length === 0 || unrouted === undefined) return `${key} ${verb} ${place}`
   return `${key} ${verb} over ${getFamilyName(addresses)} ${place}; ${getFamilyName(unrouted)} was not tested`
 }
 

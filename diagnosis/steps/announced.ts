@@ -48,13 +48,8 @@ function checkAnnouncers(input: DiagnosisInput, plan: ProbePlan): readonly Servi
   if (faults.length > 0) return [...faults, ...more]
 
   const standby = listCandidates(verdicts.get(node)).filter((other) => other !== node)
-  return [
-    buildPassedCheck(
-      { node },
-      `by ${node}${standby.length === 0 ? "" : ` (standby: ${standby.slice(0, 2).join(", ")})`}`,
-    ),
-    ...more,
-  ]
+  const suffix = standby.length === 0 ? "" : ` (standby: ${standby.slice(0, 2).join(", ")})`
+  return [buildPassedCheck({ node }, `by ${node}${suffix}`), ...more]
 }
 
 /** Checks a protocol by which no node announces the Service. That is a fault if one of its advertisements selects the Service. */
@@ -71,12 +66,8 @@ function checkUnused(input: DiagnosisInput, protocol: AnnouncementProtocol): rea
 
   const [used, unused] = protocol === "bgp" ? ["layer 2", "BGP"] : ["BGP", "layer 2"]
   if (finding === undefined) return [buildUnknownCheck({}, `no speaker announces the address by ${unused} yet`)]
-  return [
-    buildFailedCheck(
-      {},
-      { ...finding, isPartial: true, effect: `${service.key} is announced by ${used}, but not by ${unused}` },
-    ),
-  ]
+  const effect = `${service.key} is announced by ${used}, but not by ${unused}`
+  return [buildFailedCheck({}, { ...finding, isPartial: true, effect })]
 }
 
 /** Checks that BGP sessions carry the Service's routes. Only the most basic fault is reported. */

@@ -147,11 +147,10 @@ function requireTcpTest(input: DiagnosisInput, check: ServiceCheck, all: readonl
   if (untestable === undefined || protocol !== "TCP") return check
   const isTested = (port: number) =>
     all.some((other) => other.result === "passed" && other.address === address && other.port === port)
-  const untested = input.service.ports.find(
-    (candidate) =>
-      candidate.protocol === "TCP" && candidate.port === (check.port ?? candidate.port) && !isTested(candidate.port),
+  const ports = input.service.ports.filter(
+    (one) => one.protocol === "TCP" && (check.port === undefined || one.port === check.port),
   )
-  return untested === undefined ? check : buildClientOnlyCheck(input, rest, check.message)
+  return ports.every(({ port }) => isTested(port)) ? check : buildClientOnlyCheck(input, rest, check.message)
 }
 
 const describePath = ({ kind, name }: Path): string => `${kind === "router" ? "through" : "on"} ${name}`
@@ -173,9 +172,7 @@ function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: Servic
     )
   const sent = all.filter(({ source }) => source !== undefined)
   if (sent.length === 0)
-    return reportUntestable(
-      `the other nodes have no ${subject.address.includes(":") ? "IPv6" : "IPv4"} address on that network`,
-    )
+    return reportUntestable(`the other nodes have no ${getFamilyName(subject.address)} address on that network`)
 
   const allowed = sent.filter(({ source = "", outcome }) => outcome === "accepted" || isSourceAllowed(input, source))
   if (allowed.length === 0)
@@ -370,17 +367,17 @@ function findSegmentProblem(
   )
 
   if (working.length > 0) {
-    const isFiltered = isDroppedByRpFilter(input, node, findInterfaceName(mac), source)
-    const problem = isFiltered
-      ? `the reverse path filter (rp_filter=1) drops traffic on ${findInterfaceName(mac)}`
-      : `connections fail on ${findInterfaceName(mac)}`
+    const failing = findInterfaceName(mac)
+    const problem = isDroppedByRpFilter(input, node, failing, source)
+      ? `the reverse path filter (rp_filter=1) drops traffic on ${failing}`
+      : `connections fail on ${failing}`
     return {
       cause: "several-interfaces-answer",
       isPartial: true,
       effect: describeUnreliable(input.service.key, [address]),
-      reason: `${node} answers on ${formatList([...working, findInterfaceName(mac)])}, and ${problem}`,
+      reason: `${node} answers on ${formatList([...working, failing])}, and ${problem}`,
       evidence: [
-        `Clients that resolve the address to MAC ${mac} send their traffic to interface ${findInterfaceName(mac)}, where the test connection failed.`,
+        `Clients that resolve the address to MAC ${mac} send their traffic to interface ${failing}, where the test connection failed.`,
       ],
       fix: [
         {

@@ -69,11 +69,8 @@ function checkLayer2(
   const segments = Map.groupBy(resolutions, (attempt) => (hasSubnet ? "" : attempt.interface))
   const checks = [...segments].flatMap(([name, segment]) => {
     const answered = segment.filter(isAnswered)
-    // Collect the ARP or NDP requests for the Service address that got no reply on this network segment.
+    // If others got a reply, a node that cannot even resolve the announcing node's own IP has a faulty link itself.
     const lost = segment.filter(
-      // Count an unanswered ARP or NDP request as lost, unless the probing node's own link is at fault.
-      // That link is at fault if other probes got a reply, and the probing node cannot even resolve the announcing
-      // node's own IP.
       (attempt) => !isAnswered(attempt) && (answered.length === 0 || attempt.forNodeAddress?.replies.length),
     )
     if (lost.length === 0)

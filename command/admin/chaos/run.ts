@@ -39,7 +39,7 @@ export function listTargets(service: Service, port?: number): readonly Target[] 
   const ports = asObjectArray(service.spec?.ports).flatMap(({ protocol, port }) =>
     (protocol ?? "TCP") === "TCP" ? Number(port) : [],
   )
-  const chosen = ports.find((candidate) => candidate === (port ?? candidate))
+  const chosen = ports.find((candidate) => port === undefined || candidate === port)
   if (chosen === undefined) throw new UserError(`${name} has no TCP port${port === undefined ? "" : ` ${port}`}.`)
   const ips = getIngressAddresses(service)
   if (ips.length === 0) throw new UserError(`${name} has no address.`)
@@ -131,7 +131,8 @@ async function awaitRecovery(
 
     const sessions = before.map(({ node, peer, sinceMs }) => {
       const now = after.find((session) => session.node === node && session.peer === peer)
-      return { node, peer, outcome: now === undefined ? "lost" : now.sinceMs > sinceMs ? "restarted" : "kept" } as const
+      if (now === undefined) return { node, peer, outcome: "lost" } as const
+      return { node, peer, outcome: now.sinceMs > sinceMs ? "restarted" : "kept" } as const
     })
     const isRecovered = unrecovered.length === 0 && sessions.every(({ outcome }) => outcome !== "lost")
     if (isRecovered || performance.now() > endMs) return { sessions, unrecovered }

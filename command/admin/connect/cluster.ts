@@ -21,11 +21,7 @@ export interface ClusterOptions {
 }
 
 /** The cluster that a command connects to. If `kubeconfig` is absent, kubectl's default kubeconfig is used. */
-export interface ClusterSelection {
-  readonly lab?: string
-  readonly kubeconfig?: string
-  readonly context?: string
-}
+export type ClusterSelection = ClusterOptions
 
 /**
  * Selects the cluster to connect to: a local test lab (`troupe lab`), or the cluster that kubectl would use.
@@ -47,9 +43,9 @@ export async function selectCluster({ kubeconfig, context, lab }: ClusterOptions
     throw new UserError(`--lab ${lab}: lab not found. ${others}`)
   }
 
-  const defaultFiles = kubeconfig === undefined ? findDefaultKubeconfig() : [kubeconfig]
+  const files = kubeconfig === undefined ? findDefaultKubeconfig() : [kubeconfig]
   // Without a kubeconfig, use the test lab that is running on this machine.
-  if (defaultFiles === undefined && context === undefined) {
+  if (files === undefined && context === undefined) {
     const running = listRunningLabs()
     if (running.length > 1)
       throw new UserError(
@@ -58,11 +54,16 @@ export async function selectCluster({ kubeconfig, context, lab }: ClusterOptions
     return running[0] === undefined ? {} : selectLab(running[0])
   }
 
-  const [file, ...others] = defaultFiles === "in-cluster" || defaultFiles === undefined ? [] : defaultFiles
-  const owner = file === undefined || others.length > 0 ? undefined : findLabByKubeconfig(file)
-  const isLab = file !== undefined && owner !== undefined && (context ?? readCurrentContext(file)) === labContext
-  const selectedLab = isLab ? selectLab(owner) : undefined
-  return omitUndefined({ ...selectedLab, kubeconfig: kubeconfig ?? selectedLab?.kubeconfig, context })
+  const owner = typeof files === "object" ? findOwningLab(files, context) : undefined
+  const given = omitUndefined<ClusterSelection>({ kubeconfig, context })
+  return owner === undefined ? given : { ...selectLab(owner), ...given }
+}
+
+/** Returns the name of the lab whose own kubeconfig and context are selected. */
+function findOwningLab([file, ...others]: readonly string[], context: string | undefined): string | undefined {
+  if (file === undefined || others.length > 0) return undefined
+  const owner = findLabByKubeconfig(file)
+  return owner !== undefined && (context ?? readCurrentContext(file)) === labContext ? owner : undefined
 }
 
 /** The context that `troupe lab` writes to its kubeconfig. Tools such as `kind` may add other contexts and switch to them. */

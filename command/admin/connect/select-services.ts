@@ -84,9 +84,8 @@ export async function fetchServices(
   scope: ServiceScope,
 ): Promise<readonly Service[]> {
   const defaultNamespace = cluster.namespace ?? "default"
-  const namespace =
-    (name === undefined ? undefined : resolveServiceKey(name, scope, defaultNamespace)?.split("/")[0]) ??
-    scope.namespace
+  const key = name === undefined ? undefined : resolveServiceKey(name, scope, defaultNamespace)
+  const namespace = key?.split("/")[0] ?? scope.namespace
   const collection = defineCollection("v1", "services", "Service", namespace && encodeURIComponent(namespace))
   const services = await requireCollection(cluster, collection)
   return selectServices(services, name, scope, defaultNamespace)

@@ -54,8 +54,7 @@ export async function diagnoseServices(name: string | undefined, request: Diagno
   const { namespace, from = "here", signal = new AbortController().signal, spared = new SparedPorts() } = request
   const parsedName = name === undefined ? undefined : parseServiceName(name, namespace)
   const client = parseIp(from)
-  const isFromNodes = from === "nodes"
-  if (client === undefined && !isFromNodes && from !== "here")
+  if (client === undefined && from !== "nodes" && from !== "here")
     throw new UserError(`--from ${from} is not "here", "nodes" or an IP address`)
 
   setMaxListeners(0, signal)
@@ -111,7 +110,11 @@ async function testRepeatedly({ request, service, gather, opening, spared, signa
       const input = index.getInput(key)
       if (input === undefined && key === service) throw new UserError(`there is no Service ${key}`)
       // Skip a Service that has been deleted since the diagnosis began.
-      if (input === undefined) return void (attempts.delete(key) && keys.delete(key))
+      if (input === undefined) {
+        attempts.delete(key)
+        keys.delete(key)
+        return
+      }
 
       const skipped = findSkipReason(request, gathered, input)
       const earlier = attempts.get(key) ?? []

@@ -40,7 +40,7 @@ async function readNdpCache(): Promise<readonly Neighbor[]> {
 
 /**
  * Returns the entries of `addresses` and of `solicited`. Each of the latter that has no MAC yet first gets an empty datagram to
- * its discard port, so that the kernel resolves it. Never rejects.
+ * its discard port, so that the kernel resolves it. Entries with a MAC come first. Never rejects.
  */
 export async function readNeighbors(
   addresses: readonly string[],

@@ -77,9 +77,11 @@ export class SpeakerProber {
       [...this.#running.values()].filter((used) => used.includes(node)).length >= maxServicesPerNode
     while (nodes.some(isBusy)) await Promise.race(this.#running.keys())
     await this.#sleep(Math.max(0, ...nodes.map((node) => (this.#freeAtMs.get(node) ?? 0) - performance.now())))
+
     for (const node of nodes) {
-      const packets =
-        listServiceAddresses(input).length * (node === leader ? resolvers.length : Number(resolvers.includes(node)))
+      // The leader receives the requests that each resolver sends.
+      const perAddress = node === leader ? resolvers.length : Number(resolvers.includes(node))
+      const packets = listServiceAddresses(input).length * perAddress
       const minMs = watchers.includes(node) ? watchIntervalMs : packetIntervalMs
       this.#freeAtMs.set(node, performance.now() + Math.max(minMs, packets * packetIntervalMs))
     }

@@ -1,5 +1,4 @@
 import { quoteMessage, shell } from "../../../common/plain-text.ts"
-import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { ParsedSilentNodeReport } from "../../../config/cluster-api.ts"
 import type { ParsedNode } from "../../../config/objects.ts"
 import { describeIneligible, findIneligibleReason } from "../../../decisions/announcement/node-eligibility.ts"
@@ -117,27 +116,28 @@ function listNodeFaults(
   const silent = findSilentNodes(listKind("SilentNodeReport"), pods, clocks)
   const notReady = findUnreadyNodes(listKind)
 
-  function findFault(node: string): readonly [HealthFinding["kind"], string] | undefined {
+  function findFault(node: string): { kind: HealthFinding["kind"]; text: string } | undefined {
     const why = notReady.get(node)
-    if (why !== undefined) return ["node-down", `the Node is NotReady${why === "" ? "" : ` (${why})`}`]
+    if (why !== undefined) return { kind: "node-down", text: `the Node is NotReady${why === "" ? "" : ` (${why})`}` }
 
     const ineligible = findIneligibleReason({ nodes, nodeName: "", ignoreExcludeLoadBalancer: true }, node)
     if (ineligible === "network-unavailable" || ineligible === "out-of-service")
-      return ["node-down", `nothing is announced because ${describeIneligible(ineligible)}`]
+      return { kind: "node-down", text: `nothing is announced because ${describeIneligible(ineligible)}` }
 
     const own = podsByNode.get(node) ?? []
     const crashing = own.find(({ isCrashing }) => isCrashing)
-    if (crashing !== undefined) return ["speaker-crashes", `the speaker is in a crash loop (${crashing.reason})`]
+    if (crashing !== undefined)
+      return { kind: "speaker-crashes", text: `the speaker is in a crash loop (${crashing.reason})` }
     if (own.length > 0 && !own.some(({ isReady }) => isReady) && !restarted.includes(node))
-      return ["speaker-down", `the speaker is not ready${explainUnready(own)}`]
+      return { kind: "speaker-down", text: `the speaker is not ready${explainUnready(own)}` }
 
-    return silent.has(node) ? ["speaker-down", "other nodes get no response from it"] : undefined
+    return silent.has(node) ? { kind: "speaker-down", text: "other nodes get no response from it" } : undefined
   }
 
   // A node without a speaker counts too if it is NotReady, because it may hold endpoints.
   return [...new Set([...podsByNode.keys(), ...(running ?? []), ...notReady.keys()])].toSorted().flatMap((node) => {
-    const [kind, text] = findFault(node) ?? []
-    return kind === undefined || text === undefined ? [] : [{ node: node || "a node", kind, text }]
+    const fault = findFault(node)
+    return fault === undefined ? [] : { node: node || "a node", ...fault }
   })
 }
 
@@ -170,9 +170,7 @@ export function checkController({
   const [deployment] = selectWorkloads(listKind("Deployment"), "controller")
   const why =
     own.length === 0 ? because(deployment && explainMissingPods(deployment, listKind("Event"))) : explainUnready(bad)
-  const fail = (kind: HealthFinding["kind"], message: string) => [
-    omitUndefined<HealthFinding>({ kind, result: "failed", message, fix }),
-  ]
+  const fail = (kind: HealthFinding["kind"], message: string) => [{ kind, result: "failed", message, fix } as const]
 
   if (controller === "does-not-run")
     return fail("no-controller", `no controller is ${own.length === 0 ? "running" : "ready"}${why}`)

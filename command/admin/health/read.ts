@@ -82,7 +82,6 @@ export async function checkWebhook(
   if (answer.ok) return []
 
   const { message } = answer.error
-  const status = answer.error.kind === "refused" ? answer.error.status : undefined
   // The API server gives these outcomes no reason of their own, so only its text tells them apart.
   if (/admission webhook .* denied the request/.test(message)) return []
   if (message.includes("failed calling webhook"))
@@ -100,14 +99,10 @@ export async function checkWebhook(
       },
     ]
 
-  if (status === 403)
-    return [
-      {
-        kind: "unchecked",
-        result: "forbidden",
-        message: "the webhook, because its dry run needs the permission to create communities",
-      },
-    ]
+  if (answer.error.kind === "refused" && answer.error.status === 403) {
+    const unchecked = "the webhook, because its dry run needs the permission to create communities"
+    return [{ kind: "unchecked", result: "forbidden", message: unchecked }]
+  }
   return [{ kind: "unchecked", result: "unknown", message: `the dry run that tests the webhook failed (${message})` }]
 }
 

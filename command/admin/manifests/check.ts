@@ -173,7 +173,9 @@ function compileErrors(resources: ConfigResources, mode: BgpMode, namespace: str
   const seen = new Set<string>()
   return found.filter(({ object, text }) => {
     const key = `${object.kind} ${object.name} ${text}`
-    return seen.size !== seen.add(key).size
+    const isNew = !seen.has(key)
+    seen.add(key)
+    return isNew
   })
 }
 
@@ -219,5 +221,6 @@ function isBgpExtras({ object }: ObjectWithSource, installNamespace: string): bo
 
 function compareByLocation(a: ManifestFinding, b: ManifestFinding): number {
   const [fileA = "", fileB = ""] = [a.file, b.file]
-  return fileA === fileB ? (a.line ?? 0) - (b.line ?? 0) : fileA < fileB ? -1 : 1
+  if (fileA === fileB) return (a.line ?? 0) - (b.line ?? 0)
+  return fileA < fileB ? -1 : 1
 }

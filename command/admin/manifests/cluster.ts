@@ -56,21 +56,13 @@ export function listCollectionsToRead(installNamespace: string, scope: "everythi
   const resources = Object.values(configurationCollections(installNamespace))
   const states = configStateCollection(installNamespace)
   const sources = addressSourceCollection(installNamespace)
-  return scope === "everything"
-    ? {
-        essential: [serviceCollection, endpointSliceCollection, nodeCollection, namespaceCollection, ...resources],
-        useful: [
-          podCollection(installNamespace),
-          serviceCidrs,
-          controllerConfigMaps(installNamespace),
-          states,
-          sources,
-        ],
-      }
-    : {
-        essential: [nodeCollection, namespaceCollection, ...resources],
-        useful: [secretCollection(installNamespace), states, sources],
-      }
+  const essential = [nodeCollection, namespaceCollection, ...resources]
+  if (scope === "configuration") return { essential, useful: [secretCollection(installNamespace), states, sources] }
+
+  return {
+    essential: [serviceCollection, endpointSliceCollection, ...essential],
+    useful: [podCollection(installNamespace), serviceCidrs, controllerConfigMaps(installNamespace), states, sources],
+  }
 }
 
 /**

@@ -66,20 +66,18 @@ export function parseClusterObjects(
   for (const object of objects.values()) {
     const { kind, namespace, name } = getObjectId(object, installNamespace)
     const whole = { ...object, metadata: { ...getObjectAt(object, "metadata"), namespace } }
-    if (kind === "ConfigurationState" && namespace === installNamespace)
-      gateways.push(...[parseGateways(object) ?? []].flat())
+    const reported = kind === "ConfigurationState" && namespace === installNamespace ? parseGateways(object) : undefined
+    if (reported !== undefined) gateways.push(reported)
     if (isMetalLBResource(object)) continue
 
     if (kind === "Service") services.set(`${namespace}/${name}`, parseService(whole))
     else if (kind === "EndpointSlice") {
       const slice = parseEndpointSlice(whole)
       if (slice) endpoints.set(slice.service, [...(endpoints.get(slice.service) ?? []), ...slice.endpoints])
-    } else if (kind === "Node")
-      nodes.set(
-        name,
-        withAnnotations(parseNode(object), asStringMap(getObjectAt(object, "metadata")["annotations"]), keys),
-      )
-    else if (kind === "Namespace") namespaces.push(parseNamespace(object))
+    } else if (kind === "Node") {
+      const annotations = asStringMap(getObjectAt(object, "metadata")["annotations"])
+      nodes.set(name, withAnnotations(parseNode(object), annotations, keys))
+    } else if (kind === "Namespace") namespaces.push(parseNamespace(object))
     else if (kind === "Secret" && namespace === installNamespace) secrets.push(readSecret(encodePassword(object)))
     else if (kind === "Pod" && namespace === installNamespace && isSpeaker(object))
       speakers.add(asString(getObjectAt(object, "spec")["nodeName"]))

@@ -61,12 +61,13 @@ export async function loadManifests(paths: readonly string[], isRecursive: boole
 }
 
 /** Goes by the text, so that a manifest with a syntax error, a missing field or a template expression still counts. */
-const isManifest = ({ name, text }: ManifestSource): boolean =>
-  /^kustomization\.ya?ml$/.test(path.basename(name)) ||
-  (path.basename(name) !== "Chart.yaml" &&
-    (/^(?:apiVersion|kind|spec):|metallb\.io\/v1/m.test(text) ||
-      // Under another key, an object is one of Helm's values.
-      (!/^[\w-]+:/m.test(text) && /[-{,]\s*"?(?:apiVersion|op)"?\s*:/.test(text))))
+function isManifest({ name, text }: ManifestSource): boolean {
+  if (/^kustomization\.ya?ml$/.test(path.basename(name))) return true
+  if (path.basename(name) === "Chart.yaml") return false
+  if (/^(?:apiVersion|kind|spec):|metallb\.io\/v1/m.test(text)) return true
+  // Under another key, an object is one of Helm's values.
+  return !/^[\w-]+:/m.test(text) && /[-{,]\s*"?(?:apiVersion|op)"?\s*:/.test(text)
+}
 
 /**
  * Reads standard input as a stream, because a synchronous read of an empty pipe fails with EAGAIN. Stops soon after

@@ -116,7 +116,9 @@ export class AllocationSimulator {
     if (pools === undefined) return results
 
     for (let remaining = maxReconcilesPerService * (this.#services.size + 1); remaining > 0; remaining--) {
-      if (this.#queue[Symbol.iterator]().next().done) this.#confirmWrites()
+      // Once the queue is empty, the writes catch up. That can free addresses, and so queue Services again.
+      const [next] = this.#queue
+      if (next === undefined) this.#confirmWrites()
       const [key] = this.#queue
       if (key === undefined) break
       this.#queue.delete(key)
@@ -199,12 +201,10 @@ export class AllocationSimulator {
     this.#reservations.markAllChanged()
     this.#queue.clear()
 
-    for (const key of orderAdoptions(
-      [...this.#services].map(([key, { service }]) => [
-        key,
-        { service, last: { assignment: before.getAssignment(key) } },
-      ]),
-    )) {
+    const candidates = [...this.#services].map(
+      ([key, { service }]) => [key, { service, last: { assignment: before.getAssignment(key) } }] as const,
+    )
+    for (const key of orderAdoptions(candidates)) {
       const service = this.service(key)
       if (service === undefined) continue
       this.#queue.add(service)

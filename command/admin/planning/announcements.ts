@@ -1,4 +1,5 @@
 import type { ClusterView } from "../../../decisions/announcement/cluster-view.ts"
+import { coversPeer } from "../../../decisions/announcement/route.ts"
 import { decideService, type ServiceVerdict } from "../../../decisions/announcement/service.ts"
 import {
   type ServiceWithEndpoints,
@@ -208,11 +209,10 @@ export function predictAnnouncements(
     if (decision.kind !== "considered") continue
     leader ??= listCandidates(verdict)[0]
     if (decision.bgp.decision.kind !== "announce") continue
-    for (const { prefix, peers } of decision.bgp.decision.routes) {
+    for (const route of decision.bgp.decision.routes) {
       const active = clusterState.live?.getPeers(node) ?? listNodePeers(snapshot, clusterState.nodes.get(node))
-      // An advertisement without a list of peers selects all of them.
-      const selected = active.filter((name) => peers.length === 0 || peers.includes(name))
-      if (selected.length > 0) bgp.push({ node, prefix, peers: selected })
+      const peers = active.filter((name) => coversPeer(route, name))
+      if (peers.length > 0) bgp.push({ node, prefix: route.prefix, peers })
     }
   }
 

@@ -1,6 +1,6 @@
 import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
 import { bgpStatuses } from "../../../actors/peers/session-states.ts"
-import { quoteName } from "../../../common/plain-text.ts"
+import { quoteName, toSingleLine } from "../../../common/plain-text.ts"
 import { checkPoolAccess, rankPools } from "../../../decisions/allocation/compatibility.ts"
 import {
   type AllocationReason,
@@ -25,7 +25,6 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { type ParsedCluster, parseClusterObjects } from "../manifests/parse-objects.ts"
 import { formatObjectId, type ObjectSet } from "../manifests/objects.ts"
 import { type ReportedStatus, readReportedStatus } from "../manifests/reported-status.ts"
-import { toSingleLine } from "../../../common/plain-text.ts"
 import { findAnnotationWarnings } from "../../../diagnosis/annotations.ts"
 import { listCandidates, listLayer2Reasons } from "../../../diagnosis/steps/unannounced/reasons.ts"
 import type { NodeSession, ServiceAnnouncers } from "../../../diagnosis/input.ts"
@@ -199,17 +198,19 @@ function describeRequest(service: ParsedService): readonly string[] {
   const requested = parseRequestedAddresses(service)
   const pool = getRequestedPool(service)
   const { sharing, ports } = getSharingConstraints(service)
-  return [
+
+  const lines = [
     `type ${type}${loadBalancerClass === undefined ? "" : `, class ${loadBalancerClass}`}`,
     `${ipFamilyPolicy || "SingleStack"} ${ipFamilies.join(", ")}, cluster IPs ${clusterIPs.join(", ") || "none"}`,
-    ...(requested.ok && requested.value.length > 0 ? [`addresses ${requested.value.join(", ")}`] : []),
-    ...(requested.ok ? [] : [describeRefusal(requested.error)]),
-    ...(pool === "" ? [] : [`pool ${quoteName(pool)}`]),
-    ...(sharing === ""
-      ? []
-      : [`sharing key ${quoteName(sharing)} (Services with the same key and different ports may share an address)`]),
-    `ports ${ports.join(", ") || "none"}, externalTrafficPolicy ${externalTrafficPolicy || "Cluster"}`,
   ]
+  if (!requested.ok) lines.push(describeRefusal(requested.error))
+  else if (requested.value.length > 0) lines.push(`addresses ${requested.value.join(", ")}`)
+  if (pool !== "") lines.push(`pool ${quoteName(pool)}`)
+  if (sharing !== "")
+    lines.push(
+      `sharing key ${quoteName(sharing)} (Services with the same key and different ports may share an address)`,
+    )
+  return [...lines, `ports ${ports.join(", ") || "none"}, externalTrafficPolicy ${externalTrafficPolicy || "Cluster"}`]
 }
 
 function explainAllocation(
@@ -339,9 +340,10 @@ function explainBgp(
   if (own.length === 0)
     return { announces: false, reasons: describeBgpReasons(verdict, active.snapshots.get(node)?.peers.length ?? 0) }
 
-  const down = listDownSessions(sessions, node, own)
+  const used = own.flatMap(({ peers }) => peers)
+  const down = sessions.filter((one) => one.node === node && one.state !== "established" && used.includes(one.peer))
   return {
-    announces: own.some(({ peers }) => peers.some((peer) => !down.some((session) => session.peer === peer))),
+    announces: used.some((peer) => !down.some((session) => session.peer === peer)),
     reasons: [...own.map(({ prefix, peers }) => `${prefix} to ${peers.join(", ")}`), ...down.map(describeDownSession)],
   }
 }
@@ -354,19 +356,6 @@ function explainUnevaluated(node: string, active: ActiveConfiguration): NodeExpl
   ]
   return { node, layer2: { announces: false, reasons }, bgp: { announces: false, reasons } }
 }
-
-/** Returns the node's BGP sessions that should advertise these routes but are not established. */
-const listDownSessions = (
-  sessions: readonly NodeSession[],
-  node: string,
-  routes: readonly { readonly peers: readonly string[] }[],
-): readonly NodeSession[] =>
-  sessions.filter(
-    (session) =>
-      session.node === node &&
-      session.state !== "established" &&
-      routes.some(({ peers }) => peers.includes(session.peer)),
-  )
 
 const describeDownSession = ({ peer, state, lastError = "" }: NodeSession): string =>
   `BGP session to ${peer} is down (state ${bgpStatuses[state]})${lastError === "" ? "" : `: ${lastError}`} (troupe status bgp ${peer})`

@@ -2,7 +2,6 @@ import { describeAllocationReason } from "../../../decisions/allocation/reasons.
 import { poolAnnotation } from "../../../decisions/allocation/request.ts"
 import type { ServiceEndpoints, ParsedService, ServiceKey } from "../../../config/objects.ts"
 import type { ValidationError } from "../../../config/validation-error.ts"
-import type { ServiceAnnouncers } from "../../../diagnosis/input.ts"
 import { type JsonObject, getObjectAt } from "../../../common/json.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { predictPool } from "../address-sources.ts"
@@ -19,7 +18,6 @@ import {
   compileActiveConfig,
   noAnnouncements,
   omitUnresolvedPeers,
-  type SpeakerContext,
 } from "./announcements.ts"
 import { type AnnouncementChange, compareAnnouncements } from "./announcement-change.ts"
 import { describeRestart } from "../health/configuration.ts"
@@ -94,30 +92,29 @@ export function planChanges(present: ObjectSet, manifests: readonly Manifest[], 
     .filter((change) => isChange(change) || startsToWait(change))
     .map((change) => withDue(change, due))
 
+  const notes: string[] = []
+  if (initialErrors.length > 0)
+    notes.push("address assignments cannot be predicted because the cluster's current IPAddressPools are invalid")
+  if (before.errors.length > 0)
+    notes.push(
+      "the cluster's current configuration is invalid, so `troupe plan` cannot tell which nodes currently announce the Services",
+    )
+  if (after.omissions !== undefined) notes.push(`each speaker ${describeRestart(after.omissions)}`)
+  for (const { id, text } of planned.unreadable)
+    notes.push(`${formatObjectId(id)} is ignored because it does not match its schema: ${text}`)
+  if (current.speakers === "off") notes.push("no speaker Pod was found, so every node is assumed to run one")
+
   return {
     valid: errors.length === 0,
     objects: applying.changes,
     errors,
     services: moving,
     unchanged: changes.length - moving.length,
-    notes: [
-      ...(initialErrors.length > 0
-        ? ["address assignments cannot be predicted because the cluster's current IPAddressPools are invalid"]
-        : []),
-      ...(before.errors.length > 0
-        ? [
-            "the cluster's current configuration is invalid, so `troupe plan` cannot tell which nodes currently announce the Services",
-          ]
-        : []),
-      ...(after.omissions === undefined ? [] : [`each speaker ${describeRestart(after.omissions)}`]),
-      ...planned.unreadable.map(
-        ({ id, text }) => `${formatObjectId(id)} is ignored because it does not match its schema: ${text}`,
-      ),
-      ...(current.speakers === "off" ? ["no speaker Pod was found, so every node is assumed to run one"] : []),
-      ...applying.notes,
-      ...after.notes,
-      ...findOrderDependence(present, current, applying, allocation, options),
-    ],
+    notes: notes.concat(
+      applying.notes,
+      after.notes,
+      findOrderDependence(present, current, applying, allocation, options),
+    ),
   }
 }
 
@@ -186,11 +183,12 @@ function applyAll(present: ObjectSet, manifests: readonly Manifest[], installNam
 
     const next = applyDefaults(applyManifest(existing, manifest), families, existing)
     const isUnchanged = existing !== undefined && isSameObject(applyDefaults(existing, families), next)
-    const change =
-      schemaErrors.length > 0 ? "refused" : isUnchanged ? "none" : existing === undefined ? "create" : "change"
-    changes.push({ object: formatObjectId(id), change })
-    if (change === "refused" || change === "none") continue
+    if (schemaErrors.length > 0 || isUnchanged) {
+      changes.push({ object: formatObjectId(id), change: schemaErrors.length > 0 ? "refused" : "none" })
+      continue
+    }
 
+    changes.push({ object: formatObjectId(id), change: existing === undefined ? "create" : "change" })
     objects.set(key, next)
     steps.push({ key, object: next })
     if (id.kind === "AddressSource") {
@@ -260,33 +258,26 @@ function createComparer(
   { loadBalancerClass }: PlanOptions,
 ): (key: ServiceKey) => ServiceChange | undefined {
   const reconcilesByService = Map.groupBy(reconciles, ({ key }) => key)
-  const toSpeakerContext = ({ nodes, speakers }: ParsedCluster): SpeakerContext => ({
-    nodes,
-    speakers,
-    loadBalancerClass,
-  })
-  const [contextBefore, contextAfter] = [toSpeakerContext(current), toSpeakerContext(planned)]
   const predict = (
     service: ParsedService | undefined,
     endpoints: ServiceEndpoints | undefined,
     active: ActiveConfiguration,
-    at: SpeakerContext,
-  ) => (service === undefined ? noAnnouncements : predictAnnouncements(service, endpoints, active, at))
+    { nodes, speakers }: ParsedCluster,
+  ) =>
+    service ? predictAnnouncements(service, endpoints, active, { nodes, speakers, loadBalancerClass }) : noAnnouncements
 
   return (key) => {
     const previous = current.services.get(key)
     const written = planned.services.get(key)
     const service = allocation.service(key) ?? written
-    if (
-      ![previous, service].some((service) => service && (service.type === "LoadBalancer" || service.ingress.length > 0))
-    )
+    if (![previous, service].some((one) => one && (one.type === "LoadBalancer" || one.ingress.length > 0)))
       return undefined
     if ((service?.loadBalancerClass ?? "") !== loadBalancerClass) return undefined
 
     const assumesEndpoints = previous === undefined && !planned.endpoints.has(key)
     const endpoints = assumesEndpoints ? assumeEndpointsOnAllNodes(key, planned) : planned.endpoints.get(key)
-    const old: ServiceAnnouncers = predict(previous, current.endpoints.get(key), before, contextBefore)
-    const next: ServiceAnnouncers = predict(service, endpoints, after, contextAfter)
+    const old = predict(previous, current.endpoints.get(key), before, current)
+    const next = predict(service, endpoints, after, planned)
 
     const pool = service?.annotations[poolAnnotation]
     const addresses = listAddresses(service)
@@ -328,16 +319,10 @@ const isLoadBalancer = ({ services }: ParsedCluster, key: ServiceKey): boolean =
 const isChange = ({ addresses: { before, after }, announcements }: ServiceChange): boolean =>
   before.length !== after.length || before.some((ip, i) => ip !== after[i]) || announcements.changes
 
-const withDue = (change: ServiceChange, due: ReadonlySet<ServiceKey>): ServiceChange =>
-  due.has(change.service)
-    ? {
-        ...change,
-        notes: [
-          ...change.notes,
-          "the controller will update this Service's address assignment even without your changes",
-        ],
-      }
-    : change
+function withDue(change: ServiceChange, due: ReadonlySet<ServiceKey>): ServiceChange {
+  const note = "the controller will update this Service's address assignment even without your changes"
+  return due.has(change.service) ? { ...change, notes: [...change.notes, note] } : change
+}
 
 /**
  * Warns about each Service whose address depends on timing.
@@ -363,10 +348,8 @@ function findOrderDependence(
   other.settle()
 
   return [...new Set([...current.services.keys(), ...other.keys()])].sort().flatMap((key) => {
-    const [stepwiseAddresses, batchAddresses] = [
-      listAddresses(stepwise.service(key)).join(", "),
-      listAddresses(other.service(key)).join(", "),
-    ]
+    const stepwiseAddresses = listAddresses(stepwise.service(key)).join(", ")
+    const batchAddresses = listAddresses(other.service(key)).join(", ")
     if (stepwiseAddresses === batchAddresses) return []
     return [
       `the address of Service ${key} depends on timing. It gets ${stepwiseAddresses || "no address"} if the controller sees your manifests one by one, and ${batchAddresses || "no address"} if it sees them all at once`,

@@ -73,7 +73,7 @@ const formatHostPort = ({ address, port }: { readonly address: string; readonly 
 
 /** Formats the details of one session. */
 export function describeSession(view: SessionView, localMs: number): string {
-  const { node, session, bfd, routes, nowMs = localMs } = view
+  const { node, session, routes, nowMs = localMs } = view
   const { name, state, sinceMs } = session
   const lines = [`${name} on ${node}: ${state} for ${formatElapsed(nowMs - sinceMs)}, since ${formatTime(sinceMs)}`, ""]
 
@@ -91,11 +91,7 @@ export function describeSession(view: SessionView, localMs: number): string {
     ...(session.negotiated === undefined ? [] : describeNegotiated(session.negotiated)),
     ...describeCapabilities("offered", session.offered),
     ...describeCapabilities("received", session.received),
-    ...(session.bfd !== undefined
-      ? [["BFD", session.bfd]]
-      : bfd.length === 0
-        ? [["BFD", "disabled"]]
-        : bfd.flatMap((report) => toKeyValueTableRows("BFD", describeBfd(report, nowMs)))),
+    ...listBfdRows(view, nowMs),
   ]
 
   lines.push(formatTable(items.map(([label = "", text = ""]) => [`  ${label}`, text])), "")
@@ -181,6 +177,12 @@ const describeCapabilities = (label: string, capabilities: BgpSessionReport["off
     label,
     capabilities.map(({ text }) => text),
   )
+
+function listBfdRows({ session, bfd }: SessionView, nowMs: number): string[][] {
+  if (session.bfd !== undefined) return [["BFD", session.bfd]]
+  if (bfd.length === 0) return [["BFD", "disabled"]]
+  return bfd.flatMap((report) => toKeyValueTableRows("BFD", describeBfd(report, nowMs)))
+}
 
 function describeBfd(
   { state, sinceMs, diagnostic, key, transmitIntervalMs, detectionTimeMs }: BfdSessionReport,

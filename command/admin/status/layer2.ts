@@ -57,14 +57,14 @@ function mergeLayer2States(statuses: readonly SpeakerStatus[]): readonly Layer2S
       const announcing = views.filter((view) => view.service.layer2.announced)
       const leaders = views.flatMap((view) => view.service.layer2.leader ?? [])
       const nodes = announcing.length > 0 ? announcing.map(({ node }) => node) : [...new Set(leaders)]
-      const { interfaces } = announcing[0]?.service.layer2 ?? {}
+      const { interfaces = "-" } = announcing[0]?.service.layer2 ?? {}
       const order =
         views.map((view) => listCandidates(view.service.verdict)).find((candidates) => candidates.length > 0) ?? []
       return {
         service,
         ips: views[0]?.service.ips ?? [],
         nodes: nodes.toSorted(),
-        interfaces: interfaces === undefined ? "-" : interfaces === "all" ? "all" : interfaces.join(", "),
+        interfaces: typeof interfaces === "string" ? interfaces : interfaces.join(", "),
         next: order.filter((node) => !nodes.includes(node)),
         reasons: nodes.length > 0 ? [] : [...new Set(views.flatMap((view) => view.service.layer2.reasons))],
       }

@@ -1,6 +1,7 @@
 /** Finds the BGP sessions and routes that a migration would cost. */
 import { asObjectArray, asString, getObjectAt, type JsonObject } from "../../../../common/json.ts"
 import { shell } from "../../../../common/plain-text.ts"
+import { coversPeer } from "../../../../decisions/announcement/route.ts"
 import type { ServiceAnnouncers } from "../../../../diagnosis/input.ts"
 import { formatList } from "../../../../diagnosis/text.ts"
 import { getName } from "../../../../kubernetes/client/connection/metadata.ts"
@@ -34,7 +35,7 @@ export function* checkFamilies(
       pools.some(
         ({ blocks, bgpAdvertisements }) =>
           blocks.some(({ family }) => (family === "ipv6") !== peerAddress.includes(":")) &&
-          bgpAdvertisements.some(({ peers }) => peers.length === 0 || peers.includes(name)),
+          bgpAdvertisements.some((one) => coversPeer(one, name)),
       ),
     )
     .map(({ name }) => name)
