@@ -147,13 +147,21 @@ export function listSightings(input: DiagnosisInput, connection: ClientConnectio
   const fitting = others.filter(
     ({ reply }) => outcome === "silent" || (reply?.accepted === true) === (outcome === "accepted"),
   )
-  // If one source alone has as many fitting handshakes as the command has such connections, they pair up in order.
-  const alike = listConnections(input).filter((made) => isSameTarget(made, connection) && made.outcome === outcome)
-  const [only, another] = Map.groupBy(fitting, (seen) => seen.source)
-    .values()
+  return pairInOrder(input, connection, fitting) ?? fitting
+}
+
+/**
+ * Finds a connection behind a NAT that changes ports. If one source alone has as many flows as the command has such
+ * connections, that source is the NAT, and the flows have the order of the connections.
+ */
+function pairInOrder(input: DiagnosisInput, connection: ClientConnection, sightings: readonly Sighting[]) {
+  const alike = listConnections(input).filter(
+    (made) => isSameTarget(made, connection) && made.outcome === connection.outcome,
+  )
+  const sources = [...Map.groupBy(sightings, ({ source }) => source).values()]
     .map((group) => [...Map.groupBy(group, ({ sourcePort }) => sourcePort).values()])
     .filter((flows) => flows.length === alike.length)
-  return (another === undefined && only?.[alike.indexOf(connection)]) || fitting
+  return sources.length === 1 ? sources[0]?.[alike.indexOf(connection)] : undefined
 }
 
 /** Returns the connection as a node saw it. Returns undefined if none did, or if it could be any of several handshakes. */

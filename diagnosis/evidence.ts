@@ -31,6 +31,7 @@ function isOutranked(input: DiagnosisInput, check: StepCheck, all: readonly Step
   const needsAnswer = check.finding !== undefined || check.untestable !== undefined
   const tried = listClientPorts(input).filter((port) => !needsAnswer || expectsAnswer(port))
   const wanted = check.protocol ?? (tried.some(({ protocol }) => protocol === "TCP") ? "TCP" : "UDP")
+
   const proofs = all.filter(
     ({ step, result, protocol, client, isOneWay }) =>
       strength[step] > strength[check.step] &&
@@ -57,6 +58,8 @@ function isRefuted(input: DiagnosisInput, check: StepCheck, all: readonly StepCh
   if (check.finding?.isPast || check.finding?.mayBeStale) return isOutranked(input, check, all)
   // A fault in the cluster's objects is a fact, although a cache or another protocol may hide it.
   if (["troupe", "address", "announced"].includes(check.step)) return false
+
+  // With several ways into the cluster, the connections may all have taken another one.
   const { layer2, bgp } = input.announced
   const entrances = deduplicate(bgp.flatMap(({ peers }) => peers)).length + Number(layer2 !== undefined)
   if (entrances > 1 && (check.step === "found" || check.peer !== undefined)) return false
@@ -80,11 +83,9 @@ interface WeighedChecks {
  */
 export function weighChecks(input: DiagnosisInput, all: readonly StepCheck[]): WeighedChecks {
   const passed = all.filter(({ result }) => result === "passed")
-  const outranked = new Set(
-    all.filter(
-      (check) => (check.finding ? !check.finding.isPartial : check.needsClient) && isOutranked(input, check, passed),
-    ),
-  )
+  // A connection that works contradicts a total failure, and settles a doubt. It does not contradict a partial fault.
+  const disputable = all.filter(({ finding, needsClient }) => (finding ? !finding.isPartial : needsClient))
+  const outranked = new Set(disputable.filter((check) => isOutranked(input, check, passed)))
   const refuted = new Set([...outranked].filter((check) => isRefuted(input, check, passed)))
 
   // A probe that fails on a node that works says nothing by failing in the same way on the other nodes.
@@ -106,6 +107,8 @@ export function weighChecks(input: DiagnosisInput, all: readonly StepCheck[]): W
   function weighOutranked(check: StepCheck): StepCheck {
     const { finding, advice: _, ...rest } = check
     const { message, step } = check
+
+    // The failure stands, but the client's path works, so it concerns only some requests.
     if (finding !== undefined && !falseSymptoms.has(getSymptom(check)))
       return {
         ...check,

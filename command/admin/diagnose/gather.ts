@@ -71,11 +71,18 @@ export async function gatherClusterState(
     readMetallbReports(cluster, [...listed.objects, ...workloads], installNamespace, service),
   ])
 
+  // If no speaker responds either, the controller's silence says nothing, because the fault lies in the way to the Pods.
+  const hasStatuses = answers.length > 0
   const hasController = responses.some(({ history }) => history.component === "controller")
-  const isControllerSilent =
-    !hasController && answers.length > 0 && found.lab === undefined && speakers.length < found.daemons.length
+  const isControllerKnown = hasController || hasStatuses || found.lab !== undefined
+
+  const responders = new Set(responses.map(({ daemon }) => daemon))
+  const missingHistories = answers.flatMap(({ daemon }) => (responders.has(daemon) ? [] : daemon.name))
+  const hasControllerPod = found.lab === undefined && speakers.length < found.daemons.length
+  if (hasControllerPod && hasStatuses && !hasController) missingHistories.push("the controller")
+
   const unread = [...listed.listErrors].flatMap(([resource, message]): readonly HealthFinding[] =>
-    isRelevant(resource, answers.length > 0) && !(metallbReports && ownResources.includes(resource))
+    isRelevant(resource, hasStatuses) && !(metallbReports && ownResources.includes(resource))
       ? [{ kind: "unchecked", result: "unknown", message }]
       : [],
   )
@@ -86,25 +93,20 @@ export async function gatherClusterState(
     workloads: [...workloads, ...refusals.events],
     installNamespace,
     loadBalancerClass: lbClass ?? findLoadBalancerClass(listed.objects, installNamespace),
-    // If no speaker responds either, the fault lies in the way to the Pods.
-    hasController: hasController || answers.length > 0 || found.lab !== undefined ? hasController : undefined,
+    hasController: isControllerKnown ? hasController : undefined,
     leader: assessLeader(found.daemons, responses),
     statuses: answers.map(({ status }) => status),
     silent,
     isForbidden,
     findings: [...(tested ?? []), ...unread, ...refusals.findings],
     histories: responses.map(({ history }) => history),
-    missingHistories: [
-      ...answers.flatMap(({ daemon }) => (responses.some((response) => response.daemon === daemon) ? [] : daemon.name)),
-      ...(isControllerSilent ? ["the controller"] : []),
-    ],
+    missingHistories,
     misplaced,
     metallbReports,
     nowMs: Date.now(),
     client,
     speakers,
-    unreachable:
-      answers.length > 0 ? undefined : ([...silent.values(), ...found.missing][0] ?? "no speaker is running"),
+    unreachable: hasStatuses ? undefined : ([...silent.values(), ...found.missing][0] ?? "no speaker is running"),
   })
 }
 

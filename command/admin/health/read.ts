@@ -31,7 +31,7 @@ export async function readRefusedWrites(
   const events = defineCollection("v1", "events", "Event", others.length === 0 ? first : undefined)
   const listed = await listCollection(cluster, { ...events, fieldSelector: `reason=${writeRefusedReason}` })
   if ("objects" in listed) return { events: listed.objects, findings: [] }
-  const result = listed.failure.startsWith("forbidden") ? "forbidden" : "unknown"
+  const result = listed.isForbidden ? "forbidden" : "unknown"
   const message = `the Events that tell of a refused status write could not be listed: ${listed.failure}`
   return { events: [], findings: [{ kind: "unchecked", result, message }] }
 }

@@ -82,7 +82,7 @@ export async function listClusterObjects(
   const [needed, others] = await Promise.all([listAll(essential), listAll(useful)])
 
   const failed = needed.filter((found) => "failure" in found)
-  const forbidden = failed.filter(({ failure }) => failure.startsWith("forbidden"))
+  const forbidden = failed.filter(({ isForbidden }) => isForbidden)
   // Report all missing RBAC permissions together. Of other errors, report only the first, since they usually share a cause.
   const errors = (forbidden.length > 0 ? forbidden : failed.slice(0, 1)).map(
     ({ resource, failure }) => `cannot list ${resource}: ${failure}`,
@@ -103,7 +103,7 @@ export async function listClusterObjects(
 /** The objects of a collection, or the error that prevented listing it. */
 export type CollectionListing<Kind extends string = string> =
   | { readonly objects: readonly ObjectOf<Kind>[] }
-  | { readonly resource: string; readonly failure: string }
+  | { readonly resource: string; readonly failure: string; readonly isForbidden?: true }
 
 /**
  * Lists all objects of an API collection, following pagination. The list is empty if the resource's CRD is not installed. With
@@ -123,7 +123,11 @@ export async function listCollection<Kind extends string>(
     const answer = await requestList(cluster, collection, { query, hasExactIntegers })
     if (!answer.ok && answer.error.kind === "refused" && answer.error.status === 404) return { objects }
     if (!answer.ok && answer.error.kind === "refused" && answer.error.status === 403)
-      return { resource, failure: `forbidden (missing permission: ${describeListPermission(collection)})` }
+      return {
+        resource,
+        failure: `forbidden (missing permission: ${describeListPermission(collection)})`,
+        isForbidden: true,
+      }
     if (!answer.ok) return { resource, failure: answer.error.message }
     objects.push(...answer.value.items.map((item) => ({ ...item, apiVersion, kind })))
     next = answer.value.next

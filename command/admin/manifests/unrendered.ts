@@ -46,38 +46,46 @@ export function classifyManifests(
   const complete: Manifest[] = []
   const unrendered: UnrenderedDocument[] = parseErrors.filter(needsRendering).map((patch) => ({ ...patch, errors: [] }))
   for (const manifest of manifests) {
-    const { file, object, findLine } = manifest
-    const schemaErrors = checkObject(object).errors
-    const skip = (field: string, text: string, isRepaired: (error: ObjectError) => boolean) => {
-      const errors = schemaErrors
-        .filter((error) => !isRepaired(error))
-        .map((error) => ({ file, line: findLine(error.path), text: `${error.path}: ${error.text}` }))
-      unrendered.push({ file, line: findLine(field), text, errors })
-    }
-
-    const isPatch =
-      patchFiles.has(path.resolve(file)) ||
-      "$patch" in object ||
-      (/patch/i.test(path.basename(file)) && schemaErrors.some(({ text }) => text.startsWith("Required value")))
-    const variables = findVariables(object)
-    const [first] = variables
-
-    if (isKustomization(manifest)) {
-      if (asArray(object["patches"]).some((patch) => "patch" in getObjectAt(patch)))
-        skip("patches", patchDocumentMessage, () => true)
-    } else if (isPatch)
-      skip("", patchDocumentMessage, ({ text }) => !text.startsWith("unknown field") || text.includes("$"))
-    else if (first !== undefined) {
-      const text =
-        first.name === undefined
-          ? templateDocumentMessage
-          : `The variable \${${first.name}} has not been substituted. Render the manifest, for example with envsubst, and pass the output with \`-f -\`.`
-      skip(first.field, text, (error) => variables.some(({ field }) => field.startsWith(error.path)))
-    } else complete.push(withKustomizedNamespace(manifest, kustomizations))
+    const document = findUnrendered(manifest, patchFiles)
+    if (document !== undefined) unrendered.push(document)
+    else if (!isKustomization(manifest)) complete.push(withKustomizedNamespace(manifest, kustomizations))
   }
 
   const namespace = inferInstallNamespace(complete.map(({ object }) => object))
   return { manifests: complete, errors: parseErrors.filter((error) => !needsRendering(error)), unrendered, namespace }
+}
+
+/** Says why a manifest needs rendering, or returns undefined if it needs none. */
+function findUnrendered(manifest: Manifest, patchFiles: ReadonlySet<string>): UnrenderedDocument | undefined {
+  const { file, object, findLine } = manifest
+  const schemaErrors = checkObject(object).errors
+  const describe = (field: string, text: string, isRepaired: (error: ObjectError) => boolean) => {
+    const errors = schemaErrors
+      .filter((error) => !isRepaired(error))
+      .map((error) => ({ file, line: findLine(error.path), text: `${error.path}: ${error.text}` }))
+    return { file, line: findLine(field), text, errors }
+  }
+
+  if (isKustomization(manifest)) {
+    const hasInlinePatch = asArray(object["patches"]).some((patch) => "patch" in getObjectAt(patch))
+    return hasInlinePatch ? describe("patches", patchDocumentMessage, () => true) : undefined
+  }
+
+  const isPatch =
+    patchFiles.has(path.resolve(file)) ||
+    "$patch" in object ||
+    (/patch/i.test(path.basename(file)) && schemaErrors.some(({ text }) => text.startsWith("Required value")))
+  if (isPatch)
+    return describe("", patchDocumentMessage, ({ text }) => !text.startsWith("unknown field") || text.includes("$"))
+
+  const variables = findVariables(object)
+  const [first] = variables
+  if (first === undefined) return undefined
+  const text =
+    first.name === undefined
+      ? templateDocumentMessage
+      : `The variable \${${first.name}} has not been substituted. Render the manifest, for example with envsubst, and pass the output with \`-f -\`.`
+  return describe(first.field, text, (error) => variables.some(({ field }) => field.startsWith(error.path)))
 }
 
 const isKustomization = ({ object }: Manifest): boolean =>
