@@ -73,4 +73,7 @@ export async function checkSecondNetwork({ cluster, directory, type, succeeds, c
   await pollUntil("waiting for kube-proxy", 60_000, hasRule, 500)
   await expectAnswer("with the policy Local")
   await checkOthers()
+
+  // Only the node of its Pod can announce this Service now, so later checks could not drain that node.
+  await type("kubectl delete service shop")
 }
