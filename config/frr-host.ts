@@ -27,6 +27,8 @@ export interface FrrStatus {
   readonly announced: ReadonlySet<string>
   /** The reason why FRR has not applied the configuration, if one is known. */
   readonly problem?: string
+  /** Set while FRR is known to run no configuration from this speaker. */
+  readonly isUnloaded?: true
 }
 
 /** The state of one neighbor in FRR. */

@@ -19,10 +19,14 @@ export function createBgpReadiness(clock: Pick<Clock, "monotonicMs">, takenOver?
   let isReady = false
   return {
     isReady: () => isReady,
-    /** Returns the reason to wait. `awaitedPeers` is undefined while the node's peers are not known. */
+    /**
+     * Returns the reason to wait. `awaitedPeers` is undefined while the node's peers are not known.
+     * `frrReason` is set while FRR runs no configuration of this speaker. That wait has no limit.
+     */
     getWaitReason(
       awaitedPeers: readonly string[] | undefined,
       sessions: readonly Pick<BgpSessionReport, "address" | "name" | "state">[] = [],
+      frrReason?: string,
     ): string | undefined {
       if (takenOver && !inherited) return "waiting for frr-k8s to close its BGP sessions"
       const served = sessions.filter(({ name }) => awaitedPeers?.includes(name) === false)
@@ -34,9 +38,10 @@ export function createBgpReadiness(clock: Pick<Clock, "monotonicMs">, takenOver?
         return `waiting for the BGP sessions that frr-k8s had: ${missing.join(", ")}. To go on without them, delete this node's FRRConfiguration and then this Pod`
 
       // The limit is for the router. On a slow node, the BGP thread alone can take longer to load.
-      if (!isReady && sessions.length === 0 && (awaitedPeers?.length ?? 0) > 0) {
+      const isStarting = sessions.length === 0 && (awaitedPeers?.length ?? 0) > 0
+      if (!isReady && (isStarting || frrReason !== undefined)) {
         fromMs = undefined
-        return "waiting for the BGP backend to start"
+        return frrReason ?? "waiting for the BGP backend to start"
       }
 
       fromMs ??= clock.monotonicMs()

@@ -123,10 +123,13 @@ export function createFrrK8sBackend(
       return void findConflicts(problem)
     const others = refusal === undefined ? (conflicts?.names ?? []) : []
     const conflict = `The speaker's FRRConfiguration conflicts with FRRConfiguration ${others.join(", ")}`
+    const isRejected = (refusal !== undefined && refusal !== prependDropped) || node?.problem !== undefined
     const status: FrrStatus = omitUndefined({
       sessions: new Map(watching?.sessions.values.values().map(({ id, session }) => [id, session])),
       announced: node?.announced ?? new Set(),
       problem: problem !== undefined && others.length > 0 ? `${problem}. ${conflict}` : problem,
+      // frr-k8s reports a failed reload up to 30 s late. Until then, only the missing router shows it.
+      isUnloaded: isRejected || node?.hasRouter === false ? true : undefined,
     })
     if (isDeepStrictEqual(status, lastPublished)) return
     lastPublished = status
@@ -189,6 +192,7 @@ const needsPrepend = ({ bgp }: FrrConfigurationSpec): boolean =>
 
 interface NodeState {
   readonly announced: ReadonlySet<string>
+  readonly hasRouter: boolean
   readonly problem?: string
 }
 
@@ -210,6 +214,7 @@ function parseNodeState(object: JsonObject): NodeState {
   const networks = asString(runningConfig).matchAll(/^ +network (\S+)$/gm)
   return omitUndefined({
     announced: new Set(Array.from(networks, ([, prefix = ""]) => prefix)),
+    hasRouter: /^router bgp /m.test(asString(runningConfig)),
     problem,
   })
 }

@@ -100,6 +100,16 @@ test("a file with every key of MetalLB's chart renders, with our images beside F
   ])
 })
 
+test("FRR's reloader can write its log file, and no daemon of FRR opens a port for its command line", async (t) => {
+  const objects = await render({ values: { speaker: { frr: { enabled: true } } } })
+  const reloader = objects.flatMap(containersOf).find(({ name }) => name === "reloader")
+  t.regex(JSON.stringify(reloader?.["volumeMounts"]), /"mountPath":"\/var\/log\/frr"(?!,"readOnly)/)
+  const startup = objects.find((object) => nameOf(object).endsWith("frr-startup"))
+  const options = asString(getObjectAt(startup, "data")["daemons"])
+  for (const daemon of ["mgmtd", "zebra", "staticd", "bgpd", "bfdd"])
+    t.regex(options, new RegExp(`^${daemon}_options="-P 0 `, "m"))
+})
+
 test("values of MetalLB's older charts keep their effect, and its image tag is not used", async (t) => {
   const speaker = { image: { tag: "v0.14.9" }, securityContext: { runAsUser: 0 }, tolerations: {} }
   const objects = await render({

@@ -34,6 +34,18 @@ test("the time in which the BGP thread loads does not count against the router",
   t.is(at(140_000, ["router"]), undefined)
 })
 
+test("a speaker waits for FRR without a limit, and then for the router", (t) => {
+  let nowMs = 0
+  const readiness = createBgpReadiness({ monotonicMs: () => nowMs })
+  const sessions = [{ name: "router", address: "192.0.2.1", state: "idle" } as const]
+  readiness.getWaitReason(undefined)
+  nowMs += 3_600_000
+  t.is(readiness.getWaitReason(["router"], sessions, "rejected"), "rejected")
+  t.regex(readiness.getWaitReason(["router"], sessions) ?? "", /^waiting up to 30 s/)
+  nowMs += 30_000
+  t.is(readiness.getWaitReason(["router"], sessions), undefined)
+})
+
 test("a speaker that cannot restore a session of frr-k8s halts the rollout", async (t) => {
   let nowMs = 0
   let isFinished = false

@@ -17,6 +17,7 @@ import { frrK8sDefinitions } from "../../support/frr/kinds.ts"
 import { get } from "../../support/cli/get.ts"
 import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
+import { eventually } from "../../support/until.ts"
 
 const main = fileURLToPath(new URL("../../../command/cli/main.ts", import.meta.url))
 const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-daemon-"))
@@ -27,10 +28,12 @@ test.afterEach.always(() => {
   for (const child of children) child.kill("SIGKILL")
 })
 
-function daemon(...args: readonly string[]) {
+const daemon = (...args: readonly string[]) => daemonWith({}, ...args)
+
+function daemonWith(variables: Readonly<Record<string, string>>, ...args: readonly string[]) {
   const child = spawn(process.execPath, [main, ...args], {
     stdio: ["pipe", "pipe", "pipe"],
-    env: childEnvironment,
+    env: { ...childEnvironment, ...variables },
   })
   children.add(child)
   let out = ""
@@ -183,6 +186,47 @@ requires(linux).serial("a speaker that returns to native BGP deletes its FRRConf
   await pollUntil("waiting for the object of this node to go", 60_000, async () => !names().includes("metallb-a"))
   t.deepEqual(names(), ["metallb-b", "mine"])
 })
+
+requires(linux).serial(
+  "a speaker whose FRR loads nothing halts a rollout, unless its node has just booted",
+  async (t) => {
+    const api = await startEmbeddedApi({ listen: [{}], definitions: crds })
+    t.teardown(() => api.close())
+    const metadata = { name: "router", namespace: objects.systemNamespace }
+    const spec = { myASN: 64512, peerASN: 64513, peerAddress: "192.0.2.1" }
+    api.objects.put(objects.buildNamespace(objects.systemNamespace))
+    api.objects.put({ apiVersion: "v1", kind: "Node", metadata: { name: "a" } })
+    api.objects.put({ apiVersion: "metallb.io/v1beta2", kind: "BGPPeer", metadata, spec })
+
+    for (const [windowSeconds, reason] of [
+      [0, /FRR has never loaded a configuration of this speaker: the FRR reloader is not running/],
+      [999_999_999, /^ok|waiting up to 30 s/],
+    ] as const) {
+      const files = fs.mkdtempSync(`${directory}/frr-`)
+      const socketPath = `${files}/debug.sock`
+      const paths = { FRR_CONFIG_FILE: `${files}/frr.conf`, FRR_RELOADER_PID_FILE: `${files}/reloader.pid` }
+      const flags = [
+        `--boot-window-seconds=${windowSeconds}`,
+        `--debug-socket=${socketPath}`,
+        "--bgp-debounce-timeout=100",
+      ]
+      const variables = { METALLB_BGP_TYPE: "frr", FRR_VTY_DIRECTORY: files, ...paths }
+      const speaker = daemonWith(
+        variables,
+        "speaker",
+        ...quiet,
+        ...flags,
+        "--node-name=a",
+        `--kubeconfig=${kubeconfig(api.url)}`,
+      )
+      await pollUntil("waiting for the reload to fail", 60_000, async () =>
+        speaker.lines().some(({ msg }) => msg === "FRR did not apply the configuration"),
+      )
+      await eventually(t, async (t) => t.regex((await get({ socketPath }, "/readyz")).body, reason))
+      speaker.child.kill("SIGKILL")
+    }
+  },
+)
 
 test.serial("--help names the flags and exits 0", async (t) => {
   const { code, out } = await daemon("speaker", "--help").ended

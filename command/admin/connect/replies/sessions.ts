@@ -118,6 +118,7 @@ export const peersStatus = {
   ],
   "kernel?": { routes: "number", rules: "number", unreachable: "number", failed: "number", "error?": "string" },
   "problem?": "string",
+  "awaitsFrr?": "boolean",
   bfd: [bfdSession],
   "bfdDropped?": mapOf("number"),
 } as const satisfies Fields<PeersStatus>

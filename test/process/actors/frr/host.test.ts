@@ -92,6 +92,7 @@ test("without frr-k8s, an error is reported only if there is a peer, and the obj
   host.desire(configurationOf(exampleRouter))
   await until(() => seen.at(-1)?.problem !== undefined, "the problem")
   t.regex(seen.at(-1)?.problem ?? "", /^The FRRConfiguration CRD .* does not exist\. Install frr-k8s, or /)
+  t.true(seen.at(-1)?.isUnloaded)
   await install()
   await until(() => find() !== undefined && seen.at(-1)?.problem === undefined, "written")
   t.deepEqual(
@@ -123,6 +124,8 @@ test("sessions, routes and errors are read from frr-k8s, and conflicting FRRConf
 
   const node = (status: object) =>
     server.objects.put({ apiVersion: group, kind: "FRRNodeState", metadata: { name: "node-a" }, status })
+  node({ runningConfig: "frr version 10.7.1\n" })
+  await until(() => seen.at(-1)?.isUnloaded === true, "an FRR without a router")
   node({
     runningConfig: "router bgp 64512\n address-family ipv4 unicast\n  network 198.51.100.7/32\n exit-address-family\n",
     lastConversionResult: "success",

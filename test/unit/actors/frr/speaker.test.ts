@@ -134,3 +134,19 @@ test("after any actor crashes, FRR gets the same complete configuration again", 
   for (const configured of it.frrHost.desired.slice(from)) t.deepEqual(configured, it.frrHost.desired[from - 1])
   t.deepEqual(it.neighbors(), before)
 })
+
+test("a speaker awaits FRR only while it has a peer that FRR has not loaded", async (t) => {
+  const it = await started(t)
+  const awaitsFrr = async () => {
+    await it.pass(1_000)
+    return (await it.status()).awaitsFrr
+  }
+  await it.change((cluster) => cluster.configure({ peers: [peerNamed("router", router)] }))
+  t.true(await awaitsFrr(), "FRR has not reported yet")
+  it.frrHost.report({ problem: "a later file was rejected" })
+  t.is(await awaitsFrr(), undefined)
+  it.frrHost.report({ isUnloaded: true })
+  t.true(await awaitsFrr())
+  await it.change((cluster) => cluster.configure({ peers: [] }))
+  t.is(await awaitsFrr(), undefined)
+})
