@@ -102,7 +102,7 @@ export async function listClusterObjects(
 
 /** The objects of a collection, or the error that prevented listing it. */
 export type CollectionListing<Kind extends string = string> =
-  | { readonly objects: readonly ObjectOf<Kind>[] }
+  | { readonly objects: readonly ObjectOf<Kind>[]; readonly lacksCrd?: true }
   | { readonly resource: string; readonly failure: string; readonly isForbidden?: true }
 
 /**
@@ -121,7 +121,7 @@ export async function listCollection<Kind extends string>(
   for (let page = 0; page < maxPages; page++) {
     const query = { limit: pageSize, continue: next }
     const answer = await requestList(cluster, collection, { query, hasExactIntegers })
-    if (!answer.ok && answer.error.kind === "refused" && answer.error.status === 404) return { objects }
+    if (!answer.ok && answer.error.kind === "refused" && answer.error.status === 404) return { objects, lacksCrd: true }
     if (!answer.ok && answer.error.kind === "refused" && answer.error.status === 403)
       return {
         resource,

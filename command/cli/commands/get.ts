@@ -95,7 +95,7 @@ async function readRows(
   options: GetOptions,
 ): Promise<readonly Row[]> {
   const { troupeNamespace: installNamespace } = options
-  const { objects, readErrors } = await read(cluster, type, name, options)
+  const { objects, readErrors, withoutCrd } = await read(cluster, type, name, options)
 
   const loadBalancerClass = options.lbClass ?? findLoadBalancerClass(objects, installNamespace)
   const context = {
@@ -116,9 +116,13 @@ async function readRows(
       readErrors.set("stand-ins", "a speaker is down, and not all others could be asked whether they stand in")
     model = buildViewModel(objectSet, { ...context, readErrors, health: { polled } })
   }
-  for (const error of new Set(readErrors.values())) printError(`Warning: ${error}`)
 
   const unwritten = listUnwrittenKinds(findMetallb(objects, installNamespace))
+  for (const { kind } of listStatusCollections(installNamespace))
+    if (withoutCrd.has(kind) && !unwritten.includes(kind))
+      readErrors.set(kind, `the CRD of ${kind} is not installed, so the speakers cannot report there`)
+  for (const error of new Set(readErrors.values())) printError(`Warning: ${error}`)
+
   const couldRead = (...kinds: readonly string[]) =>
     !kinds.some((kind) => readErrors.has(kind) || unwritten.includes(kind))
   const rows = resourceListings[type](model, couldRead, objects)
@@ -186,8 +190,10 @@ async function read(cluster: ApiClient, type: ResourceType, name: string | undef
   }[type]
 
   const readErrors = new Map<string, string>()
+  const withoutCrd = new Set<string>()
   async function listOne(collection: Collection, isEssential = false): Promise<readonly JsonObject[]> {
     const listed = await listCollection(cluster, collection)
+    if ("objects" in listed && listed.lacksCrd) withoutCrd.add(collection.kind)
     if ("objects" in listed) return listed.objects
     const error = `cannot list ${listed.resource}: ${listed.failure}`
     if (isEssential) throw new UserError(error)
@@ -222,5 +228,5 @@ async function read(cluster: ApiClient, type: ResourceType, name: string | undef
         kind,
         `found ${daemons.length > 0 ? "a controller, but no speaker," : "neither Troupe nor MetalLB"} in namespace ${installNamespace}`,
       )
-  return { objects, readErrors }
+  return { objects, readErrors, withoutCrd }
 }

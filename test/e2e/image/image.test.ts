@@ -147,6 +147,8 @@ live("the programs in the manifests start without privileges", (t) => {
   t.regex(inPod("METALLB_DEPLOYMENT=controller"), /^troupe controller: /)
   t.regex(inPod("METALLB_NODE_NAME=node-1"), /^troupe speaker: /)
   t.regex(inPod(), /^Usage: troupe /)
+  const webhookServer = [...entrypoint, "--webhook-mode=onlywebhook", "--help"]
+  t.regex(run(...webhookServer).output, /^troupe controller: /)
 })
 
 live("the arm64 image starts and makes system calls", (t) => {

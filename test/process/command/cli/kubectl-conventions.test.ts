@@ -72,6 +72,17 @@ test("get prints tables", async (t) => {
   t.regex((await troupe("get nodes")).out, /\nworker-07 NotReady 0 0 0\/2\n/)
 })
 
+test("without the CRD of BGPSessionState, get says that it does not know the sessions", async (t) => {
+  const definitions = crds.filter(({ spec }) => spec.names.kind !== "BGPSessionState")
+  const other = await startEmbeddedApi({ listen: [{}], definitions, conversions: convertersByCrdName })
+  t.teardown(() => other.close())
+  for (const object of productionObjects()) if (object["kind"] !== "BGPSessionState") other.objects.put(object)
+
+  const { out, err } = await troupe(`get peers --kubeconfig=${kubeconfigFor(other.url)}`)
+  t.regex(out, /\ntor-b 192\.0\.2\.2 64513 <unknown>\n/)
+  t.regex(err, /the CRD of BGPSessionState is not installed/)
+})
+
 test("a tenant gets the Services of its own namespace, and the missing permissions", async (t) => {
   const gateway = http.createServer(({ url = "" }, response) => {
     if (url.startsWith("/api/v1/namespaces/payments/")) http.get(server.url + url, (answer) => answer.pipe(response))
