@@ -33,6 +33,16 @@ const [threeFiles, twoFiles] = ["--concurrency=3", "--concurrency=2"]
 const lazyGo = { GOGC: "400" }
 
 const labTests = readdirSync("test/e2e").flatMap((name) => (name === "cluster" ? [] : [`test/e2e/${name}`]))
+/** The tests whose subject is a peer that `test/newest/with-peers.sh` replaces. */
+const peerTests = [
+  ...["address-source", "witness", "lab/bgp-guide.test.ts", "lab/demo.test.ts"].map((name) => `test/e2e/${name}`),
+  ...["interop", "differential", "actors/bfd", "actors/frr", "actors/session", "actors/speaker", "cluster/witness"].map(
+    (name) => `test/integration/${name}`,
+  ),
+  ...["daemon/metrics-port", "deploy/monitoring", "deploy/relabeling"].map(
+    (name) => `test/integration/${name}.test.ts`,
+  ),
+]
 const quickStages = {
   "Static checks": () => runNode(["bin/check.mjs"]),
   "Unit tests": () => runAva(["test/unit", allCores]),
@@ -73,10 +83,15 @@ const nightlyStages = {
   flood: () => runScript("test/e2e/cluster/flood-nightly.ts"),
   draining: () => runScript("test/e2e/cluster/draining-nightly.ts"),
   "power-cut": () => runScript("test/e2e/cluster/power-cut-nightly.ts"),
+  frr: () => runScript("test/e2e/cluster/frr-nightly.ts"),
+  newest: runWithNewestPeers,
   "late-events": () => runScript("test/e2e/cluster/nightly.ts"),
   ...(process.env.TROUPE_TEST_METALLB_SOURCE && {
     "real-metallb": () => runScript("test/e2e/cluster/real-metallb.ts"),
     "diagnose-metallb": () => runScript("test/e2e/metallb/nightly.ts"),
+  }),
+  ...(process.env.TROUPE_TEST_METALLB_OPERATOR && {
+    operator: () => runScript("test/e2e/cluster/metallb-operator.ts"),
   }),
   ...(process.env.TROUPE_TEST_FLUX && { flux: () => runScript("test/e2e/cluster/flux-nightly.ts") }),
   ...(process.env.TROUPE_TEST_KUBERNETES && { versions: () => runScript("test/e2e/cluster/versions-nightly.ts") }),
@@ -99,10 +114,10 @@ if (args[0] === "--nightly") {
 }
 
 const stages = Object.entries(selectStages())
-for (const [name, run] of stages) {
+for (const [name, runStage] of stages) {
   const [startMs, failedBefore] = [performance.now(), counts.failed]
   console.log(`== ${name}`)
-  const isOk = await run()
+  const isOk = await runStage()
   if (!isOk) failures.push(`${name} failed.`)
   if (!isOk && counts.failed === failedBefore) counts.failed++
   console.log(`== ${name}: ${Math.round((performance.now() - startMs) / 1000)} s\n`)
@@ -175,6 +190,17 @@ async function runProperties() {
   return true
 }
 
+/** Runs the tests that have a real peer with the peers of Debian's testing suite. */
+async function runWithNewestPeers() {
+  const withPeers = (...testArgs) => run("test/newest/with-peers.sh", [executable, "bin/test.mjs", ...testArgs])
+  const results = [
+    await withPeers(...peerTests, threeFiles),
+    await withPeers("test/e2e/cluster/cluster.test.ts"),
+    await withPeers("--nightly", "frr"),
+  ]
+  return results.every(Boolean)
+}
+
 /** Runs a program that counts as one test. */
 async function runScript(...nodeArgs) {
   const isOk = await runNode(nodeArgs, console.log)
@@ -182,9 +208,13 @@ async function runScript(...nodeArgs) {
   return isOk
 }
 
-/** Runs Node and passes each line of its output to `onLine`. Resolves to true if it exits with 0. */
-async function runNode(nodeArgs, onLine = printAndCount, moreEnv = {}) {
-  const child = spawn(executable, nodeArgs, { stdio: ["ignore", "pipe", "pipe"], env: { ...env, ...moreEnv } })
+function runNode(...rest) {
+  return run(executable, ...rest)
+}
+
+/** Runs a program and passes each line of its output to `onLine`. Resolves to true if it exits with 0. */
+async function run(program, programArgs, onLine = printAndCount, moreEnv = {}) {
+  const child = spawn(program, programArgs, { stdio: ["ignore", "pipe", "pipe"], env: { ...env, ...moreEnv } })
   // Ctrl-C reaches the child through the process group. SIGTERM must be forwarded.
   const terminate = () => {
     child.once("close", () => process.exit(1))

@@ -47,8 +47,8 @@ log "${getRouterLogPath(lab)}" all;
 timeformat log iso long us;
 debug protocols { states, routes, events };
 protocol device { scan time 5; }
-protocol kernel kernel4 { ipv4 { import none; export all; }; merge paths on; }
-protocol kernel kernel6 { ipv6 { import none; export all; }; merge paths on; }
+protocol kernel kernel4 { ipv4 { import none; export all; }; merge paths on; scan time 1; }
+protocol kernel kernel6 { ipv6 { import none; export all; }; merge paths on; scan time 1; }
 ${[...bfd, ...neighbors].join("\n")}
 `
 }

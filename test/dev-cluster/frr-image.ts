@@ -2,46 +2,56 @@ import { execFileSync } from "node:child_process"
 import fs from "node:fs"
 import { buildLayerTar } from "../../deploy/image/layer.ts"
 import { type PlatformImage, writeArchive } from "../../deploy/image/oci.ts"
+import { packPrograms } from "./host-image.ts"
 
-/** The FRR image that Troupe's Helm chart refers to. */
-export const frrImage = "quay.io/frrouting/frr:10.5.3"
+/** Returns the version of this machine's FRR, such as `8.4.4`. */
+export function readFrrVersion(): string {
+  const text = execFileSync("/usr/lib/frr/bgpd", ["--version"], { encoding: "utf8" })
+  const version = /version (\d[\d.]*)/.exec(text)?.[1]
+  if (version === undefined) throw new Error(`bgpd names no version: ${text}`)
+  return version
+}
+
+const repository = "troupe.invalid/frr"
+
+/** Returns the name of the image with this machine's FRR. Its tag is the version that it has. */
+export const getFrrImage = (): string => `${repository}:${readFrrVersion()}`
+
+/** Returns the Helm option that puts that image into the value `key`, which has a repository and a tag. */
+export const setFrrImage = (key = "speaker.frr.image"): string =>
+  `--set=${key}.repository=${repository},${key}.tag=${readFrrVersion()}`
 
 /** The programs that are needed by FRR's own scripts and by the sidecar scripts that reload FRR's configuration. */
 const tools =
-  "sh awk bash basename cat chmod chown cp date dirname flock grep head hostname id ip ls mkdir ps python3 readlink rm sed sleep tail touch tr vtysh"
-const daemons = ["watchfrr", "zebra", "staticd", "bgpd", "bfdd"].map((daemon) => `/usr/lib/frr/${daemon}`)
+  "sh awk bash basename cat chmod chown cp date dirname flock grep head hostname id install ip ls mkdir mv ps python3 readlink rm sed sleep tail touch tr vtysh"
+const daemons = ["watchfrr", "mgmtd", "zebra", "staticd", "bgpd", "bfdd"].map((daemon) => `/usr/lib/frr/${daemon}`)
 const scripts = ["frrcommon.sh", "watchfrr.sh", "frr-reload.py"].map((script) => `/usr/lib/frr/${script}`)
 
 /** Builds a substitute for FRR's image from this machine's Debian packages, with the same paths. */
 export async function writeFrrImage(file: string, platform: PlatformImage["platform"]): Promise<void> {
-  await writeArchive(file, frrImage, [
+  await writeArchive(file, getFrrImage(), [
     { platform, layers: await buildFrrLayers(), entrypoint: ["/sbin/tini", "--"], environment: ["PATH=/usr/bin"] },
   ])
 }
 
 /** Builds the layers of that image. */
 export async function buildFrrLayers(): Promise<PlatformImage["layers"]> {
-  const programs = tools.split(" ").map((tool) => `/usr/bin/${tool}`)
-  const libraries = new Set(
-    execFileSync("ldd", [...programs, ...daemons], { encoding: "utf8", stdio: ["ignore", "pipe", "ignore"] }).match(
-      /(?<=\s)\/\S+(?= \()/g,
-    ),
-  )
+  // FRR 8 has no mgmtd.
+  const programs = [...tools.split(" ").map((tool) => `/usr/bin/${tool}`), ...daemons.filter(fs.existsSync)]
   // Include a PAM module, because Debian's vtysh needs PAM.
   const pam = fs.globSync("/lib/*/security/pam_permit.so")
   const python = fs.realpathSync("/usr/bin/python3").replace("/bin/", "/lib/")
-  const files = [...programs, ...daemons, ...scripts, ...libraries, ...pam, python, "/etc/passwd", "/etc/group"]
-  const options = ["--dereference", "--mtime=@0", "--exclude=__pycache__", "--exclude=config-*", "--directory=/"]
-  const tar = execFileSync("tar", ["--create", ...options, ...files.map((entry) => entry.slice(1))], {
-    maxBuffer: 512 * 1024 * 1024,
-  })
 
   const toScriptFile = (path: string, text: string) => ({ path, isExecutable: true, content: Buffer.from(text) })
-  const copyProgram = (path: string) => ({ path, isExecutable: true, content: fs.readFileSync(`/${path}`) })
+  const copyProgram = (path: string, from = `/${path}`) => ({
+    path,
+    isExecutable: true,
+    content: fs.readFileSync(from),
+  })
   const start = await buildLayerTar([
     copyProgram("bin/sh"),
     copyProgram("bin/bash"),
-    toScriptFile("sbin/tini", '#!/bin/sh\nshift\nexec "$@"\n'),
+    copyProgram("sbin/tini", "/usr/bin/tini"),
     toScriptFile(
       "usr/lib/frr/docker-start",
       "#!/bin/bash\n. /usr/lib/frr/frrcommon.sh\nexec /usr/lib/frr/watchfrr $(daemon_list)\n",
@@ -55,7 +65,7 @@ export async function buildFrrLayers(): Promise<PlatformImage["layers"]> {
   ])
 
   return [
-    { description: "This image layer contains the FRR routing daemons and their dependencies.", tar },
+    packPrograms(programs, [...scripts, ...pam, python]),
     { description: "This image layer contains the scripts that start FRR.", tar: start },
   ]
 }

@@ -4,10 +4,13 @@ import { buildLayerTar } from "../../deploy/image/layer.ts"
 import { type Platform, writeArchive } from "../../deploy/image/oci.ts"
 import { getProgramPath } from "./programs/build.ts"
 import { writeFrrImage } from "./frr-image.ts"
+import { writeNginxImage } from "./host-image.ts"
 
 export interface ImageOptions {
   /** If true, the nodes import an FRR image that is built from this machine's Debian packages. */
   readonly frr?: boolean
+  /** If true, they import an image of this machine's nginx. */
+  readonly nginx?: boolean
   /** The path of an archive with Troupe's image. By default, the image is built from the sources. */
   readonly image?: string
 }
@@ -21,12 +24,13 @@ export function getHostPlatform(): Platform {
 }
 
 /** Writes the image archives that nodes import, because there is no registry. */
-export async function writeImages(directory: string, { frr, image }: ImageOptions): Promise<void> {
+export async function writeImages(directory: string, { frr, nginx, image }: ImageOptions): Promise<void> {
   fs.mkdirSync(directory, { recursive: true })
   const platform = getHostPlatform()
   if (image === undefined) await buildImage(`${directory}/troupe.tar`, [platform])
   else fs.copyFileSync(image, `${directory}/troupe.tar`)
   if (frr) await writeFrrImage(`${directory}/frr.tar`, platform)
+  if (nginx) await writeNginxImage(`${directory}/nginx.tar`, platform)
   const pause = { path: "pause", content: fs.readFileSync(await getProgramPath("pause")), isExecutable: true }
   await writeArchive(`${directory}/pause.tar`, "troupe.invalid/pause:1", [
     {

@@ -2,6 +2,7 @@
 import { execFileSync } from "node:child_process"
 import fs from "node:fs"
 import { nodeAsn, routerAsn, startProgram } from "../../support/bundled/router.ts"
+import { listBfddFlags } from "../../support/frr/flags.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { apiAddress, serviceAddress } from "../../support/bundled/network.ts"
 import { createCgroup, readCpuMs } from "../scale/daemon.ts"
@@ -33,8 +34,9 @@ ${networks.join("\n")}
   for (const [name, config] of Object.entries(configs)) {
     const file = `${directory}/${name}`
     fs.writeFileSync(`${file}.conf`, config)
-    const files = ["--vty_socket", directory, "-f", `${file}.conf`, "-i", `${file}.pid`, "-z", `${directory}/zserv`]
-    const more = name === "bgpd" ? ["-p", "0"] : name === "bfdd" ? ["--bfdctl", `${file}.sock`] : []
+    const source = name === "staticd" ? [] : ["-f", `${file}.conf`]
+    const files = ["--vty_socket", directory, ...source, "-i", `${file}.pid`, "-z", `${directory}/zserv`]
+    const more = name === "bgpd" ? ["-p", "0"] : name === "bfdd" ? listBfddFlags(directory) : []
     pids.push(startProgram("sh", "-c", enter, "sh", `/usr/lib/frr/${name}`, ...files, "-P", "0", ...more).pid)
     await pollUntil(`waiting for ${name}`, 60_000, async () => fs.existsSync(`${file}.vty`))
   }

@@ -10,6 +10,7 @@ import { succeeds } from "../../dev-cluster/administrator.ts"
 import { type DevCluster, startCluster } from "../../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../../dev-cluster/demo.ts"
 import { listDenied } from "../../dev-cluster/firewall.ts"
+import { setFrrImage } from "../../dev-cluster/frr-image.ts"
 import { addIngress, rollOutIngress, startDownloads } from "../../dev-cluster/ingress.ts"
 import { frrK8sBuild, frrSidecar, kubernetesBuild } from "../../support/prerequisites.ts"
 import { probe } from "../../support/lab/arp-watch.ts"
@@ -36,7 +37,7 @@ import type { SessionView } from "../../../command/admin/status/bgp.ts"
 // All tests share one cluster and run in order. Each depends on the state that the previous one left.
 
 const missing = await findMissingRequirements()
-const withCluster = requires(frrSidecar, "prometheus", "nginx", kubernetesBuild, frrK8sBuild, () => missing)
+const withCluster = requires(frrSidecar, "prometheus", "nginx", "tini", kubernetesBuild, frrK8sBuild, () => missing)
 let cluster: DevCluster
 let web: { readonly ipv4: string; readonly ipv6: string }
 let shop: typeof web
@@ -226,7 +227,7 @@ async function switchBackendAndBack(t: ExecutionContext, ...values: readonly [st
   const names = cluster.layout.nodes.map(({ name }) => name)
   for (const value of values) {
     const [client] = await underLoad([shop.ipv4], async () => {
-      await installTroupe(cluster, "--reset-then-reuse-values", "--set", value)
+      await installTroupe(cluster, "--reset-then-reuse-values", setFrrImage(), "--set", value)
       for (const prefix of [`${shop.ipv4}/32`, `${shop.ipv6}/128`])
         await actions.waitForRoute(cluster, prefix, names, 60_000)
     })

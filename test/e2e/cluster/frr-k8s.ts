@@ -1,15 +1,15 @@
 import path from "node:path"
 import { frrK8sPrograms } from "../../support/frr/frr-k8s/build.ts"
 import type { AdminClient } from "../../dev-cluster/administrator.ts"
-import { frrImage } from "../../dev-cluster/frr-image.ts"
+import { getFrrImage } from "../../dev-cluster/frr-image.ts"
 
 export const frrK8sNamespace = "frr-k8s-system"
 
-const image = { image: frrImage, imagePullPolicy: "Never" }
 const daemonSet = "daemonset/frr-k8s"
 const daemons = `bgpd=yes
 bfdd=yes
 vtysh_enable=yes
+mgmtd_options="-P 0"
 zebra_options="-P 0"
 staticd_options="-P 0"
 bgpd_options="-P 0 -p 0"
@@ -21,6 +21,7 @@ export async function installFrrK8s(cluster: AdminClient): Promise<void> {
   const programs = await frrK8sPrograms.directory()
   await cluster.kubectl(["apply", "--server-side", "--filename", path.join(programs, "definitions")])
 
+  const image = { image: getFrrImage(), imagePullPolicy: "Never" }
   const metadata = { name: "frr-k8s", namespace: frrK8sNamespace }
   const labels = { app: "frr-k8s" }
   const shared = Object.entries({

@@ -2,8 +2,16 @@ import fs from "node:fs"
 import { resolve } from "node:path"
 import { buildLayerTar, type LayerFile } from "../../../deploy/image/layer.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
-import { buildFrrLayers } from "../../dev-cluster/frr-image.ts"
-import { writeArchive } from "../../../deploy/image/oci.ts"
+import { buildFrrLayers, getFrrImage, setFrrImage } from "../../dev-cluster/frr-image.ts"
+import { getHostPlatform } from "../../dev-cluster/images.ts"
+import { type PlatformImage, writeArchive } from "../../../deploy/image/oci.ts"
+
+/** Puts the image of this machine's FRR into a manifest of MetalLB. */
+export const withOwnFrr = (manifest: string): string => manifest.replaceAll(/\S+\/frrouting\/frr:\S+/g, getFrrImage())
+
+/** Returns the option that does the same for MetalLB's chart. */
+export const setOwnFrr = (backend: "frr" | "frr-k8s"): string =>
+  setFrrImage(backend === "frr" ? "speaker.frr.image" : "frr-k8s.frrk8s.frr.image")
 
 /**
  * Builds substitutes for the images that MetalLB's `manifest` names, and imports them on each node. `programs` holds the static
@@ -49,23 +57,31 @@ export async function importMetallbImages(
     ],
   }
 
-  const platform = { os: "linux", architecture: process.arch === "arm64" ? "arm64" : "amd64" } as const
   for (const [name, buildLayers] of Object.entries(images)) {
     const image = new RegExp(`image: (\\S+[/-]${name}:\\S+)`).exec(manifest)?.[1]
     // The manifest of the native backend has no FRR.
     if (image === undefined && name.startsWith("frr")) continue
     if (image === undefined) throw new Error(`MetalLB's manifest has no image ${name}`)
-
-    const file = `${cluster.layout.directory}/images/${name}.tar`
-    const layers = await buildLayers()
-    await writeArchive(file, image, [{ platform, layers, entrypoint: [`/${name}`], environment: ["PATH=/usr/bin"] }])
-    await Promise.all(
-      cluster.layout.nodes.map(async (node) => {
-        const { code, error } = await cluster.inNode(node.name, "ctr", ["--namespace=k8s.io", "images", "import", file])
-        if (code !== 0) throw new Error(`${node.name} cannot import ${image}: ${error}`)
-      }),
-    )
+    await importImage(cluster, name === "frr" ? getFrrImage() : image, name, await buildLayers())
   }
+}
+
+/** Imports an image on each node. Its entry point is `program`, in the root folder. */
+export async function importImage(
+  cluster: DevCluster,
+  image: string,
+  program: string,
+  layers: PlatformImage["layers"],
+): Promise<void> {
+  const file = `${cluster.layout.directory}/images/${program}.tar`
+  const platform = getHostPlatform()
+  await writeArchive(file, image, [{ platform, layers, entrypoint: [`/${program}`], environment: ["PATH=/usr/bin"] }])
+  await Promise.all(
+    cluster.layout.nodes.map(async (node) => {
+      const { code, error } = await cluster.inNode(node.name, "ctr", ["--namespace=k8s.io", "images", "import", file])
+      if (code !== 0) throw new Error(`${node.name} cannot import ${image}: ${error}`)
+    }),
+  )
 }
 
 /** MetalLB's Pods expect FRR's user to be 100:101. */

@@ -3,6 +3,7 @@ import assert from "node:assert/strict"
 import fs from "node:fs"
 import path from "node:path"
 import { hasTrait } from "../../../command/admin/metallb/versions.ts"
+import { withOwnFrr } from "./metallb-images.ts"
 
 const { TROUPE_TEST_METALLB: speaker, TROUPE_TEST_METALLB_SOURCE: source, TROUPE_TEST_METALLB_CHART } = process.env
 assert(speaker && source, "Set TROUPE_TEST_METALLB and TROUPE_TEST_METALLB_SOURCE (test/README.md).")
@@ -19,7 +20,7 @@ export const metallb = {
 }
 
 export const readManifest = (backend: string): string =>
-  fs.readFileSync(`${source}/config/manifests/metallb-${backend}.yaml`, "utf8")
+  withOwnFrr(fs.readFileSync(`${source}/config/manifests/metallb-${backend}.yaml`, "utf8"))
 
 export const [releaseName, namespace] = metallb.isOld ? ["lb", "networking"] : ["metallb", "metallb-system"]
 

@@ -10,6 +10,7 @@ import {
 } from "../../../command/lab/actions.ts"
 import { setNeighborTimers } from "../../../command/lab/network.ts"
 import { systemNamespace } from "../../../command/lab/objects.ts"
+import { setFrrImage } from "../../dev-cluster/frr-image.ts"
 import { runProgram } from "../../../command/lab/run.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { startCluster } from "../../dev-cluster/cluster.ts"
@@ -93,7 +94,8 @@ try {
   await cluster.apply([buildDemoDeployment(names.length)])
   if (backend === "frr-k8s") await installFrrK8s(cluster)
   const external = `frrk8s.external=true,frrk8s.namespace=${frrK8sNamespace}`
-  await installTroupe(cluster, `--set=${backend === "frr-k8s" ? external : `speaker.frr.enabled=${backend === "frr"}`}`)
+  const sidecar = backend === "frr" ? [setFrrImage(), "--set=speaker.frr.enabled=true"] : []
+  await installTroupe(cluster, ...(backend === "frr-k8s" ? [`--set=${external}`] : sidecar))
   await configureCluster(cluster)
   await cluster.kubectl(["rollout", "status", "deployment/hello"], { timeoutMs: 120_000 })
   const shop = await addClusterService(cluster, "shop", "routed")

@@ -1,7 +1,8 @@
-// Replaces MetalLB while BGP runs, and goes back. It installs MetalLB's own chart and manifest, unchanged. The router
-// has no graceful restart. test/README.md explains the variables.
+// Replaces MetalLB while BGP runs, and goes back. It installs MetalLB's own chart and manifest, with this machine's FRR.
+// The router has no graceful restart. test/README.md explains the variables.
 //
 //     node bin/with-node.mjs test/e2e/cluster/real-metallb.ts [manifest] [chart]    # 0.16, with frr-k8s
+//     node bin/with-node.mjs test/e2e/cluster/real-metallb.ts sidecar               # 0.16, with the FRR sidecar, which stays
 //     node bin/with-node.mjs test/e2e/cluster/real-metallb.ts [printed]             # an older version
 
 import assert from "node:assert/strict"
@@ -19,7 +20,7 @@ import { buildLabConfiguration, buildService } from "../../../command/lab/object
 import { readKernelNextHops } from "../../../command/lab/router.ts"
 import { runProgram } from "../../../command/lab/run.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
-import { importMetallbImages } from "./metallb-images.ts"
+import { importMetallbImages, setOwnFrr } from "./metallb-images.ts"
 import { listRouteLosses, watchControllers } from "./migration-watch.ts"
 import { adapt, metallb, namespace, readManifest, releaseName } from "./metallb-source.ts"
 import { hasTrait } from "../../../command/admin/metallb/versions.ts"
@@ -164,9 +165,11 @@ async function step(name: string, work: () => Promise<unknown>, speakers = 2): P
   assert(mostControllers <= 1)
 }
 
+const sidecarOptions = [setOwnFrr("frr"), "--set=speaker.frr.enabled=true,frrk8s.enabled=false"]
+
 const scenarios: Record<string, () => Promise<void>> = {
   async printed() {
-    await helm("install", metallb.chart, "--create-namespace")
+    await helm("install", metallb.chart, "--create-namespace", setOwnFrr("frr"))
     await cluster.apply([buildDemoDeployment(1, { name: "single" })])
     await configure(buildOldConfiguration())
     const [sole] = await addService("sole", { externalTrafficPolicy: "Local", selector: { app: "single" } })
@@ -217,8 +220,16 @@ const scenarios: Record<string, () => Promise<void>> = {
     await paceSpeakers("speaker", 0)
   },
 
+  async sidecar() {
+    await helm("install", metallb.chart, "--create-namespace", ...sidecarOptions)
+    await configure()
+    const { next } = await expectCheck(0)
+    await step("helm upgrade", () => paste(next))
+    assert.match(await kubectl("get", "daemonsets", "--output=jsonpath={..containers[*].name}"), /^speaker frr /)
+  },
+
   async chart() {
-    await helm("install", metallb.chart, "--create-namespace")
+    await helm("install", metallb.chart, "--create-namespace", setOwnFrr("frr-k8s"))
     await configure()
     const { rollback } = await expectCheck(0)
     const frrPods = await listFrrPods()
@@ -251,7 +262,8 @@ for (const name of process.argv.length > 2 ? process.argv.slice(2) : fitting) {
     for (const node of cluster.layout.nodes)
       await runShellOnHost(node, "nft insert rule inet firewall input tcp dport 19443 accept")
     await configureRouter(cluster)
-    manifest = metallb.isOld ? await helm("template", metallb.chart) : readManifest("frr-k8s")
+    if (name === "sidecar") manifest = await helm("template", metallb.chart, ...sidecarOptions)
+    else manifest = metallb.isOld ? await helm("template", metallb.chart) : readManifest("frr-k8s")
     await importMetallbImages(cluster, manifest, metallb)
     await cluster.apply([buildDemoDeployment(2)])
     await scenario()

@@ -10,6 +10,7 @@ import { runProgram } from "../../../command/lab/run.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { readBlocks } from "../../support/docs.ts"
 import { birdRouter, frrRouter } from "../../support/prerequisites.ts"
+import { listBfddFlags } from "../../support/frr/flags.ts"
 import { requires } from "../../support/requires.ts"
 
 const test = requires(birdRouter, frrRouter, "curl").serial
@@ -41,7 +42,7 @@ const routers: Readonly<Record<string, Prepare>> = {
     return [["bird", "-f", "-c", `${directory}/bird.conf`, "-s", `${directory}/bird.ctl`]]
   },
   async FRR(directory, setup) {
-    const daemons = { zebra: [], bfdd: ["--bfdctl", `${directory}/bfdd.sock`], bgpd: [] }
+    const daemons = { zebra: [], bfdd: listBfddFlags(directory), bgpd: [] }
     for (const name of Object.keys(daemons))
       fs.writeFileSync(`${directory}/${name}.conf`, name === "bgpd" ? setup.frr : "")
     await runProgram("chown", ["-R", "frr:frrvty", directory])

@@ -36,7 +36,7 @@ import {
   type Trouble,
 } from "../../support/metallb/answers.ts"
 import { writeRecording } from "../../support/metallb/recording.ts"
-import { importMetallbImages } from "../cluster/metallb-images.ts"
+import { importMetallbImages, setOwnFrr } from "../cluster/metallb-images.ts"
 import { configuration, defineTroubles } from "./troubles.ts"
 import { adapt, metallb, namespace, readManifest, releaseName } from "../cluster/metallb-source.ts"
 import { hasTrait } from "../../../command/admin/metallb/versions.ts"
@@ -73,9 +73,12 @@ async function install(backend: Backend): Promise<void> {
   for (const node of cluster.layout.nodes)
     await runShellOnHost(node, "nft insert rule inet firewall input tcp dport '{ 7472, 7473, 19443 }' accept")
   const helm = (command: string) =>
-    cluster.helm([command, releaseName, metallb.chart, "--namespace", namespace, "--create-namespace"], {
-      timeoutMs: 240_000,
-    })
+    cluster.helm(
+      [command, releaseName, metallb.chart, "--namespace", namespace, "--create-namespace", setOwnFrr("frr")],
+      {
+        timeoutMs: 240_000,
+      },
+    )
   const manifest = backend === "frr" ? await helm("template") : readManifest(backend)
   await importMetallbImages(cluster, manifest, metallb)
   await (backend === "frr" ? helm("install") : cluster.kubectl(["apply", "--filename=-"], { input: manifest }))

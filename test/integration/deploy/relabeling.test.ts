@@ -15,7 +15,11 @@ test("the documented relabeling gives a metric the name and the peer that frr-k8
   t.timeout(120_000)
   const block = readBlocks("reference/frr.md").find(({ text }) => text.includes("metricRelabelings:"))?.text ?? ""
   const rules = parse(block.replace(/[^]*metricRelabelings:/, "").replaceAll(/(source|target)Label/g, "$1_label"))
-  const speaker = http.createServer((_, reply) => reply.end('metallb_bgp_session_up{peer="192.0.2.1:179"} 1\n'))
+  const speaker = http.createServer((_, reply) =>
+    reply
+      .setHeader("Content-Type", "text/plain; version=0.0.4")
+      .end('metallb_bgp_session_up{peer="192.0.2.1:179"} 1\n'),
+  )
   await once(speaker.listen(0, "127.0.0.1"), "listening")
   const targets = [`127.0.0.1:${(speaker.address() as AddressInfo).port}`]
   const job = { job_name: "a", scrape_interval: "1s", static_configs: [{ targets }], metric_relabel_configs: rules }

@@ -9,6 +9,7 @@ import { defineFrrReloader } from "../../../command/lab/frr.ts"
 import { buildTroupeCommand } from "../../../command/lab/processes.ts"
 import { killProcess } from "../../../command/lab/run.ts"
 import { installNamespace } from "../../support/cli/small-cluster.ts"
+import { listBfddFlags } from "../../support/frr/flags.ts"
 import { until } from "../../support/until.ts"
 import { generateCases, type PeerCase, routerAsnFor, routerPort } from "./generate.ts"
 import { captureCommand } from "./headers.ts"
@@ -156,7 +157,7 @@ export class Testbed {
     execFileSync("chown", ["frr:frrvty", directory])
     const daemons = {
       zebra: [],
-      bfdd: ["--bfdctl", `${directory}/bfdd.sock`],
+      bfdd: listBfddFlags(directory),
       bgpd: ["-p", side === "router" ? String(routerPort) : "0"],
     }
     const started: ChildProcess[] = []

@@ -2,6 +2,7 @@ import { type ChildProcess, execFileSync, spawnSync } from "node:child_process"
 import { existsSync, writeFileSync } from "node:fs"
 import path from "node:path"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { listBfddFlags } from "../../support/frr/flags.ts"
 import { until } from "../../support/until.ts"
 import { type Site, start } from "./network.ts"
 import type { Neighbor, Router, SeenRoute } from "./router.ts"
@@ -58,7 +59,7 @@ export function frrRouter(site: Site): Router {
       // zebra reports interfaces to the other daemons, and installs routes in the kernel.
       daemon("zebra")
       await until(() => existsSync(at("zserv")), "zebra answers")
-      daemon("bfdd", "--bfdctl", at("bfdd.sock"))
+      daemon("bfdd", ...listBfddFlags(site.directory))
       await until(() => query("show bfd peers").includes("BFD Peers"), "bfdd answers")
       bgpd = daemon("bgpd")
       await until(() => query("show bgp summary").includes("router identifier"), "FRR answers")

@@ -9,6 +9,7 @@ import {
   type BfdSessionReport,
 } from "../../../actors/bfd/messages.ts"
 import { type Program, Wire } from "../io/namespaces.ts"
+import { listBfddFlags } from "../frr/flags.ts"
 import { until } from "../until.ts"
 import type { SpeakerCommand } from "./programs/speaker.ts"
 import { addNamespace } from "../add-namespace.ts"
@@ -141,7 +142,7 @@ export class Network {
     }
     await until(() => existsSync(at("zserv")), "no zebra")
 
-    const control = ["--bfdctl", at("bfdd.sock")]
+    const control = listBfddFlags(directory)
     const program = this.#router(
       where,
       `${frr}/bfdd`,

@@ -2,6 +2,7 @@ import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_pr
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
+import { listBfddFlags } from "./flags.ts"
 import { until } from "../until.ts"
 import { addNamespace } from "../add-namespace.ts"
 
@@ -72,8 +73,10 @@ protocol bgp node { local 192.0.2.254 as 64600; neighbor 192.0.2.1 as 64512; err
     for (const child of running) child.kill("SIGKILL")
     await until(() => running.every(hasEnded), "FRR ends")
     for (const daemon of ["zebra", "staticd", "bfdd", "bgpd"]) {
-      const files = ["-f", `${frr}/${daemon}.conf`, "-i", `${frr}/${daemon}.pid`, "-z", `${frr}/zserv`]
-      const more = daemon === "bgpd" ? ["-p", "0"] : daemon === "bfdd" ? ["--bfdctl", `${frr}/bfdd.sock`] : []
+      // The staticd of FRR 10 reads no file.
+      const source = daemon === "staticd" ? [] : ["-f", `${frr}/${daemon}.conf`]
+      const files = [...source, "-i", `${frr}/${daemon}.pid`, "-z", `${frr}/zserv`]
+      const more = daemon === "bgpd" ? ["-p", "0"] : daemon === "bfdd" ? listBfddFlags(frr) : []
       rmSync(`${frr}/${daemon}.vty`, { force: true })
       start(node, `/usr/lib/frr/${daemon}`, "--vty_socket", frr, ...files, "-A", "127.0.0.1", "-P", "0", ...more)
       await until(() => existsSync(`${frr}/${daemon}.vty`), `${daemon} answers`, 30_000)
