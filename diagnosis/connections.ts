@@ -115,6 +115,16 @@ export function planWatchers(
 export const listConnections = ({ network }: DiagnosisInput): readonly ClientConnection[] =>
   (network.kind === "probed" && network.connections) || []
 
+const noRouteErrors = ["ENETUNREACH", "EHOSTUNREACH", "EADDRNOTAVAIL", "EAFNOSUPPORT"]
+
+/** Many machines lack IPv6. One that lacks IPv4 is taken to be offline, unless it can send to the other address. */
+export function isUnrouted(input: DiagnosisInput, address: string): boolean {
+  const all = listConnections(input)
+  const own = all.filter((made) => made.address === address)
+  const hasNoRoute = own.length > 0 && own.every(({ source, error = "" }) => !source && noRouteErrors.includes(error))
+  return hasNoRoute && (address.includes(":") || all.some(({ source }) => source !== undefined))
+}
+
 /** Returns the machine's ARP entry for the address. It counts only for a connection that passed no router. */
 export const getNeighborMac = (input: DiagnosisInput, connection: ClientConnection): string | undefined =>
   isOnLink(input, connection) ? connection.mac : undefined

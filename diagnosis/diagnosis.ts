@@ -1,4 +1,5 @@
 import type { ServiceKey } from "../config/objects.ts"
+import type { AnnouncementProtocol } from "../decisions/announcement/transition.ts"
 import type { Advice } from "./advice.ts"
 import type { HealthFinding } from "./health-finding.ts"
 import type { CheckOutcome, CheckResult, CheckSummary } from "./summary.ts"
@@ -82,6 +83,8 @@ export interface CheckSubject {
 export interface ServiceCheck extends CheckOutcome, CheckSubject {
   /** The explanation of the failure. It is set only if the check failed. */
   readonly finding?: DiagnosisFinding
+  /** The protocol whose clients alone the check concerns. A check with a `peer` concerns BGP. */
+  readonly via?: AnnouncementProtocol
   /** The reported fault that `message` states. No warning repeats it. */
   readonly report?: HealthFinding
   /** What the user can do about an `unknown` result. */

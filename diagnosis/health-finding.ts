@@ -31,6 +31,7 @@ type FindingKind =
   | "service-broken"
   | "service-idle"
   | "service-ignored"
+  | "advertisement-unused"
   | "unchecked"
 
 /** One entry of the list from which `status`, `diagnose`, `top` and the page take the installation's health. */

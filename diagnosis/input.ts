@@ -39,6 +39,8 @@ export interface DiagnosisInput {
   readonly sessions?: readonly NodeSession[]
   /** The names of the BGPPeers whose address is each node's default gateway. */
   readonly gatewayPeers?: readonly string[]
+  /** The name of the Secret that has the password, by BGPPeer. */
+  readonly passwordSecrets?: ReadonlyMap<string, string>
   /** Validation errors of the current configuration. Empty if it is valid. */
   readonly configurationErrors: readonly string[]
   /** The finding that the last of those errors comes from, if only the metrics show a stale configuration. */

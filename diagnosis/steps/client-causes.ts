@@ -41,13 +41,18 @@ export function explainLostRequest(
 ): CauseExplanation {
   const [{ address }, mac] = [connection, getNeighborMac(input, connection)]
   const machine = describeMachine(input)
-  const entry = mac === "" ? "unresolved" : `${mac} (${findMacOwner(input, mac) ?? "no announcing node"})`
+  const owner = findMacOwner(input, mac)
+  const entry = mac === "" ? "unresolved" : `${mac} (${owner ?? "no announcing node"})`
+  const rival = {
+    text: `The host with MAC ${mac} has the address too, such as the API server, a router or a DHCP client. If so, take the address out of the pool`,
+  }
   return {
     cause: "client-requests-lost",
     explainedBy: ["troupe", "address", "announced", "found"],
     reason: `requests do not reach ${formatList(announcers)}`,
     evidence: mac === undefined ? [] : [`The ARP entry of ${machine} for ${address} is ${entry}.`],
     candidates: [
+      ...(mac && !announcers.includes(owner ?? "") ? [rival] : []),
       { text: `A route or neighbor entry of ${machine}, or of a router, is missing or wrong` },
       firewallBefore,
       { text: "The client is in another network, or its VPN is not connected" },

@@ -1,5 +1,6 @@
 import { reachableCondition } from "../../decisions/service-conditions.ts"
 import { listRecentClients } from "../client.ts"
+import { markProtocol } from "../client-path.ts"
 import type { ServiceCheck } from "../diagnosis.ts"
 import { getNeighborProtocol } from "../summary-line.ts"
 import type { DiagnosisInput } from "../input.ts"
@@ -17,7 +18,7 @@ import { findAttachedInterfaces, findSubnet, findAttachedSubnet } from "../subne
 import { listServiceAddresses, formatList, deduplicate, usesProtocol } from "../text.ts"
 import { findAddressConflict } from "./conflicts.ts"
 import { findInterfaceProblem } from "./interfaces.ts"
-import { explainNoLayer2 } from "./unannounced/layer2.ts"
+import { explainMissingInterface, explainNoLayer2 } from "./unannounced/layer2.ts"
 import { explainReportedLoss, type ResolutionAttempt, explainUnanswered } from "./unanswered.ts"
 
 /** Checks for each address that clients on its segment can resolve it by ARP or NDP. */
@@ -33,7 +34,7 @@ export function checkResolution(input: DiagnosisInput, { leader, resolvers }: Pr
     )
     if (leader === undefined || !usesProtocol(input, address, "layer2"))
       return [...missing, ...resolutions.flatMap((attempt) => checkBgpOnly(input, attempt))]
-    return [...missing, ...checkLayer2(input, leader, address, resolutions, missing.length > 0)]
+    return markProtocol("layer2", [...missing, ...checkLayer2(input, leader, address, resolutions, missing.length > 0)])
   })
 }
 
@@ -121,7 +122,7 @@ function checkBgpOnly(input: DiagnosisInput, resolution: ResolutionAttempt): rea
     ]
 
   const pool = input.pool?.name ?? ""
-  return [
+  return markProtocol("layer2", [
     buildFailedCheck(
       { address, client: subnet },
       {
@@ -140,10 +141,12 @@ function checkBgpOnly(input: DiagnosisInput, resolution: ResolutionAttempt): rea
         ],
         // If the pool already has an L2Advertisement, do not suggest adding one.
         // Explain instead why no node answers ARP or NDP.
-        ...(input.pool?.l2Advertisements.length ? explainNoLayer2(input, [...input.announced.verdicts.values()]) : {}),
+        ...(input.pool?.l2Advertisements.length
+          ? (explainMissingInterface(input) ?? explainNoLayer2(input, [...input.announced.verdicts.values()]))
+          : {}),
       },
     ),
-  ]
+  ])
 }
 
 /**

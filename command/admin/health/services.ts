@@ -5,6 +5,7 @@ import { findIgnoredRequests } from "../../../diagnosis/ignored.ts"
 import { formatList, listServiceAddresses } from "../../../diagnosis/text.ts"
 import type { DiagnosisIndex } from "../diagnose/diagnosis-index.ts"
 import type { DiagnosisInput } from "../../../diagnosis/input.ts"
+import { findLeftover } from "../../../diagnosis/steps/announced.ts"
 import { hasUnknownSessions, suggestMetricsAccess } from "../../../diagnosis/steps/metallb/reports.ts"
 import { findAbsence } from "../../../diagnosis/steps/troupe.ts"
 
@@ -43,8 +44,16 @@ export function findServiceFaults({ getInput }: DiagnosisIndex, keys: readonly S
       const kind = listServiceAddresses(input).length === 0 ? "service-waiting" : "service-broken"
       return [{ kind, result: "failed", service, line, reason, fix }, ...ignored]
     }
-    return state === "unknown" ? [...findDoubts(input), ...ignored] : ignored
+    return [...(state === "unknown" ? findDoubts(input) : []), ...findUnused(input), ...ignored]
   })
+}
+
+/** Only a probe can show that a client needs the advertisement. */
+function findUnused(input: DiagnosisInput): readonly ServiceFault[] {
+  const leftover = findLeftover(input)
+  if (leftover === undefined) return []
+  const [service, { message: reason, fix }] = [input.service.key, leftover]
+  return [{ kind: "advertisement-unused", result: "warning", service, line: `${service}: ${reason}`, reason, fix }]
 }
 
 /** Reports a Service whose announcement is only computed, or whose BGP sessions are unknown. */

@@ -278,17 +278,17 @@ test("the page gives the same warning for more idle Services than it can diagnos
   )
 })
 
-test("if an advertisement selects the Service, its protocol must work, even if the other one does", (t) => {
+test("without a client, an advertisement that has no node or no peer is a warning while the other protocol works", (t) => {
   const nowhere = { nodeSelectors: [{ matchLabels: { rack: "none" } }] }
   const others = { serviceSelectors: [{ matchLabels: { tier: "other" } }] }
   const judge = (layer2: JsonObject, bgp: JsonObject) => {
     const advertisements = [resource("L2Advertisement", "l2", layer2), resource("BGPAdvertisement", "bgp", bgp)]
     const { findings, diagnosis } = assess([...healthy, ...advertisements])
-    return [judgeFindings(findings).exitCode, diagnosis.cause, /but not by [^:]+/.exec(diagnosis.line)?.[0]]
+    return [judgeFindings(findings).exitCode, diagnosis.cause, /^.* has no effect/.exec(diagnosis.warnings.join())?.[0]]
   }
-  t.deepEqual(judge({}, { peers: ["missing"] }), [2, "no-bgp-peer", "but not by BGP"])
-  t.deepEqual(judge({}, nowhere), [2, "advertisement-for-no-node", "but not by BGP"])
-  t.deepEqual(judge(nowhere, {}), [2, "advertisement-for-no-node", "but not by layer 2"])
+  t.deepEqual(judge({}, { peers: ["missing"] }), [1, undefined, "BGPAdvertisement bgp has no effect"])
+  t.deepEqual(judge({}, nowhere), [1, undefined, "BGPAdvertisement bgp has no effect"])
+  t.deepEqual(judge(nowhere, {}), [1, undefined, "L2Advertisement l2 has no effect"])
   for (const [layer2, bgp] of [
     [{}, {}],
     [others, {}],

@@ -7,7 +7,7 @@ import { buildDiagnosisIndex } from "../../../command/admin/diagnose/diagnosis-i
 import { describeDiagnosis } from "../../../command/admin/diagnose/text.ts"
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
 import { diagnose } from "../../../diagnosis/diagnose.ts"
-import type { ClientConnection, DiagnosisInput, NetworkEvidence } from "../../../diagnosis/input.ts"
+import type { ClientConnection, DiagnosisInput, NetworkEvidence, NodeSession } from "../../../diagnosis/input.ts"
 import type {
   ObservationByProbe,
   ResolutionObservation,
@@ -1045,4 +1045,102 @@ test("a forbidden probe is not taken for a segment without other nodes", (t) => 
     t.regex(found.steps.find(({ step }) => step === "ingress")?.text ?? "", /forbidden/)
     t.notRegex(JSON.stringify(found), /no other node/)
   }
+})
+
+const nowhere = { nodeSelectors: [{ matchLabels: { rack: "none" } }] }
+const conflict = segment({ found: { byBroadcast: probeResult([reply(leader), foreignReply]) } })
+const downSessions = () =>
+  nodes.map((node) => ({
+    apiVersion: "troupe.dev/v1beta1",
+    kind: "BGPSessionState",
+    metadata: { name: node, namespace: installNamespace },
+    status: { node, peerName: "tor", peer: "192.0.2.1", bgpStatus: "Connect" },
+  }))
+const merge = (...all: readonly NetworkEvidence[]): NetworkEvidence => ({
+  kind: "probed",
+  observations: all.flatMap((network) => (network.kind === "probed" ? network.observations : [])),
+})
+/** Puts the client behind a router. */
+const fromAfar = (input: DiagnosisInput): DiagnosisInput => ({
+  ...input,
+  machine: { kind: "host", addresses: [`${clientSource.address}/28`] },
+})
+
+for (const [name, leftovers] of Object.entries({
+  "no BGPPeer": [resource("BGPAdvertisement", "copied")],
+  "a peer that does not exist": [resource("BGPAdvertisement", "copied", { peers: ["gone"] }), peer("tor")],
+  "a peer on no node": [resource("BGPAdvertisement", "copied"), peer("tor", nowhere)],
+  "no node": [resource("BGPAdvertisement", "copied", nowhere), peer("tor")],
+}))
+  test(`a BGPAdvertisement with ${name} is a warning for a layer 2 client, and hides no cause`, (t) => {
+    const known = knownOf([...layer2, ...leftovers])
+    const served = withClient(known, segment(), accepted, [answered], { mac: macOf(leader) })
+    for (const input of [served, fromAfar(served), { ...known, network: segment() }]) {
+      const { state, warnings } = diagnose(input)
+      t.is(state, "works")
+      t.regex(warnings.join(), /BGPAdvertisement copied has no effect, because /)
+    }
+    t.is(diagnose(withClient(known, conflict, silent, [])).cause, "address-used-by-another-host")
+    t.is(diagnose({ ...known, network: conflict }).cause, "address-used-by-another-host")
+  })
+
+test("a session that is down stays a fault, and does not explain the failure of a layer 2 client", (t) => {
+  const known = knownOf([...layer2, resource("BGPAdvertisement", "bgp"), peer("tor"), ...downSessions()])
+  t.is(diagnose(withClient(known, segment(), accepted, [answered])).cause, "bgp-session-down")
+  t.is(diagnose(withClient(known, conflict, silent, [])).cause, "address-used-by-another-host")
+  t.is(diagnose(withClient(known, segment(), silent, [])).cause, "client-requests-lost")
+  t.is(diagnose({ ...known, network: conflict }).cause, "address-used-by-another-host")
+})
+
+test("a router without the route does not explain the failure of a layer 2 client", (t) => {
+  const known = knownOf([...layer2, resource("BGPAdvertisement", "bgp"), peer("tor")])
+  const network = merge(segment(), byRouter(unreachable))
+  t.is(diagnose(withClient(known, network, silent, [])).cause, "client-requests-lost")
+})
+
+const elsewhere = interfaces(eth0({ addresses: ["10.0.0.2/24"] }))
+
+test("the missing protocol is the cause if the other one cannot reach the client", (t) => {
+  const withoutPeer = knownOf([...layer2, resource("BGPAdvertisement", "bgp")])
+  const outside = segment({ found: { isInSubnet: false }, interfaces: elsewhere, own: elsewhere })
+  t.is(diagnose(fromAfar(withClient(withoutPeer, outside, silent, []))).cause, "no-bgp-peer")
+
+  const withoutNode = knownOf([...routed, resource("L2Advertisement", "l2", nowhere)])
+  t.is(diagnose(withClient(withoutNode, byRouter(accepted), silent, [])).cause, "advertisement-for-no-node")
+})
+
+test("an L2Advertisement is a warning for a routed client, whether it has no node or its ARP is lost", (t) => {
+  const lost = segment({ found: { ...deaf, isInSubnet: false }, interfaces: elsewhere, own: elsewhere })
+  for (const [spec, network, warning] of [
+    [nowhere, merge(), /L2Advertisement l2 has no effect/],
+    [{}, lost, /clients come by BGP, but on layer 2 /],
+  ] as const) {
+    const known = knownOf([...routed, resource("L2Advertisement", "l2", spec)])
+    const served = diagnose(fromAfar(withClient(known, merge(network, byRouter(accepted)), accepted, [answered])))
+    t.is(served.state, "works", served.line)
+    t.regex(served.warnings.join(), warning)
+    const broken = fromAfar(withClient(known, merge(network, byRouter(unreachable)), silent, []))
+    t.is(diagnose(broken).cause, "router-has-no-route")
+  }
+})
+
+test("the candidates include a missing neighbor, an empty Secret and another host", (t) => {
+  const listCandidates = (input: DiagnosisInput) => diagnose(input).candidates.map(({ text }) => text)
+  const withSession = (session: Partial<NodeSession>, spec: JsonObject = {}): DiagnosisInput => {
+    const known = knownOf([...routed, peer("tor", spec), ...downSessions()])
+    return { ...known, sessions: (known.sessions ?? []).map((down) => ({ ...down, ...session })) }
+  }
+
+  t.regex(listCandidates(withSession({ failure: { kind: "refused" } })).join(), /no BGP neighbor/)
+
+  const timedOut = { failure: { kind: "other" }, authentication: "none" } as const
+  t.regex(listCandidates(withSession(timedOut)).join(), /only one side has a password/)
+  const passwordSecrets = new Map([["tor", "bgp"]])
+  t.deepEqual(withSession({}, { passwordSecret: { name: "bgp" } }).passwordSecrets, passwordSecrets)
+  t.regex(listCandidates({ ...withSession(timedOut), passwordSecrets })[0] ?? "", /Secret bgp is empty/)
+  t.notRegex(listCandidates({ ...withSession({ authentication: "md5" }), passwordSecrets }).join(), /is empty/)
+
+  const resolvedTo = (mac: string) => listCandidates(withClient(knownOf(layer2), segment(), silent, [], { mac }))
+  t.regex(resolvedTo(foreignReply.mac)[0] ?? "", /MAC 5a:0c:1e:77:90:b2 has the address too, such as the API server/)
+  t.notRegex(resolvedTo("").join(), /has the address too/)
 })
