@@ -14,7 +14,7 @@ const isCaller = (source: string) =>
  */
 export function findLogCallSites(file: string, code: string, sourceMap: string): [string, string][] {
   const payload = JSON.parse(sourceMap) as SourceMapPayload
-  if (!payload.sources.some(isCaller)) return []
+  if (!payload.sources.some((source) => isCaller(source ?? ""))) return []
   const map = new SourceMap(payload)
   return code.split("\n").flatMap((text, line) =>
     [...text.matchAll(logCall)].flatMap(({ index }): [string, string][] => {

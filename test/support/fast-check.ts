@@ -1,6 +1,7 @@
 // ava loads this module before each test file. It configures fast-check for the files that import it.
 import { readFileSync } from "node:fs"
 import ava from "ava"
+import type { PluginInstance } from "fast-check"
 import { seed } from "./seed.ts"
 
 /** Shrinking a large input can take minutes, and ava would time out without showing the counterexample. */
@@ -12,7 +13,7 @@ if (readFileSync(new URL(ava.meta.file), "utf8").includes('from "fast-check"')) 
   // Otherwise most generators stop at 10 items, whatever their `maxLength`.
   fc.configureGlobal({ defaultSizeToMaxWhenMaxSpecified: true, seed })
   // The clock starts at the first failure. `interruptAfterTimeLimit` would also cut short a slow test that has not failed.
-  fc.installGlobalPlugin(() => {
+  fc.installGlobalPlugin((): PluginInstance<unknown> => {
     let deadlineMs = Number.POSITIVE_INFINITY
     const observe = (result: unknown) => {
       const hasFailed = result !== null && !fc.PreconditionFailure.isFailure(result)
