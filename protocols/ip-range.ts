@@ -23,13 +23,17 @@ export function listPrefixes({ family, first, last }: AddressRange): Prefix[] {
 
 const log2 = (number: bigint): number => number.toString(2).length - 1
 
-/** Returns the length of the largest CIDR block within a range. */
+/**
+ * Returns the length of the largest CIDR block within a range. A block starts at a multiple of its size. So the ten addresses
+ * from .8 to .17 hold a block of eight (.8/29), but those from .1 to .10 hold only a block of four (.4/30).
+ */
 export function getShortestLength({ family, first, last }: AddressRange): number {
   const hostBits = log2(last - first + 1n)
   const size = 1n << BigInt(hostBits)
+  const alignedStart = ((first + size - 1n) / size) * size
+  const isFitting = alignedStart + size - 1n <= last
   // A block of half the size fits wherever the range starts.
-  const isFitting = ((first + size - 1n) / size) * size + size - 1n <= last
-  return getAddressBits(family) - hostBits + (isFitting ? 0 : 1)
+  return getAddressBits(family) - (isFitting ? hostBits : hostBits - 1)
 }
 
 /** Returns the first and last address of a prefix as integers. */

@@ -32,9 +32,18 @@ export const isChanging = (text: string): boolean => findChanging(text).length >
 /** Lists the changing commands of a page or a source file. `…` stands for a value that the code fills in. */
 export function readChanging(file: string): readonly string[] {
   const text = withLocalChart(fs.readFileSync(file, "utf8"))
-  if (!file.endsWith(".ts")) return findChanging(text)
-  const code = text.replaceAll(/^\s*(\/\/|\/?\*).*/gm, "")
-  return findChanging(
-    code.replaceAll(/\$\{(?:[^{}]|\{[^{}]*\})*\}/g, (value) => (isChanging(value) ? value.replaceAll('"', "`") : "…")),
-  )
+  return findChanging(file.endsWith(".ts") ? toProse(text) : text)
 }
+
+const commentLine = /^\s*(\/\/|\/?\*).*/gm
+/** A placeholder of a template literal. It may hold one more level of braces. */
+const placeholder = /\$\{(?:[^{}]|\{[^{}]*\})*\}/g
+
+/**
+ * Makes source code read like a page: `kubectl delete pod ${name}` becomes `kubectl delete pod …`. A placeholder that itself holds
+ * a command stays. Its double quotes become backticks, so that the command ends with its string.
+ */
+const toProse = (source: string): string =>
+  source
+    .replaceAll(commentLine, "")
+    .replaceAll(placeholder, (code) => (isChanging(code) ? code.replaceAll('"', "`") : "…"))

@@ -1,17 +1,17 @@
 // Causes the troubles of `docs/guides/troubleshooting.md` on a real cluster of two nodes that runs MetalLB.
 import { buildLayer2Pool, buildService } from "../../../command/lab/objects.ts"
 import type { Host } from "../../../command/lab/layout.ts"
-import { runProgram } from "../../../command/lab/run.ts"
-import { pollUntil } from "../../../command/lab/wait.ts"
-import { succeeds } from "../../dev-cluster/administrator.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { runShellOnHost } from "../../dev-cluster/stacked.ts"
 import { buildDemoDeployment } from "../../dev-cluster/troupe.ts"
 import type { Backend, Trouble } from "../../support/metallb/answers.ts"
 import { adapt, metallb, namespace } from "../cluster/metallb-source.ts"
+import { createWaits, selectPods } from "./waits.ts"
 
 /** Causes a trouble, waits until it has taken effect, calls `ask`, and ends the trouble. */
-type Cause = (ask: () => Promise<void>) => Promise<unknown>
+type Cause = (ask: () => Promise<unknown>) => Promise<unknown>
+type Causes = Record<Trouble, Cause>
+type Tools = ReturnType<typeof createTools>
 
 const [web, routed, dualV6] = ["192.0.2.200", "198.51.100.1", "[2001:db8:1::200]"]
 
@@ -28,9 +28,6 @@ const buildRoutedPool = (name: string, range: string) => [
   buildResource("IPAddressPool", name, { addresses: [range], autoAssign: false }),
   buildResource("BGPAdvertisement", name, { ipAddressPools: [name] }),
 ]
-
-const selectPods = (component: string) =>
-  `--selector=${metallb.isOld ? "app.kubernetes.io/" : ""}component=${component}`
 
 /** The DaemonSet that the ServiceLB of k3s would create for `web`. It selects no node. */
 const serviceLb = {
@@ -58,49 +55,27 @@ export const configuration = adapt([
 ])
 
 export function defineTroubles(cluster: DevCluster, backend: Backend) {
-  const { client, router, nodes } = cluster.layout
-  const system = (...args: string[]) => cluster.kubectl(["--namespace", namespace, ...args])
-  const waitFor = (what: string, isDone: () => Promise<boolean>) =>
-    pollUntil(`waiting for ${what}`, 150_000, isDone, 300)
-
-  const forget = () => runShellOnHost(client, "ip neigh flush all")
-  async function isServed(host: string) {
-    await forget()
-    const curl = ["curl", "-sf", "--http0.9", "--max-time", "1", "--noproxy", "*", `http://${host}/`]
-    return (await runProgram("ip", ["netns", "exec", client.namespace, ...curl])).code === 0
+  const tools = createTools(cluster, backend)
+  const causes: Causes = {
+    ...defineHarmless(tools),
+    ...defineClusterFaults(tools),
+    ...defineNetworkFaults(tools),
+    ...defineResourceFaults(tools),
   }
 
-  /** Requests take several paths, so this wants the same result four times. */
-  const waitForClient = (host: string, isUp: boolean) =>
-    waitFor(`${host} to be ${isUp ? "up" : "down"}`, async () =>
-      (await Promise.all([0, 1, 2, 3].map(() => isServed(host)))).every((result) => result === isUp),
-    )
+  async function waitForAll() {
+    for (const host of [web, routed, dualV6]) await tools.waitForClient(host, true)
+    await tools.waitForSessions(2)
+  }
+  return { causes, waitForAll }
+}
 
-  const waitForText = (pattern: RegExp, ...args: string[]) =>
-    waitFor(String(pattern), async () => pattern.test(await cluster.kubectl(["get", ...args])))
+const onAll = (hosts: readonly Host[], script: string) => Promise.all(hosts.map((host) => runShellOnHost(host, script)))
 
-  /** frr-k8s looks at its sessions only every two minutes, or when one of their objects changes. */
-  const waitForSessions = (count: number) =>
-    backend === "frr"
-      ? waitForMetrics(count > 0 ? /session_up{.*} 1/ : /session_up{.*} 0/, 7473)
-      : waitFor(`${count} established sessions`, async () => {
-          if (backend === "native") return true
-          await succeeds(system("annotate", "--overwrite", "bgpsessionstates", "--all", `look=${Date.now()}`))
-          return (await system("get", "bgpsessionstates")).split("Established").length === count + 1
-        })
-
-  /** Waits until the metrics of each of an old version's speakers match. */
-  const waitForMetrics = (pattern: RegExp, port = 7472) =>
-    waitFor(String(pattern), async () => {
-      const pods = await system("get", "pods", selectPods("speaker"), "--output=jsonpath={.items[*].metadata.name}")
-      const read = (pod: string) =>
-        system("get", `--raw=/api/v1/namespaces/${namespace}/pods/${pod}:${port}/proxy/metrics`)
-      return (await Promise.all(pods.split(" ").map(read))).every((text) => pattern.test(text))
-    })
-
-  const waitForEvent = (name: string, reason: string) =>
-    waitForText(/\S/, "events", "-oname", `--field-selector=involvedObject.name=${name},reason=${reason}`)
-
+/** Returns the waits, and the usual ways to cause a trouble. */
+function createTools(cluster: DevCluster, backend: Backend) {
+  const waits = createWaits(cluster, backend)
+  const { system, forget, waitForClient } = waits
   const patch = (object: string, spec: object) =>
     (object.startsWith("service/") ? (...args: string[]) => cluster.kubectl(args) : system)(
       "patch",
@@ -108,10 +83,7 @@ export function defineTroubles(cluster: DevCluster, backend: Backend) {
       "--type=merge",
       `--patch=${JSON.stringify({ spec })}`,
     )
-  const setPort = (name: string, targetPort: number) =>
-    patch(`service/${name}`, { ports: [{ name: "http", port: 80, targetPort }] })
-  const onAll = (hosts: readonly Host[], script: string) =>
-    Promise.all(hosts.map((host) => runShellOnHost(host, script)))
+  const asIs: Cause = (ask) => forget().then(ask)
 
   /** A trouble that takes `host` down, unless `isUp`. */
   const during =
@@ -152,35 +124,15 @@ export function defineTroubles(cluster: DevCluster, backend: Backend) {
       await cluster.kubectl(["delete", "events", "--field-selector=involvedObject.name=new"])
     }
 
-  const announced = () => waitForEvent("new", "nodeAssigned")
-  const asIs: Cause = (ask) => forget().then(ask)
-  const [label, taint] = [
-    "node.kubernetes.io/exclude-from-external-load-balancers",
-    "troupe.dev/drain:PreferNoSchedule",
-  ]
+  return { ...waits, cluster, patch, asIs, during, dropping, withService }
+}
 
-  /** After each change of a Service, MetalLB announces every 1.1 s for a while. That would overwrite a rival's reply. */
-  const waitForQuiet = () =>
-    waitFor("the last gratuitous ARP", async () => {
-      const capture = [
-        "timeout",
-        "2",
-        "tcpdump",
-        "--immediate-mode",
-        "-nc1",
-        "-ieth0",
-        `arp src ${web} and arp dst ${web}`,
-      ]
-      return (await runProgram("ip", ["netns", "exec", client.namespace, ...capture])).code === 124
-    })
+/** States in which the client is served. */
+function defineHarmless(tools: Tools) {
+  const { cluster, system, isServed, waitForClient, during, withService, asIs } = tools
+  const taint = "troupe.dev/drain:PreferNoSchedule"
 
-  const borrowing = (host: Host | undefined, isUp: boolean) => {
-    const run = (verb: string) => () => onAll(host ? [host] : [], `ip address ${verb} ${web}/32 dev eth0`)
-    return during(web, () => waitForQuiet().then(run("add")), run("delete"), isUp)
-  }
-  const setInterfaces = (interfaces: readonly string[] | null) => patch("l2advertisement/segment", { interfaces })
-
-  const causes: Record<Trouble, Cause> = {
+  return {
     healthy: asIs,
     "healthy-cached": (ask) => isServed(web).then(ask),
     "healthy-dual-stack": asIs,
@@ -202,6 +154,17 @@ export function defineTroubles(cluster: DevCluster, backend: Backend) {
       () => cluster.kubectl(["delete", "--namespace=kube-system", "daemonset/svclb-web"]),
       true,
     ),
+  } satisfies Partial<Causes>
+}
+
+/** Troubles with the nodes, the Service or the controller. */
+function defineClusterFaults(tools: Tools) {
+  const { system, forget, waitForEvent, patch, during, withService } = tools
+  const label = "node.kubernetes.io/exclude-from-external-load-balancers"
+  const setPort = (name: string, targetPort: number) =>
+    patch(`service/${name}`, { ports: [{ name: "http", port: 80, targetPort }] })
+
+  return {
     cordoned: during(
       web,
       () => system("cordon", "node-1", "node-2"),
@@ -233,19 +196,59 @@ export function defineTroubles(cluster: DevCluster, backend: Backend) {
       () => setPort("routed", 81),
       () => setPort("routed", 80),
     ),
-    "arp-blocked": dropping(web, [cluster.layout.switch], "bridge", `arp daddr ip ${web}`),
-    "ndp-blocked": dropping(dualV6, [cluster.layout.switch], "bridge", "ip6 daddr ff02::1:ff00:200"),
-    "node-drops": dropping(web, nodes, "inet", `ct original ip daddr ${web}`),
-    "replies-lost": dropping(web, [cluster.layout.switch], "bridge", `ip saddr ${web}`),
-    "one-pod-fails": dropping(web, nodes.slice(0, 1), "inet", "ip daddr 10.244.1.0/24 tcp dport 80", true),
     "source-ranges": during(
       web,
       () => patch("service/web", { loadBalancerSourceRanges: ["203.0.113.0/24"] }),
       () => patch("service/web", { loadBalancerSourceRanges: null }),
     ),
+    async "no-controller"(ask) {
+      await system("scale", `deployment/${metallb.isOld ? "lb-metallb-" : ""}controller`, "--replicas=0")
+      await system("wait", "--for=delete", "pods", selectPods("controller"))
+      await withService([], forget)(ask)
+    },
+  } satisfies Partial<Causes>
+}
+
+/** Packets that are lost, or answered by the wrong host. */
+function defineNetworkFaults(tools: Tools) {
+  const { cluster, forget, waitForText, waitForMetrics, waitForQuiet, during, dropping } = tools
+  const { router, nodes } = cluster.layout
+  const borrowing = (host: Host | undefined, isUp: boolean) => {
+    const run = (verb: string) => () => onAll(host ? [host] : [], `ip address ${verb} ${web}/32 dev eth0`)
+    return during(web, () => waitForQuiet(web).then(run("add")), run("delete"), isUp)
+  }
+
+  return {
+    "arp-blocked": dropping(web, [cluster.layout.switch], "bridge", `arp daddr ip ${web}`),
+    "ndp-blocked": dropping(dualV6, [cluster.layout.switch], "bridge", "ip6 daddr ff02::1:ff00:200"),
+    "node-drops": dropping(web, nodes, "inet", `ct original ip daddr ${web}`),
+    "replies-lost": dropping(web, [cluster.layout.switch], "bridge", `ip saddr ${web}`),
+    "one-pod-fails": dropping(web, nodes.slice(0, 1), "inet", "ip daddr 10.244.1.0/24 tcp dport 80", true),
     // A kernel answers before a speaker does.
     "other-host": borrowing(router, false),
     "other-node": borrowing(nodes[0], true),
+    "router-drops": dropping(routed, [router], "inet", `ip daddr ${routed}`),
+    async "gossip-blocked"(ask) {
+      const rule = "meta l4proto { tcp, udp } th dport 7946"
+      const askLater = () =>
+        (metallb.isOld
+          ? waitForMetrics(/"layer2",service="default\/web"/)
+          : waitForText(/node-1/, "servicel2statuses", "-A", "-lmetallb.io/service-name=web")
+        )
+          .then(forget)
+          .then(ask)
+      await dropping(web, [cluster.layout.switch], "bridge", rule, true)(askLater)
+    },
+  } satisfies Partial<Causes>
+}
+
+/** Mistakes in MetalLB's resources. */
+function defineResourceFaults(tools: Tools) {
+  const { waitForText, waitForSessions, waitForMetrics, waitForEvent, patch, during, withService, asIs } = tools
+  const announced = () => waitForEvent("new", "nodeAssigned")
+  const setInterfaces = (interfaces: readonly string[] | null) => patch("l2advertisement/segment", { interfaces })
+
+  return {
     "old-interface": during(
       web,
       () => setInterfaces(["eth7"]).then(() => waitForEvent("web", "announceFailed")),
@@ -284,34 +287,11 @@ export function defineTroubles(cluster: DevCluster, backend: Backend) {
           metallb.isOld ? waitForMetrics(/stale_bool 1/) : waitForText(/Invalid/, "configurationstates", "-A"),
         ),
     ),
-    "router-drops": dropping(routed, [router], "inet", `ip daddr ${routed}`),
     "bgp-down": during(
       routed,
       () => patch("bgppeer/router", { peerASN: 64999 }).then(() => waitForSessions(0)),
       () => patch("bgppeer/router", { peerASN: 64513 }),
     ),
     "bgp-mended": asIs,
-    async "gossip-blocked"(ask) {
-      const rule = "meta l4proto { tcp, udp } th dport 7946"
-      const askLater = () =>
-        (metallb.isOld
-          ? waitForMetrics(/"layer2",service="default\/web"/)
-          : waitForText(/node-1/, "servicel2statuses", "-A", "-lmetallb.io/service-name=web")
-        )
-          .then(forget)
-          .then(ask)
-      await dropping(web, [cluster.layout.switch], "bridge", rule, true)(askLater)
-    },
-    async "no-controller"(ask) {
-      await system("scale", `deployment/${metallb.isOld ? "lb-metallb-" : ""}controller`, "--replicas=0")
-      await system("wait", "--for=delete", "pods", selectPods("controller"))
-      await withService([], forget)(ask)
-    },
-  }
-
-  async function waitForAll() {
-    for (const host of [web, routed, dualV6]) await waitForClient(host, true)
-    await waitForSessions(2)
-  }
-  return { causes, waitForAll }
+  } satisfies Partial<Causes>
 }

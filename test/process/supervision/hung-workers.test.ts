@@ -3,14 +3,15 @@ import type { Actor } from "../../../supervision/actor.ts"
 import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import { startActorSystem } from "../../../supervision/system.ts"
 import { memoryLog } from "../../support/kubernetes/client/fake-api.ts"
+import { createSlots, slot } from "../../support/supervision/threads/slots.ts"
 import { until } from "../../support/until.ts"
 import { expectCrashes } from "../../support/crashes.ts"
 
 expectCrashes(/^the worker thread /)
 
 test("workers that hang while loading do not pile up, and the thread restarts when they exit", async (t) => {
-  const config = new Int32Array(new SharedArrayBuffer(12))
-  const workers = () => Atomics.load(config, 0)
+  const config = createSlots()
+  const workers = () => Atomics.load(config, slot.workers)
   const { timers } = createRealEnvironment()
   const environment = createRealEnvironment({
     timers: { ...timers, after: (ms, run) => timers.after(ms / 100, run) },
@@ -38,14 +39,14 @@ test("workers that hang while loading do not pile up, and the thread restarts wh
   await until(() => workers() >= (isWaiting() ? 2 : 3), "the restarts to pause")
   t.is(workers(), 2)
 
-  Atomics.store(config, 1, 1)
-  Atomics.notify(config, 1)
+  Atomics.store(config, slot.mayStart, 1)
+  Atomics.notify(config, slot.mayStart)
   await until(() => workers() > 2, "a new worker")
-  t.is(Atomics.load(config, 2), 0, "a worker that was given up must not touch its successor's sockets")
+  t.is(Atomics.load(config, slot.lateStarts), 0, "a worker that was given up must not touch its successor's sockets")
 })
 
 test.serial("a worker that gets ready and exits while its parent is busy is restarted", async (t) => {
-  const config = new Int32Array(new SharedArrayBuffer(12))
+  const config = createSlots()
   const system = startActorSystem({ name: "test", environment: createRealEnvironment(), log: memoryLog() })
   t.teardown(() => system.stop())
   const parent: Actor<undefined, undefined, never> = {
@@ -57,11 +58,11 @@ test.serial("a worker that gets ready and exits while its parent is busy is rest
     receive: (state) => state,
   }
   system.spawn({ id: "parent", actor: parent, config: undefined })
-  await until(() => Atomics.load(config, 0) > 0, "a worker")
-  Atomics.store(config, 1, 1)
-  Atomics.notify(config, 1)
-  t.not(Atomics.wait(config, 2, 0, 30_000), "timed-out")
+  await until(() => Atomics.load(config, slot.workers) > 0, "a worker")
+  Atomics.store(config, slot.mayStart, 1)
+  Atomics.notify(config, slot.mayStart)
+  t.not(Atomics.wait(config, slot.hasExited, 0, 30_000), "timed-out")
   // The thread needs a moment to end.
-  Atomics.wait(config, 2, 1, 300)
-  await until(() => Atomics.load(config, 0) > 1, "a new worker")
+  Atomics.wait(config, slot.hasExited, 1, 300)
+  await until(() => Atomics.load(config, slot.workers) > 1, "a new worker")
 })

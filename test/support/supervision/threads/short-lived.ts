@@ -1,12 +1,12 @@
-// The first worker exits just after it has reported ready. The first number counts the workers, the second lets them
-// start, and the third marks the exit.
+// The first worker exits just after it has reported ready.
 import { workerData } from "node:worker_threads"
 import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import { serveThread } from "../../../../supervision/thread.ts"
+import { slot } from "./slots.ts"
 
 const shared = (workerData as { config: Int32Array }).config
-const isFirst = Atomics.add(shared, 0, 1) === 0
-Atomics.wait(shared, 1, 0)
+const isFirst = Atomics.add(shared, slot.workers, 1) === 0
+Atomics.wait(shared, slot.mayStart, 0)
 const silent = () => {}
 serveThread(
   { kind: "short-lived", start: () => undefined, receive: (state) => state },
@@ -17,7 +17,7 @@ serveThread(
 )
 if (isFirst)
   setTimeout(() => {
-    Atomics.store(shared, 2, 1)
-    Atomics.notify(shared, 2)
+    Atomics.store(shared, slot.hasExited, 1)
+    Atomics.notify(shared, slot.hasExited)
     process.exit(1)
   }, 20)
