@@ -53,70 +53,82 @@ const maxObjects = 100_000
 export function parseManifests(sources: readonly ManifestSource[]): ParsedManifests {
   const manifests: Manifest[] = []
   const errors: FileError[] = []
-  for (const source of sources) parseSource(source, manifests, errors)
+  for (const { name: file, text } of sources)
+    for (const document of readDocuments(text)) {
+      if (manifests.length >= maxObjects) {
+        const tooMany = `the input has more than ${maxObjects} objects, so the rest is ignored`
+        errors.push({ file, line: document.findLine(""), text: tooMany })
+        break
+      }
+
+      for (const entry of listObjects(file, document))
+        if ("error" in entry) errors.push({ file, line: entry.findLine(""), text: entry.error })
+        else manifests.push({ file, object: entry.value, findLine: entry.findLine })
+    }
   return { manifests, errors }
 }
 
 type LineFinder = (path: string) => number
 
-function parseSource({ name: file, text }: ManifestSource, manifests: Manifest[], errors: FileError[]): void {
-  const add = (value: unknown, findLine: LineFinder) => {
-    if (isJsonPatch(value)) errors.push({ file, line: findLine(""), text: patchDocumentMessage })
-    else if (isObject(value) && /(^|[/\\])kustomization\.ya?ml$/.test(file))
-      manifests.push({
-        file,
-        object: { apiVersion: "kustomize.config.k8s.io/v1beta1", kind: "Kustomization", ...value },
-        findLine,
-      })
-    else if (manifests.length < maxObjects) addObject(file, value, findLine, manifests, errors)
-    else if (manifests.length === maxObjects && errors.at(-1)?.file !== file)
-      errors.push({
-        file,
-        line: findLine(""),
-        text: `the input has more than ${maxObjects} objects, so the rest is ignored`,
-      })
-  }
+/** A document or an item of a List: its value, or why it has none. */
+type Entry<Value> = { readonly findLine: LineFinder } & ({ readonly value: Value } | { readonly error: string })
 
+/** Returns the documents of a JSON or YAML text, without the empty ones. */
+function readDocuments(text: string): readonly Entry<unknown>[] {
   // Large JSON dumps are parsed natively. The slower YAML parser runs only when a line number is needed.
   const json = /^\s*[{[]/.test(text) ? parseJson(text) : undefined
   if (json !== undefined) {
     let findLine: LineFinder | undefined
-    return add(json, (path) => (findLine ??= createJsonLineFinder(text))(path))
+    return [{ value: json, findLine: (path) => (findLine ??= createJsonLineFinder(text))(path) }]
   }
 
+  // A template variable such as `${NAME}` can be a YAML syntax error, which `$(NAME)` is not.
+  const asWritten = parseYaml(text)
+  const withoutBraces = text.replaceAll(/\$\{(\w[^{}\n]{0,200})\}/g, (_, inner: string) => `$(${inner})`)
+  const needsRetry = withoutBraces !== text && asWritten.documents.some(({ errors }) => errors.length > 0)
+  const parsed = needsRetry ? parseYaml(withoutBraces) : asWritten
+  return parsed.documents.flatMap((document) => readYamlDocument(document, parsed))
+}
+
+interface ParsedYaml {
+  readonly text: string
+  readonly counter: LineCounter
+  readonly documents: readonly Document.Parsed[]
+}
+
+function parseYaml(text: string): ParsedYaml {
   const counter = new LineCounter()
   // Omit source excerpts from errors, because they may contain a password.
   const documents = parseAllDocuments(text, { lineCounter: counter, prettyErrors: false, merge: true, customTags })
-  // A template variable such as `${NAME}` can be a YAML syntax error. Prepare a copy that uses `$(NAME)` instead.
-  const withoutBraces = text.replaceAll(/\$\{(\w[^{}\n]{0,200})\}/g, (_, inner: string) => `$(${inner})`)
-  if (withoutBraces !== text && documents.some(({ errors }) => errors.length > 0))
-    return parseSource({ name: file, text: withoutBraces }, manifests, errors)
+  return { text, counter, documents }
+}
 
-  for (const document of Array.isArray(documents) ? documents : []) {
-    const [syntaxError] = document.errors
-    const templateAt = text.indexOf("{{", document.range[0])
-    if (templateAt >= 0 && templateAt < document.range[2] && (syntaxError || hasMapAsKey(document))) {
-      errors.push({ file, line: counter.linePos(templateAt).line, text: templateDocumentMessage })
-      continue
-    }
+function readYamlDocument(document: Document.Parsed, { text, counter }: ParsedYaml): readonly Entry<unknown>[] {
+  const failAt = (offset: number, error: string) => [{ error, findLine: () => counter.linePos(offset).line }]
+  const [syntaxError] = document.errors
+  const templateAt = text.indexOf("{{", document.range[0])
+  if (templateAt >= 0 && templateAt < document.range[2] && (syntaxError || hasMapAsKey(document)))
+    return failAt(templateAt, templateDocumentMessage)
+  if (syntaxError) return failAt(syntaxError.pos[0], `not YAML: ${getFirstLine(syntaxError.message)}`)
 
-    if (syntaxError) {
-      errors.push({
-        file,
-        line: counter.linePos(syntaxError.pos[0]).line,
-        text: `not YAML: ${getFirstLine(syntaxError.message)}`,
-      })
-      continue
-    }
-
-    const findLine = createLineFinder(document, counter)
-    try {
-      const value: unknown = document.toJS({ maxAliasCount: 1000 })
-      if (value !== null && value !== undefined) add(value, findLine)
-    } catch {
-      errors.push({ file, line: findLine(""), text: "too many YAML aliases" })
-    }
+  const findLine = createLineFinder(document, counter)
+  try {
+    const value: unknown = document.toJS({ maxAliasCount: 1000 })
+    return value === null || value === undefined ? [] : [{ value, findLine }]
+  } catch {
+    return [{ error: "too many YAML aliases", findLine }]
   }
+}
+
+/** Returns the Kubernetes objects of a document. */
+function listObjects(file: string, document: Entry<unknown>): readonly Entry<JsonObject>[] {
+  if ("error" in document) return [document]
+  const { value, findLine } = document
+  if (isJsonPatch(value)) return [{ error: patchDocumentMessage, findLine }]
+  // A kustomization may omit its `apiVersion` and `kind`.
+  if (isObject(value) && /(^|[/\\])kustomization\.ya?ml$/.test(file))
+    return [{ value: { apiVersion: "kustomize.config.k8s.io/v1beta1", kind: "Kustomization", ...value }, findLine }]
+  return flattenLists(value, findLine)
 }
 
 /** Returns true if a map has a map as a key. That is how YAML reads the template expression `{{ name }}`. */
@@ -142,29 +154,20 @@ const customTags = (tags: Tags): Tags => [
   ...tags,
 ]
 
-function addObject(
-  file: string,
-  value: unknown,
-  findLine: LineFinder,
-  manifests: Manifest[],
-  errors: FileError[],
-): void {
-  const addError = (text: string) => void errors.push({ file, line: findLine(""), text })
-  if (!isObject(value)) return addError("the document is not a Kubernetes object")
+function flattenLists(value: unknown, findLine: LineFinder): readonly Entry<JsonObject>[] {
+  const fail = (error: string) => [{ error, findLine }]
+  if (!isObject(value)) return fail("the document is not a Kubernetes object")
   const { apiVersion, kind, items } = value
-  if (typeof kind !== "string" || kind === "") return addError("the object has no kind")
-  if (typeof apiVersion !== "string" || apiVersion === "") return addError(`the ${kind} has no apiVersion`)
+  if (typeof kind !== "string" || kind === "") return fail("the object has no kind")
+  if (typeof apiVersion !== "string" || apiVersion === "") return fail(`the ${kind} has no apiVersion`)
+  if (!kind.endsWith("List") || !Array.isArray(items)) return [{ value, findLine }]
 
-  if (kind.endsWith("List") && Array.isArray(items)) {
-    for (const [index, item] of items.entries()) {
-      // The items of a typed list, such as a ServiceList, may omit `kind` and `apiVersion`. Derive both from the list.
-      const whole =
-        isObject(item) && kind !== "List" ? { apiVersion, kind: kind.slice(0, -"List".length), ...item } : item
-      addObject(file, whole, (path) => findLine(`items[${index}]${path === "" ? "" : `.${path}`}`), manifests, errors)
-    }
-    return
-  }
-  manifests.push({ file, object: value, findLine })
+  return items.flatMap((item, index) => {
+    // The items of a typed list, such as a ServiceList, may omit `kind` and `apiVersion`. Derive both from the list.
+    const whole =
+      isObject(item) && kind !== "List" ? { apiVersion, kind: kind.slice(0, -"List".length), ...item } : item
+    return flattenLists(whole, (path) => findLine(`items[${index}]${path === "" ? "" : `.${path}`}`))
+  })
 }
 
 function createJsonLineFinder(text: string): LineFinder {
