@@ -8,7 +8,7 @@ import {
   type HistoryResponse,
   filterByService,
 } from "../../admin/history.ts"
-import type { Daemon, FoundDaemons } from "../../admin/connect/daemons.ts"
+import { type Daemon, type FoundDaemons, OnlyMetallbError } from "../../admin/connect/daemons.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { estimatePoolExhaustionMs } from "./forecast.ts"
 import type { Timeline, ViewModel, BgpSessionHistory } from "./view-model.ts"
@@ -68,7 +68,13 @@ export function watchHistory(
   }
 
   async function discover(): Promise<void> {
-    const found = await find().catch((thrown: Error): FoundDaemons => ({ daemons: [], missing: [thrown.message] }))
+    const found = await find().catch((thrown: Error): FoundDaemons => {
+      const isMetallb = thrown instanceof OnlyMetallbError
+      return {
+        daemons: [],
+        missing: [isMetallb ? "This cluster runs MetalLB, which keeps no history." : thrown.message],
+      }
+    })
     if (stopped.signal.aborted) return
     missing = found.missing
     scheduleDiscovery(found.daemons.length === 0 ? discoveryRetryMs : discoveryIntervalMs)

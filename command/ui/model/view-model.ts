@@ -10,6 +10,8 @@ export interface ViewModel {
   readonly pools: readonly PoolModel[]
   readonly routers: readonly RouterModel[]
   readonly sessions: readonly SessionModel[]
+  /** Set if `sessions` is incomplete, because MetalLB writes no BGPSessionStates, or the user may not read them. */
+  readonly sessionsUnknown?: true
   readonly health: ClusterHealth
   /** The faults that the user can inject from the dashboard. Present only in `troupe lab`. */
   readonly experiments?: readonly InjectableFault[]

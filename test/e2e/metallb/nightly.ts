@@ -1,8 +1,9 @@
 // Runs `troupe diagnose` against MetalLB's own programs and manifests, with frr-k8s and with its native BGP. A version before
 // 0.16 comes from its chart, with the FRR sidecar. test/README.md explains the variables.
 // Names select backends and steps. `--record` renews the recordings of the quick tests.
+// With TROUPE_WRITE_DOCS=1, the step `dashboard` renews the picture of the README.
 //
-//     node bin/with-node.mjs test/e2e/metallb/nightly.ts [--record] [frr-k8s] [native] [TROUBLE…] [commands] [mixed]
+//     node bin/with-node.mjs test/e2e/metallb/nightly.ts [--record] [frr-k8s] [native] [TROUBLE…] [dashboard] [commands] [mixed]
 
 import assert from "node:assert/strict"
 import fs from "node:fs"
@@ -37,6 +38,7 @@ import {
 } from "../../support/metallb/answers.ts"
 import { writeRecording } from "../../support/metallb/recording.ts"
 import { importMetallbImages, setOwnFrr } from "../cluster/metallb-images.ts"
+import { checkDashboard } from "./dashboard.ts"
 import { configuration, defineTroubles } from "./troubles.ts"
 import { adapt, metallb, namespace, readManifest, releaseName } from "../cluster/metallb-source.ts"
 import { hasTrait } from "../../../command/admin/metallb/versions.ts"
@@ -44,7 +46,7 @@ import { hasTrait } from "../../../command/admin/metallb/versions.ts"
 const words = process.argv.slice(2)
 const isSelected = (name: string, all: readonly string[]) =>
   words.includes(name) || !words.some((word) => all.includes(word))
-const steps = [...Object.keys(answers), "commands", "mixed"]
+const steps = [...Object.keys(answers), "dashboard", "commands", "mixed"]
 const directory = fs.mkdtempSync(`${os.tmpdir()}/troupe-metallb-`)
 const failures: string[] = []
 
@@ -261,6 +263,8 @@ for (const backend of backends.filter((name) => (name === "frr") === metallb.isO
     await writeKubeconfigs()
     const { causes, waitForAll } = defineTroubles(cluster, backend)
     await waitForAll()
+    if (backend === "native" && isSelected("dashboard", steps))
+      await check("dashboard", () => causes["pool-full"](() => causes["no-endpoints"](() => checkDashboard(cluster))))
     for (const trouble of listTroubles(backend)) {
       // The troubles from here on leave traces in the whole cluster's health.
       if (trouble === "invalid-configuration" && isSelected("commands", steps)) await waitForAll().then(checkCommands)

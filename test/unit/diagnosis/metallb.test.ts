@@ -114,11 +114,12 @@ test("top and the page find no problem in a healthy cluster", (t) => {
       answering: new Map(),
       subnets: new Map(),
     }
-    const { health, nodes, services } = buildViewModel(objects, {
+    const { health, nodes, services, sessionsUnknown } = buildViewModel(objects, {
       ...options,
       health: omitUndefined({ metallbReports }),
     })
     t.deepEqual(health.problems, [])
+    t.true(sessionsUnknown)
     t.deepEqual(services.map(getServiceStatus), ["Announced", backend === "frr" ? "Unknown" : "Announced", "Announced"])
     t.notRegex(JSON.stringify(nodes), /taint/)
   }

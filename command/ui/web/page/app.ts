@@ -80,10 +80,10 @@ export function App() {
   `
 }
 
-function formatViewCount(view: string, { services, pools, sessions }: ViewModel): string {
+function formatViewCount(view: string, { services, pools, sessions, sessionsUnknown }: ViewModel): string {
   if (view === "services") return services.length.toLocaleString("en")
   if (view === "pools") return String(pools.length)
-  if (view === "sessions") return sessions.length.toLocaleString("en")
+  if (view === "sessions" && !sessionsUnknown) return sessions.length.toLocaleString("en")
   return ""
 }
 

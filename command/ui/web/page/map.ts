@@ -24,7 +24,7 @@ const maxListed = 12
 
 /** Shows routers, nodes, their addresses, and the BGP sessions between them. */
 export function MapView({ model, order = [], report, view, selected, highlighted }: MapProps) {
-  const { nodes, services, routers, sessions, experiments = [] } = model
+  const { nodes, services, routers, sessions, sessionsUnknown, experiments = [] } = model
   const isLarge = nodes.length > maxCards.nodes || routers.length > maxCards.routers
   const focus: ServiceFocus = {
     view,
@@ -74,7 +74,7 @@ export function MapView({ model, order = [], report, view, selected, highlighted
       ${
         routers.length > 0 &&
         html`<section class="routers" aria-label="Routers">
-          ${routers.map((router) => html`<${RouterCard} key=${router.name} ...${{ router, sessions, services }} focus=${isLarge ? { ...focus, selected: undefined } : focus} />`)}
+          ${routers.map((router) => html`<${RouterCard} key=${router.name} ...${{ router, sessions, sessionsUnknown, services }} focus=${isLarge ? { ...focus, selected: undefined } : focus} />`)}
         </section>`
       }
       ${isLarge ? [renderSegments(left, "left"), renderSegments(right, "right")] : renderSegments(nodes)}

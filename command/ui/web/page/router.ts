@@ -7,24 +7,33 @@ interface RouterProps {
   readonly router: RouterModel
   /** The sessions of all routers. */
   readonly sessions: readonly SessionModel[]
+  readonly sessionsUnknown: boolean | undefined
   readonly services: readonly ServiceModel[]
   readonly focus: ServiceFocus
 }
 
 /** Shows a BGP router and the Service addresses that nodes announce to it. */
-export function RouterCard({ router: { name, address, asn }, sessions, services, focus }: RouterProps) {
+export function RouterCard({
+  router: { name, address, asn },
+  sessions,
+  sessionsUnknown,
+  services,
+  focus,
+}: RouterProps) {
   const own = sessions.filter(({ router }) => router === name)
   const connected = new Set(own.flatMap((session) => (session.up ? session.node : [])))
   const up = connected.size
-  const severity = own.length === 0 ? "idle" : up === own.length ? "good" : up > 0 ? "warn" : "bad"
+  const severity = sessionsUnknown || own.length === 0 ? "idle" : up === own.length ? "good" : up > 0 ? "warn" : "bad"
   const routed = services.filter(
-    ({ bgp, routers }) => routers?.includes(name) !== false && bgp.some((node) => connected.has(node)),
+    ({ bgp, routers }) =>
+      routers?.includes(name) !== false && bgp.some((node) => sessionsUnknown || connected.has(node)),
   )
+  const summary = sessionsUnknown ? "BGP sessions unknown" : `${up} of ${formatCount(own.length, "BGP session")} up`
   return html`
     <article class=${`card router ${severity}`} data-router=${name}>
       <h3><i class=${`mark ${severity}`}></i>${name}</h3>
       <p class="muted session"><span class="mono">${address}</span><span>AS ${asn}</span></p>
-      <p class=${`session ${severity}`}>${up} of ${formatCount(own.length, "BGP session")} up</p>
+      <p class=${`session ${severity}`}>${summary}</p>
       <${AddressChips} services=${routed} focus=${focus} protocol="BGP" owner=${name} />
     </article>
   `

@@ -8,10 +8,12 @@ import { formatTimeSpan } from "./format.ts"
 const shownMs = 86_400_000
 
 /** Lists BGP and BFD sessions by router. Sessions that are down come first. */
-export function SessionsView({ model: { sessions, routers } }: { readonly model: ViewModel }) {
+export function SessionsView({ model: { sessions, sessionsUnknown, routers } }: { readonly model: ViewModel }) {
   const nowMs = useNow()
   const { answer: histories } = useRequest<readonly BgpSessionHistory[]>("sessions-past", { everyMs: 5_000 })
   if (routers.length === 0) return html`<p class="empty">No BGP peers to show.</p>`
+  if (sessionsUnknown && sessions.length === 0)
+    return html`<p class="empty">The BGP sessions are unknown. This view needs Troupe's speakers, and the permission to list their BGPSessionStates.</p>`
 
   const countDown = (name: string) => sessions.filter(({ router, up }) => router === name && !up).length
   const findHistory = ({ node, router }: SessionModel) =>
