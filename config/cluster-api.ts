@@ -288,18 +288,26 @@ export interface DesiredSessionStates {
   readonly sessions: ReadonlyMap<string, SessionState>
 }
 
+/** What is wrong with a BGP session. The speaker's report, the BGPSessionState and the command all have these fields. */
+export interface SessionFaults {
+  /** Human-readable reason for the last failure. */
+  readonly lastError?: string
+  /** Absent while the session is established, and before its first attempt has ended. */
+  readonly failure?: SessionFailure
+  /** Absent or empty if the session carries both families, or is down. */
+  readonly blockedFamilies?: readonly BlockedFamily[]
+  /** Why a new speaker would not open the same session. The `peers` actor adds it, for all backends. */
+  readonly restartRisk?: string
+}
+
 /** The status of a BGPSessionState. */
-export interface SessionState {
+export interface SessionState extends SessionFaults {
   /** The peer's address, or the interface name for an unnumbered peer. */
   readonly peer: string
   readonly vrf?: string
   readonly resolved?: ResolvedFields
-  readonly restartRisk?: string
   readonly bgpStatus: "Idle" | "Connect" | "Active" | "OpenSent" | "OpenConfirm" | "Established"
   readonly bfdStatus: "up" | "down" | "init" | "adminDown" | "N/A"
   /** When the session was established, in Unix milliseconds. Absent unless it is established now. */
   readonly establishedSinceMs?: number
-  readonly lastError?: string
-  readonly failure?: SessionFailure
-  readonly blockedFamilies?: readonly BlockedFamily[]
 }

@@ -1,10 +1,10 @@
+import type { SessionFaults } from "../config/cluster-api.ts"
 import type { HostBitsCidr } from "../config/host-bits.ts"
 import type { BgpMode } from "../config/modes.ts"
 import type { AllocationVerdict } from "../decisions/allocation/outcome.ts"
 import type { ServiceVerdict } from "../decisions/announcement/service.ts"
 import type { EndpointSliceEntry, ParsedNode, ParsedService } from "../config/objects.ts"
 import type { Pool } from "../config/snapshot.ts"
-import type { BlockedFamily } from "../protocols/bgp/failure.ts"
 import type { Ip } from "../protocols/ip.ts"
 import type { HealthFinding } from "./health-finding.ts"
 import type { ConnectionAttempt, Observations, ServicePort, ObservedBgpSession } from "./observations.ts"
@@ -197,17 +197,22 @@ export interface ServiceAnnouncers {
   readonly verdicts: ReadonlyMap<string, ServiceVerdict>
 }
 
-/** One BGP session of a node. Some fields are optional, because they are unknown if the source is a BGPSessionState object. */
+/**
+ * What the command knows of a BGP session on a node: from the speaker's status, a BGPSessionState or MetalLB's reports.
+ * Only the speaker knows all fields.
+ */
 export type NodeSession = {
   readonly node: string
   /** The node's time, in Unix milliseconds, if its speaker responded. */
   readonly nowMs?: number
-  readonly blockedFamilies?: readonly BlockedFamily[]
+  /** The state of BFD, such as `up`. Absent if the session has no BFD. */
+  readonly bfd?: string
   /** True if BFD runs without the router's Echo packets, because they did not return to it. */
   readonly refusesEcho?: true
   /** The state in MetalLB's words, such as `Active`. Absent for Troupe's sessions. */
   readonly metallbState?: string
-} & Pick<ObservedBgpSession, "peer" | "address" | "state"> &
+} & SessionFaults &
+  Pick<ObservedBgpSession, "peer" | "address" | "state"> &
   Partial<ObservedBgpSession>
 
 /** A recent event from the daemons' history that affected clients of the Service. */

@@ -1,4 +1,5 @@
 import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
+import type { NodeSession } from "../../../diagnosis/input.ts"
 import { compileUsable } from "../../../config/compile.ts"
 import { deduplicate } from "../../../diagnosis/text.ts"
 import { checkSources, listSources } from "../address-sources.ts"
@@ -16,7 +17,7 @@ import {
   type RestartCost,
 } from "./configuration.ts"
 import { type PodHealth, readPodHealth, selectWorkloads } from "./pods.ts"
-import { checkSessions, checkSpeakers, type SessionHealth, type SpeakerAnswers } from "./speakers.ts"
+import { checkSessions, checkSpeakers, type SpeakerAnswers } from "./speakers.ts"
 
 export interface InstallationHealth extends Pick<Installation, "running" | "controller"> {
   readonly findings: readonly HealthFinding[]
@@ -29,7 +30,7 @@ export function assessInstallation(
   state: ClusterState,
   view: BalancerView,
   listKind: Installation["listKind"],
-  sessions: readonly SessionHealth[],
+  sessions: readonly NodeSession[],
 ): InstallationHealth {
   const cluster = view.forSpeakers
   const installation = readInstallation(state, cluster, listKind)
@@ -152,7 +153,7 @@ const listRequestFindings = ({ findings = [] }: ClusterState, { controller }: In
 function checkUnreportedPeers(
   { pods, running }: Installation,
   { configuration }: ParsedCluster,
-  sessions: readonly SessionHealth[],
+  sessions: readonly NodeSession[],
 ): readonly HealthFinding[] {
   // MetalLB may report no session at all.
   if (!running?.size || pods.some(({ component, isMetallb }) => component === "speaker" && isMetallb)) return []

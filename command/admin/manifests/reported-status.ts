@@ -5,45 +5,17 @@ import {
   sessionStateCollection,
   silentNodeCollection,
 } from "../../../kubernetes/client/connection/collections.ts"
-import { omitUndefined } from "../../../common/omit-undefined.ts"
-import {
-  type BlockedFamily,
-  failureKinds,
-  familyObstacles,
-  type SessionFailure,
-} from "../../../protocols/bgp/failure.ts"
-import {
-  type JsonObject,
-  getObjectAt,
-  asArray,
-  asNumber,
-  asString,
-  asStringArray,
-  isObject,
-} from "../../../common/json.ts"
+import { type JsonObject, getObjectAt, asString, asStringArray } from "../../../common/json.ts"
+import type { NodeSession } from "../../../diagnosis/input.ts"
+import { parseSessionState } from "../status/node-sessions.ts"
 
 /**
  * The BGP sessions and announcements that speakers report in status resources. They reflect the configuration that the speakers
  * use, which may be older than the one in the cluster.
  */
 export interface ReportedStatus {
-  readonly sessions: readonly ReportedSession[]
+  readonly sessions: readonly NodeSession[]
   readonly announced: ReadonlyMap<ServiceKey, ReportedAnnouncements>
-}
-
-/** A BGP session as its BGPSessionState reports it. */
-export interface ReportedSession {
-  readonly node: string
-  /** Name of the BGPPeer. */
-  readonly peer: string
-  readonly address: string
-  /** The state as in BGPSessionState, such as `Established`. */
-  readonly state: string
-  readonly lastError: string
-  readonly restartRisk?: string
-  readonly bfd: string
-  readonly failure?: SessionFailure
-  readonly blockedFamilies: readonly BlockedFamily[]
 }
 
 /** The nodes that report announcing a Service. */
@@ -68,11 +40,11 @@ export const listHealthCollections = (installNamespace: string): readonly Collec
 
 /** Collects sessions and announcements from status objects. Other kinds are ignored. */
 export function readReportedStatus(objects: Iterable<JsonObject>): ReportedStatus {
-  const sessions: ReportedSession[] = []
+  const sessions: NodeSession[] = []
   const announced = new Map<ServiceKey, ReportedAnnouncements>()
   for (const object of objects) {
     const { kind } = object
-    if (kind === "BGPSessionState") sessions.push(readSession(getObjectAt(object, "status")))
+    if (kind === "BGPSessionState") sessions.push(parseSessionState(object))
     else if (kind === "ServiceL2Status" || kind === "ServiceBGPStatus") {
       const { key, reported } = readAnnouncement(object)
       const others = announced.get(key)
@@ -108,35 +80,3 @@ const mergeAnnouncements = (a: ReportedAnnouncements, b: ReportedAnnouncements):
   layer2: [...a.layer2, ...b.layer2].sort(),
   bgp: [...a.bgp, ...b.bgp],
 })
-
-const readSession = (status: JsonObject): ReportedSession =>
-  omitUndefined({
-    node: asString(status["node"]),
-    peer: asString(status["peerName"]),
-    address: asString(status["peer"]),
-    state: asString(status["bgpStatus"]),
-    lastError: asString(status["lastError"]),
-    restartRisk: asString(status["restartRisk"]) || undefined,
-    bfd: asString(status["bfdStatus"]),
-    failure: readFailure(status),
-    blockedFamilies: asArray(status["blockedFamilies"])
-      .filter(isObject)
-      .flatMap(({ family, reason: given }): readonly BlockedFamily[] => {
-        const reason = familyObstacles.find((known) => known === given)
-        return reason && (family === "ipv4" || family === "ipv6") ? [{ family, reason }] : []
-      }),
-  })
-
-function readFailure({ failure, notification, notificationTime }: JsonObject): SessionFailure | undefined {
-  const kind = failureKinds.find((known) => known === failure)
-  if (kind === undefined || !isObject(notification)) return kind && { kind }
-  return {
-    kind,
-    notification: omitUndefined({
-      direction: notification["direction"] === "sent" ? "sent" : "received",
-      code: asNumber(notification["code"]),
-      subcode: asNumber(notification["subcode"]),
-      atMs: Date.parse(asString(notificationTime)) || undefined,
-    }),
-  }
-}

@@ -36,7 +36,7 @@ import { AllocationSimulator } from "./allocation.ts"
 import { predictAnnouncements, type ActiveConfiguration, compileActiveConfig } from "./announcements.ts"
 import { checkConfiguration, findPartialSpeakers, readCost } from "../health/configuration.ts"
 import { readPodHealth } from "../health/pods.ts"
-import { listSessions } from "../health/speakers.ts"
+import { listSessions } from "../status/node-sessions.ts"
 import { collectLiveState, type LiveSpeakerState } from "./live-state.ts"
 import { listServiceAddresses } from "../../../diagnosis/text.ts"
 

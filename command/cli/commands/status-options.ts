@@ -1,4 +1,3 @@
-import { Option } from "commander"
 import type { TroupeCommand } from "../command.ts"
 import {
   addClusterScopedOptions,
@@ -29,12 +28,6 @@ ${codes}`)
     )
   addCommonOptions(status.command("bgp [peer]").description("Show all BGP sessions, or the details for one BGPPeer"))
     .option("--routes", "Compare the desired and the advertised routes of the peer")
-    .addOption(
-      new Option("--objects", "Read BGPSessionState objects instead of querying the speakers").conflicts([
-        "socket",
-        "address",
-      ]),
-    )
     .notes(`${daemonSelectionHelp}
 ${codes}`)
     .action(async (peer: string | undefined, _: unknown, command: TroupeCommand) =>

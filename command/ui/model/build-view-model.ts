@@ -13,7 +13,8 @@ import { type ParsedCluster, parseClusterObjects } from "../../admin/manifests/p
 import { findMetallb, listUnwrittenKinds, toMetallbView } from "../../admin/metallb/installation.ts"
 import { createObjectSet, type ObjectSet } from "../../admin/manifests/objects.ts"
 import { type ReportedAnnouncements, readReportedStatus } from "../../admin/manifests/reported-status.ts"
-import { isSessionUp, parseSessionState } from "../../admin/status/session-states.ts"
+import { parseSessionState } from "../../admin/status/node-sessions.ts"
+import { bgpStatuses } from "../../../actors/peers/session-states.ts"
 import type { ServiceKey } from "../../../config/objects.ts"
 import { type JsonObject, asString, asObjectArray } from "../../../common/json.ts"
 import { configurationCollections } from "../../../kubernetes/client/watch/parse/configuration.ts"
@@ -120,6 +121,7 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
     cluster,
     atMs,
     ...parts,
+    ...((isMissing("BGPSessionState") || unwritten.includes("BGPSessionState")) && { sessionsUnknown: true }),
     nodes: markFaults(nodes, findings),
     pools: getPoolModels(objects, [...configuration, ...all.map(({ addresses }) => addresses)], () =>
       buildPoolModels(parsedObjects.configuration, all),
@@ -433,17 +435,16 @@ function listMissingSessions(
 }
 
 function buildSessionModel(object: JsonObject, mayRun: ServiceContext["mayRun"]): SessionModel {
-  const { node, peerName: router, bgpStatus, bfdStatus, establishedSince, lastError } = parseSessionState(object)
+  const { node, peer: router, state, bfd = "N/A", sinceMs, lastError } = parseSessionState(object)
   const isRunning = mayRun(node)
-  const up = isRunning && isSessionUp(bgpStatus)
-  const sinceMs = Date.parse(establishedSince)
+  const up = isRunning && state === "established"
   return omitUndefined({
     node,
     router,
     up,
-    state: isRunning ? bgpStatus : noSpeakerState,
-    bfd: bfdStatus,
-    sinceMs: up && !Number.isNaN(sinceMs) ? sinceMs : undefined,
-    lastError: lastError || undefined,
+    state: isRunning ? bgpStatuses[state] : noSpeakerState,
+    bfd,
+    sinceMs: up ? sinceMs : undefined,
+    lastError,
   })
 }

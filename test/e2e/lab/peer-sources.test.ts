@@ -2,8 +2,8 @@ import fs from "node:fs"
 import type { ExecutionContext } from "ava"
 import { fetchSpeakerStatus } from "../../../command/admin/connect/debug-client.ts"
 import { getDebugSocketPath } from "../../../command/admin/connect/local-labs.ts"
-import { checkSessions, listSessions } from "../../../command/admin/health/speakers.ts"
-import { readReportedStatus } from "../../../command/admin/manifests/reported-status.ts"
+import { checkSessions } from "../../../command/admin/health/speakers.ts"
+import { parseSessionState } from "../../../command/admin/status/node-sessions.ts"
 import type { LabObject } from "../../../command/lab/kube.ts"
 import { startTestLab } from "../../../command/lab/lab.ts"
 import { createLabLayout, getKubeconfigPath, type Host } from "../../../command/lab/layout.ts"
@@ -159,8 +159,7 @@ async function addGateway(t: ExecutionContext, racks: Racks): Promise<void> {
   // A viewer cannot ask the speakers, and has only their BGPSessionStates.
   const checkAsViewer = async () => {
     const states = await lab.kube.list(statesPath)
-    const { sessions } = readReportedStatus(states.map((state) => ({ ...state, kind: "BGPSessionState" })))
-    return checkSessions(listSessions([], sessions)).some(({ kind }) => kind === "session-at-risk")
+    return checkSessions(states.map(parseSessionState)).some(({ kind }) => kind === "session-at-risk")
   }
 
   await runIpBatch(one.namespace, ["route replace default nexthop via 192.0.2.1 nexthop via 192.0.2.5"])

@@ -7,6 +7,10 @@ import { promisify } from "node:util"
 import test, { type ExecutionContext } from "ava"
 import { checkStatuses } from "../../../../command/admin/health/speakers.ts"
 import { collectLiveState } from "../../../../command/admin/planning/live-state.ts"
+import { withCluster } from "../../../../command/admin/connect/cluster.ts"
+import { requireCollection } from "../../../../command/admin/manifests/cluster.ts"
+import { parseSessionState } from "../../../../command/admin/status/node-sessions.ts"
+import { sessionStateCollection } from "../../../../kubernetes/client/connection/collections.ts"
 import { describeSession, listSessionViews } from "../../../../command/admin/status/bgp.ts"
 import { describeLayer2, describeSpeaker } from "../../../../command/admin/status/layer2.ts"
 import { readSpeakerStatuses } from "../../../../command/admin/status/read.ts"
@@ -101,11 +105,7 @@ async function setUp(fake: FakePeer) {
 }
 
 const troupe = async (...args: readonly string[]) =>
-  promisify(execFile)(process.execPath, [
-    main,
-    ...args,
-    ...(args.includes("--kubeconfig") ? [] : ["--socket", socket]),
-  ]).then(
+  promisify(execFile)(process.execPath, [main, ...args, "--socket", socket]).then(
     ({ stdout }) => ({ code: 0, out: stdout, error: "" }),
     (failed: { code: number; stdout: string; stderr: string }) => ({
       code: failed.code,
@@ -237,24 +237,15 @@ requires(linux)(
     t.is(status.code, 2)
     await troupeUntil(/\ndefault\/web +192\.0\.2\.10 +alpha +all +-\n/, "status", "layer2")
 
-    const args = ["status", "bgp", "--objects", "--kubeconfig", path.join(directory, "kubeconfig")]
     const checkObjects = async (t: ExecutionContext) => {
-      const out = (await troupe(...args)).out.replaceAll(/ +/g, " ")
-      t.true(out.includes(`alpha router ${address} Established`), out)
-      t.true(out.trim().endsWith(`(resolved): ${down}`), out)
-      t.regex(
-        out,
-        new RegExp(
-          `^NODE PEER ADDRESS STATE SINCE BFD\nalpha refusing ${quoted} (Active|Idle|Connect) - N/A\n[^]*\nrefusing on alpha: failed`,
-        ),
+      const objects = await withCluster({ kubeconfig: path.join(directory, "kubeconfig") }, (cluster) =>
+        requireCollection(cluster, sessionStateCollection(namespace)),
       )
+      const [refusing, router] = objects.map(parseSessionState).toSorted((a, b) => a.peer.localeCompare(b.peer))
+      t.like(router, { node: "alpha", peer: "router", address, state: "established", bfd: undefined, lastError: down })
+      t.like(refusing, { peer: "refusing", sinceMs: undefined, failure: { kind: "refused" } })
     }
     await eventually(t, checkObjects, boundMs)
-    t.regex(
-      (await troupe(...args, "router")).out,
-      /^NODE[^\n]*\nalpha +router [^\n]*\n\nrouter on alpha \(resolved\): [^\n]*\n$/,
-    )
-    t.regex((await troupe(...args, "other")).error, /no BGPSessionState of a peer other in metallb-system/)
 
     const sent = (kind: string) =>
       fake.connections.reduce((sum, { messages }) => sum + messages.filter((one) => one.kind === kind).length, 0)
