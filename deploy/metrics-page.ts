@@ -14,6 +14,7 @@ import { exportClientMetrics, exportCommonMetrics, exportEventMetrics } from "..
 import { exportSpeakerMetrics } from "../daemon/metrics/speaker.ts"
 import { instrumentWebhooks } from "../daemon/metrics/webhook.ts"
 import { exportWorkQueueMetrics } from "../daemon/metrics/work.ts"
+import { alphaNotice, markAlpha } from "./stable-names.ts"
 
 /**
  * A fake daemon state for the metric exporters, so that they declare every metric. Every field exists, every list is empty and
@@ -46,14 +47,33 @@ function exportSpeaker(to: MetricsExporter): void {
     exportTo(to, stub)
 }
 
-/** Returns one Markdown table row for each metric that the exporter function `exportTo` declares. */
-function collectRows(exportTo: (to: MetricsExporter) => void): Set<string> {
-  const rows = new Set<string>()
-  const record = (type: string) => (name: string, help: string, labels: readonly string[]) =>
-    void rows.add(`| \`${name}\` | ${type} | ${labels.join(", ")} | ${help} |`)
-  exportTo({ gauge: record("gauge"), counter: record("counter"), histogram: record("histogram") })
-  return rows
+interface Metric {
+  readonly name: string
+  readonly type: string
+  readonly labels: readonly string[]
+  readonly help: string
 }
+
+function collectMetrics(exportTo: (to: MetricsExporter) => void): readonly Metric[] {
+  const metrics: Metric[] = []
+  const record = (type: string) => (name: string, help: string, labels: readonly string[]) =>
+    void metrics.push({ name, type, labels, help })
+  exportTo({ gauge: record("gauge"), counter: record("counter"), histogram: record("histogram") })
+  return metrics
+}
+
+/** Lists the metrics that the daemons declare. */
+export const listMetrics = (): readonly Metric[] =>
+  [exportController, exportSpeaker, exportShared].flatMap(collectMetrics)
+
+/** Returns one Markdown table row for each metric that the exporter function `exportTo` declares. */
+const collectRows = (exportTo: (to: MetricsExporter) => void): Set<string> =>
+  new Set(
+    collectMetrics(exportTo).map(
+      ({ name, type, labels, help }) =>
+        `| \`${name}\` | ${type} | ${labels.join(", ")} | ${markAlpha("metrics", name, help)} |`,
+    ),
+  )
 
 const formatTable = (rows: ReadonlySet<string>) =>
   ["| Metric | Type | Labels | Description |", "|---|---|---|---|", ...[...rows].toSorted()].join("\n")
@@ -67,6 +87,8 @@ export function renderMetricsPage(): string {
 
 [Monitoring](../guides/monitoring.md) explains how to collect these metrics with Prometheus. Names that do not begin
 with \`troupe_\` are the same as in MetalLB. The metrics of an optional feature can be absent while that feature is off.
+
+${alphaNotice("metric")}
 
 ## Controller
 

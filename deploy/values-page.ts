@@ -1,5 +1,6 @@
 import { parse } from "yaml"
 import { wrapText } from "../common/plain-text.ts"
+import { alphaNotice, markAlpha } from "./stable-names.ts"
 import { buildValuesSchema } from "./values-schema.ts"
 
 interface Node {
@@ -31,6 +32,8 @@ export function renderValuesPage(valuesYaml: string): string {
 
 Set these values when you [install or upgrade](../guides/install.md) Troupe, with \`--set\` or in a file. A key that also
 exists in MetalLB's chart has the same meaning.
+
+${alphaNotice("value")}
 
 ${header}${single.join("")}
 ${sections.join("\n")}`
@@ -86,7 +89,8 @@ const isGroup = (value: unknown, { properties }: Node): value is Readonly<Record
 
 function formatRows(path: string, value: unknown, node: Node): string[] {
   const description = node.description ?? describeCommonKey(path)
-  if (!isGroup(value, node)) return [formatRow(path, `\`${JSON.stringify(value)}\``, description)]
+  if (!isGroup(value, node))
+    return [formatRow(path, `\`${JSON.stringify(value)}\``, markAlpha("values", path, description))]
   // A group that can be turned off is explained in the row of its switch.
   const hasSwitch = "enabled" in value && node.properties?.["enabled"]?.description === undefined
   const inner = Object.entries(value).flatMap(([key, child]) =>

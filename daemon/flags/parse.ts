@@ -4,8 +4,6 @@ import { err, ok, type Result } from "../../common/result.ts"
 /** The definition of a daemon's command-line flag. */
 export interface Flag {
   readonly name: string
-  /** Another name of the same flag. */
-  readonly alias?: string
   readonly kind: "text" | "number" | "boolean"
   readonly default: string
   /** Environment variable that replaces the default; the flag wins over it. */
@@ -77,9 +75,9 @@ export function parseFlags<F extends Flag>(
   })
 }
 
-/** Returns the text of each flag on the command line, by the flag's main name. */
+/** Returns the text of each flag on the command line, by the flag's name. */
 function parseArguments(flags: readonly Flag[], args: readonly string[]): Result<ReadonlyMap<string, string>, string> {
-  const byName = new Map(flags.flatMap((flag) => [flag.name, flag.alias ?? flag.name].map((name) => [name, flag])))
+  const byName = new Map(flags.map((flag) => [flag.name, flag]))
   const provided = new Map<string, string>()
   for (let i = 0; i < args.length; i++) {
     const arg = args[i] ?? ""
@@ -116,7 +114,6 @@ export function formatFlagHelp(flags: readonly Flag[]): string {
     const kind = flag.kind === "boolean" ? "" : ` ${flag.kind}`
     const notes = [
       flag.default === "" ? undefined : `default ${flag.default}`,
-      flag.alias === undefined ? undefined : `also --${flag.alias}`,
       flag.env === undefined ? undefined : `environment ${flag.env}`,
     ].filter((note) => note !== undefined)
     const help = notes.length > 0 ? `${flag.help} (${notes.join("; ")})` : flag.help

@@ -12,12 +12,6 @@ export function exportSourceMetrics(exporter: MetricsExporter, sources: readonly
     ),
   )
   exporter.gauge(
-    "troupe_address_source_leases",
-    "DHCP leases in the pool of the AddressSource",
-    ["pool"],
-    sources.flatMap(({ name, status: { leases } }) => (leases ? [[[name], leases.length] as const] : [])),
-  )
-  exporter.gauge(
     "troupe_address_source_unleased",
     "Number of DHCP leases that the AddressSource can still take before it reaches its maximum",
     ["pool"],

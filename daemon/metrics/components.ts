@@ -2,29 +2,8 @@ import type { HistoryMetrics } from "../../actors/history/messages.ts"
 import { type MetricsExporter, type MetricSamples, toSingleSample, toSamplesByKey } from "./exporter.ts"
 import type { GossipCounters } from "../../cluster/messages.ts"
 
-/** Exports the metrics of the event history: its size, and the number of recorded and lost entries. */
-export function exportHistoryMetrics(
-  exporter: MetricsExporter,
-  { entries, characters, written, lost }: HistoryMetrics,
-): void {
-  exporter.gauge(
-    "troupe_history_entries",
-    "Number of entries that this Pod keeps in memory for the command troupe history",
-    [],
-    toSingleSample(entries),
-  )
-  exporter.gauge(
-    "troupe_history_bytes",
-    "Memory, in bytes, of the entries that this Pod keeps for the command troupe history",
-    [],
-    toSingleSample(characters),
-  )
-  exporter.counter(
-    "troupe_history_written_total",
-    "Number of entries that this Pod has recorded for the command troupe history",
-    [],
-    toSingleSample(written),
-  )
+/** Exports how many entries of the history did not reach its file. */
+export function exportHistoryMetrics(exporter: MetricsExporter, { lost }: HistoryMetrics): void {
   exporter.counter(
     "troupe_history_lost_total",
     "Number of entries for the command troupe history that this Pod could not write to disk",

@@ -35,7 +35,7 @@ export function exportControllerClient(exporter: MetricsExporter, active: Leader
 /** Exports the allocator's metrics. As in MetalLB, values above 2⁵³ are rounded. */
 export function exportAllocatorMetrics(
   exporter: MetricsExporter,
-  { pools, services, addresses, reconciles, retention, renumbered }: AllocatorMetrics,
+  { pools, services, addresses, retention, renumbered }: AllocatorMetrics,
 ): void {
   exportPoolMetrics(exporter, pools)
 
@@ -75,12 +75,6 @@ export function exportAllocatorMetrics(
     "1 for each address that is assigned to a Service. For the announcing node, see metallb_speaker_announced",
     ["service", "ip"],
     addresses.map(({ service, ip }) => [[service, ip], 1]),
-  )
-  exporter.counter(
-    "troupe_allocator_reconciles_total",
-    "Times that the controller processed (reconciled) a Service",
-    [],
-    toSingleSample(reconciles),
   )
 }
 

@@ -59,7 +59,7 @@ export function exportCommonMetrics(
   system: ActorSystem,
   cluster: Pick<ApiClient, "server" | "counters">,
 ): void {
-  const { actors, messages, restarts } = system.counters()
+  const { actors, restarts } = system.counters()
   exporter.counter(
     "troupe_log_dropped_lines_total",
     "Log lines that were dropped because the output was full or closed",
@@ -72,12 +72,6 @@ export function exportCommonMetrics(
     "Number of internal parts (actors) that run in this process. For example, each BGP session has one actor",
     [],
     toSingleSample(actors),
-  )
-  exporter.counter(
-    "troupe_messages_total",
-    "Number of messages that the internal parts (actors) of this process have handled",
-    [],
-    toSingleSample(messages),
   )
   exporter.counter(
     "troupe_actor_restarts_total",

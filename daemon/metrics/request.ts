@@ -37,12 +37,6 @@ export function exportRequestMetrics(
     ["verb", "resource", "code"],
     requests.map(({ verb, resource, code, count }) => [[verb, resource, code], count]),
   )
-  exporter.counter(
-    "troupe_api_request_seconds_total",
-    "Total seconds spent waiting for response headers from the Kubernetes API server",
-    ["verb", "resource", "code"],
-    requests.map(({ verb, resource, code, seconds }) => [[verb, resource, code], seconds.sum]),
-  )
 }
 
 const sum = (numbers: readonly number[]) => numbers.reduce((total, number) => total + number, 0)

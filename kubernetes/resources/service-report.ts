@@ -52,7 +52,7 @@ export const serviceReportCrd: CrdSpec = {
   versions: [
     {
       name: "v1beta1",
-      description: `A ServiceReport lists the Service problems that a speaker has found. The controller turns them into the Service conditions ${apiGroup}/SplitBrain and ${apiGroup}/Reachable.`,
+      description: `A ServiceReport is internal to Troupe, and may change in any release. It lists the Service problems that a speaker has found. The controller turns them into the Service conditions ${apiGroup}/SplitBrain and ${apiGroup}/Reachable.`,
       isStorage: true,
       properties: { spec: serviceReportSpec },
       required: ["spec"],

@@ -45,7 +45,7 @@ export const silentNodeReportCrd: CrdSpec = {
     {
       name: "v1beta1",
       description:
-        "A SilentNodeReport lists the nodes that a speaker cannot reach. The controller uses these reports to detect dead nodes.",
+        "A SilentNodeReport is internal to Troupe, and may change in any release. It lists the nodes that a speaker cannot reach. The controller uses these reports to detect dead nodes.",
       isStorage: true,
       properties: { spec: silentNodeReportSpec },
       required: ["spec"],

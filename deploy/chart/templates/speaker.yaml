@@ -92,8 +92,8 @@ spec:
             {{- with $speaker.layer2.maxPacketsPerSecond }}
             - --layer2-max-packets-per-second={{ . }}
             {{- end }}
-            {{- with $speaker.layer2.repeatSeconds | default $speaker.gratuitousARPInterval | int }}
-            - --layer2-repeat-seconds={{ . }}
+            {{- with $speaker.gratuitousARPInterval | int }}
+            - --gratuitous-arp-interval={{ . }}
             {{- end }}
             {{- if ($speaker.connectionDraining).enabled }}
             - --connection-draining

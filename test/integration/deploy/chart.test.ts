@@ -268,7 +268,10 @@ test("only chaos.enabled lets anyone crash actors", async (t) => {
 const all: readonly (readonly [string, object])[] = [
   ["defaults", {}],
   ["chaos", { chaos: { enabled: true } }],
-  ["every flag", { ...metallbValues, speaker: { layer2: { liveness: false, conflicts: "cease", repeatSeconds: 9 } } }],
+  [
+    "every flag",
+    { ...metallbValues, speaker: { gratuitousARPInterval: 9, layer2: { liveness: false, conflicts: "cease" } } },
+  ],
   [
     "a witness",
     { speaker: { witness: { url: "rediss://w", passwordSecret: { name: "w" }, caSecret: { name: "w" } } } },

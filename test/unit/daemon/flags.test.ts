@@ -45,9 +45,9 @@ for (const [name, args, env, error] of [
   })
 }
 
-test("MetalLB's flag name is an alias", (t) => {
-  t.is(parsed(["--gratuitous-arp-interval=30"]).number("layer2-repeat-seconds"), 30)
-  t.is(parsed([], { METALLB_GRATUITOUS_ARP_INTERVAL: "30" }).number("layer2-repeat-seconds"), 30)
+test("the interval of gratuitous ARP has MetalLB's flag and variable", (t) => {
+  t.is(parsed(["--gratuitous-arp-interval=30"]).number("gratuitous-arp-interval"), 30)
+  t.is(parsed([], { METALLB_GRATUITOUS_ARP_INTERVAL: "30" }).number("gratuitous-arp-interval"), 30)
 })
 
 test("the help names every flag, its default and its environment variable, in 80 columns", (t) => {

@@ -21,7 +21,7 @@ const flags = { controller: controllerFlags, speaker: speakerFlags }
 
 /** Returns Troupe's flag definition for a `--flag` or its environment variable, or undefined if there is none. */
 export const findFlag = (component: MetallbComponent, settingName: string): Flag | undefined =>
-  flags[component].find(({ name, alias, env }) => [`--${name}`, `--${alias}`, env].includes(settingName))
+  flags[component].find(({ name, env }) => [`--${name}`, env].includes(settingName))
 
 /** Reads the settings from a container's `command`, `args` and `env`. */
 export function readSettings(component: MetallbComponent, container: Container): WorkloadSettings {
@@ -63,7 +63,7 @@ export const getHelmValueKeys = (component: MetallbComponent): Readonly<Record<s
         "--ml-bindaddr": "speaker.memberlist.mlBindAddrOverride",
         "--ml-bindport": "speaker.memberlist.mlBindPort",
         "--ml-secret-key-path": "speaker.memberlist.mlSecretKeyPath",
-        "--layer2-repeat-seconds": "speaker.gratuitousARPInterval",
+        "--gratuitous-arp-interval": "speaker.gratuitousARPInterval",
         "--bgp-debounce-timeout": "speaker.bgpDebounceTimeout",
         "--frrk8s-namespace": "frrk8s.namespace",
         "--frrk8s-secret-passthrough": "frrk8s.secretPassthrough",

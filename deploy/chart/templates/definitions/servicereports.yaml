@@ -31,7 +31,7 @@ spec:
           type: object
           required:
             - spec
-          description: A ServiceReport lists the Service problems that a speaker has found. The controller turns them into the Service conditions troupe.dev/SplitBrain and troupe.dev/Reachable.
+          description: A ServiceReport is internal to Troupe, and may change in any release. It lists the Service problems that a speaker has found. The controller turns them into the Service conditions troupe.dev/SplitBrain and troupe.dev/Reachable.
           properties:
             apiVersion:
               type: string

@@ -31,7 +31,7 @@ spec:
           type: object
           required:
             - spec
-          description: A SilentNodeReport lists the nodes that a speaker cannot reach. The controller uses these reports to detect dead nodes.
+          description: A SilentNodeReport is internal to Troupe, and may change in any release. It lists the nodes that a speaker cannot reach. The controller uses these reports to detect dead nodes.
           properties:
             apiVersion:
               type: string
