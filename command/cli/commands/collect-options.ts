@@ -21,8 +21,9 @@ explanation of each Service. errors.txt lists what could not be collected.
 
 Querying the daemons needs get and create pods/portforward. For the controller, get pods/proxy is enough.
 
-Secret data, passwords, tokens, private keys, and environment variables and annotations with sensitive names are removed
-wherever they occur, also in base64. Review the archive before you share it: it names your nodes, Services and addresses.
+Secret data, passwords, tokens, private keys, and environment variables with sensitive names are removed wherever they
+occur, also in base64. An annotation appears by its name alone, unless Troupe knows it to be harmless. Review the archive
+before you share it: it names your nodes, Services and addresses.
 
 Exit code: 0 the archive was written; 1 it was not.`)
     .action(async (options) => exit(await (await import("./collect.ts")).runCollectCommand(options)))
