@@ -39,8 +39,10 @@ export function nodeProgram() {
  * Replaces this process by Node with these arguments: the same process id, so that each signal arrives there, and once. A
  * child process would get the signals of Ctrl-C and systemd twice: its own, and the one that its parent passes on.
  */
-export function becomeNode(args) {
+export function becomeNode(scriptArgs) {
   const { executable, env } = nodeProgram()
+  // See common/debug-signal.ts.
+  const args = ["--disable-sigusr1", ...scriptArgs]
   if (process.platform === "win32") {
     // Windows cannot replace a process. Its console sends Ctrl-C to the child too, so the parent only waits.
     process.on("SIGINT", () => undefined)

@@ -5,6 +5,7 @@ import { tuneV8 } from "../io/small-heap.ts"
 import { type DaemonContext, initializeDaemon, type DaemonDefinition } from "./context.ts"
 import { logFatalError } from "./fatal.ts"
 import type { Flag, FlagValues } from "./flags/parse.ts"
+import { ignoreDebugSignal } from "../common/debug-signal.ts"
 
 export interface DaemonProgram<F extends Flag> extends DaemonDefinition<F> {
   /** Runs until shutdown, and returns the exit code. */
@@ -13,6 +14,7 @@ export interface DaemonProgram<F extends Flag> extends DaemonDefinition<F> {
 
 /** Runs the controller or the speaker, and then exits the process. The health port opens before most code is loaded. */
 export async function startDaemon<F extends Flag>(program: DaemonProgram<F>, args: readonly string[]): Promise<never> {
+  ignoreDebugSignal()
   tuneV8()
   try {
     // Exit without waiting for open handles to close, because the Pod's termination grace period is short.

@@ -4,6 +4,7 @@ import { exitCode } from "../../common/exit-code.ts"
 import { printError, exitOnOutputError, print } from "../../common/output.ts"
 import { createTroupeProgram } from "./program.ts"
 import { normalizeArguments, type TroupeCommand } from "./command.ts"
+import { ignoreDebugSignal } from "../../common/debug-signal.ts"
 
 const completionTimeoutMs = 5_000
 
@@ -34,6 +35,7 @@ async function main(args: readonly string[]): Promise<number> {
   return code
 }
 
+ignoreDebugSignal()
 try {
   process.exitCode = await main(process.argv.slice(2))
 } catch (error) {

@@ -7,12 +7,13 @@ import type { TestLab } from "./lab.ts"
 import { runProgram } from "./run.ts"
 import { trafficInNamespace } from "./traffic.ts"
 import { pollUntil } from "./wait.ts"
+import { noDebugSignalFlag } from "../../common/debug-signal.ts"
 
 const self = fileURLToPath(import.meta.url)
 
 /** Returns true if the kernel accepts the tables of connection draining. It tries them in a temporary network namespace. */
 export const canDrainConnections = async (): Promise<boolean> =>
-  (await runProgram("unshare", ["--net", process.execPath, self])).code === 0
+  (await runProgram("unshare", ["--net", process.execPath, noDebugSignalFlag, self])).code === 0
 
 /** Drains and undrains the node that announces `ip`, while a client holds connections open. */
 export async function moveWithConnections(lab: TestLab, ip: string): Promise<{ to: string; broken: number }> {

@@ -15,6 +15,7 @@ import * as objects from "./objects.ts"
 import { type Program, type ProcessSupervisor, createProcessSupervisor, buildTroupeCommand } from "./processes.ts"
 import { isBirdInstalled, defineRouterProgram } from "./router.ts"
 import { createCleanup } from "./run.ts"
+import { noDebugSignalFlag } from "../../common/debug-signal.ts"
 
 /** A running lab: a local test cluster with an API server, a controller, speakers, a client and optionally a BGP router. */
 export interface TestLab {
@@ -223,7 +224,16 @@ function defineNodeAgent(layout: LabLayout, node: string): Program {
     name: `${node}-agent`,
     namespace: getTestLabNode(layout, node).namespace,
     command: process.execPath,
-    args: [script, "--name", node, "--api-socket", getApiSocketPath(layout), "--api-port", String(nodeApiPort)],
+    args: [
+      noDebugSignalFlag,
+      script,
+      "--name",
+      node,
+      "--api-socket",
+      getApiSocketPath(layout),
+      "--api-port",
+      String(nodeApiPort),
+    ],
   }
 }
 

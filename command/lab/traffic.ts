@@ -3,6 +3,7 @@ import { fileURLToPath } from "node:url"
 import { startTraffic, type Target, type TrafficReport, type TrafficStarter } from "../admin/chaos/traffic.ts"
 import { UserError } from "../../common/user-error.ts"
 import type { LabClient } from "./client.ts"
+import { noDebugSignalFlag } from "../../common/debug-signal.ts"
 
 const self = fileURLToPath(import.meta.url)
 
@@ -12,7 +13,7 @@ export const trafficInNamespace =
   async (targets) => {
     const child = fork(self, [JSON.stringify(targets)], {
       execPath: "ip",
-      execArgv: ["netns", "exec", namespace, process.execPath],
+      execArgv: ["netns", "exec", namespace, process.execPath, noDebugSignalFlag],
       stdio: ["ignore", "ignore", "inherit", "ipc"],
       // Ctrl-C must reach only the parent, which then asks for the reports.
       detached: true,

@@ -4,6 +4,7 @@ import { text } from "node:stream/consumers"
 import { fileURLToPath } from "node:url"
 import { SecretText } from "../../config/secret-text.ts"
 import type { Certificates, KeyPair } from "./certificates.ts"
+import { noDebugSignalFlag } from "../../common/debug-signal.ts"
 
 /** A certificate and its private key as PEM text, for exchange with the child process that issues certificates. */
 export interface PemKeyPair {
@@ -64,7 +65,10 @@ const program = fileURLToPath(new URL(`./issue-process${path.extname(import.meta
  * 0.25 s and use 45 MB permanently.
  */
 async function runIssuer(request: CertificateRequest): Promise<IssuedCertificates> {
-  const child = spawn(process.execPath, [program], { stdio: ["pipe", "pipe", "ignore"], timeout: timeoutMs })
+  const child = spawn(process.execPath, [noDebugSignalFlag, program], {
+    stdio: ["pipe", "pipe", "ignore"],
+    timeout: timeoutMs,
+  })
   const ended = new Promise<number | null>((resolve, reject) => {
     child.once("error", reject)
     child.once("close", resolve)

@@ -6,6 +6,7 @@ import type { ClusterSelection } from "../connect/cluster.ts"
 import { findLabByKubeconfig, getLabNamespace } from "../connect/local-labs.ts"
 import { connectSeries, listOwnAddresses } from "./connect.ts"
 import { readNeighbors } from "./neighbors.ts"
+import { noDebugSignalFlag } from "../../../common/debug-signal.ts"
 
 /** In the bundle, the extension differs. */
 const connectProgram = path.join(import.meta.dirname, `connect-process${path.extname(import.meta.filename)}`)
@@ -52,7 +53,7 @@ export async function openTestClient({ kubeconfig }: ClusterSelection): Promise<
 }
 
 async function enterNamespace(namespace: string, kind: ClientMachine["kind"]): Promise<TestClient | undefined> {
-  const child = spawn("ip", ["netns", "exec", namespace, process.execPath, connectProgram], {
+  const child = spawn("ip", ["netns", "exec", namespace, process.execPath, noDebugSignalFlag, connectProgram], {
     stdio: ["ignore", "ignore", "ignore", "ipc"],
   })
   const ended = new Promise<undefined>((resolve) => {
