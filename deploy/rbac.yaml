@@ -1,7 +1,7 @@
 # The ServiceAccounts and roles of the controller and the speaker. The accounts and roles have MetalLB's
-# names, so this file replaces MetalLB's roles. The two roles named metallb-system:return-to-metallb… are for MetalLB's own
-# programs: with them its speakers and its controller still start. Delete these two roles and their bindings when no Pod of
-# MetalLB is left and you do not want to go back.
+# names, so this file replaces MetalLB's roles. The role metallb-system:return-to-metallb is for MetalLB's own programs: with
+# it, its speakers and its controller still start. Delete that role and its binding when no Pod of MetalLB is left and you do
+# not want to go back. A MetalLB with frr-k8s also needs from-frr-k8s.yaml.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -271,18 +271,6 @@ rules:
     resources: [servicel2statuses, configurationstates]
     verbs: [list, watch]
 ---
-# The same for MetalLB's speakers that hand BGP to frr-k8s. A speaker that replaces one deletes its FRRConfiguration.
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRole
-metadata:
-  name: metallb-system:return-to-metallb-frr-k8s
-  labels:
-    app: metallb
-rules:
-  - apiGroups: [frrk8s.metallb.io]
-    resources: [frrconfigurations]
-    verbs: [get, list, watch, create, update, delete]
----
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
@@ -301,16 +289,31 @@ subjects:
     name: speaker
     namespace: metallb-system
 ---
+# A speaker empties and deletes the FRRConfiguration that MetalLB's speaker has left for its node, or frr-k8s would keep the
+# BGP sessions. It can create none.
 apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRoleBinding
+kind: Role
 metadata:
-  name: metallb-system:return-to-metallb-frr-k8s
+  name: take-over-frr-k8s
+  namespace: metallb-system
+  labels:
+    app: metallb
+rules:
+  - apiGroups: [frrk8s.metallb.io]
+    resources: [frrconfigurations]
+    verbs: [get, update, delete]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: take-over-frr-k8s
+  namespace: metallb-system
   labels:
     app: metallb
 roleRef:
   apiGroup: rbac.authorization.k8s.io
-  kind: ClusterRole
-  name: metallb-system:return-to-metallb-frr-k8s
+  kind: Role
+  name: take-over-frr-k8s
 subjects:
   - kind: ServiceAccount
     name: speaker

@@ -38,11 +38,12 @@ spec:
       terminationGracePeriodSeconds: 5
       # Without this class Kubernetes evicts speakers from a node that runs out of memory.
       priorityClassName: system-node-critical
+      # Processes of the same user may send signals to each other, so this is not `nobody`, as whom many others run.
       securityContext:
         runAsNonRoot: true
-        runAsUser: 65534
-        runAsGroup: 65534
-        fsGroup: 65534
+        runAsUser: 60946
+        runAsGroup: 60946
+        fsGroup: 60946
         seccompProfile:
           type: RuntimeDefault
       nodeSelector:

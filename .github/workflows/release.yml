@@ -31,16 +31,37 @@ jobs:
       - run: npm ci
       - name: Name this repository in the files, also if package.json names none or another
         run: npm pkg set "repository=github:$GITHUB_REPOSITORY" && npm run generate
-      - name: Check that the image's Node is the official one
-        run: node deploy/release/verify-node.ts https://nodejs.org/dist
       - run: npm run release
       - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         with:
           name: release
           path: dist/
 
+  # The scanner has a job of its own, so that it cannot change what is published.
+  audit:
+    needs: build
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4.3.0
+        with:
+          name: release
+          path: dist
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+        with:
+          micromamba-root-path: /tmp/micromamba
+          environment-name: audit
+          create-args: --channel conda-forge trivy
+          init-shell: none
+      - run: npm ci
+      - name: Check that the image's Node is official and has all security fixes, and scan the image
+        run: PATH=/tmp/micromamba/envs/audit/bin:$PATH .ci/audit dist
+
   publish:
-    needs: [test, build]
+    needs: [test, build, audit]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:

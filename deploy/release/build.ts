@@ -4,15 +4,14 @@ import path from "node:path"
 import { fileURLToPath } from "node:url"
 import { Command } from "commander"
 import { writeAtomically } from "../image/cache.ts"
-import { fetchDebianFiles, hasDebianApt } from "../image/debian.ts"
+import { hasDebianApt } from "../image/debian.ts"
 import { buildImage, getImageName } from "../image/image.ts"
-import type { LayerFile } from "../image/layer.ts"
 import type { Platform } from "../image/oci.ts"
 import { formatDockerHint, platformOption } from "../image/options.ts"
 import { bundleProgram } from "../image/program.ts"
 import { isQualifiedRepository } from "../image/repository.ts"
+import { buildSbom } from "../image/sbom.ts"
 import { buildChartArchive, buildCommandArchive, renderManifests, readPackageJson } from "./files.ts"
-import { buildSbom } from "./sbom.ts"
 import { placeholderImage, release } from "../../common/release.ts"
 
 interface Options {
@@ -58,7 +57,7 @@ function write(name: string, content: string | Buffer): void {
 showStep("Packing the chart and the manifests")
 write(`troupe-${version}.tgz`, await buildChartArchive(project, repository))
 write(`troupe-${version}.yaml`, renderManifests(project, repository))
-for (const name of ["address-sources.yaml", "connection-draining.yaml", "fence-dead-nodes.yaml"]) {
+for (const name of ["address-sources.yaml", "connection-draining.yaml", "fence-dead-nodes.yaml", "from-frr-k8s.yaml"]) {
   write(`troupe-${version}-${name}`, fs.readFileSync(path.join(project, "deploy", name)))
 }
 showStep("Bundling the program")
@@ -67,13 +66,10 @@ write(`troupe-command-${version}.tgz`, await buildCommandArchive(project, bundle
 
 const image = `troupe-${version}-image.tar`
 const hasImage = hasDebianApt()
-const debianFiles: LayerFile[] = []
-if (hasImage) {
-  await buildImage(path.join(output, image), platforms, { name: getImageName(repository), bundle, onStep: showStep })
-  written.push(image)
-  for (const { architecture } of platforms) debianFiles.push(...(await fetchDebianFiles(architecture)))
-}
-write(`troupe-${version}.cdx.json`, buildSbom(project, debianFiles))
+const imageOptions = { name: getImageName(repository), bundle, onStep: showStep }
+const built = hasImage ? await buildImage(path.join(output, image), platforms, imageOptions) : undefined
+if (hasImage) written.push(image)
+write(`troupe-${version}.cdx.json`, built?.sbom ?? buildSbom(bundle))
 
 const checksums = written
   .sort()

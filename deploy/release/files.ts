@@ -6,9 +6,9 @@ import { parse } from "yaml"
 import { type LayerFile, buildLayerTar } from "../image/layer.ts"
 import { licensesFile } from "../image/program.ts"
 import { release } from "../../common/release.ts"
+import { commandPackage } from "../published-passages.ts"
 
 interface Package {
-  readonly name: string
   readonly version: string
   readonly description: string
   readonly license: string
@@ -66,16 +66,15 @@ export function renderManifests(project: string, repository = release.image): st
 }
 
 /**
- * Builds the CLI package for `npm install --global FILE`. The code is bundled, because Node does not run TypeScript under
+ * Builds the npm package of the command. The code is bundled, because Node does not run TypeScript under
  * node_modules. Node and the FFI library koffi are platform-specific, so npm installs them as dependencies.
  */
 export async function buildCommandArchive(project: string, bundle: readonly LayerFile[]): Promise<Buffer> {
-  const { name, version, description, license, engines, bin, dependencies, optionalDependencies } =
-    readPackageJson(project)
+  const { version, description, license, engines, bin, dependencies, optionalDependencies } = readPackageJson(project)
   const programs = [...new Set(Object.values(bin)), "bin/with-node.mjs"]
   const readText = (file: string) => fs.readFileSync(path.join(project, file), "utf8")
   const described = {
-    name,
+    name: commandPackage,
     version,
     description,
     license,

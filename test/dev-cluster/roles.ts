@@ -29,14 +29,12 @@ export interface ApiCall {
 /** Roles and RoleBindings have the same fields as these. */
 type RbacObject = ObjectOf<"ClusterRole"> & ObjectOf<"ClusterRoleBinding">
 
-const file = new URL("../../deploy/rbac.yaml", import.meta.url)
-
 /**
- * Returns all rules that `deploy/rbac.yaml` grants.
+ * Returns all rules that a file of `deploy/` grants.
  * @throws {Error} if a binding names an unknown role.
  */
-export function readGrantedRules(): readonly GrantedRule[] {
-  const documents = parseAllDocuments(readFileSync(file, "utf8"))
+export function readGrantedRules(file = "rbac.yaml"): readonly GrantedRule[] {
+  const documents = parseAllDocuments(readFileSync(new URL(`../../deploy/${file}`, import.meta.url), "utf8"))
   const objects = documents.map((document): RbacObject => document.toJS() ?? {})
   const toKey = (kind: unknown, name: unknown, namespace: string) => `${asString(kind)} ${asString(name)} ${namespace}`
   const roles = new Map(objects.map((object) => [toKey(object.kind, getName(object), getNamespace(object)), object]))
@@ -46,7 +44,7 @@ export function readGrantedRules(): readonly GrantedRule[] {
       const { kind, name } = binding.roleRef ?? {}
       const role = roles.get(toKey(kind, name, kind === "Role" ? getNamespace(binding) : ""))
       if (role === undefined)
-        throw new Error(`${getName(binding)} refers to a role that deploy/rbac.yaml does not define`)
+        throw new Error(`${getName(binding)} refers to a role that deploy/${file} does not define`)
       return asObjectArray(role.rules).map((rule) => ({
         role: getName(role),
         accounts: asObjectArray(binding.subjects).map(({ name }) => name ?? ""),

@@ -53,22 +53,28 @@ election. So there is no standby until that controller is gone.
 {{- end }}
 
 {{/*
-Not empty if speakers of MetalLB that hand BGP to frr-k8s may still run. They need its FRRConfigurations in all namespaces, and
-their successors delete them. Where no cluster is asked, the values and the known kinds decide.
+Not empty if speakers of MetalLB that hand BGP to frr-k8s may still run. They need its FRRConfigurations in all namespaces.
+Where no cluster is asked, only frrk8s.enabled says so, because an installed frr-k8s may be somebody else's.
 */}}
 {{- define "troupe.replacesFrrK8s" -}}
 {{- if not .Values.speaker.enabled -}}
 {{- else if lookup "v1" "Namespace" "" "default" -}}
 {{- include "troupe.keepsFrrK8s" . -}}
 {{- range (lookup "v1" "Pod" .Release.Namespace "").items }}{{ include "troupe.isMetallbWithFrrK8s" .spec }}{{ end -}}
-{{- else if or .Values.frrk8s.enabled .Values.frrk8s.external (.Capabilities.APIVersions.Has "frrk8s.metallb.io/v1beta1") -}}
+{{- else if .Values.frrk8s.enabled -}}
 true
 {{- end -}}
 {{- end }}
 
+{{/* Not empty if MetalLB's speakers may have left FRRConfigurations in the release's namespace, which their successors delete. */}}
+{{- define "troupe.mayFindFrrK8s" -}}
+{{- include "troupe.replacesFrrK8s" . -}}
+{{- if and .Values.speaker.enabled (not (lookup "v1" "Namespace" "" "default")) (.Capabilities.APIVersions.Has "frrk8s.metallb.io/v1beta1") }}true{{ end -}}
+{{- end }}
+
 {{/* Not empty if the speakers look for sessions of frr-k8s. They keep doing so, or its removal would restart them all. */}}
 {{- define "troupe.takesOverSessions" -}}
-{{- include "troupe.replacesFrrK8s" . -}}
+{{- include "troupe.mayFindFrrK8s" . -}}
 {{- $speakers := lookup "apps/v1" "DaemonSet" .Release.Namespace (printf "%s-speaker" (include "troupe.fullName" .)) -}}
 {{- if contains "\"FRRK8S_NAMESPACE\",\"valueFrom\"" (toJson $speakers.spec) }}true{{ end -}}
 {{- end }}

@@ -261,20 +261,6 @@ rules:
   - apiGroups: [metallb.io]
     resources: [servicel2statuses, configurationstates]
     verbs: [list, watch]
-{{- if include "troupe.replacesFrrK8s" . }}
----
-# The same for MetalLB's speakers that hand BGP to frr-k8s. A speaker that replaces one deletes its FRRConfiguration.
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRole
-metadata:
-  name: {{ include "troupe.fullName" . }}:return-to-metallb-frr-k8s
-  labels:
-    {{- include "troupe.labels" . | nindent 4 }}
-rules:
-  - apiGroups: [frrk8s.metallb.io]
-    resources: [frrconfigurations]
-    verbs: [get, list, watch, create, update, delete]
-{{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -293,18 +279,35 @@ subjects:
   - kind: ServiceAccount
     name: {{ include "troupe.speakerAccount" . }}
     namespace: {{ .Release.Namespace | quote }}
-{{- if include "troupe.replacesFrrK8s" . }}
+{{- if include "troupe.mayFindFrrK8s" . }}
+---
+# A speaker empties and deletes the FRRConfiguration that MetalLB's speaker has left for its node, or frr-k8s would keep the
+# BGP sessions. It can create none.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: {{ include "troupe.fullName" . }}-take-over-frr-k8s
+  namespace: {{ .Release.Namespace | quote }}
+  labels:
+    {{- include "troupe.labels" . | nindent 4 }}
+rules:
+  - apiGroups: [frrk8s.metallb.io]
+    resources: [frrconfigurations]
+    verbs: [get, update, delete]
+{{- end }}
+{{- if include "troupe.mayFindFrrK8s" . }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRoleBinding
+kind: RoleBinding
 metadata:
-  name: {{ include "troupe.fullName" . }}:return-to-metallb-frr-k8s
+  name: {{ include "troupe.fullName" . }}-take-over-frr-k8s
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "troupe.labels" . | nindent 4 }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
-  kind: ClusterRole
-  name: {{ include "troupe.fullName" . }}:return-to-metallb-frr-k8s
+  kind: Role
+  name: {{ include "troupe.fullName" . }}-take-over-frr-k8s
 subjects:
   - kind: ServiceAccount
     name: {{ include "troupe.speakerAccount" . }}

@@ -1,16 +1,18 @@
-// Follows the README's installation with the Dockerfile's image, and then the guide's uninstall. Needs buildah and debootstrap.
-// To try an image from `docker save` instead, pass its archive.
+// Compares the Dockerfile's image with that of a release, follows the README's installation with it, and then the guide's
+// uninstall. Needs buildah and debootstrap. To try an image from `docker save` instead, pass its archive.
 import assert from "node:assert/strict"
 import fs from "node:fs"
 import os from "node:os"
 import path from "node:path"
 import { type DevCluster, startCluster } from "../../dev-cluster/cluster.ts"
+import { getHostPlatform } from "../../dev-cluster/images.ts"
 import { getProgramPath } from "../../dev-cluster/programs/build.ts"
 import { buildDemoDeployment } from "../../dev-cluster/troupe.ts"
-import { getImageName } from "../../../deploy/image/image.ts"
+import { buildImage, getImageName } from "../../../deploy/image/image.ts"
 import { runProgram } from "../../../command/lab/run.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { readBlocks } from "../../support/docs.ts"
+import { compareImages } from "../image/compare.ts"
 import { buildDockerfile } from "../image/dockerfile.ts"
 import { release } from "../../../common/release.ts"
 
@@ -48,8 +50,7 @@ async function checkInstall(cluster: DevCluster): Promise<void> {
   await shell("kubectl expose deployment hello --type=LoadBalancer --port=80")
   const address = await pollUntil("waiting for an address", 60_000, async () => (await readAddress()) || false, 500)
   await pollUntil("waiting for an answer", 60_000, () => isReachable(address), 500)
-  // Only the Dockerfile's image has a shell.
-  await shell("kubectl -n metallb-system exec daemonset/metallb-speaker -- sh -c 'troupe version --client'")
+  await shell("kubectl -n metallb-system exec daemonset/metallb-speaker -- troupe version --client")
   await shell("npm link && troupe status --wait")
 
   await shell(findCommand("guides/install.md", "helm uninstall"))
@@ -69,6 +70,8 @@ const build = release.repository
   ? `docker build --tag ${getImageName()} .`
   : findCommand("../README.md", "docker build")
 if (givenImage === undefined) buildDockerfile(build, image)
+const platform = getHostPlatform()
+compareImages(platform.architecture, (await buildImage(`${directory}/released.tar`, [platform])).file, image)
 const cluster = await startCluster({ name: `install${process.pid}`, nodes: 2, image, onProgress: console.log })
 try {
   await checkInstall(cluster)

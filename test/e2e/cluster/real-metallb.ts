@@ -200,7 +200,8 @@ const scenarios: Record<string, () => Promise<void>> = {
   async manifest() {
     await apply(manifest)
     await configure()
-    await expectCheck(0)
+    assert.match((await expectCheck(0)).next, /^kubectl apply -f \S+-from-frr-k8s\.yaml\n/)
+    await cluster.kubectl(["apply", `--filename=${project}/deploy/from-frr-k8s.yaml`])
     await step("kubectl apply, which halts until the peer is mended", async () => {
       // MetalLB ignores the annotation, and no node has the label.
       await kubectl("annotate", "bgppeers", "--all", "troupe.dev/peer-address-from=label:router")
@@ -215,6 +216,7 @@ const scenarios: Record<string, () => Promise<void>> = {
     assert.equal(await kubectl("get", "frrconfigurations", "--output=name"), "")
     const frrK8s = "--selector=app.kubernetes.io/part-of=frr-k8s"
     await step("frr-k8s is removed", () => kubectl("delete", "daemonsets,deployments", frrK8s, "--cascade=foreground"))
+    await cluster.kubectl(["delete", "clusterrolebinding,clusterrole", "metallb-system:return-to-metallb-frr-k8s"])
     await step("frr-k8s is restored", () => apply(manifest, frrK8s))
     await step("back to MetalLB", () => paceSpeakers("speaker").then(() => apply(manifest)))
     await paceSpeakers("speaker", 0)

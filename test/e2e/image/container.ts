@@ -19,7 +19,7 @@ export interface Ended {
 }
 
 /**
- * Runs a container as Kubernetes does with `runAsUser: 65534`, `allowPrivilegeEscalation: false` and
+ * Runs a container as Kubernetes does with `runAsUser: 60946`, `allowPrivilegeEscalation: false` and
  * `readOnlyRootFilesystem: true`, in a network namespace of its own, until its program ends.
  */
 export function runContainer({ root, args, allowed = [], variable, mount }: Container): Ended {
@@ -29,7 +29,7 @@ export function runContainer({ root, args, allowed = [], variable, mount }: Cont
   const spec = {
     ociVersion: "1.0.2",
     process: {
-      user: { uid: 65534, gid: 65534 },
+      user: { uid: 60946, gid: 60946 },
       args,
       env: ["PATH=/bin:/", ...(variable === undefined ? [] : [variable])],
       cwd: "/",

@@ -3,6 +3,7 @@ import fs from "node:fs"
 import path from "node:path"
 import { getCacheDirectory } from "../../../deploy/image/cache.ts"
 import { getImageName } from "../../../deploy/image/image.ts"
+import { getHostPlatform } from "../../dev-cluster/images.ts"
 
 const baseImage = "localhost/troupe-test-node"
 
@@ -38,7 +39,9 @@ function buildBaseImage(): void {
 export function buildDockerfile(commandLine: string, archive: string): void {
   const args = commandLine.split(/\s+/).slice(2)
   buildBaseImage()
-  run("buildah", "build", "--isolation=chroot", "--pull-never", `--build-arg=NODE_IMAGE=${baseImage}`, ...args)
+  // Debian's buildah does not set this variable, and rejects the Dockerfile's default.
+  args.unshift(`--build-arg=BUILDPLATFORM=linux/${getHostPlatform().architecture}`)
+  run("buildah", "build", "--isolation=chroot", "--pull-never", `--from=${baseImage}`, ...args)
   run("buildah", "push", getImageName(), `docker-archive:${archive}:${getImageName()}`)
   run("buildah", "rmi", getImageName(), baseImage)
 }

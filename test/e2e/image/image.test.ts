@@ -4,16 +4,16 @@ import { tmpdir } from "node:os"
 import path from "node:path"
 import test from "ava"
 import { build } from "esbuild"
-import { buildImage } from "../../../deploy/image/image.ts"
+import { buildImage, unpackImage } from "../../../deploy/image/image.ts"
 import { entrypoint } from "../../../deploy/image/program.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { namespaces } from "../../support/prerequisites.ts"
 import { isNightly, requires } from "../../support/requires.ts"
-import { unpack } from "./archive.ts"
+import { describeFiles, unpack } from "./archive.ts"
 import { runContainer } from "./container.ts"
 import { release } from "../../../common/release.ts"
 
-const live = requires(namespaces, "runc", "dpkg-deb", "apt-get", "qemu-aarch64-static").serial
+const live = requires(namespaces, "runc", "dpkg-deb", "apt-get", "qemu-aarch64-static", "getcap").serial
 
 const directory = fs.mkdtempSync(path.join(tmpdir(), "troupe-image-"))
 const archive = path.join(directory, "image.tar")
@@ -50,7 +50,7 @@ live("a release names the given repository, and keeps other files in its output 
   t.regex(built.stderr, /^\[\d+ s\] Packing[^]* Bundling[^]* arm64 …/m, "it shows its progress")
   const shell = (script: string) => execFileSync("sh", ["-ec", script], { cwd: output, encoding: "utf8" })
   t.is(shell("cat notes.txt"), "mine")
-  t.regex(shell("sha256sum --check SHA256SUMS"), /^(troupe-\S+: OK\n){8}$/)
+  t.regex(shell("sha256sum --check SHA256SUMS"), /^(troupe-\S+: OK\n){9}$/)
   for (const script of ["cat *.yaml", "tar xzOf troupe-[0-9]*.tgz", "tar xOf *-image.tar index.json"]) {
     t.true(shell(script).includes(repository), script)
     t.false(shell(script).includes(release.image), script)
@@ -86,6 +86,8 @@ for (const [architecture, triplet, loader, node] of [
         "app/review-process.mjs",
         "app/address-source.mjs",
         "app/page.json",
+        "app/libraries.json",
+        "app/node.env",
         "app/log-call-sites.json",
         "bin/node",
         "controller",
@@ -94,12 +96,14 @@ for (const [architecture, triplet, loader, node] of [
         "troupe",
         loader,
         ...libraries.map((library) => `lib/${triplet}/${library}`),
-        ...["group", "nsswitch.conf", "os-release", "passwd"].map((file) => `etc/${file}`),
+        ...["debian_version", "group", "nsswitch.conf", "os-release", "passwd"].map((file) => `etc/${file}`),
         ...["libc6", "libgcc-s1", "libstdc++6"].flatMap((name) => [
           `usr/share/doc/${name}/copyright`,
           `var/lib/dpkg/status.d/${name}`,
         ]),
-        ...["node/LICENSE", "troupe/copyright"].map((file) => `usr/share/doc/${file}`),
+        ...["node/LICENSE", "node/package.json", "troupe/copyright", "troupe/troupe.cdx.json"].map(
+          (file) => `usr/share/doc/${file}`,
+        ),
       ].sort(),
     )
 
@@ -108,7 +112,57 @@ for (const [architecture, triplet, loader, node] of [
   })
 }
 
-live("a thread opens packet sockets as uid 65534 only if the Pod allows NET_RAW", async (t) => {
+live("the Dockerfile's build stage writes the files, modes and capabilities of the release", async (t) => {
+  const [layers, root] = [path.join(directory, "layers"), path.join(directory, "copied")]
+  await unpackImage(layers, { os: "linux", architecture: "arm64" })
+  // `compare.ts` checks a real build in the same way, which needs a container engine.
+  const lastStage = fs.readFileSync("Dockerfile", "utf8").split("\nFROM scratch\n")[1] ?? ""
+  for (const [, layer] of lastStage.matchAll(/^COPY --from=build \/layers\/(\w+) \/$/gm))
+    execFileSync("cp", ["--archive", `${layers}/${layer}/.`, root])
+  t.deepEqual(describeFiles(root), describeFiles(roots.arm64))
+})
+
+live(
+  "the SBOM has Debian with its source packages, Node.js with its CPE, and every library of the license file",
+  (t) => {
+    const read = (file: string) => fs.readFileSync(path.join(roots.amd64, file), "utf8")
+    const { components } = JSON.parse(read("usr/share/doc/troupe/troupe.cdx.json")) as {
+      readonly components: readonly Readonly<Record<string, string>>[]
+    }
+    const find = (wanted: string) => components.find(({ name }) => name === wanted)
+    t.like(find("debian"), { type: "operating-system", version: read("etc/debian_version").trim() })
+    t.regex(find("libc6")?.["purl"] ?? "", /^pkg:deb\/debian\/libc6@.*upstream=glibc$/)
+    const node = runContainer({ root: roots.amd64, args: ["/bin/node", "--print", "process.versions.node"] }).output
+    t.is(find("node")?.["cpe"], `cpe:2.3:a:nodejs:node.js:${node.trim()}:*:*:*:*:*:*:*`)
+
+    const listed = new Set(components.map(({ name, version }) => `${name} ${version}`))
+    const licensed = read("usr/share/doc/troupe/copyright").match(/(?<=^-{8,}\n)\S+ \d\S*(?= \(.*\)\n-{8,}$)/gm) ?? []
+    t.true(licensed.length > 50)
+    t.deepEqual(
+      licensed.filter((library) => !listed.has(library)),
+      [],
+    )
+  },
+)
+
+live("no signal opens a debugger in a launcher, even before its code has loaded", (t) => {
+  const program = path.join(directory, "signal.mjs")
+  fs.writeFileSync(
+    program,
+    `process.kill(process.pid, "SIGUSR1")
+await new Promise((resolve) => setTimeout(resolve, 300))
+console.log(process.getBuiltinModule("node:inspector").url() ?? "closed")
+export const main = () => undefined`,
+  )
+  const bundles = { speaker: "speaker", controller: "controller", troupe: "main", start: "main" }
+  for (const [launcher, bundle] of Object.entries(bundles)) {
+    const mount = { from: program, at: `/app/${bundle}.mjs` }
+    const ended = runContainer({ root: roots.amd64, args: [`/${launcher}`], allowed: ["NET_RAW"], mount })
+    t.deepEqual(ended, { code: 0, output: "closed\n" }, launcher)
+  }
+})
+
+live("a thread opens packet sockets as uid 60946 only if the Pod allows NET_RAW", async (t) => {
   const program = path.join(directory, "packet-socket.mjs")
   await build({
     entryPoints: ["test/e2e/image/programs/packet-socket.ts"],

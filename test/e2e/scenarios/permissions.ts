@@ -3,8 +3,8 @@ import { asStringArray } from "../../../common/json.ts"
 import { isCallAllowed, type ApiCall, type GrantedRule, readGrantedRules } from "../../dev-cluster/roles.ts"
 import { installNamespace } from "./objects.ts"
 
-/** Roles for MetalLB's own programs. `test/unit/kubernetes/roles.test.ts` checks them. */
-const forMetallb = /^metallb-system:return-to-metallb/
+/** Roles for a migration from MetalLB. `test/unit/kubernetes/roles.test.ts` checks them. */
+const forMetallb = /^(metallb-system:return-to-metallb|take-over-frr-k8s)$/
 
 /** Permissions that no scenario uses, or only some runs do, with the case in which each is needed. */
 const seldom: Readonly<Record<string, string>> = {

@@ -29,7 +29,8 @@ const withKubectl = requires(helmProgram, "kubectl")
 withKubectl(
   "with scrape annotations and frr-k8s to replace, the chart installs what the plain manifests install",
   async (t) => {
-    const plain = manifestsIn(base.stdout).filter(({ kind }) => kind !== "Namespace")
+    const migration = readFileSync("deploy/from-frr-k8s.yaml", "utf8")
+    const plain = manifestsIn(`${base.stdout}---\n${migration}`).filter(({ kind }) => kind !== "Namespace")
     const chart = (
       await render({ values: { prometheus: { scrapeAnnotations: true }, frrk8s: { enabled: true } } })
     ).map(plainNames)
@@ -38,11 +39,22 @@ withKubectl(
   },
 )
 
+test("without a cluster, only frrk8s.enabled grants the FRRConfigurations of all namespaces", async (t) => {
+  async function listGrantingKinds(frrk8s: object): Promise<readonly string[]> {
+    const objects = await render({ values: { frrk8s }, apiVersions: ["frrk8s.metallb.io/v1beta1"] })
+    const granting = objects.filter(({ rules }) => JSON.stringify(rules ?? []).includes("frrconfigurations"))
+    return [...new Set(granting.map(({ kind }) => asString(kind)))].sort()
+  }
+  t.deepEqual(await listGrantingKinds({}), ["Role"])
+  t.deepEqual(await listGrantingKinds({ external: true }), ["Role"])
+  t.deepEqual(await listGrantingKinds({ enabled: true }), ["ClusterRole", "Role"])
+})
+
 /** Normalizes an object, because the chart prefixes names with the release and uses other label keys. */
 function plainNames(object: Manifest): Manifest {
   const text = JSON.stringify(object)
     .replaceAll(/"metallb:/g, '"metallb-system:')
-    .replaceAll(/"metallb-(controller|speaker|memberlist|pod-lister|viewer|debugger)"/g, '"$1"')
+    .replaceAll(/"metallb-(controller|speaker|memberlist|pod-lister|take-over-frr-k8s|viewer|debugger)"/g, '"$1"')
     .replaceAll("app.kubernetes.io/name", "app")
     .replaceAll("app.kubernetes.io/component", "component")
     .replaceAll('"app.kubernetes.io/instance":"metallb",', "")

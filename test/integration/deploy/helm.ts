@@ -23,6 +23,8 @@ export interface Request {
   readonly release?: string
   readonly namespace?: string
   readonly chart?: string
+  /** The API versions that the cluster knows, as Argo CD passes them. */
+  readonly apiVersions?: readonly string[]
 }
 
 /** Runs `helm template` without a cluster. */
@@ -33,6 +35,7 @@ export function template({ values = {}, release = "metallb", namespace = "metall
     rest.chart ?? chart,
     `--namespace=${namespace}`,
     `--kube-version=${kubernetesVersion}`,
+    ...(rest.apiVersions ?? []).map((version) => `--api-versions=${version}`),
     `--values=${file}`,
   ])
 }

@@ -69,7 +69,7 @@ test("without apt, a release has all but the image, and its command runs where n
   })
   t.true(stderr.endsWith(`docker build --platform linux/arm64 --tag registry.example/troupe:${version} .\n`), stderr)
   const checked = await promisify(execFile)("sha256sum", ["--check", "SHA256SUMS"], { cwd: output })
-  t.regex(checked.stdout, /^(troupe-\S+\.(tgz|yaml|json): OK\n){7}$/)
+  t.regex(checked.stdout, /^(troupe-\S+\.(tgz|yaml|json): OK\n){8}$/)
 
   const packageDirectory = path.join(directory, "lib/node_modules/troupe")
   await unpack(fs.readFileSync(path.join(output, `troupe-command-${version}.tgz`)), path.join(directory, "unpacked"))
@@ -88,7 +88,7 @@ test("without apt, a release has all but the image, and its command runs where n
 
 requires(linux)("the bundled controller assigns an address, and its log names the source of each line", async (t) => {
   const root = path.join(temporaryDirectory(), "root")
-  await promisify(execFile)(process.execPath, ["deploy/image/write-program.ts", root])
+  await promisify(execFile)(process.execPath, ["test/support/bundled/write.ts", root])
   const { api, close } = await stage()
   t.teardown(close)
   api.objects.put(pool("p", "10.0.0.0/24"))

@@ -24,7 +24,9 @@ async function writeBundle(project: string, directory: string): Promise<void> {
     if ("content" in file)
       fs.writeFileSync(
         path.join(directory, file.path),
-        Buffer.from(file.content).toString().replaceAll('"/app', `"${directory}/app`),
+        Buffer.from(file.content)
+          .toString()
+          .replaceAll(/(?<=["=])\/app/g, `${directory}/app`),
       )
   }
 }

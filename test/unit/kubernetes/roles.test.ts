@@ -69,8 +69,16 @@ function permissions(
   )
 }
 
-test("deploy/rbac.yaml grants all permissions that MetalLB's own programs need", (t) => {
-  const rules = readGrantedRules()
+test("the roles of a migration grant all permissions that MetalLB's own programs need", (t) => {
+  const rules = [...readGrantedRules(), ...readGrantedRules("from-frr-k8s.yaml")]
   const refused = calls.filter((call) => !rules.some((granted) => isCallAllowed(granted, call)))
   t.deepEqual(refused, [])
+})
+
+test("a fresh installation can take over the FRRConfigurations of its own namespace, and touch no others", (t) => {
+  const granted = readGrantedRules().filter(({ rule }) => rule.apiGroups?.includes("frrk8s.metallb.io"))
+  t.deepEqual(
+    granted.map(({ accounts, namespace, rule }) => [accounts, namespace, rule.verbs]),
+    [[["speaker"], "metallb-system", ["get", "update", "delete"]]],
+  )
 })

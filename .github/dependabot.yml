@@ -1,0 +1,44 @@
+# One pull request a week for each kind. A version waits a week, because most hijacked packages are withdrawn within days.
+version: 2
+updates:
+  - package-ecosystem: npm
+    directory: /
+    schedule: { interval: weekly }
+    cooldown: { default-days: 7 }
+    commit-message: { prefix: dependencies }
+    groups:
+      # These go into the image, and must not wait for a tool whose update fails.
+      runtime: { dependency-type: production, update-types: [minor, patch] }
+      tools: { dependency-type: development, update-types: [minor, patch] }
+      majors: { update-types: [major] }
+    # The image stays on one major version of Node.js. See docs/dependencies.md.
+    ignore:
+      - { dependency-name: node-linux-*, update-types: ["version-update:semver-major"] }
+      - { dependency-name: "@types/node", update-types: ["version-update:semver-major"] }
+
+  - package-ecosystem: github-actions
+    directory: /
+    schedule: { interval: weekly }
+    cooldown: { default-days: 7 }
+    commit-message: { prefix: ci }
+    groups:
+      actions: { patterns: ["*"] }
+
+  - package-ecosystem: gomod
+    directories: [/test/dev-cluster/programs, /test/support/frr/frr-k8s, /test/support/gossip/memberlist]
+    schedule: { interval: weekly }
+    cooldown: { default-days: 7 }
+    commit-message: { prefix: test }
+    groups:
+      go: { patterns: ["*"] }
+    # Kubernetes builds only if all its `replace` lines change with it, and Dependabot does not change those.
+    ignore:
+      - dependency-name: k8s.io/*
+
+  - package-ecosystem: docker
+    directory: /
+    schedule: { interval: weekly }
+    cooldown: { default-days: 7 }
+    commit-message: { prefix: image }
+    groups:
+      docker: { patterns: ["*"] }
