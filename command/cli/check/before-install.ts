@@ -41,6 +41,14 @@ export function* checkBeforeInstall(input: PreInstallCheckInput): Iterable<Migra
     )
 
   const namespace = listKind("Namespace").find((object) => getName(object) === installNamespace)
+  if (namespace?.metadata?.deletionTimestamp !== undefined)
+    yield createMigrationFinding(
+      "first",
+      `Namespace ${installNamespace}`,
+      "The namespace is being deleted, so nothing can be created in it. Wait until it is gone. Its conditions say what it waits for:",
+      `kubectl describe namespace ${installNamespace}`,
+    )
+
   const level = namespace?.metadata?.labels?.[podSecurity]
   if (level !== undefined && level !== "privileged")
     yield createMigrationFinding(

@@ -54,7 +54,7 @@ try {
 
   // A deleted pool does not return.
   await run(`${kubectl} delete ipaddresspool,l2advertisement initial; ${uninstall}`)
-  assert.match(await run(install), /initialAddresses has no effect, because this namespace has had a pool/)
+  assert.match(await run(install), /initialAddresses has no effect while the ConfigMap troupe-initial-pool exists/)
   await run(apply(set("192.0.2.0/28")))
   await expectRanges("")
 

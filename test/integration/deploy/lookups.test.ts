@@ -137,3 +137,53 @@ test("for a pool of leases, the notes name the command that edits its AddressSou
   const { text } = await notes(server, { crds: { enabled: false }, initialAddresses: "dhcp" })
   t.regex(text, /has no effect.*\nkubectl -n metallb-system edit addresssource initial\n/)
 })
+
+const record = configMap("troupe-initial-pool", namespace, {})
+const ranges = ["10.1.1.240-10.1.1.250", "2001:db8::/124"]
+
+requires(helmProgram, "kubectl")("after a fresh start, the command in the notes has the given value", async (t) => {
+  for (const [initialAddresses, kind, spec] of [
+    [ranges, "ipaddresspool", { addresses: ranges }],
+    ["dhcp", "addresssource", { dhcp: { spare: 2 } }],
+  ] as const) {
+    const server = await cluster(t, [record], crds)
+    const { text } = await notes(server, { crds: { enabled: false }, initialAddresses })
+    t.notRegex(text, /now creates|Replace the range|had a pool/)
+    const script = [
+      `kubectl() { command kubectl --server=${server} --cache-dir=${temporaryDirectory()} "$@"; }`,
+      text.slice(text.indexOf("kubectl")).split("\n\n")[0],
+      `kubectl -n ${namespace} get ${kind} initial -o jsonpath='{.spec}'`,
+    ]
+    const { stdout } = await promisify(execFile)("sh", ["-ec", script.join("\n")])
+    t.like(JSON.parse(stdout.split("\n").at(-1) ?? ""), spec)
+  }
+})
+
+test("the notes promise a pool only if the controller will start with the value", async (t) => {
+  const containers = [{ name: "controller", image: "troupe", args: [`--initial-addresses=${ranges.join()}`] }]
+  const annotations = { "meta.helm.sh/release-name": "metallb", "meta.helm.sh/release-namespace": namespace }
+  const labels = { "app.kubernetes.io/managed-by": "Helm" }
+  const metadata = { name: "metallb-controller", namespace, annotations, labels }
+  const controller = {
+    apiVersion: "apps/v1",
+    kind: "Deployment",
+    metadata,
+    spec: { template: { spec: { containers } } },
+  }
+  const server = await cluster(t, [controller], crds)
+  const read = async (initialAddresses: readonly string[]) =>
+    (await notes(server, { crds: { enabled: false }, initialAddresses })).text
+  t.regex(await read(ranges), /only when the controller starts[^]*10\.1\.1\.240/)
+  t.regex(await read(["192.0.2.0/28"]), /now creates the pool/)
+})
+
+test("while DHCP finds no server, the notes claim no pool", async (t) => {
+  const metadata = { name: "initial", namespace }
+  const source = { apiVersion: "troupe.dev/v1beta1", kind: "AddressSource", metadata, spec: { dhcp: {} } }
+  const server = await cluster(t, [record, source], crds)
+  const read = async (initialAddresses: string | readonly string[]) =>
+    (await notes(server, { crds: { enabled: false }, initialAddresses })).text
+  t.regex(await read("dhcp"), /AddressSource "initial" has no addresses yet/)
+  t.notRegex(await read("dhcp"), /had a pool|kubectl apply/)
+  t.regex(await read(ranges), /has no addresses yet[^]*"name": "first".*10\.1\.1\.240/)
+})

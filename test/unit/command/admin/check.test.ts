@@ -75,3 +75,8 @@ test("only the ports that the speakers will use must be free", (t) => {
   t.is(listBusy({ speaker: moved, rendered: true }), "7947 9120 17472")
   t.is(listBusy({}, "UDP"), "7946")
 })
+
+test("a namespace that is being deleted is a blocker", (t) => {
+  const metadata = { name: "metallb-system", deletionTimestamp: "2026-01-01T00:00:00Z" }
+  t.deepEqual(findings({ kind: "Namespace", metadata }), ["first Namespace metallb-system"])
+})

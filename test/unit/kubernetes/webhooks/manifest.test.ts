@@ -38,3 +38,10 @@ test("an API server accepts the manifest", async (t) => {
   const { server } = await embeddedCluster(t)
   for (const document of documents) t.notThrows(() => server.objects.put(getObjectAt(document)))
 })
+
+test("no webhook can keep its own namespace from being deleted", (t) => {
+  const blocks = readFileSync(file, "utf8").split(/^ {2}- name: /m)
+  const asked = blocks.filter((block) => /operations: .*DELETE/.test(block))
+  t.true(asked.length > 0)
+  for (const block of asked) t.regex(block, /^ +failurePolicy: Ignore$/m)
+})
