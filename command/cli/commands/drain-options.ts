@@ -4,7 +4,8 @@ import type { TroupeCommand } from "../command.ts"
 import { addClusterScopedOptions, addDaemonOptions, outputOption } from "../connect-options.ts"
 
 const codes = `Exit code: 0 the drain or undrain has started (with --wait: is complete); 2 --wait timed out; 1 the request was
-refused, or the speaker did not respond.`
+refused, or the speaker did not respond. If only the taint could be changed, it says so, and exits with 0, or with 1 after
+--wait or -o.`
 
 /** Returns the node name from the arguments `NAME`, `node NAME` or `node/NAME`. The word `node` alone is taken as the name. */
 const parseNodeName = (words: readonly string[]): string | undefined =>
@@ -20,7 +21,7 @@ export function addDrainCommands(program: TroupeCommand, exit: (code: number) =>
   addCommonOptions(program.command("drain [node...]"))
     .description("Move a node's addresses and routes to other nodes")
     .option("--undo", "Same as undrain")
-    .option("--force", "Drain even if an address becomes unreachable")
+    .option("--force", "Drain even if an address becomes unreachable, or the node is down")
     .option("--status", "Only show the drain status of the node, or of all nodes")
     .notes(`
 In a cluster, adds the taint ${apiGroup}/drain to the node until undrain removes it (permissions: get and patch nodes, list pods,
