@@ -18,15 +18,18 @@ export function logLivenessEvent(event: LivenessEvent, logFields: Readonly<Recor
         ...logFields,
       })
     case "contested": {
-      const { ip, by, mac, defended } = event
-      return log.warn("another speaker announces a Service address that this node also announces", {
-        event: "contest",
-        ip,
-        by,
-        mac,
-        defended,
-        ...logFields,
-      })
+      const { ip, by, mac, defended, mayBeMove } = event
+      return log[mayBeMove ? "info" : "warn"](
+        "another speaker announces a Service address that this node also announces",
+        {
+          event: "contest",
+          ip,
+          by,
+          mac,
+          defended,
+          ...logFields,
+        },
+      )
     }
     case "split-brain": {
       const { ip, node, mac } = event

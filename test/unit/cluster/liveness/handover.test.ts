@@ -1,8 +1,10 @@
 // Who answers while an address moves, or while two nodes want it. Node 0 leads, and node 1 is its standby.
 import test from "ava"
+import { logLivenessEvent } from "../../../../actors/layer2/log-event.ts"
 import type { RankedAddress } from "../../../../cluster/liveness/state.ts"
 import { ip } from "../../../support/arp/frames.ts"
 import { address, between, farStandby, Scene, start } from "../../../support/liveness/scene.ts"
+import { recordingLog } from "../../../support/supervision/harness.ts"
 
 const rank = (role: RankedAddress["role"], rest: Partial<RankedAddress>) => ({
   addresses: [{ ip: address, role, ahead: [], ...rest }],
@@ -447,4 +449,12 @@ test("clients keep their answer when gossip lists a replaced leader again whose 
     .gossip("dead", 0)
     .run(1000)
   t.deepEqual(scene.gossip("alive", 0).run(11_000).replies, [1])
+})
+
+test("a planned move logs no warning, although the successor hears of it first", (t) => {
+  const scene = start().gossip("held", 0, 1).run(500).gossip("held", 0).run(2000)
+  const log = recordingLog()
+  for (const event of scene.reported("contested")) logLivenessEvent(event, {}, log)
+  t.is(scene.clientsOn, 1)
+  t.deepEqual([...new Set(log.lines.map(({ level }) => level))], ["info"])
 })
