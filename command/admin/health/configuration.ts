@@ -26,7 +26,7 @@ export function checkConfiguration(errors: readonly string[], cost: RestartCost 
   const more = others.length === 0 ? "" : `, and ${pluralize(others.length, "more error")}`
   const message = `the configuration is invalid (${line.trim().replace(/\.$/, "")}${more})${cost === undefined ? "" : `. ${describeCost(cost)}`}`
   const beforeUpgrade = {
-    text: "Correct this before you upgrade, because Kubernetes replaces all unready speakers at once",
+    text: "Correct this before you upgrade. A new speaker stays unready, and Kubernetes replaces all unready speakers at once",
   }
   const fix = [
     { text: "Show the errors", run: "kubectl get configurationstates -A" },
@@ -46,7 +46,7 @@ function describeCost({ omissions, restarted, isKept }: RestartCost): string {
 export function describeRestart(omissions: Omissions | undefined): string {
   const loss = describeLoss(omissions)
   if (typeof omissions !== "object") return `keeps its last valid configuration until it restarts. It then ${loss}`
-  return `holds back all changes to BGP until it restarts. It then applies them, ${loss}`
+  return `holds back all changes to BGP until it restarts. It then applies them, and ${loss}`
 }
 
 function describeLoss(omissions: Omissions | undefined): string {
@@ -59,8 +59,8 @@ function describeLoss(omissions: Omissions | undefined): string {
       ? [`every route that needs BGPAdvertisement ${formatList(advertisements)}, even if a valid one selects it too`]
       : []),
   ]
-  if (parts.length === 0) return "stays unready, and leaves nothing out"
-  return `stays unready, and leaves out ${parts.join(" and ")}. Layer 2 is not affected`
+  if (parts.length === 0) return "leaves nothing out"
+  return `leaves out ${parts.join(" and ")}. Layer 2 is not affected`
 }
 
 /** Combines the speakers' own accounts. A resource with node selectors can be invalid for some of them only. */

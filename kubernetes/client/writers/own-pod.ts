@@ -6,7 +6,7 @@ import { type ApiFailure, isNotFound } from "../connection/failure.ts"
 import { getUid } from "../connection/metadata.ts"
 import type { OwnerReference } from "../../objects.ts"
 import { podCollection } from "../connection/collections.ts"
-import { requestObject } from "../connection/requests.ts"
+import { requestList, requestObject } from "../connection/requests.ts"
 
 type OwnerResult = Result<OwnerReference | undefined, ApiFailure>
 
@@ -72,4 +72,31 @@ export function watchPodDeletion(
     if (fetched.ok) return fetched.value.metadata?.deletionTimestamp !== undefined
     return isDeleted || isNotFound(fetched.error) || undefined
   }
+}
+
+const revisionLabel = "controller-revision-hash"
+
+/**
+ * Returns true if this Pod is part of a rollout: its DaemonSet still has an older Pod of another revision. Returns undefined if
+ * the API server does not tell.
+ */
+export async function isInRollout(
+  cluster: Pick<ApiClient, "request">,
+  { namespace, name }: Omit<OwnPod, "labelSelector">,
+): Promise<boolean | undefined> {
+  if (name === "") return false
+  const pods = podCollection(namespace)
+  const own = await requestObject(cluster, pods, { verb: "get", name })
+  if (!own.ok) return isNotFound(own.error) ? false : undefined
+
+  const { labels, ownerReferences, creationTimestamp = "" } = own.value.metadata ?? {}
+  const [revision, owner] = [labels?.[revisionLabel], ownerReferences?.[0]?.uid]
+  if (revision === undefined) return false
+
+  const others = await requestList(cluster, { ...pods, labelSelector: `${revisionLabel}!=${revision}` })
+  if (!others.ok) return undefined
+  return others.value.items.some(
+    ({ metadata }) =>
+      metadata?.ownerReferences?.[0]?.uid === owner && String(metadata?.creationTimestamp) < String(creationTimestamp),
+  )
 }

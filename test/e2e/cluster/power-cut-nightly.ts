@@ -119,7 +119,7 @@ try {
   await waitForCost(/On node-1, node-2\S* (and )?node-3, the speaker has started/)
   await waitForEcmpRoute(cluster, `${shop.ipv4}/32`, names)
   for (const [leader, ip] of leaders) await waitForNodeReply(cluster, ip, leader)
-  await pollUntil("waiting for `get` to see the unready speakers announce", 60_000, async () => {
+  await pollUntil("waiting for `get` to see the restarted speakers announce", 60_000, async () => {
     const { code, out } = await troupe("get", "services")
     return code === 0 && !out.includes("Unannounced")
   })

@@ -228,6 +228,41 @@ requires(linux).serial(
   },
 )
 
+test.serial("with an invalid BGPPeer, a speaker is ready only if it has started with its node", async (t) => {
+  const api = await startEmbeddedApi({ listen: [{}], definitions: crds })
+  t.teardown(() => api.close())
+  const namespace = objects.systemNamespace
+  const spec = { myASN: 64512, peerASN: 64513, peerAddress: "192.0.2.1", passwordSecret: { name: "missing" } }
+  const putPod = (name: string, revision: string) =>
+    api.objects.put({
+      apiVersion: "v1",
+      kind: "Pod",
+      metadata: { name, namespace, labels: { "controller-revision-hash": revision } },
+      spec: { containers: [{ name: "speaker", image: "troupe" }] },
+    })
+  api.objects.put(objects.buildNamespace(namespace))
+  api.objects.put({ apiVersion: "v1", kind: "Node", metadata: { name: "a" } })
+  api.objects.put({ apiVersion: "metallb.io/v1beta2", kind: "BGPPeer", metadata: { name: "router", namespace }, spec })
+  putPod("old", "1")
+  // A Pod's age counts in whole seconds.
+  const createdMs = Date.now()
+  await pollUntil("waiting for the next second", 60_000, async () => Date.now() > createdMs + 1_000)
+  putPod("upgraded", "2")
+
+  for (const [podName, windowSeconds, reason] of [
+    ["old", 999_999_999, /^ok/],
+    ["old", 0, /the configuration is invalid/],
+    ["upgraded", 999_999_999, /the configuration is invalid/],
+  ] as const) {
+    const socketPath = `${fs.mkdtempSync(`${directory}/boot-`)}/debug.sock`
+    const flags = [`--boot-window-seconds=${windowSeconds}`, `--pod-name=${podName}`, `--debug-socket=${socketPath}`]
+    const speaker = daemon("speaker", ...quiet, ...flags, "--node-name=a", `--kubeconfig=${kubeconfig(api.url)}`)
+    await pollUntil("waiting for the debug socket", 60_000, async () => fs.existsSync(socketPath))
+    await eventually(t, async (t) => t.regex((await get({ socketPath }, "/readyz")).body, reason))
+    speaker.child.kill("SIGKILL")
+  }
+})
+
 test.serial("--help names the flags and exits 0", async (t) => {
   const { code, out } = await daemon("speaker", "--help").ended
   t.is(code, 0)
