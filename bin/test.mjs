@@ -83,6 +83,7 @@ const nightlyStages = {
   flood: () => runScript("test/e2e/cluster/flood-nightly.ts"),
   draining: () => runScript("test/e2e/cluster/draining-nightly.ts"),
   "power-cut": () => runScript("test/e2e/cluster/power-cut-nightly.ts"),
+  recovery: () => runScript("test/e2e/cluster/recovery-nightly.ts"),
   frr: () => runScript("test/e2e/cluster/frr-nightly.ts"),
   newest: runWithNewestPeers,
   "late-events": () => runScript("test/e2e/cluster/nightly.ts"),

@@ -26,6 +26,8 @@ const maxInFlight = 16
 /** Further writes, for namespaces that have none in flight. A webhook that hangs for one namespace must not stop the others. */
 const spareWrites = 16
 const backoff = { minMs: 200, maxMs: 30_000, jitter: 0.2 }
+/** A Service that waits for the API server gets its address soon after the server's return. */
+const outageBackoff = { ...backoff, maxMs: 12_000 }
 
 export interface StatusWriterConfig {
   readonly api: ClusterApi
@@ -274,7 +276,8 @@ function scheduleRetry(
   context: ActorContext<Message>,
 ): void {
   const failure = outcome.kind === "failed" ? outcome : undefined
-  const backoffMs = computeBackoffMs(backoff, failures, context.environment.random.u32() / 2 ** 32)
+  const random = context.environment.random.u32() / 2 ** 32
+  const backoffMs = computeBackoffMs(failure?.isOutage ? outageBackoff : backoff, failures, random)
   const delayMs = Math.max(backoffMs, failure?.retryAfterMs ?? 0)
   if (failure?.isOutage) state.barriers.onOutage(key, delayMs)
   context.timers.set(`retry ${key}`, delayMs, { kind: "retry", key })

@@ -19,7 +19,8 @@ const addressesPerScript = 64
 const counterTtlMs = 30 * 24 * 3600 * 1000
 const connectWithinMs = 2000
 const commandWithinMs = 1500
-const reconnectBackoff = { minMs: 200, maxMs: 10_000 }
+/** The witness's own pause comes on top of this one. */
+const reconnectBackoff = { minMs: 200, maxMs: 5_000 }
 
 /**
  * Creates the Redis client for split-brain detection. The ioredis package is loaded on demand.

@@ -104,6 +104,7 @@ function buildNeighborSpec(neighbor: FrrNeighborConfig, routerAsn: number): Neig
     passwordSecret,
     holdTime: timers && formatGoDuration(timers.holdMs),
     keepaliveTime: timers && formatGoDuration(timers.keepaliveMs),
+    // It gets no default, because frr-k8s rejects two FRRConfigurations that differ in the connect time of one neighbor.
     connectTime: connectSeconds === undefined ? undefined : formatGoDuration(connectSeconds * 1000),
     ebgpMultiHop: neighbor.multihop || undefined,
     bfdProfile,

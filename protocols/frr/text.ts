@@ -225,15 +225,19 @@ function renderRouter(router: FrrRouter, extras: string): string[] {
     // FRR selects a new route only after 50 ms. With this line, End-of-RIB waits for that, so the peer keeps its stale route.
     ...(isGraceful && !/^\s*(bgp )?update-delay /m.test(extras) ? ["  update-delay 1"] : []),
     ...(router.id === undefined ? [] : [`  bgp router-id ${router.id}`]),
-    ...router.neighbors.flatMap((neighbor) => renderSession(neighbor, router.asn)),
+    ...router.neighbors.flatMap((neighbor) => renderSession(neighbor, router.asn, extras)),
     // A session that starts before all routes are loaded sends End-of-RIB too early, and the peer deletes the missing ones.
     ...(isGraceful ? [...networks, ...activations] : [...activations, ...networks]),
   ]
 }
 
-function renderSession(neighbor: FrrNeighborConfig, routerAsn: number): string[] {
-  const { at, unnumbered, asn, localAsn, timers, connectSeconds, password, sourceAddress, bfdProfile } = neighbor
-  const { ttlSecurityHops } = neighbor
+/** With FRR's own default, a router that has returned waits up to two minutes for the next attempt. */
+const defaultConnectSeconds = 10
+
+function renderSession(neighbor: FrrNeighborConfig, routerAsn: number, extras: string): string[] {
+  const { at, unnumbered, asn, localAsn, timers, password, sourceAddress, bfdProfile, ttlSecurityHops } = neighbor
+  const isInExtras = extras.includes(`neighbor ${at} timers connect `)
+  const { connectSeconds = isInExtras ? undefined : defaultConnectSeconds } = neighbor
   const toSeconds = (ms: number): number => Math.trunc(ms / 1000)
   const isIpv6Only = !unnumbered && listNeighborFamilies(neighbor).every((family) => family === "ipv6")
   return [

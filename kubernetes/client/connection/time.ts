@@ -43,5 +43,8 @@ export async function waitWithTimeout<T>(time: Time, timeoutMs: number, work: Pr
 /** The delays between retries of a request. */
 export const apiBackoff: Backoff = { minMs: 250, maxMs: 30_000, jitter: 0.2 }
 
+/** The delays for a request on which clients may wait. They let it succeed within 15 s of the API server's recovery. */
+export const urgentBackoff: Backoff = { ...apiBackoff, maxMs: 12_000 }
+
 /** Formats Unix milliseconds as `metav1.MicroTime`. */
 export const formatMicroTimestamp = (wallMs: number): string => new Date(wallMs).toISOString().replace("Z", "000Z")

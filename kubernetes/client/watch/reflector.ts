@@ -1,4 +1,4 @@
-import { computeBackoffMs } from "../../../common/backoff.ts"
+import { type Backoff, computeBackoffMs } from "../../../common/backoff.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { ApiRequest, ApiClient } from "../connection/api-client.ts"
 import type { Collection } from "../connection/collections.ts"
@@ -8,7 +8,7 @@ import type { ApiFailure } from "../connection/failure.ts"
 import { isObject, asNumber, getObjectAt, parseJson, asString, asObjectArray } from "../../../common/json.ts"
 import { readLines } from "./lines.ts"
 import { isFailoverError } from "../connection/shared-connection.ts"
-import { apiBackoff, sleep, type Time } from "../connection/time.ts"
+import { apiBackoff, sleep, type Time, urgentBackoff } from "../connection/time.ts"
 import type { ListMeta, ObjectOf } from "../../objects.ts"
 
 export interface ReflectorEvents<T> {
@@ -47,7 +47,7 @@ type Outcome =
   | { readonly kind: "missing" }
   | { readonly kind: "unwatchable"; readonly reason: string }
   | { readonly kind: "unreachable"; readonly reason: string }
-  | { readonly kind: "failed"; readonly reason: string; readonly retryAfterMs?: number }
+  | { readonly kind: "failed"; readonly reason: string; readonly retryAfterMs?: number; readonly isOverloaded?: true }
 
 /**
  * The number of objects per page of a list request. Smaller pages would cause more traffic, because the API server compresses
@@ -133,7 +133,7 @@ export class Reflector<T, Kind extends string = string> {
       case "listed":
         return
       case "ended":
-        return outcome.isHealthy ? undefined : this.#backOff()
+        return outcome.isHealthy ? undefined : this.#backOff(urgentBackoff)
       case "expired": {
         const isTooShort = this.#listedMs !== undefined && this.#time.monotonicMs() - this.#listedMs < healthyMs
         this.#isPaginated = this.#resourceVersion !== undefined
@@ -160,19 +160,24 @@ export class Reflector<T, Kind extends string = string> {
       }
       case "failed":
         on.disconnected(outcome.reason)
-        return this.#backOff(outcome.retryAfterMs)
+        return this.#backOff(outcome.isOverloaded ? apiBackoff : urgentBackoff, outcome.retryAfterMs)
       default:
         outcome satisfies never
     }
   }
 
-  #backOff(minMs = 0): Promise<void> {
-    const delayMs = Math.max(minMs, computeBackoffMs(apiBackoff, this.#failures++, this.#time.random()))
+  #backOff(backoff: Backoff = apiBackoff, minMs = 0): Promise<void> {
+    const delayMs = Math.max(minMs, computeBackoffMs(backoff, this.#failures++, this.#time.random()))
     return sleep(this.#time, delayMs, this.#stopped.signal)
   }
 
-  #fail(reason: string, retryAfterMs?: number): Outcome {
-    return omitUndefined({ kind: "failed", reason: `${this.#collection.resource}: ${reason}`, retryAfterMs })
+  #fail(reason: string, retryAfterMs?: number, isOverloaded?: true): Outcome {
+    return omitUndefined({
+      kind: "failed",
+      reason: `${this.#collection.resource}: ${reason}`,
+      retryAfterMs,
+      isOverloaded,
+    })
   }
 
   #toOutcome(error: ApiFailure): Outcome {
@@ -180,7 +185,7 @@ export class Reflector<T, Kind extends string = string> {
       return { kind: "unreachable", reason: `${this.#collection.resource}: ${error.message}` }
     if (error.status === 410) return { kind: "expired" }
     if (error.status === 404) return { kind: "missing" }
-    return this.#fail(error.message, error.retryAfterMs)
+    return this.#fail(error.message, error.retryAfterMs, error.status === 429 || undefined)
   }
 
   #buildRequest(verb: "list" | "watch", query: ApiRequest["query"], signal: AbortSignal): ApiRequest {
@@ -299,7 +304,7 @@ export class Reflector<T, Kind extends string = string> {
         this.#on.disconnected(`${this.#collection.resource}: the resourceVersion went back from ${from} to ${current}`)
         return this.relist()
       }
-      await sleep(this.#time, computeBackoffMs(apiBackoff, failures, this.#time.random()), signal)
+      await sleep(this.#time, computeBackoffMs(urgentBackoff, failures, this.#time.random()), signal)
     }
   }
 

@@ -4,7 +4,7 @@ import { setLruEntry } from "../../../common/collections.ts"
 import { type WorkQueueCounts, createWorkQueueMeter, type WorkResult } from "../../../common/work-meter.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { ApiFailure } from "../connection/failure.ts"
-import { apiBackoff, type Time } from "../connection/time.ts"
+import { apiBackoff, type Time, urgentBackoff } from "../connection/time.ts"
 
 /**
  * A deduplicating work queue with workers, as in controller-runtime. A key is retried with exponential back-off if its reconcile
@@ -181,7 +181,7 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
     } else {
       counts.retries++
       if (!isRepair) changedKeys.add(key)
-      const maxMs = result.kind === "failed" && result.isPermanent ? maxPermanentBackoffMs : apiBackoff.maxMs
+      const maxMs = result.kind === "failed" && result.isPermanent ? maxPermanentBackoffMs : urgentBackoff.maxMs
       const waitMs = computeBackoffMs({ ...apiBackoff, maxMs }, backOff.failures++, time.random())
       const minDelayMs = result.kind === "failed" ? (result.retryAfterMs ?? 0) : 0
       backOff.failedUntilMs = nowMs + Math.max(waitMs, minDelayMs)

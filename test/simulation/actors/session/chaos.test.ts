@@ -103,7 +103,7 @@ for (let seed = 1; seed <= (Number(process.env["SEEDS"]) || 12); seed++) {
         )
       })
     // The bound is the maximum backoff, plus a connect timeout and a hold time.
-    await sim.runUntil(converged, { withinMs: 120_000 + 60_000 + 9_000 })
+    await sim.runUntil(converged, { withinMs: 10_000 + 60_000 + 9_000 })
 
     await sim.runFor(60_000)
     t.true(converged(), "and it stays so")

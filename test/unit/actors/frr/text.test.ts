@@ -8,7 +8,7 @@ const options = { hostname: "node-a", logLevel: "informational" }
 const textOf = (...peers: DesiredBgpPeer[]): string =>
   renderFrrConf(buildFrrConfiguration(peers).configuration, options)
 
-test("one neighbor and one Service give the same file as MetalLB", (t) => {
+test("one neighbor and one Service give the same file as MetalLB, but for the connect time", (t) => {
   t.is(
     textOf(exampleRouter),
     `log stdout informational
@@ -41,6 +41,7 @@ router bgp 64512
   neighbor 192.0.2.254 remote-as 64600
   neighbor 192.0.2.254 port 179
   neighbor 192.0.2.254 timers 30 90
+  neighbor 192.0.2.254 timers connect 10
   address-family ipv4 unicast
     neighbor 192.0.2.254 activate
     neighbor 192.0.2.254 route-map 192.0.2.254-in in
@@ -199,6 +200,12 @@ test("the user's lines replace a route map entry with the opposite action, and t
   const text = renderFrrConf(configuration, { ...options, extras })
   t.notRegex(text, /-out permit 1|set local-preference|coalesce-time 0/)
   t.regex(text, /-out permit 2\n.*\n {2}set community/, "an entry with the same action adds to the generated one")
+})
+
+test("a connect time in the user's lines replaces the default", (t) => {
+  const { configuration } = buildFrrConfiguration([exampleRouter])
+  const extras = "router bgp 64512\n neighbor 192.0.2.254 timers connect 60\n"
+  t.deepEqual(renderFrrConf(configuration, { ...options, extras }).match(/timers connect \d+/g), ["timers connect 60"])
 })
 
 test("with graceful restart, the routes and their attributes are loaded before a session can start", (t) => {

@@ -57,11 +57,11 @@ test("failures back off despite new events, and permanent ones for up to five mi
     return rounds - before
   }
 
-  // At 0, 0.25, 0.75, 1.75, 3.75, 7.75, 15.75, 31.75 s, then every half minute.
-  t.is(await roundsWithin(29_000), 7)
+  // At 0, 0.25, 0.75, 1.75, 3.75, 7.75, 15.75 s, then every 12 s.
+  t.is(await roundsWithin(27_000), 7)
   t.is(log.lines.length, 1, "after a start, a webhook that does not listen yet is no reason for a warning")
   t.is(await roundsWithin(3_000), 1)
-  t.is(await roundsWithin(300_000), 10)
+  t.is(await roundsWithin(300_000), 25)
 
   answer = { kind: "failed", reason: "never", isPermanent: true }
   await roundsWithin(60_000)

@@ -392,6 +392,7 @@ test("a server that is down is tried every few seconds, and one that is overload
   await pass(65_000)
   failure = toResponseFailure(503, "", undefined)
   t.true((await countLists(5_000)) >= 2, "the first refusal of a server that starts is retried at once")
+  failure = toResponseFailure(429, "", undefined)
   await pass(60_000)
   t.true((await countLists(60_000)) <= 2)
   await informer.stop()
@@ -411,3 +412,40 @@ test("a watch that is refused after the first list is a warning only if that out
   t.deepEqual(listLevels(), ["info", "warn"])
   await informer.stop()
 })
+
+for (const [name, failure] of [
+  ["is unreachable", toUnreachableFailure("no answer")],
+  ["answers with errors", toResponseFailure(503, "", undefined)],
+] as const)
+  test(`while the API server ${name}, the pauses stay below 15 s for an hour`, async (t) => {
+    const pausesMs: number[] = []
+    const over = Promise.withResolvers<void>()
+    let nowMs = 0
+    const time: Time = {
+      wallMs: () => nowMs,
+      monotonicMs: () => nowMs,
+      random: () => 0.999,
+      after(delayMs, run) {
+        pausesMs.push(delayMs)
+        nowMs += delayMs
+        if (nowMs > 3_600_000) over.resolve()
+        else setImmediate(run)
+        return () => {}
+      },
+    }
+    const cluster = { request: async () => err(failure) } as unknown as ApiClient
+    const ignore = () => {}
+    const on = {
+      changed: ignore,
+      listed: ignore,
+      restored: ignore,
+      connected: ignore,
+      disconnected: ignore,
+      missing: ignore,
+      unwatchable: ignore,
+    }
+    const reflector = new Reflector({ cluster, collection: serviceCollection, time, keep: () => "", on })
+    await over.promise
+    await reflector.stop()
+    t.true(Math.max(...pausesMs) < 15_000, `${Math.max(...pausesMs)} ms`)
+  })
