@@ -224,6 +224,10 @@ function renderRouter(router: FrrRouter, extras: string): string[] {
     ...(isGraceful && !/^\s*coalesce-time /m.test(extras) ? ["  coalesce-time 0"] : []),
     // FRR selects a new route only after 50 ms. With this line, End-of-RIB waits for that, so the peer keeps its stale route.
     ...(isGraceful && !/^\s*(bgp )?update-delay /m.test(extras) ? ["  update-delay 1"] : []),
+    // Since 10.5, a new bgpd ignores that delay. It selects no route until its peers have sent End-of-RIB, but sends its own at once.
+    ...(isGraceful && !/^\s*bgp graceful-restart select-defer-time /m.test(extras)
+      ? ["  bgp graceful-restart select-defer-time 0"]
+      : []),
     ...(router.id === undefined ? [] : [`  bgp router-id ${router.id}`]),
     ...router.neighbors.flatMap((neighbor) => renderSession(neighbor, router.asn, extras)),
     // A session that starts before all routes are loaded sends End-of-RIB too early, and the peer deletes the missing ones.

@@ -39,7 +39,8 @@ export async function buildFrrLayers(): Promise<PlatformImage["layers"]> {
   // FRR 8 has no mgmtd.
   const programs = [...tools.split(" ").map((tool) => `/usr/bin/${tool}`), ...daemons.filter(fs.existsSync)]
   // Include a PAM module, because Debian's vtysh needs PAM.
-  const pam = fs.globSync("/lib/*/security/pam_permit.so")
+  const pam = fs.globSync("{/lib,/usr/lib}/*/security/pam_permit.so")
+  const yang = fs.globSync("/usr/share/yang")
   const python = fs.realpathSync("/usr/bin/python3").replace("/bin/", "/lib/")
 
   const toScriptFile = (path: string, text: string) => ({ path, isExecutable: true, content: Buffer.from(text) })
@@ -60,12 +61,18 @@ export async function buildFrrLayers(): Promise<PlatformImage["layers"]> {
       path: "etc/pam.d/frr",
       content: Buffer.from("auth sufficient pam_permit.so\naccount sufficient pam_permit.so\n"),
     },
+    { path: "run/frr", directoryMode: 0o755 },
     { path: "var/tmp/frr", directoryMode: 0o755 },
     { path: "var/lib/frr", directoryMode: 0o755 },
   ])
 
   return [
-    packPrograms(programs, [...scripts, ...pam, python]),
+    packPrograms(programs, [...scripts, ...pam, ...yang, python]),
     { description: "This image layer contains the scripts that start FRR.", tar: start },
+    // FRR 10 has its sockets in /run/frr, and the Pods mount /var/run/frr.
+    {
+      description: "the link /var/run",
+      tar: execFileSync("tar", ["--create", "--mtime=@0", "--directory=/", "var/run"]),
+    },
   ]
 }

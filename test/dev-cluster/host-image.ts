@@ -7,7 +7,8 @@ import { type Platform, type PlatformImage, writeArchive } from "../../deploy/im
 export function packPrograms(programs: readonly string[], others: readonly string[]): PlatformImage["layers"][number] {
   const linked = execFileSync("ldd", programs, { encoding: "utf8", stdio: ["ignore", "pipe", "ignore"] })
   const files = [...programs, ...new Set(linked.match(/(?<=\s)\/\S+(?= \()/g)), ...others, "/etc/passwd", "/etc/group"]
-  const options = ["--dereference", "--mtime=@0", "--exclude=__pycache__", "--exclude=config-*", "--directory=/"]
+  const unused = ["__pycache__", "config-*", "sitecustomize.py"].map((name) => `--exclude=${name}`)
+  const options = ["--dereference", "--mtime=@0", ...unused, "--directory=/"]
   const tar = execFileSync("tar", ["--create", ...options, ...files.map((file) => file.slice(1))], {
     maxBuffer: 512 * 1024 * 1024,
   })

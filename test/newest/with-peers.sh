@@ -3,7 +3,8 @@
 # They are laid over /usr in a mount namespace, so nothing on the machine changes. Run it as root on Debian.
 set -euo pipefail
 
-peers=(frr frr-pythontools bird3 gobgpd openbgpd prometheus redis-server dnsmasq-base containerd runc)
+# The installed iptables and nft would not work with the libraries that the others bring.
+peers=(frr frr-pythontools bird3 gobgpd openbgpd prometheus redis-server dnsmasq-base containerd runc iptables nftables)
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/troupe/newest
 
 # apt has a state of its own, in which nothing is installed. So it also downloads the libraries that the peers need.
@@ -27,8 +28,9 @@ unpack_peers() {
 }
 
 # What was unpacked in the last twelve hours is new enough.
-[ -n "$(find "$cache/versions" -mmin -720 2>/dev/null)" ] || unpack_peers
+[ -n "$(find "$cache/versions" -mmin -720 -newer "$0" 2>/dev/null)" ] || unpack_peers
 cat "$cache/versions" >&2
 
+export TROUPE_TEST_NEWEST=1
 # shellcheck disable=SC2016
 exec unshare --mount sh -ec 'mount -t overlay -o "lowerdir=$0:/usr" newest /usr; exec "$@"' "$cache/root/usr" "$@"

@@ -253,7 +253,7 @@ test("helm upgrade puts Troupe in its place: no request and no object is lost", 
   const asPath = await pollUntil(
     "waiting for the route",
     60_000,
-    async () => /as_path: (.*)/.exec((await runProgram("birdc", showRoute)).out)?.[1],
+    async () => /_path: (.*)/.exec((await runProgram("birdc", showRoute)).out)?.[1],
   )
   t.regex(asPath, /^(\d+) \1 \1$/)
   await cluster.kubectl(["delete", "service", "backup", "routed"])

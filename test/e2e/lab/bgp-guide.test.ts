@@ -1,4 +1,5 @@
 import fs from "node:fs"
+import { setTimeout } from "node:timers/promises"
 import { parseAllDocuments } from "yaml"
 import { fetchSpeakerStatus } from "../../../command/admin/connect/debug-client.ts"
 import { getDebugSocketPath } from "../../../command/admin/connect/local-labs.ts"
@@ -6,12 +7,14 @@ import { addService, waitForEcmpRoute, waitForHttpResponse } from "../../../comm
 import type { LabObject } from "../../../command/lab/kube.ts"
 import { startTestLab } from "../../../command/lab/lab.ts"
 import { createLabLayout } from "../../../command/lab/layout.ts"
+import { readKernelNextHops } from "../../../command/lab/router.ts"
 import { runProgram } from "../../../command/lab/run.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
+import { excludeLabel } from "../../../decisions/announcement/node-eligibility.ts"
 import { readBlocks } from "../../support/docs.ts"
 import { birdRouter, frrRouter } from "../../support/prerequisites.ts"
 import { listBfddFlags } from "../../support/frr/flags.ts"
-import { requires } from "../../support/requires.ts"
+import { isNightly, requires } from "../../support/requires.ts"
 
 const test = requires(birdRouter, frrRouter, "curl").serial
 const readExamples = (name: string): readonly string[] =>
@@ -71,6 +74,7 @@ for (const [router, prepare] of Object.entries(routers)) {
         const socket = `${directory}/${name}.${name === "bird" ? "ctl" : "vty"}`
         await pollUntil(`waiting for ${name}`, 30_000, async () => fs.existsSync(socket))
       }
+      const startedMs = performance.now()
       for (const document of parseAllDocuments(setup.yaml)) await lab.kube.apply(document.toJS() as LabObject)
 
       const ip = await addService(lab, "web")
@@ -81,6 +85,18 @@ for (const [router, prepare] of Object.entries(routers)) {
         const isUp = async () =>
           (await fetchSpeakerStatus(getDebugSocketPath(lab.layout, node)))?.bfd[0]?.state === "up"
         await pollUntil(`waiting for BFD on ${node}`, 30_000, isUp)
+      }
+
+      if (isNightly && router === "BIRD" && !setup.hasBfd) {
+        // BIRD 3 removes a next hop only in its next scan of the kernel. By default, its first two scans are a minute apart.
+        await setTimeout(Math.max(0, startedMs + 70_000 - performance.now()))
+        await lab.kube.apply({
+          apiVersion: "v1",
+          kind: "Node",
+          metadata: { name: "node-3", labels: { [excludeLabel]: "" } },
+        })
+        const hasTwoHops = async () => (await readKernelNextHops(lab.layout, `${ip}/32`)).length === 2
+        await pollUntil("waiting for the kernel to lose the next hop", 30_000, hasTwoHops)
       }
       t.pass()
     })

@@ -3,6 +3,7 @@ import { spawnSync } from "node:child_process"
 import { writeFileSync } from "node:fs"
 import path from "node:path"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { withBird2Names } from "../../support/bird-names.ts"
 import { until } from "../../support/until.ts"
 import { linkLocals, type Site, start } from "./network.ts"
 import type { Neighbor, Router, SeenRoute } from "./router.ts"
@@ -22,12 +23,15 @@ export function birdRouter(site: Site): Router {
       child = start(site, "bird", ["-f", "-c", at("bird.conf"), "-s", at("ctl"), "-P", at("pid")])
       await until(() => query("show", "status").includes("up and running"), "BIRD answers")
     },
-    route: (prefix) => routeIn(query("show", "route", "all", prefix), prefix),
+    route: (prefix) => routeIn(withBird2Names(query("show", "route", "all", prefix)), prefix),
     count(family) {
       const table = family === "ipv4" ? "master4" : "master6"
       return Number(/^(\d+) of/m.exec(query("show", "route", "table", table, "count"))?.[1] ?? -1)
     },
-    requestRefresh: ({ name }) => void query("reload", "in", name),
+    requestRefresh({ name }) {
+      // BIRD 3 has a command of its own for this. Its `reload in` only runs the filters again.
+      if (query("reload", "bgp", "in", name).includes("syntax error")) query("reload", "in", name)
+    },
     disable: ({ name }, words) => void query("disable", name, `"${words}"`),
     describe: ({ name }) => query("show", "protocols", "all", name),
     bfdUp: ({ ourAddress }) => new RegExp(`^${ourAddress}\\s.*\\sUp\\s`, "m").test(query("show", "bfd", "sessions")),

@@ -1,4 +1,4 @@
-import type { ChildProcess } from "node:child_process"
+import { type ChildProcess, execFileSync } from "node:child_process"
 import { writeFileSync } from "node:fs"
 import path from "node:path"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
@@ -51,7 +51,10 @@ export function gobgpRouter(site: Site): Router {
   }
 }
 
-function lacks({ fourOctetAs, bfd, link }: Variant): string | undefined {
+const isVersion3 = (): boolean => / 3\./.test(execFileSync("gobgpd", ["--version"], { encoding: "utf8" }))
+
+function lacks({ fourOctetAs, bfd, link, ttlSecurity, over }: Variant): string | undefined {
+  if (ttlSecurity && over === "ipv6" && !isVersion3()) return "version 4 accepts a connection with too low a hop limit"
   if (link === "unnumbered") return "no Router Advertisements: another daemon has to send them"
   if (fourOctetAs === false) return "no switch for 4-octet AS numbers: it always has them"
   return bfd ? "no BFD" : undefined

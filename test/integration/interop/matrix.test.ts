@@ -35,9 +35,11 @@ for (const feature of features)
     )
   })
 
-test("the matrix in docs/reference/routers.md matches the measurements", (t) => {
-  const table = markdown(features, measured)
-  t.log(table)
-  if (writing) write(table)
-  t.is(documented(), table, "TROUPE_WRITE_DOCS=1 npm test -- test/integration/interop writes it")
-})
+// The table is that of Debian 12's routers. Newer ones have more features.
+if (process.env["TROUPE_TEST_NEWEST"] === undefined)
+  test("the matrix in docs/reference/routers.md matches the measurements", (t) => {
+    const table = markdown(features, measured)
+    t.log(table)
+    if (writing) write(table)
+    t.is(documented(), table, "TROUPE_WRITE_DOCS=1 npm test -- test/integration/interop writes it")
+  })

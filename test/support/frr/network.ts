@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:
 import { tmpdir } from "node:os"
 import path from "node:path"
 import { listBfddFlags } from "./flags.ts"
+import { withBird2Names } from "../bird-names.ts"
 import { until } from "../until.ts"
 import { addNamespace } from "../add-namespace.ts"
 
@@ -91,7 +92,7 @@ const hasEnded = ({ exitCode, signalCode }: ChildProcess): boolean => exitCode !
 
 /** Returns BIRD's details for a prefix. */
 export const routeAt = ({ routerControl }: Site, prefix: string): string =>
-  spawnSync("birdc", ["-s", routerControl, "show", "route", prefix, "all"], { encoding: "utf8" }).stdout
+  withBird2Names(spawnSync("birdc", ["-s", routerControl, "show", "route", prefix, "all"], { encoding: "utf8" }).stdout)
 
 /** Returns the router's prefixes, sorted. */
 export const routesAt = ({ routerControl }: Site): readonly string[] =>

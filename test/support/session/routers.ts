@@ -2,6 +2,7 @@ import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_pr
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
+import { withBird2Names } from "../bird-names.ts"
 import { until } from "../until.ts"
 import { addNamespace } from "../add-namespace.ts"
 
@@ -165,7 +166,7 @@ ${extraProtocols}
 
   /** Returns BIRD's details of a route (next hop, AS path, communities), or an empty string if it has none. */
   route(prefix: string): string {
-    const shown = this.query("show", "route", "all", prefix)
+    const shown = withBird2Names(this.query("show", "route", "all", prefix))
     return shown.includes(prefix) ? shown : ""
   }
 

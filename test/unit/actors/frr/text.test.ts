@@ -212,4 +212,5 @@ test("with graceful restart, the routes and their attributes are loaded before a
   const text = textOf(withSession(exampleRouter, { gracefulRestart: { seconds: 120 } }))
   t.regex(text, /network 198[^]*-out out[^]*activate/)
   t.regex(text, /^ {2}coalesce-time 0$/m, "and are sent without a delay")
+  t.regex(text, /^ {2}bgp graceful-restart select-defer-time 0$/m, "and before End-of-RIB")
 })
