@@ -77,6 +77,7 @@ const nightlyStages = {
   diagnose: () => runScript("test/e2e/diagnose/nightly.ts"),
   chaos: () => runScript("bin/troupe.mjs", "lab", "--name=nightly", "--script=chaos"),
   install: () => runScript("test/e2e/cluster/install-nightly.ts"),
+  upgrade: () => runScript("test/e2e/cluster/upgrade-nightly.ts"),
   advice: () => runScript("test/e2e/cluster/advice-nightly.ts"),
   ipv6: () => runScript("test/e2e/cluster/ipv6-nightly.ts"),
   release: () => runScript("test/e2e/operator/release-nightly.ts"),
