@@ -15,7 +15,7 @@ export function addCaptureCommand(program: TroupeCommand, exit: (code: number) =
     .option("--packets <number>", "Stop after this many packets", "100000")
     .notes(`
 TARGET is an IP address, a Service or a BGPPeer. Captures its ARP, NDP, BGP and BFD packets and the speakers' gossip, in both
-directions. The output is pcapng with one interface for each node.
+directions. It sees BGP only on port 179. The output is pcapng with one interface for each node.
 
   troupe capture 192.0.2.200 | tcpdump -r -
   troupe capture svc/web -n shop | wireshark -k -i -

@@ -37,7 +37,7 @@ for (const feature of features)
 
 // The table is that of Debian 12's routers. Newer ones have more features.
 if (process.env["TROUPE_TEST_NEWEST"] === undefined)
-  test("the matrix in docs/reference/routers.md matches the measurements", (t) => {
+  test("the matrix in results.md matches the measurements", (t) => {
     const table = markdown(features, measured)
     t.log(table)
     if (writing) write(table)

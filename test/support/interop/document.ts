@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs"
 
 /** The page of each generated table. There, two markers with the table's name delimit it. */
-const pages = { matrix: "docs/reference/routers.md", fields: "docs/reference/frr.md" }
+const pages = { matrix: "test/integration/interop/results.md", fields: "docs/reference/frr.md" }
 type Table = keyof typeof pages
 
 const locate = (name: Table): URL => new URL(`../../../${pages[name]}`, import.meta.url)
