@@ -27,6 +27,10 @@ function buildBaseImage(): void {
   fs.cpSync("/etc/ssl/certs/ca-certificates.crt", `${root}/usr/local/etc/ca.crt`, { dereference: true })
   fs.writeFileSync(`${root}/usr/local/etc/npmrc`, "cafile=/usr/local/etc/ca.crt\n")
   run("ln", "-sf", "../lib/node_modules/npm/bin/npm-cli.js", `${root}/usr/local/bin/npm`)
+  // debootstrap leaves out the source of Debian's security updates, which Node's image and this machine have.
+  fs.rmSync(`${root}/etc/apt/sources.list`, { force: true })
+  for (const file of fs.globSync("/etc/apt/{sources.list,sources.list.d/debian.sources}"))
+    fs.cpSync(file, `${root}${file}`)
   fs.rmSync(`${root}/var/cache/apt`, { recursive: true, force: true })
   fs.writeFileSync(`${root}.Dockerfile`, "FROM scratch\nCOPY . /\n")
   run("buildah", "build", `--file=${root}.Dockerfile`, `--tag=${baseImage}`, root)
