@@ -9,6 +9,8 @@ updates:
     groups:
       # These go into the image, and must not wait for a tool whose update fails.
       runtime: { dependency-type: production, update-types: [minor, patch] }
+      # A new version of these often needs changes to the code.
+      style: { patterns: ["@biomejs/*", "oxlint*"] }
       tools: { dependency-type: development, update-types: [minor, patch] }
       majors: { update-types: [major] }
     # The image stays on one major version of Node.js. See docs/dependencies.md.
