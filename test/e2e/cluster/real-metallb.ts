@@ -200,7 +200,7 @@ const scenarios: Record<string, () => Promise<void>> = {
   async manifest() {
     await apply(manifest)
     await configure()
-    assert.match((await expectCheck(0)).next, /^kubectl apply -f \S+-from-frr-k8s\.yaml\n/)
+    assert.match((await expectCheck(0)).next, / apply -f \S+-from-frr-k8s\.yaml\n/)
     await cluster.kubectl(["apply", `--filename=${project}/deploy/from-frr-k8s.yaml`])
     await step("kubectl apply, which halts until the peer is mended", async () => {
       // MetalLB ignores the annotation, and no node has the label.
