@@ -3,8 +3,8 @@
 # They are laid over /usr in a mount namespace, so nothing on the machine changes. Run it as root on Debian.
 set -euo pipefail
 
-# The installed iptables and nft would not work with the libraries that the others bring.
-peers=(frr frr-pythontools bird3 gobgpd openbgpd prometheus redis-server dnsmasq-base containerd runc iptables nftables)
+# The installed iptables, nft and openssl would not work with the libraries that the others bring.
+peers=(frr frr-pythontools bird3 gobgpd openbgpd prometheus redis-server dnsmasq-base containerd runc iptables nftables openssl)
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/troupe/newest
 
 # apt has a state of its own, in which nothing is installed. So it also downloads the libraries that the peers need.
