@@ -46,7 +46,9 @@ import { hasTrait } from "../../../command/admin/metallb/versions.ts"
 const words = process.argv.slice(2)
 const isSelected = (name: string, all: readonly string[]) =>
   words.includes(name) || !words.some((word) => all.includes(word))
-const steps = [...Object.keys(answers), "dashboard", "commands", "mixed"]
+/** The steps that the audit log records. */
+const readerSteps = [...Object.keys(answers), "commands"]
+const steps = [...readerSteps, "dashboard", "mixed"]
 const directory = fs.mkdtempSync(`${os.tmpdir()}/troupe-metallb-`)
 const failures: string[] = []
 
@@ -273,7 +275,7 @@ for (const backend of backends.filter((name) => (name === "frr") === metallb.isO
       say(`== ${name}`)
       await check(name, () => causes[trouble](() => check(name, () => ask(backend, trouble))))
     }
-    await check("audit", async () => checkAudit())
+    if (readerSteps.some((step) => isSelected(step, steps))) await check("audit", async () => checkAudit())
     if (backend === "native" && isSelected("mixed", steps)) await checkMixedFleet()
   } finally {
     await cluster.stop()
