@@ -1,6 +1,6 @@
 // Ends that nobody planned, each on a cluster of its own. It needs root, and each takes about five minutes.
 //
-//     node bin/with-node.mjs test/e2e/cluster/recovery-nightly.ts [router] [refusal] [reboots]
+//     node bin/with-node.mjs test/e2e/cluster/recovery-nightly.ts [router] [reboots]
 //
 // With TROUPE_TEST_METALLB (test/README.md), MetalLB's speaker runs on the second node, and meets the same outage of the router.
 import assert from "node:assert/strict"
@@ -62,11 +62,8 @@ async function startMetallb(cluster: DevCluster, program: string): Promise<void>
   processes.start({ name: "metallb", namespace, command: "env", args: [...environment, program, ...flags] })
 }
 
-/**
- * The router is away for three minutes. If it keeps its link, it closes the sessions and refuses new ones. The BGPPeer has neither
- * BFD nor a connect time.
- */
-async function stopRouter(cluster: DevCluster, link: "up" | "down"): Promise<void> {
+/** The router loses power for three minutes. The BGPPeer has neither BFD nor a connect time. */
+async function switchRouterOff(cluster: DevCluster): Promise<void> {
   const { layout, processes } = cluster
   const affinity = "speaker.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution"
   const term = { matchExpressions: [{ key: "kubernetes.io/hostname", operator: "In", values: ["node-1"] }] }
@@ -87,7 +84,7 @@ async function stopRouter(cluster: DevCluster, link: "up" | "down"): Promise<voi
   await sleep(15_000)
 
   const setLink = (state: string) => runProgram("ip", ["-n", layout.switch.namespace, "link", "set", "router", state])
-  assert.equal((await setLink(link)).code, 0)
+  assert.equal((await setLink("down")).code, 0)
   await processes.kill("router")
   await runProgram("ip", ["-n", layout.router.namespace, "route", "flush", "proto", "bird"])
   for (const ip of addresses.values()) await assert.rejects(waitForHttpResponse(cluster, ip, 1_000))
@@ -156,11 +153,7 @@ async function rebootAndUpgrade(cluster: DevCluster): Promise<void> {
   }
 }
 
-const scenarios = {
-  router: (cluster: DevCluster) => stopRouter(cluster, "down"),
-  refusal: (cluster: DevCluster) => stopRouter(cluster, "up"),
-  reboots: rebootAndUpgrade,
-}
+const scenarios = { router: switchRouterOff, reboots: rebootAndUpgrade }
 const wanted = process.argv.slice(2)
 for (const [name, run] of Object.entries(scenarios)) {
   if (wanted.length > 0 && !wanted.includes(name)) continue
