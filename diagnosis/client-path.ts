@@ -6,7 +6,8 @@ import { findSighting, isOnLink, isUnrouted, listConnections } from "./connectio
 import type { StepCheck, StepName } from "./diagnosis.ts"
 import type { DiagnosisInput } from "./input.ts"
 import type { ProbePlan } from "./plan.ts"
-import { findAttachedSubnet, findSubnet, listNodeInterfaces } from "./subnets.ts"
+import { listNearAddresses } from "./steps/metallb/neighbors.ts"
+import { findAttachedSubnet, findSubnet, isSameFamily, listNodeInterfaces } from "./subnets.ts"
 import { listServiceAddresses, usesProtocol } from "./text.ts"
 
 /** Lists the names of the protocol's advertisements that select the Service. */
@@ -41,11 +42,15 @@ export function findClientProtocol(
   const hasSubnets = listNodeInterfaces(input, leader).length > 0
   if (nextHops.length > 0) return isAsked || !hasSubnets ? undefined : "bgp"
 
+  // A router without a route may refuse a connection too, so a refusal counts only where no node can tell more.
   const hasArrived = connections.some(
-    (made) => made.outcome === "accepted" || made.outcome === "refused" || findSighting(input, made),
+    (made) => made.outcome === "accepted" || (made.outcome === "refused" && !hasSubnets) || findSighting(input, made),
   )
   if (isAsked || hasArrived) return "layer2"
-  return hasSubnets || connections.length > 0 ? "bgp" : undefined
+
+  // MetalLB's nodes report no subnets. A machine that shares one with the leader still knows that the address is outside it.
+  const isBeside = connections.length > 0 && listNearAddresses(input, leader).some((ip) => isSameFamily(ip, address))
+  return hasSubnets || isBeside ? "bgp" : undefined
 }
 
 /** The steps that test a node because it receives the traffic. */

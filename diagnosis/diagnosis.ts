@@ -30,7 +30,7 @@ export interface Diagnosis {
   readonly warnings: readonly string[]
   /** One sentence about recent changes that are over. */
   readonly past?: string
-  /** Names the command's machine if it gets no answer, although no fault of the Service was found. */
+  /** Names the command's machine if it gets no answer, although no fault was found on its path. */
   readonly unreachedFrom?: string
   /** True if the state is `unknown` only because no port has answered: no test of its ports expects an answer. */
   readonly silent?: true

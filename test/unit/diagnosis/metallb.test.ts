@@ -514,3 +514,23 @@ test("serviceSelectors are blamed for a shared address only since MetalLB 0.16.2
   t.regex(diagnoseWith(":v0.16.2"), /serviceSelectors/)
   t.notRegex(diagnoseWith(":v0.16.1"), /serviceSelectors/)
 })
+
+test("a BGPAdvertisement without a peer is the cause only if the address is known to be outside the nodes' subnet", (t) => {
+  const copied = {
+    apiVersion: "metallb.io/v1beta1",
+    kind: "BGPAdvertisement",
+    metadata: { name: "copied", namespace: "metallb-system" },
+    spec: { peers: ["gone"] },
+  }
+  const withLeftover = (recording: Recording): Recording => ({ ...recording, objects: [...recording.objects, copied] })
+  const fromAfar = (recording: Recording): Recording =>
+    blind({ ...recording, machine: { kind: "host", addresses: ["203.0.113.2/30"] } })
+
+  for (const trouble of ["node-drops", "replies-lost", "wrong-interface"] as const) {
+    const { cause, line } = replay("native", trouble, fromAfar)
+    const found = replay("native", trouble, (recording) => withLeftover(fromAfar(recording)))
+    t.deepEqual([found.cause, found.line], [cause, line], trouble)
+    t.regex(found.warnings.join(), /BGPAdvertisement copied has no effect/)
+  }
+  t.is(replay("native", "pool-outside-subnet", withLeftover).cause, "no-bgp-peer")
+})

@@ -1144,3 +1144,18 @@ test("the candidates include a missing neighbor, an empty Secret and another hos
   t.regex(resolvedTo(foreignReply.mac)[0] ?? "", /MAC 5a:0c:1e:77:90:b2 has the address too, such as the API server/)
   t.notRegex(resolvedTo("").join(), /has the address too/)
 })
+
+test("a session that is down does not explain why a layer 2 client behind a router gets no answer", (t) => {
+  const known = knownOf([...layer2, resource("BGPAdvertisement", "bgp"), peer("tor"), ...downSessions()])
+  const found = diagnose(fromAfar(withClient(known, segment(), silent, [])))
+  t.like(found, { state: "broken", cause: undefined, unreachedFrom: "this machine" })
+  t.regex(describeDiagnosis(found, 200, false), /does not answer from this machine; it works from the nodes[^]*VPN/)
+  t.regex(describeDiagnosis(found, 200, false), /BGP session/)
+  t.is(found.reason, "this machine gets no answer")
+})
+
+test("a refusal that no node has seen does not show that the client comes by layer 2", (t) => {
+  const known = knownOf([...routed, resource("L2Advertisement", "stale"), ...downSessions()])
+  const outside = segment({ found: { isInSubnet: false }, interfaces: elsewhere, own: elsewhere })
+  t.is(diagnose(fromAfar(withClient(known, outside, refused, []))).cause, "bgp-session-down")
+})
