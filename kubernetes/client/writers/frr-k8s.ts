@@ -124,12 +124,14 @@ export function createFrrK8sBackend(
     const others = refusal === undefined ? (conflicts?.names ?? []) : []
     const conflict = `The speaker's FRRConfiguration conflicts with FRRConfiguration ${others.join(", ")}`
     const isRejected = (refusal !== undefined && refusal !== prependDropped) || node?.problem !== undefined
+    // A node has no FRRNodeState if frr-k8s has never run on it.
+    const lacksRouter = node === undefined ? watching?.nodes.isListed === true : !node.hasRouter
     const status: FrrStatus = omitUndefined({
       sessions: new Map(watching?.sessions.values.values().map(({ id, session }) => [id, session])),
       announced: node?.announced ?? new Set(),
       problem: problem !== undefined && others.length > 0 ? `${problem}. ${conflict}` : problem,
       // frr-k8s reports a failed reload up to 30 s late. Until then, only the missing router shows it.
-      isUnloaded: isRejected || node?.hasRouter === false ? true : undefined,
+      isUnloaded: isRejected || lacksRouter ? true : undefined,
     })
     if (isDeepStrictEqual(status, lastPublished)) return
     lastPublished = status

@@ -124,6 +124,9 @@ test("sessions, routes and errors are read from frr-k8s, and conflicting FRRConf
 
   const node = (status: object) =>
     server.objects.put({ apiVersion: group, kind: "FRRNodeState", metadata: { name: "node-a" }, status })
+  await until(() => seen.at(-1)?.isUnloaded === true, "a node on which frr-k8s has never run")
+  node({ runningConfig: "router bgp 64512\n" })
+  await until(() => seen.at(-1)?.isUnloaded === undefined, "an FRR with a router")
   node({ runningConfig: "frr version 10.7.1\n" })
   await until(() => seen.at(-1)?.isUnloaded === true, "an FRR without a router")
   node({
