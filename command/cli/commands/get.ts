@@ -104,6 +104,7 @@ async function readRows(
     loadBalancerClass,
     atMs: Date.now(),
     isListing: true,
+    withoutCrd,
     answering: new Map(),
     subnets: new Map(),
   }

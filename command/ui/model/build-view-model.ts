@@ -42,6 +42,8 @@ export interface ViewModelOptions {
   readonly atMs: number
   /** Maps a resource kind to an error message, if the objects of that kind cannot be read or may be out of date. */
   readonly readErrors?: ReadonlyMap<string, string>
+  /** The kinds whose CRD is not installed. The speakers cannot report there, so the absence of these objects says nothing. */
+  readonly withoutCrd?: ReadonlySet<string>
   /** Selects the Services to show. The usage of pools still includes the Services that are hidden. */
   readonly isInScope?: (service: Service) => boolean
   /** True if the cluster is a lab, whose controller runs without a Pod. */
@@ -90,7 +92,7 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
   )
 
   const down = new Set(sessions.flatMap((session) => (session.up ? [] : [getSessionKey(session)])))
-  const unwritten = listUnwrittenKinds(metallb)
+  const unwritten = [...listUnwrittenKinds(metallb), ...(options.withoutCrd ?? [])]
   const hasStatuses = ["ServiceL2Status", "ServiceBGPStatus"].every(
     (kind) => !isMissing(kind) && !unwritten.includes(kind),
   )
@@ -115,13 +117,14 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
   const all = buildServiceModels(listKind("Service"))
   const services = isInScope === undefined ? all : buildServiceModels(listKind("Service").filter(isInScope))
 
-  const parts = { nodes, services, routers: buildRouterModels(parsedObjects), sessions }
+  const sessionsUnknown = isMissing("BGPSessionState") || unwritten.includes("BGPSessionState")
+  const routers = buildRouterModels(parsedObjects)
+  const parts = { nodes, services, routers, sessions, ...(sessionsUnknown && { sessionsUnknown }) }
   const findings = options.isListing === true ? [] : getFindings(objects, listKind, parts, options)
   return {
     cluster,
     atMs,
     ...parts,
-    ...((isMissing("BGPSessionState") || unwritten.includes("BGPSessionState")) && { sessionsUnknown: true }),
     nodes: markFaults(nodes, findings),
     pools: getPoolModels(objects, [...configuration, ...all.map(({ addresses }) => addresses)], () =>
       buildPoolModels(parsedObjects.configuration, all),

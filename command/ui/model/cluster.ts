@@ -86,6 +86,7 @@ export function watchCluster(
         loadBalancerClass: lbClass ?? findLoadBalancerClass(objects.values(), installNamespace),
         atMs: Date.now(),
         readErrors: followed.readErrors(),
+        withoutCrd: followed.withoutCrd(),
         answering: takeovers.answering,
         subnets: past.subnets,
         health,

@@ -13,6 +13,8 @@ export interface WatchedObjects {
   readonly objects: ObjectSet
   /** Returns the error for each resource kind that cannot be read at the moment. */
   readonly readErrors: () => ReadonlyMap<string, string>
+  /** Returns the resource kinds whose CRD is not installed. */
+  readonly withoutCrd: () => ReadonlySet<string>
   /** Returns true once the initial list request for every watched resource has succeeded or failed. */
   readonly isComplete: () => boolean
   readonly stop: () => Promise<void>
@@ -55,6 +57,7 @@ export function watchObjects(
       const shared = lost.length === needed.length ? `the cluster. ${lost[0]?.[1]}` : undefined
       return new Map(lost.map(([kind, error]) => [kind, shared ?? error]))
     },
+    withoutCrd: () => new Set(feeds.flatMap(({ feed, collection }) => (feed.isCrdMissing ? collection.kind : []))),
     isComplete: () => feeds.every(({ feed }) => feed.isListed || feed.connection.kind === "lost"),
     async stop() {
       await Promise.all(feeds.map(({ feed }) => feed.stop()))

@@ -7,7 +7,7 @@ import { judgeFindings, verdictScope } from "../../../diagnosis/findings.ts"
 import { toSentence } from "../../../diagnosis/text.ts"
 import type { ClusterHealth, HealthItem, NodeModel, ServiceModel, ViewModel } from "./view-model.ts"
 
-type HealthInput = Pick<ViewModel, "nodes" | "services" | "sessions">
+type HealthInput = Pick<ViewModel, "nodes" | "services" | "sessions" | "sessionsUnknown">
 
 /** The number of pairs of a Service and a node that can be diagnosed after each change. */
 const maxDecisions = 5_000
@@ -79,7 +79,7 @@ const toItem = ({ kind, result, message, peer, services }: HealthFinding): Healt
     service: services?.length === 1 && kind !== "service-ignored" ? services[0] : undefined,
   })
 
-function buildCounts({ services, nodes, sessions }: HealthInput): readonly HealthItem[] {
+function buildCounts({ services, nodes, sessions, sessionsUnknown }: HealthInput): readonly HealthItem[] {
   const count = <T>(
     view: HealthItem["view"],
     label: string,
@@ -100,6 +100,6 @@ function buildCounts({ services, nodes, sessions }: HealthInput): readonly Healt
       ({ problem }) => problem === undefined,
     ),
     ...count("map", "speakers ready", speakers, ({ speaker }) => speaker === "ready"),
-    ...count("sessions", "BGP sessions up", sessions, ({ up }) => up),
+    ...count("sessions", "BGP sessions up", sessionsUnknown ? [] : sessions, ({ up }) => up),
   ]
 }

@@ -7,12 +7,15 @@ import path from "node:path"
 import ava from "ava"
 import { parse } from "yaml"
 import { startEmbeddedApi } from "../../../../command/lab/api-server/index.ts"
+import { withCluster } from "../../../../command/admin/connect/cluster.ts"
+import { watchCluster } from "../../../../command/ui/model/cluster.ts"
 import { listCompletions } from "../../../../command/cli/complete.ts"
 import { createTroupeProgram } from "../../../../command/cli/program.ts"
 import { convertersByCrdName } from "../../../../kubernetes/resources/convert.ts"
 import { crds } from "../../../../kubernetes/resources/definitions.ts"
 import { productionObjects } from "../../../support/dashboard/production.ts"
 import { kubeconfig, temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
+import { until } from "../../../support/until.ts"
 
 const test = ava.serial
 const server = await startEmbeddedApi({
@@ -81,6 +84,29 @@ test("without the CRD of BGPSessionState, get says that it does not know the ses
   const { out, err } = await troupe(`get peers --kubeconfig=${kubeconfigFor(other.url)}`)
   t.regex(out, /\ntor-b 192\.0\.2\.2 64513 <unknown>\n/)
   t.regex(err, /the CRD of BGPSessionState is not installed/)
+})
+
+test("without the CRDs of the status objects, get and the dashboard call no Service unannounced", async (t) => {
+  const isKept = (kind: unknown) => kind !== "BGPSessionState" && kind !== "ServiceBGPStatus"
+  const definitions = crds.filter(({ spec }) => isKept(spec.names.kind))
+  const other = await startEmbeddedApi({ listen: [{}], definitions, conversions: convertersByCrdName })
+  t.teardown(() => other.close())
+  for (const object of productionObjects()) if (isKept(object["kind"])) other.objects.put(object)
+  const kubeconfig = kubeconfigFor(other.url)
+
+  const { out } = await troupe(`get services --all-namespaces --output=wide --kubeconfig=${kubeconfig}`)
+  t.regex(out, / Unknown /)
+  t.notRegex(out, /not announced by any node/)
+
+  const { sessionsUnknown, services, health } = await withCluster({ kubeconfig }, async (cluster) => {
+    const watched = watchCluster(cluster, { place: {}, scope: {}, installNamespace: "metallb-system" }, () => {})
+    await until(watched.isComplete, "the first lists")
+    const model = watched.model()
+    await watched.stop()
+    return model
+  })
+  t.true(sessionsUnknown)
+  t.notRegex(JSON.stringify([services, health]), /not announced by any node|BGP sessions up/)
 })
 
 test("a tenant gets the Services of its own namespace, and the missing permissions", async (t) => {
