@@ -33,9 +33,12 @@ updates:
     commit-message: { prefix: test }
     groups:
       go: { patterns: ["*"] }
-    # Kubernetes builds only if all its `replace` lines change with it, and Dependabot does not change those.
     ignore:
+      # Kubernetes builds only if all its `replace` lines change with it, and Dependabot does not change those.
       - dependency-name: k8s.io/*
+      # These stand for MetalLB's programs in the tests, so they follow MetalLB. The pages name their versions.
+      - dependency-name: github.com/hashicorp/memberlist
+      - dependency-name: github.com/metallb/frr-k8s
 
   - package-ecosystem: docker
     directory: /
