@@ -103,18 +103,14 @@ export function injectedFaults({ lab, web, leader, other }: Where): Readonly<Rec
       service: "web",
       cause: "arp-requests-lost",
       line: /^does not answer at [\d.]+: the ARP requests to node-\d are lost in transit$/,
-      ...rule(bridge, "bridge", "forward", `arp operation request arp daddr ip ${web} drop`),
+      // This drops the gratuitous replies too. One of them would give the client the MAC that it cannot ask for.
+      ...rule(bridge, "bridge", "forward", `arp daddr ip ${web} drop`),
     },
     "a switch that loses broadcasts": {
       service: "web",
       cause: "arp-broadcasts-lost",
       line: /^does not answer at [\d.]+: node-\d answers unicast ARP requests, but broadcast requests are lost$/,
-      ...rule(
-        bridge,
-        "bridge",
-        "forward",
-        `ether daddr ff:ff:ff:ff:ff:ff arp operation request arp daddr ip ${web} drop`,
-      ),
+      ...rule(bridge, "bridge", "forward", `ether daddr ff:ff:ff:ff:ff:ff arp daddr ip ${web} drop`),
     },
     "another host with the same address": {
       service: "web",
