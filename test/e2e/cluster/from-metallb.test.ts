@@ -19,6 +19,7 @@ import {
   speakerDaemonSet,
   waitForSpeakers,
 } from "../../dev-cluster/troupe.ts"
+import { frrK8sDefinitions } from "../../support/frr/kinds.ts"
 import { kubernetesBuild, namespaces } from "../../support/prerequisites.ts"
 import { isNightly, requires } from "../../support/requires.ts"
 import { eventually } from "../../support/until.ts"
@@ -102,6 +103,18 @@ async function nothingIsLost(t: ExecutionContext, work: () => Promise<unknown>):
   t.is(await objectsOfTheUser(), objects, "no object is lost or changed")
 }
 
+/** No FRR runs here. The release's speakers are really Troupe's, which become ready only if FRR reports a router. */
+async function addFrrNodeStates(): Promise<void> {
+  await cluster.apply(frrK8sDefinitions.filter(({ spec }) => spec.names.kind === "FRRNodeState"))
+  const states = cluster.layout.nodes.map(({ name }) => ({
+    apiVersion: "frrk8s.metallb.io/v1beta1",
+    kind: "FRRNodeState",
+    metadata: { name },
+    status: { runningConfig: "router bgp 64512\n" },
+  }))
+  await pollUntil("waiting for the API server to serve frrnodestates", 30_000, () => succeeds(cluster.apply(states)))
+}
+
 test("a release with MetalLB's names, labels, selectors and definitions is installed", async (t) => {
   cluster = await startCluster({ name: `from${process.pid}`, nodes: 2, onProgress: (line) => t.log(line) })
   // troupe check distinguishes MetalLB from Troupe by the image name.
@@ -119,6 +132,7 @@ test("a release with MetalLB's names, labels, selectors and definitions is insta
       spec: { bgp: { routers: [{ asn: 64_512 }] } },
     },
   ])
+  await addFrrNodeStates()
   await configureCluster(cluster)
   await inSystem("patch", "bgpadvertisement/routed", "--type=merge", `--patch={"spec": {"asPathPrepend": 2}}`)
   web = await addClusterService(cluster, "web")
