@@ -19,7 +19,8 @@ export function watchRouterLog(lab: LabLayout, prefixes: readonly string[]): () 
 
 /**
  * Parses lines of BIRD's log, such as `node1.ipv4 > added [best] 198.51.100.1/32`. `>` marks an imported route, and `<` an
- * exported one. Such a line counts as a route change unless its action is `ignored`.
+ * exported one. Such a line counts as a route change unless its action is `ignored`, or `freeing`, with which BIRD 3 logs
+ * that it releases the memory of an old copy.
  */
 export function parseRouterEvents(text: string, prefixes: readonly string[]): RouterEvents {
   const changes: string[] = []
@@ -27,7 +28,7 @@ export function parseRouterEvents(text: string, prefixes: readonly string[]): Ro
   for (const line of text.split("\n")) {
     if (line.includes(": Neighbor graceful restart done")) restarts++
     const [, direction, word, prefix] = /<TRACE> (\S+ [<>]) (\w+) (?:\[\w+\] )?(\S+\/\d+) /.exec(line) ?? []
-    if (prefix === undefined || word === "ignored" || !prefixes.includes(prefix)) continue
+    if (prefix === undefined || word === "ignored" || word === "freeing" || !prefixes.includes(prefix)) continue
     changes.push(`${direction} ${word} ${prefix}`)
   }
   return { changes, restarts }

@@ -42,13 +42,15 @@ function renderBirdConfig(lab: LabLayout, bfdMs: number | undefined, over: Sessi
   ipv6 { import all; export none; };
 }`,
   )
+  // BIRD 3 removes a next hop only in a scan. It would log each unchanged multipath route as replaced in every scan.
+  const kernelOptions = "scan time 1; debug off;"
   return `router id ${lab.router.address};
 log "${getRouterLogPath(lab)}" all;
 timeformat log iso long us;
 debug protocols { states, routes, events };
 protocol device { scan time 5; }
-protocol kernel kernel4 { ipv4 { import none; export all; }; merge paths on; scan time 1; }
-protocol kernel kernel6 { ipv6 { import none; export all; }; merge paths on; scan time 1; }
+protocol kernel kernel4 { ipv4 { import none; export all; }; merge paths on; ${kernelOptions} }
+protocol kernel kernel6 { ipv6 { import none; export all; }; merge paths on; ${kernelOptions} }
 ${[...bfd, ...neighbors].join("\n")}
 `
 }

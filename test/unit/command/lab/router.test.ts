@@ -48,6 +48,7 @@ ${at} node1: Neighbor graceful restart done
 
 test("added and removed routes in BIRD's log are parsed, with or without a bracketed state", (t) => {
   const log = `${at} node1.ipv4 > removed [replaced] 198.51.100.1/32 0L 6G unicast
+${at} node2.ipv4 > freeing 198.51.100.1/32 ptr 00007fbd007b1038 (0) src 0L 2G 1S id 1 unicast
 ${at} kernel4.ipv4 < replaced 198.51.100.1/32 0L 4G unicast
 ${at} node1.ipv6 > removed [sole] 2001:db8:2::1/128 0L 4G unicast
 ${at} node1.ipv6 > added [best] 2001:db8:2::1/128 0L 4G unicast
