@@ -61,6 +61,7 @@ export async function buildFrrLayers(): Promise<PlatformImage["layers"]> {
       path: "etc/pam.d/frr",
       content: Buffer.from("auth sufficient pam_permit.so\naccount sufficient pam_permit.so\n"),
     },
+    { path: "tmp", directoryMode: 0o1777 },
     { path: "run/frr", directoryMode: 0o755 },
     { path: "var/tmp/frr", directoryMode: 0o755 },
     { path: "var/lib/frr", directoryMode: 0o755 },

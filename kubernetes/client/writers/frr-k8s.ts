@@ -124,8 +124,10 @@ export function createFrrK8sBackend(
     const others = refusal === undefined ? (conflicts?.names ?? []) : []
     const conflict = `The speaker's FRRConfiguration conflicts with FRRConfiguration ${others.join(", ")}`
     const isRejected = (refusal !== undefined && refusal !== prependDropped) || node?.problem !== undefined
-    // A node has no FRRNodeState if frr-k8s has never run on it.
-    const lacksRouter = node === undefined ? watching?.nodes.isListed === true : !node.hasRouter
+    // A node has no FRRNodeState if frr-k8s has never run on it. Its running configuration is empty if the reloader cannot
+    // write to /tmp, so a session also counts as a sign of a router.
+    const hasRouter = node?.hasRouter === true || (watching?.sessions.values.size ?? 0) > 0
+    const lacksRouter = watching?.nodes.isListed === true && !hasRouter
     const status: FrrStatus = omitUndefined({
       sessions: new Map(watching?.sessions.values.values().map(({ id, session }) => [id, session])),
       announced: node?.announced ?? new Set(),

@@ -113,6 +113,14 @@ test("sessions, routes and errors are read from frr-k8s, and conflicting FRRConf
       metadata: { name, namespace: ours, labels: { "frrk8s.metallb.io/node": node } },
       status,
     })
+  const node = (status: object) =>
+    server.objects.put({ apiVersion: group, kind: "FRRNodeState", metadata: { name: "node-a" }, status })
+  await until(() => seen.at(-1)?.isUnloaded === true, "a node on which frr-k8s has never run")
+  node({ runningConfig: "router bgp 64512\n" })
+  await until(() => seen.at(-1)?.isUnloaded === undefined, "an FRR with a router")
+  node({ runningConfig: "frr version 10.7.1\n" })
+  await until(() => seen.at(-1)?.isUnloaded === true, "an FRR without a router")
+
   state("a", "node-a", { peer: "192.0.2.254", vrf: "", bgpStatus: "Established", bfdStatus: "N/A" })
   state("b", "node-a", {
     peer: "fd00-0000-0000-0000-0000-0000-0000-0001",
@@ -121,14 +129,7 @@ test("sessions, routes and errors are read from frr-k8s, and conflicting FRRConf
     bfdStatus: "down",
   })
   state("c", "node-b", { peer: "192.0.2.253", bgpStatus: "Idle" })
-
-  const node = (status: object) =>
-    server.objects.put({ apiVersion: group, kind: "FRRNodeState", metadata: { name: "node-a" }, status })
-  await until(() => seen.at(-1)?.isUnloaded === true, "a node on which frr-k8s has never run")
-  node({ runningConfig: "router bgp 64512\n" })
-  await until(() => seen.at(-1)?.isUnloaded === undefined, "an FRR with a router")
-  node({ runningConfig: "frr version 10.7.1\n" })
-  await until(() => seen.at(-1)?.isUnloaded === true, "an FRR without a router")
+  await until(() => seen.at(-1)?.isUnloaded === undefined, "a session shows that there is a router")
   node({
     runningConfig: "router bgp 64512\n address-family ipv4 unicast\n  network 198.51.100.7/32\n exit-address-family\n",
     lastConversionResult: "success",
