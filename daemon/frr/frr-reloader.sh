@@ -4,7 +4,8 @@
 # Edit only daemon/frr/frr-reloader.sh. `npm run generate` writes the chart's copy.
 #
 # Speaker and reloader share a directory. The speaker writes frr.conf, then sends SIGHUP to the process in reloader.pid. The
-# reloader writes the outcome into .status, and what FRR refuses into last-error. Passwords are in frr.conf and numbered.conf alone.
+# reloader writes the outcome into .status, and what FRR refuses into last-error. It keeps the last file that FRR has loaded as
+# loaded.conf, because frr.conf may have changed during the reload. Passwords are in the .conf files alone.
 
 cd "${SHARED_VOLUME:-/etc/frr_reloader}" || exit 1
 umask 077
@@ -59,7 +60,7 @@ frr_reload() {
 reload() {
   began=$(date +%s)
   echo "Caught SIGHUP and acquired lock! Reloading FRR.."
-  if cat frr.conf 2>output >loading.conf && { frr_reload || frr_reload; }; then
+  if cat frr.conf 2>output >loading.conf && { frr_reload || frr_reload; } && mv loading.conf loaded.conf; then
     outcome=success message="FRR reloaded successfully!"
   else
     outcome=failure message="Failed to fully apply configuration file"

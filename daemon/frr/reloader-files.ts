@@ -10,6 +10,8 @@ export interface FrrReloaderPaths {
   readonly status: string
   /** The path of the file with the last reload error. frr-k8s's reloader writes it, and MetalLB's does not. */
   readonly lastError: string
+  /** The path of a copy of the last `frr.conf` that FRR has loaded. Only Troupe's reloader writes it. */
+  readonly loaded: string
 }
 
 /** Returns the paths of the files in `directory` that the speaker shares with FRR's reloader sidecar. */
@@ -19,6 +21,7 @@ export const getFrrReloaderPaths = (directory: string): FrrReloaderPaths => ({
   lock: path.join(directory, "lock"),
   status: path.join(directory, ".status"),
   lastError: path.join(directory, "last-error"),
+  loaded: path.join(directory, "loaded.conf"),
 })
 
 /** Sends SIGHUP to FRR's reloader, so that it reloads `frr.conf`. First checks that the PID still belongs to the reloader. */
@@ -51,9 +54,27 @@ export function readReloadStatus(file: string): ReloadStatus | undefined {
   if (text === undefined) return undefined
   const [, seconds = "", outcome] = /^(\d+) (success|failure)\s*$/.exec(text) ?? []
   // The timestamp in the status file has only whole seconds. Add the file's mtime to tell two quick reloads apart.
-  const written = `${seconds} ${statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0}`
+  const written = `${seconds} ${getModifiedMs(file)}`
   return { written, outcome: outcome === "success" || outcome === "failure" ? outcome : "unreadable" }
 }
+
+/**
+ * Returns a function that reads the outcome of the last reload, or undefined if it has returned that one before. It ignores
+ * what the reloader has done before this call, which was for an earlier speaker.
+ */
+export function createOutcomeReader(files: FrrReloaderPaths) {
+  const inheritedMs = getModifiedMs(files.loaded)
+  let last = readReloadStatus(files.status)
+  return () => {
+    const status = readReloadStatus(files.status)
+    if (status === undefined || status.written === last?.written) return undefined
+    last = status
+    const loaded = getModifiedMs(files.loaded) === inheritedMs ? undefined : readOptionalFile(files.loaded)
+    return { outcome: status.outcome, loaded, reason: readOptionalFile(files.lastError)?.trim() }
+  }
+}
+
+const getModifiedMs = (file: string): number => statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0
 
 /** Returns a file's content, or undefined if it cannot be read. */
 export function readOptionalFile(file: string): string | undefined {

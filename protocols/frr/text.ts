@@ -26,6 +26,10 @@ export interface FrrTextOptions {
   readonly extras?: string
 }
 
+/** Returns the prefixes that a configuration in FRR's syntax announces. */
+export const listNetworks = (text: string): ReadonlySet<string> =>
+  new Set(Array.from(text.matchAll(/^ +network (\S+)$/gm), ([, prefix = ""]) => prefix))
+
 /** Renders `frr.conf` as MetalLB's speaker does. Every neighbor must have passed `validateFrrNeighbor`. */
 export function renderFrrConf(
   configuration: FrrConfiguration,

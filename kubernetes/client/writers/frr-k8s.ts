@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from "node:util"
 import { type FrrHost, type FrrStatus, type FrrSession, parseFrrSessionState } from "../../../config/frr-host.ts"
 import { formatNeighborId } from "../../../protocols/frr/configuration.ts"
 import { toFrrConfigurationSpec, type FrrConfigurationSpec } from "../../../protocols/frr/object.ts"
+import { listNetworks } from "../../../protocols/frr/text.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { parseIp } from "../../../protocols/ip.ts"
 import { frrK8sCollections, selectByName } from "../connection/collections.ts"
@@ -215,9 +216,8 @@ function parseNodeState(object: JsonObject): NodeState {
       : reload !== undefined
         ? `FRR rejected its configuration: ${reload}`
         : undefined
-  const networks = asString(runningConfig).matchAll(/^ +network (\S+)$/gm)
   return omitUndefined({
-    announced: new Set(Array.from(networks, ([, prefix = ""]) => prefix)),
+    announced: listNetworks(asString(runningConfig)),
     hasRouter: /^router bgp /m.test(asString(runningConfig)),
     problem,
   })
