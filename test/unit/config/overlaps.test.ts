@@ -41,3 +41,13 @@ test("sorting finds the same overlaps as comparing all CIDRs", (t) => {
     { numRuns: isNightly ? 500 : 100 },
   )
 })
+
+test("an overlap is found after more disjoint ranges than errors are reported", (t) => {
+  const disjoint = Array.from({ length: 50 }, (_, i) => `10.0.${i}.0/24`)
+  const errors: ValidationError[] = []
+  parsePools([poolNamed("a", { addresses: disjoint }), poolNamed("b", { addresses: ["10.0.49.0/25"] })], [], errors)
+  t.deepEqual(
+    errors.map(({ text }) => text),
+    ['CIDR "10.0.49.0/25" in pool "b" overlaps with already defined CIDR "10.0.49.0/24"'],
+  )
+})

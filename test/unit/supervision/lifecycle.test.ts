@@ -438,3 +438,16 @@ test("the restart of an urgent child does not wait for a sibling that is startin
   await sim.runUntil(() => events.length >= 6, { withinMs })
   t.deepEqual(events.slice(2), ["slow starts", "urgent stops", "urgent starts", "urgent ready"])
 })
+
+test("a request to a crashed actor fails at once, without waiting for its cleanup", async (t) => {
+  const { sim, system } = simulated()
+  const actor = scripted({ stop: () => new Promise<void>(() => {}) })
+  const ref = system.spawn({ id: "slow", actor, config: undefined })
+  system.send(ref, boom)
+  await sim.runFor(1)
+  const crashedMs = sim.nowMs()
+  const reply = system.ask<Inside, never>(ref, () => () => undefined, 60_000)
+  t.like(await sim.settle(reply, { withinMs }), { error: { kind: "exit", exit: { reason: "crash" } } })
+  t.true(sim.nowMs() - crashedMs < 10)
+  await sim.settle(system.stop(), { withinMs })
+})

@@ -3,7 +3,7 @@ import test from "ava"
 import { rankCandidates } from "../../../../decisions/announcement/election.ts"
 import type { DrainingStatus, LinkStatus } from "../../../../decisions/draining/status.ts"
 import { ip, node } from "../../../support/announcer/objects.ts"
-import { bgpNamed } from "../../../support/configuration.ts"
+import { bgpNamed, l2Named, poolNamed } from "../../../support/configuration.ts"
 import type { MemoryClusterApi } from "../../../support/memory-cluster-api.ts"
 import { member, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
 import {
@@ -190,4 +190,19 @@ test("one node answers if a dual-stack Service shares its second address", async
     put(cluster, "b", v6)
   })
   t.deepEqual([...speaker.answering(v4), ...speaker.answering(v6)], [hashOrder(v4)[0], hashOrder(v4)[0]])
+})
+
+test("no node answers or stands by for the address of a dual-stack Service whose pool has only BGP", async (t) => {
+  const [v4, v6] = ["192.0.2.13", "2001:db8::13"]
+  const { speakers, answering } = await ring("troupe", (cluster) => {
+    cluster.configure({
+      pools: [poolNamed("four", { addresses: [`${v4}/32`] }), poolNamed("six", { addresses: [`${v6}/128`] })],
+      l2Advertisements: [l2Named("l2", { ipAddressPools: ["four"] })],
+      bgpAdvertisements: [bgpNamed("bgp", { ipAddressPools: ["six"] })],
+    })
+    put(cluster, "a", v4, { ingress: [{ ip: v4 }, { ip: v6 }] })
+  })
+  t.deepEqual([answering(v4), answering(v6)], [hashOrder(v4).slice(0, 1), []])
+  const standby = [...speakers.values()].flatMap(({ layer2 }) => tablesAfter(layer2.flat()).at(-1)?.wire?.standby ?? [])
+  t.deepEqual(new Set(standby.map(({ ip }) => ip)), new Set([v4]))
 })

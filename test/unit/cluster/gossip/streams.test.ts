@@ -129,6 +129,13 @@ test("idle connections do not block new ones", (t) => {
   t.is(errors["too-many-streams"], 1000 + 1 - inboundStreamLimits.streams)
 })
 
+test("a flood closes no connection of a member, although that is the oldest and its address has the most", (t) => {
+  const { connect } = server({ nodes: 3, encrypted: false })
+  const members = [connect(member), connect(member)]
+  for (let i = 0; i < 2 * inboundStreamLimits.streams; i++) connect(`10.1.${i >> 8}.${i & 255}`)
+  t.true(members.every((client) => client.isOpen()))
+})
+
 test("streams are limited per address, and its oldest is closed first", (t) => {
   const { connect, faults: errors } = server({ nodes: 3, encrypted: false })
   const other = connect("10.1.0.2")

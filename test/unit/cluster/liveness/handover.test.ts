@@ -274,6 +274,15 @@ test("a leader announces again when gossip finds a node whose heartbeats could n
   t.is(start().begin("power-off", 1).run(3000).gossip("dead", 1).count(100, { kind: "announcement" }), 0)
 })
 
+test("clients return from a node without heartbeats whose announcements the leader has missed", (t) => {
+  const scene = start().begin("heartbeats-blocked", 1)
+  scene.node(0).drops.in.add("arp")
+  scene.gossip("dead", 1).gossip("dead", 0, 1).gossip("dead", 2, 1).run(300_000)
+  t.is(scene.clientsOn, 1)
+  scene.gossip("alive", 0, 1).gossip("alive", 2, 1).gossip("alive", 1).run(1000)
+  t.is(scene.clientsOn, 0)
+})
+
 test("a node that hands over more addresses than a ping holds is relieved of all", (t) => {
   const ips = Array.from({ length: 80 }, (_, i) => ip(`10.1.0.${i}`))
   const scene = start({ rankings: new Map(ips.map((each) => [each, [0, 1]])) })

@@ -32,6 +32,8 @@ interface Scene {
   readonly retained?: Readonly<Record<string, string>>
   readonly nodes?: string
   readonly routers?: string
+  /** The source address of a BGPPeer. */
+  readonly source?: string
   readonly externalIPs?: string
 }
 
@@ -69,7 +71,10 @@ function decide(scene: Scene) {
   )
   reservations.retention.merge(new Map(), new Map(records), 100)
   const gateways = [{ node: "n1", addresses: list(scene.routers) }]
-  reservations.setKnownUses("configuration", findConfiguredAddresses({ ...withNode(scene.nodes), gateways }))
+  const peers = list(scene.source).map((sourceAddress) =>
+    peerNamed("r", { myASN: 1, peerAddress: "192.0.2.1", sourceAddress }),
+  )
+  reservations.setKnownUses("configuration", findConfiguredAddresses({ ...withNode(scene.nodes), gateways, peers }))
   reservations.setKnownUses("x/y", findServiceAddresses(service("x/y", { externalIPs: list(scene.externalIPs) }), ""))
   reservations.setKnownUses(web.key, findServiceAddresses(web, ""))
   table.reserve(reservations.takeChanges(pools))
@@ -105,6 +110,10 @@ const scenes: Readonly<Record<string, readonly [Scene, Partial<ReturnType<typeof
       gets: "10.0.0.2",
       notes: [`${notRestored}: 10.0.0.2 is also the address of node n1`, "10.0.0.2 is also the address of node n1"],
     },
+  ],
+  "a BGPPeer's source address is skipped while another address is free": [
+    { pools: two, source: "10.0.0.1" },
+    { gets: "10.0.0.2" },
   ],
   "a Service gets its own half of a pair back, although the other half is retained for somebody else": [
     {
