@@ -74,9 +74,14 @@ export class SourceSession {
   configure(request: SourceRequest, nodeAddresses: readonly Ip[]): void {
     this.#request = request
     this.#nodeAddresses = nodeAddresses
+    this.#refreshLink()
+  }
 
+  /** Selects the interface again, and gives both state machines the settings that follow from it and from the request. */
+  #refreshLink(): void {
+    const request = this.#request
     const wasDown = !this.#link.ok
-    this.#link = this.#connect(selectInterface(request.interface, nodeAddresses, this.#context.environment))
+    this.#link = this.#connect(selectInterface(request.interface, this.#nodeAddresses, this.#context.environment))
     const { dhcp, routerPrefix } = request
     const isLinkBack = wasDown && this.#link.ok
 
@@ -102,7 +107,7 @@ export class SourceSession {
 
   handle({ kind }: SessionMessage): void {
     if (kind === "due") return this.#lease({ kind: "timer" })
-    if (++this.#scans % scansPerListing === 0) this.configure(this.#request, this.#nodeAddresses)
+    if (++this.#scans % scansPerListing === 0) this.#refreshLink()
     if (this.#request.routerPrefix !== undefined) this.#track({ kind: "timer" })
   }
 

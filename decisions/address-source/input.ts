@@ -51,7 +51,7 @@ export interface SourceTimers {
 export interface Turn {
   /** The node that has reported last. */
   readonly node: string | undefined
-  /** False while that report stems from an earlier turn. */
+  /** True once the speaker whose turn it is has reported. Until then, `node` stems from an earlier turn. */
   readonly hasReport: boolean
   readonly endMs: number
   readonly failingSinceMs: number

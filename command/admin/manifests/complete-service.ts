@@ -19,12 +19,15 @@ export function inferClusterFamilies(objects: ObjectSet): {
   const ranges = listKind("ServiceCIDR").flatMap((object) => asStringArray(getObjectAt(object, "spec")["cidrs"]))
   const networks = listKind("Node").flatMap((object) => asStringArray(getObjectAt(object, "spec")["podCIDRs"]))
 
-  const candidates = [...[own, ...services].map((service) => listClusterIps(service)[0] ?? ""), ...ranges, ...networks]
-  const primary = candidates.map(getFamily).find((family) => family !== undefined) ?? "IPv4"
+  // The first hint decides. The Service `kubernetes` leads, because it always has the primary family.
+  const firstIps = [own, ...services].map((service) => listClusterIps(service)[0] ?? "")
+  const primaryHints = [...firstIps, ...ranges, ...networks]
+  const primary = primaryHints.map(getFamily).find((family) => family !== undefined) ?? "IPv4"
   const other = primary === "IPv4" ? "IPv6" : "IPv4"
 
-  const shown = [...services.flatMap(listClusterIps), ...ranges, ...(ranges.length > 0 ? [] : networks)]
-  const isDualStack = shown.some((text) => getFamily(text) === other)
+  // Any hint is enough. Pods can have a family that Services lack, so their CIDRs count only if there is no ServiceCIDR.
+  const dualStackHints = [...services.flatMap(listClusterIps), ...ranges, ...(ranges.length > 0 ? [] : networks)]
+  const isDualStack = dualStackHints.some((text) => getFamily(text) === other)
   return {
     families: isDualStack ? [primary, other] : [primary],
     isCertain: isDualStack || ranges.length + networks.length > 0,

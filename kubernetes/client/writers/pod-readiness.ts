@@ -39,6 +39,10 @@ export function createReadinessWriter(
   const reconciler = startReconciler({ description: "readiness of Pods", workers: 2, reconcile, log, time })
   const desiredByNode = new Map<string, "not-ready" | "restored">()
 
+  /**
+   * Writes the urgent Pods and their EndpointSlices, and then the other Pods and theirs. A failure to write a Pod ends the attempt.
+   * A failure to write an EndpointSlice waits until the end, because Kubernetes also derives the slices from the Pods.
+   */
   async function reconcile(node: string, signal: AbortSignal): Promise<ReconcileResult> {
     const desired = desiredByNode.get(node)
     if (desired === undefined) return { kind: "done", hasWritten: false }
@@ -54,8 +58,8 @@ export function createReadinessWriter(
     const change = desired === "not-ready" ? markNotReady : restoreReady
     // Update the Pods behind LoadBalancer Services first, because kube-proxy applies only the first endpoint change at
     // once. It delays further changes by a second.
-    const early = await writeAll(urgent, change, signal)
-    if (early.kind !== "done") return early
+    const earlyPods = await writeAll(urgent, change, signal)
+    if (earlyPods.kind !== "done") return earlyPods
     const isReady = desired === "restored"
     // Update the EndpointSlices of the node's Pods that are behind LoadBalancer Services.
     // Another controller replica may have just done so. Even if nothing is written here, kube-proxy may therefore
@@ -65,19 +69,19 @@ export function createReadinessWriter(
     // Pause before marking the rest of the dead node's Pods as not ready.
     // The pause lets kube-proxy first stop sending traffic to the Pods that are behind LoadBalancer Services.
     if (desired === "not-ready" && urgent.length > 0) await sleep(time, headStartMs, signal)
-    if (desiredByNode.get(node) !== desired) return early
+    if (desiredByNode.get(node) !== desired) return earlyPods
 
-    const late = await writeAll(others, change, signal)
-    if (late.kind !== "done") return late
+    const latePods = await writeAll(others, change, signal)
+    if (latePods.kind !== "done") return latePods
     const lateSlices = await writeEndpoints(others, isReady, signal)
 
-    const failure = [earlySlices, lateSlices].find(({ kind }) => kind !== "done")
+    const sliceFailure = [earlySlices, lateSlices].find(({ kind }) => kind !== "done")
     // Only log a permanent error, such as a missing permission. Retrying would delay later updates of this node's Pods.
-    if (failure?.kind === "failed" && failure.isPermanent)
-      log.warn("cannot update EndpointSlices", { node, reason: failure.reason })
-    else if (failure !== undefined) return failure
+    if (sliceFailure?.kind === "failed" && sliceFailure.isPermanent)
+      log.warn("cannot update EndpointSlices", { node, reason: sliceFailure.reason })
+    else if (sliceFailure !== undefined) return sliceFailure
     if (isReady && desiredByNode.get(node) === desired) desiredByNode.delete(node)
-    return { kind: "done", hasWritten: early.hasWritten || late.hasWritten }
+    return { kind: "done", hasWritten: earlyPods.hasWritten || latePods.hasWritten }
   }
 
   function writeEndpoints(all: readonly Pod[], isReady: boolean, signal: AbortSignal): Promise<ReconcileResult> {
