@@ -34,6 +34,8 @@ async function runDaemon<F extends Flag>(
   if (context === undefined) return exitCode.ok
   const { ports, log, flags } = context
   try {
+    // The import is late, because it loads a native library.
+    if (process.platform === "linux") (await import("../io/unused-memory.ts")).disableHugePages()
     const code = await run(context)
     log.info("done", { op: "shutdown" })
     return code

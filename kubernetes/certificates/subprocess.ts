@@ -1,4 +1,5 @@
-import { spawn } from "node:child_process"
+import { type ChildProcess, spawn } from "node:child_process"
+import { once } from "node:events"
 import path from "node:path"
 import { text } from "node:stream/consumers"
 import { fileURLToPath } from "node:url"
@@ -65,18 +66,21 @@ const program = fileURLToPath(new URL(`./issue-process${path.extname(import.meta
  * 0.25 s and use 45 MB permanently.
  */
 async function runIssuer(request: CertificateRequest): Promise<IssuedCertificates> {
-  const child = spawn(process.execPath, [noDebugSignalFlag, program], {
+  const output = await readOutput(JSON.stringify(request)).catch(({ message }: Error) => {
+    throw new Error(`the child process that issues certificates failed (${message})`)
+  })
+  return JSON.parse(output) as IssuedCertificates
+}
+
+async function readOutput(input: string): Promise<string> {
+  const child: ChildProcess = spawn(process.execPath, [noDebugSignalFlag, program], {
     stdio: ["pipe", "pipe", "ignore"],
     timeout: timeoutMs,
   })
-  const ended = new Promise<number | null>((resolve, reject) => {
-    child.once("error", reject)
-    child.once("close", resolve)
-  })
   // Pass the request on standard input, because it can contain a key. All local users can see command-line arguments.
-  child.stdin.on("error", () => undefined)
-  child.stdin.end(JSON.stringify(request))
-  const [output, code] = await Promise.all([text(child.stdout), ended])
-  if (code !== 0) throw new Error(`the child process that issues certificates failed with exit code ${code}`)
-  return JSON.parse(output) as IssuedCertificates
+  // A child that could not start may lack its pipes.
+  child.stdin?.on("error", () => undefined).end(input)
+  const [, output] = await Promise.all([once(child, "close"), child.stdout && text(child.stdout)])
+  if (child.exitCode !== 0) throw new Error(child.signalCode ?? `exit code ${child.exitCode}`)
+  return output ?? ""
 }

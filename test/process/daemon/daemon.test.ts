@@ -331,6 +331,11 @@ test.serial("the daemon waits for an API server that is down at start, and SIGTE
   await api.close()
 })
 
+requires(linux).serial("a daemon uses no transparent huge pages", async (t) => {
+  const { child } = daemon("speaker", ...quiet, "--node-name=a", `--kubeconfig=${kubeconfig("https://127.0.0.1:9")}`)
+  await eventually(t, async (t) => t.regex(fs.readFileSync(`/proc/${child.pid}/status`, "utf8"), /^THP_enabled:\s0$/m))
+})
+
 test.serial("with --exit-with-stdin it ends when standard input does", async (t) => {
   const controller = daemon(
     "controller",

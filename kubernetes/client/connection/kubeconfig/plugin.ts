@@ -1,5 +1,5 @@
 // Credential plugins: https://kubernetes.io/docs/reference/access-authn-authz/authentication/#client-go-credential-plugins
-import { spawn } from "node:child_process"
+import { type ChildProcess, spawn } from "node:child_process"
 import { once } from "node:events"
 import { existsSync } from "node:fs"
 import path from "node:path"
@@ -101,16 +101,18 @@ async function readOutput(
   const program = command.includes(path.sep) ? path.resolve(directory, command) : findInPath(command)
   const args = asArray(exec["args"]).map(String)
 
-  const child = spawn(program, args, { env, stdio: [hasInput ? "inherit" : "ignore", "pipe", "inherit"] })
-  const stop = () => void child.kill()
+  let child: ChildProcess | undefined
+  const stop = () => void child?.kill()
   process.once("exit", stop)
 
   let output = ""
-  child.stdout.setEncoding("utf8").on("data", (text: string) => {
-    if (output.length < maxOutputBytes) output += text
-  })
-
   try {
+    child = spawn(program, args, { env, stdio: [hasInput ? "inherit" : "ignore", "pipe", "inherit"] })
+    // A child that could not start may lack its pipe, or have one that fails.
+    child.stdout?.on("error", () => undefined)
+    child.stdout?.setEncoding("utf8").on("data", (text: string) => {
+      if (output.length < maxOutputBytes) output += text
+    })
     await once(child, "close")
   } catch (thrown) {
     const { code } = thrown as NodeJS.ErrnoException
