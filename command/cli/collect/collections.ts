@@ -42,8 +42,7 @@ export function listArchivedCollections(namespace: string): readonly ArchivedCol
     createCollection("apps/v1", "deployments", "Deployment", true),
     createCollection("apps/v1", "daemonsets", "DaemonSet", true),
     createCollection("v1", "configmaps", "ConfigMap", true),
-    // The support archive lists only the names, types and sizes of Secrets. Secret values are read only to redact any copies of
-    // them in other files.
+    // The support archive never has a Secret's values. They are read only to redact any copies of them in other files.
     createCollection("v1", "secrets", "Secret", true),
     createCollection("coordination.k8s.io/v1", "leases", "Lease", true),
     createCollection("v1", "events", "Event", true),

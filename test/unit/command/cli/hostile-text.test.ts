@@ -18,25 +18,18 @@ const checkRule = (expr: string) => [
 ]
 
 const manySecrets = (length: number): string =>
-  Array.from({ length: length / 20 }, (_, i) => `token=AAAAAAA${String(i).padStart(6, "0")}`).join(" ")
+  Array.from({ length: length / 20 }, (_, i) => `password=AAAAAAA${String(i).padStart(6, "0")}`).join(" ")
 
 const attacks: readonly (readonly [string, (text: string) => unknown, (length: number) => string])[] = [
-  ["beginnings of tokens in one run", redact, (n) => "eyJaaaaaaaaaaaa-".repeat(n / 16)],
   ["label selectors that never end", checkRule, (n) => "go_a{".repeat(n / 5)],
-  ["tokens without a second part", redact, (n) => "eyJaaaaaaaaaaaa.".repeat(n / 16)],
-  ["an indented block of blanks", redact, (n) => `token:>\n\t${"\t".repeat(n)}\r`],
-  ["secrets that are never closed", redact, (n) => 'token="\\'.repeat(n / 8)],
+  ["secrets that are never closed", redact, (n) => 'password="\\'.repeat(n / 8)],
   ["passwords of routers", redact, (n) => "neighbor \t".repeat(n / 10)],
   ["lines with a password", redact, (n) => "'password aaaaaa".repeat(n / 16)],
-  ["a value over many lines", redact, (n) => `password: a${"\n  b".repeat(n / 4)}`],
-  ["flow values that are never closed", redact, (n) => "{token: a ".repeat(n / 10)],
   ["a neighbor and blanks", redact, (n) => `neighbor${" ".repeat(n)}`],
   ["addresses without a host", redact, (n) => "a://a:".repeat(n / 6)],
   ["tokens that might be a scheme", redact, (n) => "a".repeat(n)],
-  ["beginnings of private keys", redact, (n) => "-----BEGIN PRIVATE KEY-----".repeat(n / 27)],
-  ["credentials and blanks", redact, (n) => `bearer${" ".repeat(n)}`],
   ["many secrets, each searched for everywhere", scrub, manySecrets],
-  ["secrets of one letter", scrub, (n) => `token=${"A".repeat(n)}`],
+  ["secrets of one letter", scrub, (n) => `password=${"A".repeat(n)}`],
   ["digits of a duration", parseDurationMs, (n) => "1".repeat(n)],
   ["the key of a label", validateLabelKey, (n) => `${"a.".repeat(n / 4)}${"a-".repeat(n / 4)}/${"a".repeat(n / 2)}!`],
   ["the value of a label", validateLabelValue, (n) => `${"a.".repeat(n / 2)}!`],

@@ -1,0 +1,76 @@
+import { asString, isObject, type JsonObject, getObjectAt } from "../../../common/json.ts"
+import { retentionConfigMap } from "../../../config/address-records.ts"
+import { sourceConfigMap } from "../../../config/address-source/exchange.ts"
+import { getName } from "../../../kubernetes/client/connection/metadata.ts"
+import { getPodTemplate, listContainers } from "../../../kubernetes/objects.ts"
+import { readPodFlag, selectDaemonPods } from "../../admin/connect/pods.ts"
+
+const ownNames = new Set([
+  ...["bgpextras", "metallb-excludel2", retentionConfigMap, sourceConfigMap].map((name) => `ConfigMap ${name}`),
+  "Lease troupe-controller",
+])
+const workloads = new Set(["Pod", "Deployment", "DaemonSet"])
+const ownProgram = /^(?:metallb|troupe|frr-k8s)$/
+/** What Kubernetes appends to the name of a workload for its ReplicaSets and Pods. It has no vowels. */
+const generatedSuffix = /(?:-[bcdfghj-np-tv-xz24-9]{5,10}){1,2}$/
+
+/** Tells the containers of Troupe, MetalLB and frr-k8s from those that a mesh or a person has added to their Pods. */
+export const isOwnContainer = (name: string): boolean =>
+  /^(?:(?:metallb-)?(?:controller|speaker)|frr(?:-metrics|-status)?|reloader|cp-(?:frr-\w+|metrics|reloader))$/.test(
+    name,
+  )
+
+/**
+ * Returns a function that leaves only the name of another program's object, or of its container in one of our Pods.
+ * The kinds that it does not know are Troupe's own, or its input, such as Services and Nodes.
+ */
+export function createForeignFilter(objects: readonly JsonObject[]): (object: JsonObject) => JsonObject {
+  const daemons = new Set(objects.filter(isDaemon).map(getName))
+  const specs = objects.filter(({ kind }) => kind === "BGPPeer").map((peer) => getObjectAt(peer, "spec"))
+  const secrets = new Set(specs.map((spec) => getObjectAt(spec, "passwordSecret")["name"]))
+
+  function isOwn(object: JsonObject): boolean {
+    const kind = asString(object["kind"])
+    if (workloads.has(kind)) return isDaemon(object)
+    if (kind === "ConfigMap" || kind === "Lease") return ownNames.has(`${kind} ${getName(object)}`)
+    if (kind === "Secret") return secrets.has(getName(object))
+    return kind !== "Event" || isOwnEvent(object, daemons)
+  }
+
+  return (object) => {
+    const { apiVersion, kind } = object
+    const { name, namespace } = getObjectAt(object, "metadata")
+    if (!isOwn(object)) return { apiVersion, kind, metadata: { name, namespace } }
+    return workloads.has(asString(kind)) ? getObjectAt(reduceSidecars(object)) : object
+  }
+}
+
+/**
+ * A controller or a speaker whose label or image names the program. A mere mention, as in an argument, is not enough. If a
+ * mirror and the chart have renamed both, Troupe's own flag remains.
+ */
+function isDaemon(object: JsonObject): boolean {
+  const pod = getPodTemplate(object)
+  if (selectDaemonPods([pod], true).length === 0) return false
+  const { app, "app.kubernetes.io/name": name } = pod.metadata?.labels ?? {}
+  const containers = listContainers(object)
+  const words = [app, name, ...containers.flatMap(({ image }) => asString(image).split(/[/:@]/))]
+  return words.some((word) => ownProgram.test(word ?? "")) || containers.some((one) => readPodFlag(one, "history-dir"))
+}
+
+/** An Event that a daemon has written, or one about a daemon's Pod, which may be gone. */
+function isOwnEvent(event: JsonObject, daemons: ReadonlySet<string>): boolean {
+  if (/^metallb-(?:controller|speaker)$/.test(asString(getObjectAt(event, "source")["component"]))) return true
+  const { kind, name, fieldPath } = getObjectAt(event, "involvedObject")
+  const [, container = "speaker"] = /\{(.*)\}/.exec(asString(fieldPath)) ?? []
+  const isOfDaemon = [asString(name), asString(name).replace(generatedSuffix, "")].some((one) => daemons.has(one))
+  return isOfDaemon && (kind === "ReplicaSet" || workloads.has(asString(kind))) && isOwnContainer(container)
+}
+
+function reduceSidecars(value: unknown, key = ""): unknown {
+  if (Array.isArray(value)) return value.map((item) => reduceSidecars(item, key))
+  if (!isObject(value)) return value
+  const { name } = value
+  if (/(?:containers|containerStatuses)$/i.test(key) && !isOwnContainer(asString(name))) return { name }
+  return Object.fromEntries(Object.entries(value).map(([field, member]) => [field, reduceSidecars(member, field)]))
+}
