@@ -60,8 +60,8 @@ export interface DiagnosisInput {
   readonly sourceRanges: readonly string[]
   /** The Service's `spec.externalIPs`. */
   readonly externalIPs: readonly string[]
-  /** The Service ports that have at least one endpoint in an EndpointSlice. */
-  readonly backedPorts: readonly (ServicePort & { readonly isIpv6: boolean })[]
+  /** The Service ports that have at least one endpoint in an EndpointSlice, with the endpoints' ports. */
+  readonly backedPorts: readonly (ServicePort & { readonly isIpv6: boolean; readonly targetPorts: readonly number[] })[]
   /** The names of all BGPPeers. */
   readonly peers: readonly string[]
   /** Resources that the daemons ignore because they are in another namespace. */

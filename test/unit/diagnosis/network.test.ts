@@ -132,7 +132,7 @@ function verdictOf(objects: readonly JsonObject[], network: NetworkEvidence, cli
 
 const http = { address, protocol: "TCP", port: 80, source: "192.0.2.11", interface: "eth0" }
 
-function knownOf(objects: readonly JsonObject[], client?: string): DiagnosisInput {
+function indexOf(objects: readonly JsonObject[], client?: string): DiagnosisInput {
   const index = buildDiagnosisIndex({
     objects: set(...objects),
     installNamespace,
@@ -145,7 +145,12 @@ function knownOf(objects: readonly JsonObject[], client?: string): DiagnosisInpu
   })
   const known = index.getInput("default/web")
   if (known === undefined) throw new Error("no such Service")
-  return { ...known, speakers: nodes, backedPorts: known.service.ports.map((port) => ({ ...port, isIpv6: false })) }
+  return { ...known, speakers: nodes }
+}
+
+function knownOf(objects: readonly JsonObject[], client?: string): DiagnosisInput {
+  const known = indexOf(objects, client)
+  return { ...known, backedPorts: known.service.ports.map((port) => ({ ...port, isIpv6: false, targetPorts: [80] })) }
 }
 
 const web = service("web", { ip: address, pool: "segment" })
@@ -407,6 +412,40 @@ test("the first line counts the next hops that fail", (t) => {
     ).line,
     /^default\/web does not answer/,
   )
+})
+
+test("a closed port is the cause only while no other port fails otherwise", (t) => {
+  const ports = [443, 80].map((port) => ({ name: `p${port}`, protocol: "TCP", port }))
+  const slice = { ...endpoints("web", ...nodes), ports: ports.map((one) => ({ ...one, port: 8_000 + one.port })) }
+  const judge = (on80: ConnectionAttempt, on443 = refused) => {
+    const seen = segment({ ingress: on80 })
+    const [open = [], closed = []] = [accepted, refused].map((outcome, i) =>
+      pods([outcome, outcome, outcome]).endpoints.map((pod) => ({ ...pod, port: i === 0 ? 8_080 : 8_443 })),
+    )
+    const observations = (seen.kind === "probed" ? seen.observations : []).map((told) => {
+      const probes = [on80, on443].map((outcome, i) => ({
+        ...http,
+        ...outcome,
+        port: i ? 443 : 80,
+        mac: macOf(leader),
+      }))
+      const more = { endpoints: { endpoints: [...open, ...closed], omitted: 0 }, ingress: probes }
+      return { ...told, answers: { ...told.answers, ...by(told.node, more).answers } }
+    })
+    const input = indexOf([...layer2, slice, service("web", { ip: address, pool: "segment", spec: { ports } })])
+    return diagnose({ ...input, network: { kind: "probed", observations } })
+  }
+
+  for (const [on80, symptom] of [
+    [silent, "times out"],
+    [refused, "is rejected"],
+  ] as const) {
+    const { line, steps, warnings } = judge(on80)
+    t.regex(line, new RegExp(`: TCP port 80 ${symptom} on ${leader}`))
+    t.notRegex(steps.flatMap(({ result, text }) => (result === "failed" ? text : [])).join(), /443/)
+    t.deepEqual(warnings, [`0 of 3 endpoints accept connections from ${leader} on port 8443`])
+  }
+  for (const on443 of [refused, silent]) t.is(judge(accepted, on443).cause, "endpoints-refuse")
 })
 
 test("a TCP port that no probe reached is never reported as working", (t) => {
