@@ -98,7 +98,12 @@ export const buildLayer2Pool = (name: string, addresses: readonly string[]): Lab
 ]
 
 /** Returns the lab's MetalLB resources: a layer 2 pool and, if the lab has a router, a BGP pool and a BGPPeer. */
-export function buildLabConfiguration(lab: LabLayout, hasRouter = true, enableGracefulRestart = true): LabObject[] {
+export function buildLabConfiguration(
+  lab: LabLayout,
+  hasRouter = true,
+  enableGracefulRestart = true,
+  holdTime?: string,
+): LabObject[] {
   const layer2 = buildLayer2Pool("segment", ["192.0.2.200-192.0.2.219", "2001:db8:1::200-2001:db8:1::21f"])
   if (!hasRouter) return layer2
   return [
@@ -115,6 +120,7 @@ export function buildLabConfiguration(lab: LabLayout, hasRouter = true, enableGr
       peerAddress: lab.router.address,
       dualStackAddressFamily: true,
       enableGracefulRestart,
+      holdTime,
     }),
   ]
 }

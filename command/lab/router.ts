@@ -36,6 +36,7 @@ function renderBirdConfig(lab: LabLayout, bfdMs: number | undefined, over: Sessi
   local ${lab.router[over]} as ${routerAsn};
   neighbor ${node[over]} as ${nodeAsn};
   passive on;
+  error wait time 1, 5;
   bfd ${bfdMs === undefined ? "off" : "on"};
   graceful restart aware;
   ipv4 { import all; export none; };

@@ -59,12 +59,6 @@ async function serveByLayer2(cluster: DevCluster): Promise<void> {
 async function serveByBgp(cluster: DevCluster): Promise<void> {
   const { layout, processes } = cluster
   const router = defineRouterProgram(layout, bfdMs)
-  // BFD flaps while FRR reloads, and BIRD would then refuse the node for a minute.
-  const config = `${layout.directory}/bird.conf`
-  fs.writeFileSync(
-    config,
-    fs.readFileSync(config, "utf8").replaceAll("passive on;", "passive on; error wait time 1, 1;"),
-  )
   await processes.kill(router.name)
   processes.start(router)
   const peers = buildLabConfiguration(layout, true, false).filter(({ kind }) => kind === "BGPPeer")

@@ -59,7 +59,7 @@ const routers: Readonly<Record<string, Prepare>> = {
 
 for (const [router, prepare] of Object.entries(routers)) {
   for (const setup of setups)
-    test(`${setup.title} of the BGP guide gives ${router} three paths`, async (t) => {
+    test(`${setup.title} of the BGP guide gives ${router} three paths, also after its link was away`, async (t) => {
       t.timeout(180_000)
       const lab = await startTestLab(createLabLayout(`guide${process.pid}`, 3), { report: () => undefined })
       t.teardown(() => lab.stop())
@@ -85,6 +85,14 @@ for (const [router, prepare] of Object.entries(routers)) {
         const isUp = async () =>
           (await fetchSpeakerStatus(getDebugSocketPath(lab.layout, node)))?.bfd[0]?.state === "up"
         await pollUntil(`waiting for BFD on ${node}`, 30_000, isUp)
+      }
+
+      // By default, BIRD rejects a neighbor for a minute after its link was lost. FRR does not wait, so the gate leaves it out.
+      for (let cuts = router === "BIRD" || isNightly ? 2 : 0; cuts > 0; cuts--) {
+        await lab.network.cutLink(lab.layout.router, true)
+        await setTimeout(isNightly ? 5_000 : 2_000)
+        await lab.network.cutLink(lab.layout.router, false)
+        await waitForEcmpRoute(lab, `${ip}/32`, nodes)
       }
 
       if (isNightly && router === "BIRD" && !setup.hasBfd) {

@@ -1,3 +1,7 @@
+import { readKernelNextHops } from "../../../command/lab/router.ts"
+import { createLabLayout } from "../../../command/lab/layout.ts"
+import { runProgram } from "../../../command/lab/run.ts"
+import { pollUntil } from "../../../command/lab/wait.ts"
 import { labTest, leftovers, troupe } from "../../support/lab/support.ts"
 
 const name = `demo${process.pid}`
@@ -24,4 +28,28 @@ test("npm start -- --script demo passes every step and leaves nothing behind", a
   t.regex(out, /ok {2}delete the Service "shop" and check that its BGP routes are withdrawn: 6 routes removed/)
   t.regex(out, /all steps passed/)
   t.deepEqual(leftovers(name), [])
+})
+
+test("a visitor's router drops a dead node long before the default hold time, and takes it back", async (t) => {
+  t.timeout(240_000)
+  const lab = troupe(["lab", "--name", name, "--nodes", "2"])
+  t.teardown(async () => {
+    lab.child.kill("SIGINT")
+    await lab.ended
+  })
+  const layout = createLabLayout(name, 2)
+  const waitForHops = (count: number, limitMs: number) =>
+    pollUntil(`waiting for ${count} next hops`, limitMs, async () => {
+      return (await readKernelNextHops(layout, "198.51.100.1/32")).length === count
+    })
+  const setLink = (state: string) =>
+    runProgram("ip", ["-n", layout.nodes[0]?.namespace ?? "", "link", "set", "eth0", state])
+
+  await waitForHops(2, 120_000)
+  await setLink("down")
+  // With their defaults, BIRD would wait at least 60 s in each of these steps.
+  await waitForHops(1, 40_000)
+  await setLink("up")
+  await waitForHops(2, 40_000)
+  t.pass()
 })

@@ -66,13 +66,6 @@ async function check(name: string, work: () => Promise<unknown>): Promise<void> 
 }
 
 async function install(backend: Backend): Promise<void> {
-  // BIRD would refuse the nodes for a minute after an error.
-  const bird = `${cluster.layout.directory}/bird`
-  fs.writeFileSync(
-    `${bird}.conf`,
-    fs.readFileSync(`${bird}.conf`, "utf8").replaceAll("passive on;", "passive on; error wait time 1, 1;"),
-  )
-  await runProgram("birdc", ["-s", `${bird}.ctl`, "configure"])
   // The webhook of frr-k8s listens in the host network, and so do the metrics.
   for (const node of cluster.layout.nodes)
     await runShellOnHost(node, "nft insert rule inet firewall input tcp dport '{ 7472, 7473, 19443 }' accept")
