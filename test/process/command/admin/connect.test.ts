@@ -96,6 +96,10 @@ test.serial("a health port is named by its host and port, also by an IPv6 addres
     t.is(await refused(at(wrong)), `--address ${wrong}: expected HOST:PORT`)
 })
 
+test.serial("outside a Pod, a missing kubeconfig is named, and no local speaker is assumed", async (t) => {
+  t.regex(await refused(withDaemons({}, async () => undefined)), /^No kubeconfig found\./)
+})
+
 test.serial("a kubeconfig that belongs to no lab names a cluster", async (t) => {
   const file = path.join(temporaryDirectory(), "kubeconfig")
   t.deepEqual(await selectCluster({ kubeconfig: file, context: "prod" }), {

@@ -123,6 +123,21 @@ test("a tenant gets the Services of its own namespace, and the missing permissio
   t.regex(err, /missing permission: list servicel2statuses\.metallb\.io in namespace/)
 })
 
+test("under MetalLB, status names a missing permission, and does not ask for Troupe", async (t) => {
+  const spec = { containers: [{ name: "speaker", image: "registry.example/metallb/speaker:v0.16.1" }] }
+  const pods = { metadata: {}, items: [{ metadata: { name: "speaker-a", namespace: "metallb-system" }, spec }] }
+  const gateway = http.createServer(({ url = "" }, response) => {
+    if (url.includes("/pods")) response.end(JSON.stringify(pods))
+    else response.writeHead(403).end()
+  })
+  await once(gateway.listen(0, "127.0.0.1"), "listening")
+  t.teardown(() => void gateway.close())
+  const file = kubeconfigFor(`http://127.0.0.1:${(gateway.address() as AddressInfo).port}`)
+  const { code, err } = await troupe(`status --kubeconfig ${file}`)
+  t.is(code, 1)
+  t.regex(err, /missing permission: list nodes/)
+})
+
 test("a usage error points to the help of its command, and two targets are rejected", async (t) => {
   for (const [line, message] of [
     ["status bgp --nope", /unknown option.*See 'troupe status bgp --help'/s],
