@@ -3,7 +3,10 @@ import { parse } from "yaml"
 
 /** By section and name, what must not change: a type, labels or a number. */
 export type NameList = Readonly<
-  Record<"metrics" | "values" | "fields" | "annotations" | "exitCodes", Readonly<Record<string, string>>>
+  Record<
+    "metrics" | "values" | "fields" | "annotations" | "alerts" | "taints" | "exitCodes",
+    Readonly<Record<string, string>>
+  >
 >
 
 export const stableNames = parse(readFileSync(new URL("stable-names.yaml", import.meta.url), "utf8")) as NameList

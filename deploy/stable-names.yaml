@@ -1,5 +1,6 @@
 # The names that each release keeps: what MetalLB has, and what a guide, an alert or the dashboard uses, unless it belongs to an
-# experimental feature. test/unit/deploy/stable-names.test.ts compares them with the code. All other names are alpha.
+# experimental feature. test/unit/deploy/stable-names.test.ts compares them with the code. All other names are alpha,
+# and so are those of the witness. Default values are not promised.
 #
 # This list is kept by hand. A new line is a promise. Changing or removing a line breaks one, and needs an entry in the changelog.
 
@@ -85,8 +86,6 @@ metrics:
   troupe_services: gauge state
   troupe_speaker_info: gauge node
   troupe_unannounced_address: gauge ip reason service
-  troupe_witness_conflicts: gauge
-  troupe_witness_up: gauge
   workqueue_adds_total: counter controller name
   workqueue_depth: gauge controller name priority
   workqueue_longest_running_processor_seconds: gauge controller name
@@ -367,6 +366,44 @@ annotations:
   troupe.dev/keep-host-bits: IPAddressPool
   troupe.dev/peer-address-from: BGPPeer
   troupe.dev/source-address-from: BGPPeer
+
+# The names of the alerts. Their expressions, labels and texts may change.
+alerts:
+  MetalLBAddressPoolExhausted: alert
+  MetalLBAddressPoolUsage75Percent: alert
+  MetalLBAddressPoolUsage85Percent: alert
+  MetalLBAddressPoolUsage95Percent: alert
+  MetalLBBGPSessionDown: alert
+  MetalLBConfigNotLoaded: alert
+  MetalLBStaleConfig: alert
+  TroupeActorsRestart: alert
+  TroupeAddressAnnouncedTwice: alert
+  TroupeAddressConflict: alert
+  TroupeAddressNotAnnounced: alert
+  TroupeAddressPartlyAnnounced: alert
+  TroupeAddressSourceFailing: alert
+  TroupeBFDSessionDown: alert
+  TroupeBGPPeerUnresolved: alert
+  TroupeBGPSessionFlaps: alert
+  TroupeControllerLeaders: alert
+  TroupeHostPartChanged: alert
+  TroupeImportedRoutesUnreachable: alert
+  TroupeKubeProxyDown: alert
+  TroupeNoMetrics: alert
+  TroupeNoSpeakers: alert
+  TroupeNodeStarved: alert
+  TroupePrefixesNotSent: alert
+  TroupeServiceWithoutEndpoints: alert
+  TroupeServicesWaiting: alert
+  TroupeSpeakerCutOff: alert
+  TroupeSpeakerDown: alert
+  TroupeSpeakerNotScraped: alert
+  TroupeSplitBrain: alert
+  TroupeWitnessDown: alert
+
+# The taints that Troupe defines, each with what it does to a node.
+taints:
+  troupe.dev/drain: drain
 
 # The exit codes of the command.
 exitCodes:

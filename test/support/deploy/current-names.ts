@@ -7,6 +7,7 @@ import { listAllFields } from "../../../deploy/resources-page.ts"
 import type { NameList } from "../../../deploy/stable-names.ts"
 import { buildValuesSchema } from "../../../deploy/values-schema.ts"
 import { legacyAnnotationPrefix, poolAnnotation } from "../../../decisions/allocation/request.ts"
+import { drainTaint } from "../../../decisions/announcement/node-eligibility.ts"
 
 interface ValueSchema {
   readonly type?: string | readonly string[]
@@ -37,6 +38,7 @@ function listAnnotations(): [string, string][] {
 
 export function describeCurrentNames(): NameList {
   const schema = buildValuesSchema(fs.readFileSync("deploy/chart/values.yaml", "utf8"))
+  const alerts = fs.readFileSync("deploy/chart/files/alerts.yaml", "utf8").match(/(?<=- alert: )\w+/g) ?? []
   const fields = [...Map.groupBy(listAllFields(), ({ name }) => name)]
   return {
     metrics: Object.fromEntries(
@@ -47,6 +49,8 @@ export function describeCurrentNames(): NameList {
       fields.map(([name, all]) => [name, all.map(({ version, type }) => `${version} ${type}`).join("; ")]),
     ),
     annotations: Object.fromEntries(listAnnotations()),
+    alerts: Object.fromEntries(alerts.map((name) => [name, "alert"])),
+    taints: { [drainTaint]: "drain" },
     exitCodes: Object.fromEntries(Object.entries(exitCode).map(([name, code]) => [name, String(code)])),
   }
 }

@@ -18,9 +18,9 @@ for (const section of Object.keys(current) as (keyof NameList)[])
     t.deepEqual(Object.fromEntries(Object.keys(promised).map((name) => [name, current[section][name]])), promised)
   })
 
-/** The names of the experimental features stay alpha, even if a guide or an alert uses them. */
+/** The names of the experimental features and of the witness stay alpha, even if a guide or an alert uses them. */
 const experimental =
-  /address_source|addressSources|troupe_kernel_|routeImport|\/import-|deadNodes|election[-_]polic|\/hostname/
+  /address_source|addressSources|troupe_kernel_|routeImport|\/import-|deadNodes|election[-_]polic|\/hostname|witness/
 
 /** Lists the names that `isOwed` selects, and that the list lacks. */
 const listMissing = (section: keyof NameList, isOwed: (name: string) => boolean) =>
@@ -36,6 +36,10 @@ test("what a guide, an alert or the dashboard uses is stable", (t) => {
       listMissing(section, (name) => words.has(name)),
       [],
     )
+})
+
+test("each alert is stable", (t) => {
+  t.deepEqual(stableNames.alerts, current.alerts)
 })
 
 test("what MetalLB has is stable", (t) => {
