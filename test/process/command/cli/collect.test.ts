@@ -248,9 +248,9 @@ test.serial("the archive contains no secret", async (t) => {
     `plain ${basic} and ${peer} and ${gossip}`,
     JSON.stringify({ msg: `said "${typed}"`, password: plant("log-json") }),
     `in base64 at any place: ${encoded(`a${peer}b`)} ${encoded(`aa${peer}bb`)} ${encoded(`aaa${peer}bbb`)}`,
-    `for URLs ${Buffer.from(`??>${frr}`).toString("base64url")}`,
+    `for URLs ${Buffer.from(`??>${peer}`).toString("base64url")}`,
     `hex ${Buffer.from(env).toString("hex")}`,
-    `the environment again: ${env}, ${url}, ${annotation}`,
+    `the environment again: ${env}, redis://user:${url}@192.0.2.9`,
     `key line ${encoded(key.repeat(3)).slice(0, 64)}`,
   ]
   gateway.logs.set("speaker-1/speaker", logged.join("\n"))
