@@ -23,5 +23,5 @@ body:
     attributes:
       label: Archive from troupe collect
       description: >-
-        Run `troupe collect` and attach the archive. It leaves out Troupe's secrets and the data of other programs, but it contains
-        names, addresses and logs of your cluster. Review it before you publish it.
+        Run `troupe collect` and attach the archive. It leaves out Troupe's secrets and the settings of other programs, but it
+        contains your Services, your Nodes and Troupe's logs. Review it before you publish it.

@@ -5,12 +5,16 @@ import { getName } from "../../../kubernetes/client/connection/metadata.ts"
 import { getPodTemplate, listContainers } from "../../../kubernetes/objects.ts"
 import { readPodFlag, selectDaemonPods } from "../../admin/connect/pods.ts"
 
-const ownNames = new Set([
-  ...["bgpextras", "metallb-excludel2", retentionConfigMap, sourceConfigMap].map((name) => `ConfigMap ${name}`),
-  "Lease troupe-controller",
-])
+const ownConfigMaps = [
+  "bgpextras",
+  "metallb-excludel2",
+  "metallb-memberlist-config",
+  retentionConfigMap,
+  sourceConfigMap,
+]
 const workloads = new Set(["Pod", "Deployment", "DaemonSet"])
-const ownProgram = /^(?:metallb|troupe|frr-k8s)$/
+const ownProgram = /^(?:metallb(?:-controller|-speaker)?|troupe|frr-k8s)$/
+const ownVariable = /^(?:METALLB|TROUPE|FRR|KUBERNETES_SERVICE)_|^NODE_OPTIONS$/
 /** What Kubernetes appends to the name of a workload for its ReplicaSets and Pods. It has no vowels. */
 const generatedSuffix = /(?:-[bcdfghj-np-tv-xz24-9]{5,10}){1,2}$/
 
@@ -21,7 +25,7 @@ export const isOwnContainer = (name: string): boolean =>
   )
 
 /**
- * Returns a function that leaves only the name of another program's object, or of its container in one of our Pods.
+ * Returns a function that leaves only the name of another program's object, or of what it has added to one of our Pods.
  * The kinds that it does not know are Troupe's own, or its input, such as Services and Nodes.
  */
 export function createForeignFilter(objects: readonly JsonObject[]): (object: JsonObject) => JsonObject {
@@ -30,10 +34,11 @@ export function createForeignFilter(objects: readonly JsonObject[]): (object: Js
   const secrets = new Set(specs.map((spec) => getObjectAt(spec, "passwordSecret")["name"]))
 
   function isOwn(object: JsonObject): boolean {
-    const kind = asString(object["kind"])
+    const [kind, name] = [asString(object["kind"]), getName(object)]
     if (workloads.has(kind)) return isDaemon(object)
-    if (kind === "ConfigMap" || kind === "Lease") return ownNames.has(`${kind} ${getName(object)}`)
-    if (kind === "Secret") return secrets.has(getName(object))
+    if (kind === "ConfigMap") return ownConfigMaps.includes(name) || name.endsWith("frr-startup")
+    if (kind === "Lease") return name === "troupe-controller"
+    if (kind === "Secret") return secrets.has(name)
     return kind !== "Event" || isOwnEvent(object, daemons)
   }
 
@@ -67,10 +72,12 @@ function isOwnEvent(event: JsonObject, daemons: ReadonlySet<string>): boolean {
   return isOfDaemon && (kind === "ReplicaSet" || workloads.has(asString(kind))) && isOwnContainer(container)
 }
 
+/** Leaves only the names of other programs' containers and variables, and of all volumes, which do not show whose they are. */
 function reduceSidecars(value: unknown, key = ""): unknown {
   if (Array.isArray(value)) return value.map((item) => reduceSidecars(item, key))
   if (!isObject(value)) return value
-  const { name } = value
-  if (/(?:containers|containerStatuses)$/i.test(key) && !isOwnContainer(asString(name))) return { name }
+  const name = asString(value["name"])
+  const isSidecar = /(?:containers|containerStatuses)$/i.test(key) && !isOwnContainer(name)
+  if (isSidecar || key === "volumes" || (key === "env" && !ownVariable.test(name))) return { name }
   return Object.fromEntries(Object.entries(value).map(([field, member]) => [field, reduceSidecars(member, field)]))
 }

@@ -275,7 +275,14 @@ test.serial("other programs appear by name alone, however much they look like ou
   const { api, gateway, collect } = await setUp(t)
   const put = (apiVersion: string, kind: string, name: string, rest: object, labels = {}) =>
     api.objects.put({ apiVersion, kind, metadata: { name, namespace, labels }, ...rest })
-  const run = (name: string, image: string, value: string) => ({ name, image, env: [{ name: "PEERS", value }] })
+  const run = (name: string, image: string, value: string) => ({
+    name,
+    image,
+    env: [
+      { name: "METALLB_PEERS", value },
+      { name: "OTEL_HEADERS", value: "zebra" },
+    ],
+  })
   const deploy = (name: string, container: object) => {
     const template = { metadata: { labels: { app: name } }, spec: { containers: [container] } }
     put("apps/v1", "Deployment", name, { spec: { selector: { matchLabels: { app: name } }, template } })
@@ -283,12 +290,13 @@ test.serial("other programs appear by name alone, however much they look like ou
   const report = (name: string, involvedObject: object, message: string, component = "kubelet") =>
     put("v1", "Event", name, { involvedObject: { namespace, ...involvedObject }, message, source: { component } })
 
-  deploy("controller", run("controller", "registry.example/metallb/controller:v0.16.1", "kept-workload"))
+  deploy("controller", run("controller", "registry.example/metallb-controller:v0.16.1", "kept-workload"))
   deploy("controller-manager", run("controller", "other", "zebra in metallb-system"))
   put("v1", "Pod", "voice", { spec: { containers: [run("speaker", "other", "zebra")] } })
   const spec = {
     containers: [run("speaker", "mirror", "kept-pod"), run("proxy", "mesh", "zebra")],
     initContainers: [run("vault", "agent", "zebra")],
+    volumes: [{ name: "vault", csi: { driver: "vault", volumeAttributes: { role: "zebra" } } }],
   }
   const status = {
     containerStatuses: [{ name: "proxy", lastState: { terminated: { exitCode: 1, message: "zebra" } } }],
@@ -299,6 +307,7 @@ test.serial("other programs appear by name alone, however much they look like ou
 
   put("v1", "ConfigMap", "troupe-notes", { data: { notes: "zebra" } })
   put("v1", "ConfigMap", "metallb-excludel2", { data: { "excludel2.yaml": "kept-configmap" } })
+  put("v1", "ConfigMap", "lb-frr-startup", { data: { daemons: "kept-startup" } })
   put("v1", "Secret", "other", { stringData: { zebra: "value" } }, { owner: "zebra" })
   put("coordination.k8s.io/v1", "Lease", "other", { spec: { holderIdentity: "zebra" } })
   report("gone", { kind: "Pod", name: "controller-5d78c9869d-x7k2p" }, "kept-event")
@@ -310,7 +319,7 @@ test.serial("other programs appear by name alone, however much they look like ou
   const { files } = await collect()
   t.deepEqual(leaks(files, "zebra"), [])
   const whole = [...files.values()].join("\n")
-  for (const what of ["workload", "pod", "log", "configmap", "event", "report"])
+  for (const what of ["workload", "pod", "log", "configmap", "startup", "event", "report"])
     t.regex(whole, new RegExp(`kept-${what}`))
   for (const name of ["controller-manager", "voice", "proxy", "troupe-notes", "dns"])
     t.regex(whole, new RegExp(`name: ${name}\n`))
