@@ -17,7 +17,7 @@ export interface Reload {
   /** The text that FRR runs. Undefined until it has loaded one in this speaker's time. */
   readonly loaded: string | undefined
   readonly isDebouncing: boolean
-  /** True from a write until FRR has loaded that text. */
+  /** True while an outcome is expected soon. */
   readonly isPending: boolean
   /** Why FRR lacks the wanted text, if that is known. */
   readonly problem: string | undefined
@@ -69,9 +69,9 @@ export function stepReload(state: Reload, event: ReloadEvent): StepResult {
         ? [{ ...state, wanted: event.text }, []]
         : [{ ...state, wanted: event.text, isDebouncing: true }, [setTimer("debounce", state.debounceMs)]]
     case "written":
-      return awaitOutcome({ ...state, written: event.text }, retryMs.reload)
+      return awaitOutcome({ ...state, written: event.text })
     case "write-failed":
-      return awaitOutcome({ ...state, written: undefined, problem: event.error }, retryMs.write)
+      return fail({ ...state, written: undefined }, event.error, retryMs.write)
     case "success":
       return onOutcome(state, event.loaded ?? state.written, undefined)
     case "rejection":
@@ -83,9 +83,14 @@ export function stepReload(state: Reload, event: ReloadEvent): StepResult {
   }
 }
 
-const awaitOutcome = (state: Reload, retryAfterMs: number): StepResult => [
+const awaitOutcome = (state: Reload): StepResult => [
   { ...state, isPending: true },
-  [setTimer("retry", retryAfterMs), setTimer("poll", pollMs.pending)],
+  [setTimer("retry", retryMs.reload), setTimer("poll", pollMs.pending)],
+]
+
+const fail = (state: Reload, problem: string, retryAfterMs: number): StepResult => [
+  { ...state, isPending: false, problem },
+  [setTimer("retry", retryAfterMs)],
 ]
 
 function onOutcome(before: Reload, loaded: string | undefined, error: string | undefined): StepResult {
@@ -93,8 +98,8 @@ function onOutcome(before: Reload, loaded: string | undefined, error: string | u
   // The reloader has not been told of the wanted text, so no outcome ends that problem or its retry.
   if (state.written === undefined) return [state, []]
 
-  if (error !== undefined) return awaitOutcome({ ...state, problem: error }, retryMs.reload)
-  if (state.loaded !== state.written) return awaitOutcome(state, retryMs.reload)
+  if (error !== undefined) return fail(state, error, retryMs.reload)
+  if (state.loaded !== state.written) return awaitOutcome(state)
   return [{ ...state, isPending: false, problem: undefined }, [{ kind: "cancel-timer", timer: "retry" }]]
 }
 

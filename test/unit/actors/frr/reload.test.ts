@@ -139,11 +139,11 @@ test("once the faults have ended, FRR runs a valid configuration, and the speake
   t.is(findViolation(holds), undefined)
 })
 
-test("a rejected configuration stays a problem, and is tried again", (t) => {
+test("a rejected configuration stays a problem, and is tried again without fast polls meanwhile", (t) => {
   const holds = (world: World) => {
     if (world.speaker.wanted !== "typo") return true
     settle(world)
-    return world.speaker.problem === "rejected" && world.timers.retry
+    return world.speaker.problem === "rejected" && world.timers.retry && !world.speaker.isPending
   }
   t.is(findViolation(holds), undefined)
 })
