@@ -1,6 +1,6 @@
 # The names that each release keeps: what MetalLB has, and what a guide, an alert or the dashboard uses, unless it belongs to an
 # experimental feature. test/unit/deploy/stable-names.test.ts compares them with the code. All other names are alpha,
-# and so are those of the witness. Default values are not promised.
+# and so are the witness's metrics and values. Default values are not promised.
 #
 # This list is kept by hand. A new line is a promise. Changing or removing a line breaks one, and needs an entry in the changelog.
 
