@@ -29,7 +29,9 @@ export const isOwnContainer = (name: string): boolean =>
  * The kinds that it does not know are Troupe's own, or its input, such as Services and Nodes.
  */
 export function createForeignFilter(objects: readonly JsonObject[]): (object: JsonObject) => JsonObject {
-  const daemons = new Set(objects.filter(isDaemon).map(getName))
+  const daemons = new Map(
+    objects.flatMap((one) => (workloads.has(asString(one["kind"])) ? [[getName(one), isDaemon(one)]] : [])),
+  )
   const specs = objects.filter(({ kind }) => kind === "BGPPeer").map((peer) => getObjectAt(peer, "spec"))
   const secrets = new Set(specs.map((spec) => getObjectAt(spec, "passwordSecret")["name"]))
 
@@ -63,12 +65,12 @@ function isDaemon(object: JsonObject): boolean {
   return words.some((word) => ownProgram.test(word ?? "")) || containers.some((one) => readPodFlag(one, "history-dir"))
 }
 
-/** An Event that a daemon has written, or one about a daemon's Pod, which may be gone. */
-function isOwnEvent(event: JsonObject, daemons: ReadonlySet<string>): boolean {
+/** An Event that a daemon has written, or one about a daemon's Pod, which may be gone. `daemons` has each workload, and whether it is ours. */
+function isOwnEvent(event: JsonObject, daemons: ReadonlyMap<string, boolean>): boolean {
   if (/^metallb-(?:controller|speaker)$/.test(asString(getObjectAt(event, "source")["component"]))) return true
   const { kind, name, fieldPath } = getObjectAt(event, "involvedObject")
   const [, container = "speaker"] = /\{(.*)\}/.exec(asString(fieldPath)) ?? []
-  const isOfDaemon = [asString(name), asString(name).replace(generatedSuffix, "")].some((one) => daemons.has(one))
+  const isOfDaemon = daemons.get(asString(name)) ?? daemons.get(asString(name).replace(generatedSuffix, "")) ?? false
   return isOfDaemon && (kind === "ReplicaSet" || workloads.has(asString(kind))) && isOwnContainer(container)
 }
 

@@ -292,7 +292,7 @@ test.serial("other programs appear by name alone, however much they look like ou
 
   deploy("controller", run("controller", "registry.example/metallb-controller:v0.16.1", "kept-workload"))
   deploy("controller-manager", run("controller", "other", "zebra in metallb-system"))
-  put("v1", "Pod", "voice", { spec: { containers: [run("speaker", "other", "zebra")] } })
+  put("v1", "Pod", "controller-https", { spec: { containers: [run("speaker", "other", "zebra")] } })
   const spec = {
     containers: [run("speaker", "mirror", "kept-pod"), run("proxy", "mesh", "zebra")],
     initContainers: [run("vault", "agent", "zebra")],
@@ -302,7 +302,7 @@ test.serial("other programs appear by name alone, however much they look like ou
     containerStatuses: [{ name: "proxy", lastState: { terminated: { exitCode: 1, message: "zebra" } } }],
   }
   put("v1", "Pod", "speaker-x7k2p", { spec, status }, { app: "metallb" })
-  for (const container of ["voice/speaker", "speaker-x7k2p/proxy"]) gateway.logs.set(container, "zebra")
+  for (const container of ["controller-https/speaker", "speaker-x7k2p/proxy"]) gateway.logs.set(container, "zebra")
   gateway.logs.set("speaker-x7k2p/speaker", "kept-log")
 
   put("v1", "ConfigMap", "troupe-notes", { data: { notes: "zebra" } })
@@ -313,6 +313,7 @@ test.serial("other programs appear by name alone, however much they look like ou
   report("gone", { kind: "Pod", name: "controller-5d78c9869d-x7k2p" }, "kept-event")
   report("assigned", { kind: "Service", name: "web" }, "kept-report", "metallb-controller")
   report("neighbor", { kind: "Pod", name: "controller-manager-5d78c9869d-x7k2p" }, "zebra")
+  report("namesake", { kind: "Pod", name: "controller-https" }, "zebra")
   report("sidecar", { kind: "Pod", name: "speaker-x7k2p", fieldPath: "spec.containers{proxy}" }, "zebra")
   report("dns", { kind: "Service", name: "controller" }, "zebra", "external-dns")
 
@@ -321,7 +322,7 @@ test.serial("other programs appear by name alone, however much they look like ou
   const whole = [...files.values()].join("\n")
   for (const what of ["workload", "pod", "log", "configmap", "startup", "event", "report"])
     t.regex(whole, new RegExp(`kept-${what}`))
-  for (const name of ["controller-manager", "voice", "proxy", "troupe-notes", "dns"])
+  for (const name of ["controller-manager", "controller-https", "proxy", "troupe-notes", "dns"])
     t.regex(whole, new RegExp(`name: ${name}\n`))
 })
 
