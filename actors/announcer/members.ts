@@ -188,10 +188,7 @@ export function withMembership(
   for (const [name, member] of byName) {
     if (!names.has(name) && nodes.has(name)) next.set(name, { ...member, state: "dead" })
   }
-  for (const member of received) {
-    const nodeMeta = mergeNodeMeta(member, byName.get(member.name)?.nodeMeta)
-    next.set(member.name, nodeMeta === undefined ? member : { ...member, nodeMeta })
-  }
+  for (const member of received) next.set(member.name, withKnownMeta(member, byName.get(member.name)?.nodeMeta))
   const port = received.find(({ name }) => name === nodeName)?.port
   // Add the speakers that never joined gossip, so that their ARP and NDP replies are not attributed to an unknown
   // device.
@@ -216,12 +213,15 @@ function buildMembersFromPods(
   })
 }
 
-/** Returns a gossip member's metadata, and fills in omitted lists (such as its subnets) from its previous metadata. */
-function mergeNodeMeta(member: Member, before: NodeMeta | undefined): NodeMeta | undefined {
+/**
+ * Fills in what a member's metadata omits, such as its subnets, from its previous metadata. A member that omits nothing
+ * stays the same object, which is quick to compare.
+ */
+export function withKnownMeta(member: Member, before: NodeMeta | undefined): Member {
   const { nodeMeta } = member
-  if (nodeMeta === undefined) return isLiveMember(member) ? undefined : before
-  const subnets = nodeMeta.subnets ?? before?.subnets
+  if (before === undefined || nodeMeta?.subnets !== undefined) return member
+  if (nodeMeta === undefined) return isLiveMember(member) ? member : { ...member, nodeMeta: before }
   // A speaker that has not reported its subnets does not know its interfaces yet.
-  const { missingInterfaces } = (nodeMeta.subnets === undefined && before) || nodeMeta
-  return omitUndefined({ ...nodeMeta, subnets, missingInterfaces })
+  const { subnets, missingInterfaces } = before
+  return { ...member, nodeMeta: omitUndefined({ ...nodeMeta, subnets, missingInterfaces }) }
 }

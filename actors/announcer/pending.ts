@@ -25,6 +25,8 @@ export interface PendingDecisions {
   isDirty: boolean
   /** True while a `flush` message is in the mailbox. */
   isFlushScheduled: boolean
+  /** True while a `members-due` message is in the mailbox. */
+  areMembersDue: boolean
   readonly deciding: WorkQueueMeter
 }
 
@@ -38,5 +40,6 @@ export const createPendingDecisions = (getNowMs: () => number): PendingDecisions
   undecided: new Set(),
   isDirty: false,
   isFlushScheduled: false,
+  areMembersDue: false,
   deciding: createWorkQueueMeter(getNowMs),
 })

@@ -13,6 +13,7 @@ import { computeMaxIncarnation, maxIncarnation, spendIncarnationBudget } from ".
 import { formatNodeAddress, type GossipIpAndPort, getNodeEndpoint, isLive, swimLimits, type SwimNode } from "./state.ts"
 import {
   completeLeave,
+  editNodes,
   getOwnAddress,
   rejectMessage,
   setTimer,
@@ -224,7 +225,7 @@ export function rejoin(context: StepContext): void {
   if (draft.leaving !== "away") return
   draft.leaving = "no"
   draft.incarnation = 0
-  draft.nodes.delete(draft.name)
+  editNodes(context).delete(draft.name)
   draft.ring = draft.ring.filter((name) => name !== draft.name)
   broadcastAlive(context)
 }
@@ -259,7 +260,7 @@ function storeNode(context: StepContext, update: Omit<SwimNode, "incarnationBudg
     ...update,
     incarnationBudget: spendIncarnationBudget(before, update.incarnation, context.nowMs),
   }
-  context.draft.nodes.set(node.name, node)
+  editNodes(context).set(node.name, node)
   const isUnchanged =
     before?.state === node.state &&
     before.port === node.port &&
@@ -344,7 +345,7 @@ export function reapDeadNodes(context: StepContext): void {
   const { gossipToTheDeadMs } = draft.settings
   for (const { name, state, changedMs } of draft.nodes.values()) {
     const isDeparted = state === "dead" || state === "left"
-    if (isDeparted && name !== draft.name && nowMs - changedMs > gossipToTheDeadMs) draft.nodes.delete(name)
+    if (isDeparted && name !== draft.name && nowMs - changedMs > gossipToTheDeadMs) editNodes(context).delete(name)
   }
   if (draft.nodes.size === draft.ring.length) return
   draft.ring = draft.ring.filter((name) => draft.nodes.has(name))

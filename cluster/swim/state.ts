@@ -271,19 +271,17 @@ export function initialSwimState(config: SwimConfig): SwimState {
   }
 }
 
-/** Returns the gossip members, sorted by name. */
-export function listMembers({ nodes }: SwimState): Member[] {
-  return [...nodes.values()]
-    .map(({ name, addr, port, state, meta }) =>
-      omitUndefined<Member>({
-        name,
-        address: formatNodeAddress(addr),
-        port,
-        state,
-        nodeMeta: decodeNodeMeta(meta),
-      }),
-    )
-    .sort((a, b) => (a.name < b.name ? -1 : 1))
+/** An unchanged node keeps its `Member`, so that its metadata is neither decoded nor compared again. */
+const members = new WeakMap<SwimNode, Member>()
+
+export function toMember(node: SwimNode): Member {
+  const known = members.get(node)
+  if (known !== undefined) return known
+  const { name, addr, port, state, meta } = node
+  const address = formatNodeAddress(addr)
+  const member = omitUndefined<Member>({ name, address, port, state, nodeMeta: decodeNodeMeta(meta) })
+  members.set(node, member)
+  return member
 }
 
 /** Formats the 4 or 16 bytes of an IP address as text. Returns an empty string for any other length. */

@@ -22,11 +22,7 @@ import type {
 } from "./state.ts"
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] }
-type Draft = Omit<
-  Mutable<SwimState>,
-  "nodes" | "ring" | "suspicions" | "queue" | "relays" | "verifications" | "exchanges"
-> & {
-  nodes: Map<string, SwimNode>
+type Draft = Omit<Mutable<SwimState>, "ring" | "suspicions" | "queue" | "relays" | "verifications" | "exchanges"> & {
   ring: string[]
   suspicions: Map<string, SwimSuspicion>
   queue: Broadcast[]
@@ -41,12 +37,13 @@ export interface StepContext {
   readonly effects: SwimEffect[]
   readonly nowMs: number
   readonly random: RandomSource
+  /** See `editNodes`. */
+  copiedNodes?: Map<string, SwimNode>
 }
 
 export function createStepContext(state: SwimState, nowMs: number, random: RandomSource): StepContext {
   const draft: Draft = {
     ...state,
-    nodes: new Map(state.nodes),
     ring: [...state.ring],
     suspicions: new Map(state.suspicions),
     queue: [...state.queue],
@@ -55,6 +52,13 @@ export function createStepContext(state: SwimState, nowMs: number, random: Rando
     exchanges: new Map(state.exchanges),
   }
   return { draft, effects: [], nowMs, random }
+}
+
+/** Returns the draft's members for a change. They are copied only now, because they are many, and most events change none. */
+export function editNodes(context: StepContext): Map<string, SwimNode> {
+  context.copiedNodes ??= new Map(context.draft.nodes)
+  context.draft.nodes = context.copiedNodes
+  return context.copiedNodes
 }
 
 export function getOwnAddress(context: StepContext): Uint8Array {

@@ -35,7 +35,7 @@ export function compareViews(before: ClusterView, after: ClusterView): ViewChang
   const [readBefore, readAfter] = [createNodeReader(before), createNodeReader(after)]
   const nodes: string[] = []
   const promoted: string[] = []
-  for (const node of new Set([after.nodeName, ...listNodes(before), ...listNodes(after)])) {
+  for (const node of listNodesToCompare(before, after)) {
     const isOwn = node === after.nodeName
     if (!isOwn && !hasSpeaker(node, before) && !hasSpeaker(node, after)) continue
     const [old, now] = [readBefore(node), readAfter(node)]
@@ -74,6 +74,14 @@ export function isAffected(
   )
     return true
   return promoted.some((node) => entersShortlist(node, shortlist, input))
+}
+
+/** If only speakers have left or returned, the other nodes need no comparison. */
+function listNodesToCompare(before: ClusterView, after: ClusterView): ReadonlySet<string> {
+  const [{ speakers: old, ...oldRest }, { speakers: now, ...rest }] = [before, after]
+  if (typeof old !== "string" && typeof now !== "string" && isDeepStrictEqual(oldRest, rest))
+    return old.symmetricDifference(now)
+  return new Set([after.nodeName, ...listNodes(before), ...listNodes(after)])
 }
 
 const listNodes = ({ nodes, speakers, speakerNodes = new Set() }: ClusterView): readonly string[] => [

@@ -6,7 +6,7 @@ import type { SpeakerMetrics, SpeakerStatus } from "../../../actors/announcer/me
 import { type SpeakerConfig, type SpeakerMessage, speakerActor } from "../../../actors/speaker.ts"
 import { gossipActor } from "../../../cluster/gossip.ts"
 import { defaultDetectionMs, defaultRestartMs, minDetectionMs } from "../../../cluster/liveness/settings.ts"
-import { type GossipCommand, type Member, type Members, membersTopic } from "../../../cluster/messages.ts"
+import { type GossipCommand, type Member, type MembersUpdate, membersTopic } from "../../../cluster/messages.ts"
 import { nodeMetaVersion } from "../../../cluster/node-meta.ts"
 import { buildArpRequestFrame, decodeArpClaim } from "../../../protocols/arp/claim.ts"
 import { buildGratuitousArpFrames } from "../../../protocols/arp/gratuitous.ts"
@@ -23,6 +23,7 @@ import { ip, node } from "../announcer/objects.ts"
 import { plain, pods, put } from "../speaker/harness.ts"
 import { poolNamed } from "../configuration.ts"
 import { MemoryClusterApi } from "../memory-cluster-api.ts"
+import { followMembers } from "../gossip/members.ts"
 
 /**
  * Runs whole speakers on simulated machines, with real gossip, announcer and layer 2 actors. They share one segment with an
@@ -184,8 +185,9 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     })
 
     const { onMembers } = options
+    const listMembers = followMembers()
     if (onMembers !== undefined)
-      system.spawn({ id: "observer", actor: observer, config: ({ members }) => onMembers(host, members) })
+      system.spawn({ id: "observer", actor: observer, config: (message) => onMembers(host, listMembers(message)) })
   }
 
   const clientEnvironment = sim.environment("client", { addresses: ["10.0.0.100"] })
@@ -294,9 +296,9 @@ export const quickCluster = (seed: number, options: Options = {}) => cluster(see
 
 export type Cluster = ReturnType<typeof cluster>
 
-type OnMembers = (message: Members) => void
+type OnMembers = (message: MembersUpdate) => void
 
-const observer: Actor<OnMembers, OnMembers, Members> = {
+const observer: Actor<OnMembers, OnMembers, MembersUpdate> = {
   kind: "observer",
   start(onMembers, context) {
     context.subscribe(membersTopic)

@@ -3,7 +3,7 @@ import dgram from "node:dgram"
 import net from "node:net"
 import { gossipActor, type GossipMessage } from "../../../../cluster/gossip.ts"
 import { type GossipConfig, parsePeer, resolveGossipConfig } from "../../../../cluster/gossip-config.ts"
-import { type GossipCounters, type Members, membersTopic } from "../../../../cluster/messages.ts"
+import { type GossipCounters, type Member, type MembersUpdate, membersTopic } from "../../../../cluster/messages.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
@@ -12,6 +12,7 @@ import { startActorSystem, type ActorSystem } from "../../../../supervision/syst
 import { recordingLog } from "../../../support/supervision/harness.ts"
 import { until } from "../../../support/until.ts"
 import { expectCrashes } from "../../../support/crashes.ts"
+import { followMembers } from "../../../support/gossip/members.ts"
 
 expectCrashes(/gossip cannot bind|bindAddress "\?"/)
 
@@ -33,7 +34,7 @@ interface Line {
 interface Node {
   readonly system: ActorSystem
   readonly ref: ActorRef<GossipMessage>
-  readonly updates: Members[]
+  readonly updates: { readonly members: readonly Member[]; readonly isJoining: boolean | undefined }[]
   port(): number
   names(): string[]
 }
@@ -51,15 +52,16 @@ function ring(t: ExecutionContext) {
     const system = startActorSystem({ name: "test", environment: createRealEnvironment(), log })
     t.teardown(() => system.stop())
     const id = `${config.name}-${++count}`
-    const updates: Members[] = []
-    const listener: Actor<null, null, Members> = {
+    const updates: Node["updates"] = []
+    const listMembers = followMembers()
+    const listener: Actor<null, null, MembersUpdate> = {
       kind: "listener",
       start(_, context) {
         context.subscribe(membersTopic)
         return null
       },
       receive(state, message) {
-        updates.push(message)
+        updates.push({ members: listMembers(message), isJoining: message.update.header?.isJoining })
         return state
       },
     }
@@ -112,7 +114,6 @@ for (const secretKey of ["MDEyMzQ1Njc4OWFiY2RlZg", undefined]) {
       await node({ ...base, ...security, name: "c" }),
     ]
     t.deepEqual(a.updates[0], {
-      kind: "members",
       isJoining: true,
       members: [{ name: "a", address: "127.0.0.1", port: a.port(), state: "alive" }],
     })

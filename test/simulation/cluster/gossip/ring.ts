@@ -6,7 +6,6 @@ import {
   type GossipIpAndPort,
   type SwimEvent,
   initialSwimState,
-  listMembers,
   type RandomSource,
   type SwimState,
 } from "../../../../cluster/swim/state.ts"
@@ -83,7 +82,7 @@ export class Ring {
 
   /** Returns a member's state as seen by another node. */
   view(of: string, name: string): Member["state"] | undefined {
-    return listMembers(this.station(of).state).find((member) => member.name === name)?.state
+    return this.station(of).state.nodes.get(name)?.state
   }
 
   /** Returns true if every running node sees exactly the running nodes as alive members. */
@@ -91,9 +90,15 @@ export class Ring {
     const up = [...this.stations.values()].filter((station) => station.up && station.state.leaving === "no")
     const names = up.map(({ name }) => name).sort()
     return up.every(({ state }) => {
-      const members = listMembers(state).filter((member) => member.state === "alive" || member.state === "suspect")
+      const members = [...state.nodes.values()].filter(
+        (member) => member.state === "alive" || member.state === "suspect",
+      )
       return (
-        members.every((member) => member.state === "alive") && members.map(({ name }) => name).join() === names.join()
+        members.every((member) => member.state === "alive") &&
+        members
+          .map(({ name }) => name)
+          .sort()
+          .join() === names.join()
       )
     })
   }

@@ -4,6 +4,7 @@ import { checkStatuses } from "../../../../command/admin/health/speakers.ts"
 import { endpoints, node, service } from "../../../support/announcer/objects.ts"
 import { bgpNamed, l2Named, peerNamed, poolNamed } from "../../../support/configuration.ts"
 import { member, plain, pods, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
+import { troupeMember } from "../../../support/speaker/large-cluster.ts"
 import { peersAfter, tablesAfter } from "../../../support/speaker/tables.ts"
 import { expectCrashes } from "../../../support/crashes.ts"
 
@@ -656,6 +657,44 @@ test("the member list of restarted gossip is accepted once it has the previous s
   t.deepEqual(speaker.addresses(), ["192.0.2.10", "192.0.2.11"])
   await speaker.members(member("alpha", "dead"), member("bravo", "dead"), "charlie")
   t.deepEqual(speaker.addresses(), ["192.0.2.10", "192.0.2.11", "192.0.2.12", "192.0.2.13"])
+})
+
+test("a burst of changes in the ring costs no more than two, and the last one counts", async (t) => {
+  const speaker = await announcing()
+  let reads = 0
+  const bravo = Object.defineProperty(member("bravo"), "state", { get: () => (++reads, "alive") })
+  const countReads = async (changes: number, last: "alive" | "left") => {
+    await speaker.members("alpha", "bravo", "charlie")
+    speaker.changeMember(bravo)
+    await speaker.quiet()
+    reads = 0
+    for (let i = 1; i < changes; i++) speaker.changeMember(member("alpha", i % 2 === 0 ? "alive" : "dead"))
+    speaker.changeMember(member("alpha", last))
+    await speaker.quiet()
+    return reads
+  }
+  const single = await countReads(1, "left")
+  t.true(
+    (await countReads(101, "left")) <= 2 * single,
+    `${reads} reads of an unchanged member, ${single} for one change`,
+  )
+  t.deepEqual(speaker.addresses(), ["192.0.2.10", "192.0.2.11", "192.0.2.13"])
+})
+
+test("subnets that a member reports in the middle of a burst outlast its restart", async (t) => {
+  const speaker = await announcing()
+  const subnets = { list: [{ interface: 1, prefix: "192.0.2.0/24" }], complete: true }
+  for (const meta of [{}, { subnets }, {}]) speaker.changeMember(troupeMember("alpha", "alive", meta))
+  await speaker.quiet()
+  t.like(await speaker.status(), { gossip: { members: [{ name: "alpha", nodeMeta: { subnets } }] } })
+})
+
+test("a burst just before gossip crashes counts, but not as the list of the new thread", async (t) => {
+  const speaker = await announcing()
+  for (const state of ["suspect", "left"] as const) speaker.changeMember(member("alpha", state))
+  await speaker.kill("/speaker/cluster")
+  await speaker.members("charlie")
+  t.deepEqual(speaker.addresses(), ["192.0.2.10", "192.0.2.11", "192.0.2.13"])
 })
 
 test("the last valid configuration survives an announcer crash while the current one is invalid", async (t) => {
