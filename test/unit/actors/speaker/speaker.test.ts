@@ -4,6 +4,7 @@ import { checkStatuses } from "../../../../command/admin/health/speakers.ts"
 import { endpoints, node, service } from "../../../support/announcer/objects.ts"
 import { bgpNamed, l2Named, peerNamed, poolNamed } from "../../../support/configuration.ts"
 import { member, plain, pods, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
+import { createActorRef } from "../../../../supervision/system.ts"
 import { troupeMember } from "../../../support/speaker/large-cluster.ts"
 import { peersAfter, tablesAfter } from "../../../support/speaker/tables.ts"
 import { expectCrashes } from "../../../support/crashes.ts"
@@ -679,6 +680,16 @@ test("a burst of changes in the ring costs no more than two, and the last one co
     `${reads} reads of an unchanged member, ${single} for one change`,
   )
   t.deepEqual(speaker.addresses(), ["192.0.2.10", "192.0.2.11", "192.0.2.13"])
+})
+
+test("a decision that is already queued sees the end of a burst, and takes no address for a moment", async (t) => {
+  const speaker = await announcing()
+  const key = "default/mail"
+  const message = { kind: "endpoints", key, endpoints: speaker.cluster.endpoints.get(key) }
+  speaker.system.send(createActorRef("/speaker/announcer"), message)
+  for (const state of ["dead", "alive"] as const) speaker.changeMember(member("alpha", state))
+  await speaker.pass(3_000)
+  t.notRegex(eventMessages(speaker, "dns").join(), /layer2/)
 })
 
 test("subnets that a member reports in the middle of a burst outlast its restart", async (t) => {
