@@ -1,14 +1,16 @@
 // Measures the resource usage of a speaker in small and large clusters, against a real kube-apiserver. Needs
 // root, etcd, Go and BIRD.
 //
-//   node bin/with-node.mjs test/bench/scale.ts [--only services,bfd,bgp] [--runs 5]
+//   node bin/with-node.mjs test/bench/scale.ts [--only services,bfd,bgp,nodes] [--runs 5]
 //     --metallb DIRECTORY    also runs MetalLB's programs `speaker` and `controller` from there
 //     --baseline DIRECTORY   also runs another checkout of Troupe
 //     --bundles DIRECTORY    keeps the bundles of Troupe there, and reuses them in later runs
 //     --services 100,5000,10000 --nodes 100 --max-nodes 1000   the sizes of the parts `services` and `bgp`
 //     --routes 2000          the size of the part `bfd`
+//     --sizes 1000,5000      the Nodes of the part `nodes`, of which at most `--speakers 5000` are in the gossip ring
+//     --limits 256,192       the memory limits of Troupe's speaker and controller in the part `nodes`, in MiB
 //
-// The programs run side by side as different nodes.
+// The programs run side by side as different nodes, unless a part says that they take turns.
 import { spawnSync } from "node:child_process"
 import { once } from "node:events"
 import fs from "node:fs"
@@ -25,9 +27,10 @@ import { apiAddress, ip, nodeAddress } from "../support/bundled/network.ts"
 import { type BenchCluster, readToken, startBenchCluster } from "./scale/cluster.ts"
 import { bundledTroupe, type Program } from "../support/bundled/program.ts"
 import { type Daemon, startDaemon } from "./scale/daemon.ts"
+import { measureNodes } from "./scale/nodes.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 
-const parts = { services, bfd, bgp }
+const parts = { services, bfd, bgp, nodes }
 const options = parseBenchOptions({
   only: Object.keys(parts),
   runs: 5,
@@ -38,6 +41,9 @@ const options = parseBenchOptions({
   routes: 2000,
   nodes: 100,
   "max-nodes": 1000,
+  sizes: [1000, 5000],
+  speakers: 5000,
+  limits: [] as readonly number[],
   isolated: false,
 })
 if (!options.isolated) {
@@ -233,6 +239,10 @@ async function services(cluster: BenchCluster): Promise<void> {
   const daemons = await startSpeakers(size, programs.slice(0, 1))
   await nodeChanges(cluster, size, daemons, maxNodes - 1)
   await finish(size, daemons)
+}
+
+function nodes(cluster: BenchCluster): Promise<void> {
+  return measureNodes(cluster, { ...options, limitsMib: options.limits, programs, record })
 }
 
 async function nodeChanges(

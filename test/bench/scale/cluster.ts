@@ -82,6 +82,12 @@ export async function startBenchCluster() {
     await patch(`${pathOf(object)}/status`, { status: object["status"] })
   }
 
+  async function addPod(index: number, ring: string): Promise<void> {
+    const object = podObject(index, ring)
+    await create(object)
+    await patch(`${pathOf(object)}/status`, { status: object["status"] })
+  }
+
   return {
     kubeconfig: server.kubeconfig,
     create,
@@ -102,6 +108,11 @@ export async function startBenchCluster() {
       await create({ ...serviceObject(index), status: {} })
     },
 
+    async hasAddress(index: number): Promise<boolean> {
+      const answer = await client.request({ verb: "get", path: pathOf(serviceObject(index)), resource: "bench" })
+      return answer.ok && JSON.stringify((answer.value as LabObject)["status"]).includes('"ingress"')
+    },
+
     async deleteService(index: number): Promise<void> {
       for (const object of [serviceObject(index), sliceObject(index)])
         await request({ verb: "delete", path: pathOf(object) })
@@ -114,21 +125,19 @@ export async function startBenchCluster() {
 
     async addNodes(from: number, to: number): Promise<void> {
       await create(nodeObject(from))
+      // The server taints a new Node as not ready, and a starting speaker does not wait for the speakers of such Nodes.
+      await patch(pathOf(nodeObject(from)), { spec: { taints: null } })
       await storeCopies("minions", range(from, to).map(nodeObject))
     },
 
     /** Speakers with the same `ring` label join each other. */
-    async addPod(index: number, ring: string): Promise<void> {
-      const metadata = { name: `pod-${index}`, namespace: systemNamespace, labels: { ring } }
-      await create({
-        apiVersion: "v1",
-        kind: "Pod",
-        metadata,
-        spec: { nodeName: `node-${index}`, containers: [{ name: "main", image: "none" }] },
-      })
-      await patch(`/api/v1/namespaces/${systemNamespace}/pods/${metadata.name}/status`, {
-        status: { phase: "Running", podIP: nodeAddress(index) },
-      })
+    addPod,
+    async addPods(from: number, to: number, ring: string): Promise<void> {
+      if (from < to) await addPod(from, ring)
+      await storeCopies(
+        `pods/${systemNamespace}`,
+        range(from, to).map((index) => podObject(index, ring)),
+      )
     },
 
     addService,
@@ -143,6 +152,16 @@ export async function startBenchCluster() {
         "services/specs/default",
         range(from, to).map((index) => serviceObject(index)),
       )
+    },
+
+    /** Adds Services of the type ClusterIP, each with `size` endpoints on different nodes. */
+    async addClusterIps(from: number, to: number, size: number): Promise<void> {
+      const slices = range(from, to).map((index) => sliceObject(index, undefined, size))
+      const services = range(from, to).map(clusterIpObject)
+      for (const object of [...slices.slice(0, 1), ...services.slice(0, 1)]) await create(object)
+      await putObjects(etcdSocket, "ipaddresses", range(from + 1, to).map(ipAddressObject))
+      await storeCopies("endpointslices/default", slices)
+      await storeCopies("services/specs/default", services)
     },
 
     async stop(): Promise<void> {
@@ -171,6 +190,12 @@ const serviceObject = (index: number, onlyOn?: number): LabObject => ({
   status: { loadBalancer: { ingress: [{ ip: serviceAddress(index) }] } },
 })
 
+function clusterIpObject(index: number): LabObject {
+  const service = serviceObject(index)
+  const loadBalancerFields = { allocateLoadBalancerNodePorts: undefined, externalTrafficPolicy: undefined }
+  return { ...service, spec: { ...(service["spec"] as object), ...loadBalancerFields, type: "ClusterIP" }, status: {} }
+}
+
 /** The API server's record of a cluster IP. It would repair each missing one. */
 const ipAddressObject = (index: number) => ({
   apiVersion: "networking.k8s.io/v1",
@@ -183,19 +208,30 @@ const ipAddressObject = (index: number) => ({
   spec: { parentRef: { group: "", resource: "services", namespace: "default", name: nameOf(index) } },
 })
 
-const sliceObject = (index: number, onlyOn?: number): LabObject => ({
+const sliceObject = (index: number, onlyOn?: number, size = 3): LabObject => ({
   apiVersion: "discovery.k8s.io/v1",
   kind: "EndpointSlice",
   metadata: { name: nameOf(index), namespace: "default", labels: { "kubernetes.io/service-name": nameOf(index) } },
   addressType: "IPv4",
   ports: [{ name: "http", port: 80 }],
-  endpoints: [0, 1, 2].map((replica) => ({
+  endpoints: range(0, size).map((replica) => ({
     addresses: [`10.${200 + replica}.${index >> 7}.${1 + (index & 127)}`],
     nodeName: `node-${onlyOn ?? replica}`,
     conditions: { ready: true, serving: true, terminating: false },
     targetRef: { kind: "Pod", namespace: "default", name: `${nameOf(index)}-${replica}`, uid: crypto.randomUUID() },
   })),
 })
+
+const podObject = (index: number, ring: string): LabObject => ({
+  apiVersion: "v1",
+  kind: "Pod",
+  metadata: { name: `pod-${index}`, namespace: systemNamespace, labels: { ring } },
+  spec: { nodeName: `node-${index}`, containers: [{ name: "main", image: "none", env }] },
+  status: { phase: "Running", podIP: nodeAddress(index), podIPs: [{ ip: nodeAddress(index) }] },
+})
+
+/** Stands for the flags, probes and volumes of a speaker's Pod. */
+const env = range(0, 40).map((i) => ({ name: `VARIABLE_${i}`, value: "x".repeat(50) }))
 
 /** A kubelet lists its images, which are most of a Node's bytes. */
 const images = Array.from({ length: 30 }, (_, i) => ({

@@ -1,5 +1,5 @@
 // Runs one speaker or controller in its own network namespace and cgroup, and reads what it uses.
-import { spawn } from "node:child_process"
+import { execFileSync, spawn } from "node:child_process"
 import { once } from "node:events"
 import fs from "node:fs"
 import net from "node:net"
@@ -17,6 +17,10 @@ export interface DaemonOptions {
   readonly role?: Role
   /** Turns gossip on. */
   readonly gossip?: boolean
+  /** Speakers with the same ring join each other. By default, each program has its own. */
+  readonly ring?: string
+  /** The memory limit. The executable then counts against it, as in a Pod. */
+  readonly limitMib?: number | undefined
   /** Further flags. They override the others. */
   readonly flags?: readonly string[]
 }
@@ -25,30 +29,34 @@ export type Daemon = Awaited<ReturnType<typeof startDaemon>>
 
 /** Starts a daemon on the node with the index `node`. */
 export async function startDaemon(cluster: BenchCluster, program: Program, node: number, options: DaemonOptions = {}) {
-  const { role = "speaker", gossip = false, flags = [] } = options
+  const { role = "speaker", gossip = false, ring = program.name, limitMib, flags = [] } = options
   const netns = `node-${node}`
   if (!fs.existsSync(`/run/netns/${netns}`)) {
     addNamespace(netns)
     ip([`link add ${netns} up master lan type veth peer name eth0 netns ${netns}`])
     ip(["link set lo up", `address add ${nodeAddress(node)}/16 dev eth0`, "link set eth0 up"], netns)
   }
-  await cluster.addPod(node, role === "speaker" ? program.name : "none")
+  await cluster.addPod(node, role === "speaker" ? ring : "none")
 
   const proxy = await startProxy(cluster.kubeconfig)
   const socket = `/run/${netns}.sock`
-  const group = createCgroup(`troupe-scale-${process.pid}-${node}`)
+  const group = createCgroup(`troupe-scale-${process.pid}-${node}`, limitMib)
+  const [executable = "", ...firstArguments] = program.command(role)
   const command = [
-    ...program.command(role),
+    limitMib === undefined ? executable : copyUncached(executable, `${proxy.kubeconfig}-executable`),
+    ...firstArguments,
     `--namespace=${systemNamespace}`,
     ...(role === "speaker"
       ? [`--node-name=${netns}`, `--pod-name=pod-${node}`, ...(program.isTroupe ? ["--boot-window-seconds=0"] : [])]
       : ["--webhook-mode=disabled"]),
-    ...(gossip ? [`--ml-bindaddr=${nodeAddress(node)}`, `--ml-labels=ring=${program.name}`] : []),
+    ...(gossip ? [`--ml-bindaddr=${nodeAddress(node)}`, `--ml-labels=ring=${ring}`] : []),
     ...(program.isTroupe ? [`--kubeconfig=${proxy.kubeconfig}`, `--debug-socket=${socket}`] : []),
     ...flags,
   ]
 
-  const script = `echo $$ >${group.directory}/cgroup.procs; exec ip netns exec ${netns} "$@" 2>&1`
+  // Node sizes its heaps by the limit, which the new /sys of `ip netns exec` would hide.
+  const enter = limitMib === undefined ? `ip netns exec ${netns}` : `nsenter --net=/run/netns/${netns}`
+  const script = `echo $$ >${group.directory}/cgroup.procs; exec ${enter} "$@" 2>&1`
   const child = spawn("sh", ["-c", script, "sh", ...command], {
     env: { PATH: process.env["PATH"], KUBECONFIG: proxy.kubeconfig, METALLB_POD_NAME: `pod-${node}` },
     stdio: ["ignore", "pipe", "inherit"],
@@ -57,15 +65,17 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
   const kill = () => void child.kill("SIGKILL")
   process.setMaxListeners(0).once("exit", kill)
 
-  const seen = { announcements: 0, lastLine: "", eventMs: new Map<string, number>() }
+  const seen = { announcements: 0, hasJoined: false, lastLine: "", eventMs: new Map<string, number>() }
   createInterface(child.stdout).on("line", (line) => {
     seen.lastLine = line
     const [, time = "", event] = /"ts":"([^"]+)".*"event":"(\w+)"/.exec(line) ?? []
     if (event !== undefined) seen.eventMs.set(event, Date.parse(time))
     if (line.includes("serviceAnnounced")) seen.announcements++
+    if (line.includes("memberlist join successfully")) seen.hasJoined = true
   })
 
   const proc = (file: string): string => {
+    if (child.signalCode !== null) throw new Error(`The ${role} of ${program.name} got ${child.signalCode}.`)
     if (child.exitCode !== null) throw new Error(`The ${role} of ${program.name} exited: ${seen.lastLine}`)
     return `/proc/${child.pid}/${file}`
   }
@@ -78,6 +88,7 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
     socket,
     seen,
     cpuMs,
+    apiBytes: proxy.receivedBytes,
     workingSetMib: group.workingSetMib,
     peakMib: group.peakMib,
     memoryMib: (field: "VmRSS" | "VmHWM"): number => numberIn(proc("status"), `${field}:`) / 1024,
@@ -105,6 +116,13 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
   }
 }
 
+/** Copies a file past the page cache, so that its pages are charged to the first cgroup that reads them. */
+function copyUncached(file: string, copy: string): string {
+  execFileSync("dd", [`if=${file}`, `of=${copy}`, "bs=1M", "oflag=direct", "status=none"])
+  fs.chmodSync(copy, 0o755)
+  return copy
+}
+
 /** Returns the CPU time of the living threads of the process in `/proc/PID`. */
 export const readCpuMs = (proc: string): number =>
   fs.readdirSync(`${proc}/task`).reduce((sum, task) => sum + numberIn(`${proc}/task/${task}/schedstat`, "") / 1e6, 0)
@@ -113,11 +131,13 @@ const numberIn = (file: string, label: string): number =>
   Number(new RegExp(`^${label}\\s*(\\d+)`, "m").exec(fs.readFileSync(file, "utf8"))?.[1])
 
 /** Creates a cgroup that counts the memory of its processes. */
-export function createCgroup(name: string) {
+export function createCgroup(name: string, limitMib?: number) {
   const isV2 = fs.existsSync("/sys/fs/cgroup/cgroup.controllers")
   const own = /[:,]memory(?:,[^:]*)?:(.*)/.exec(fs.readFileSync("/proc/self/cgroup", "utf8"))?.[1] ?? ""
   const directory = path.join("/sys/fs/cgroup", isV2 ? "" : `memory${own}`, name)
   fs.mkdirSync(directory)
+  if (limitMib !== undefined)
+    fs.writeFileSync(path.join(directory, isV2 ? "memory.max" : "memory.limit_in_bytes"), `${limitMib}M`)
   return {
     directory,
     /** The most that counted against a memory limit. */
@@ -135,9 +155,11 @@ export function createCgroup(name: string) {
 async function startProxy(adminKubeconfig: string) {
   const text = fs.readFileSync(adminKubeconfig, "utf8")
   const [target = "", targetPort] = /127\.0\.0\.1:(\d+)/.exec(text) ?? []
+  let receivedBytes = 0
   const server = net.createServer({ noDelay: true }, (client) => {
     const upstream = net.connect({ port: Number(targetPort), host: "127.0.0.1", noDelay: true })
     upstream.on("error", () => client.destroy())
+    upstream.on("data", (chunk) => (receivedBytes += chunk.length))
     client
       .on("error", () => upstream.destroy())
       .pipe(upstream)
@@ -147,5 +169,5 @@ async function startProxy(adminKubeconfig: string) {
   const { port } = server.address() as net.AddressInfo
   const kubeconfig = `${adminKubeconfig}-${port}`
   fs.writeFileSync(kubeconfig, text.replace(target, `${apiAddress}:${port}`), { mode: 0o600 })
-  return { kubeconfig, close: () => void server.close() }
+  return { kubeconfig, receivedBytes: () => receivedBytes, close: () => void server.close() }
 }
