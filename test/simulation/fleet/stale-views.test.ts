@@ -137,7 +137,7 @@ for (const address of [ip("192.0.2.10"), ip("2001:db8::10")]) {
   for (const { about, pods, faults, answers, moves, stale } of listCases(order))
     test.serial(`${address}: ${about}`, async (t) => {
       const scenario = omitUndefined<Scenario>({
-        seed: 1,
+        seed: 2,
         hosts: 3,
         addresses: [address],
         loss: 0,
