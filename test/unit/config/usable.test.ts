@@ -46,6 +46,11 @@ test("nothing is usable with an invalid pool or L2Advertisement, unless only the
   const changes = [
     { pools: [poolNamed("p", { addresses: ["nonsense"] })] },
     { l2Advertisements: [l2Named("l2", { ipAddressPools: ["p", "p"] })] },
+    {
+      l2Advertisements: [
+        l2Named("l2", { ipAddressPoolSelectors: [{ matchExpressions: [{ key: "a", operator: "Is" }] }] }),
+      ],
+    },
   ]
   for (const change of changes) t.like(compile(change, "native", {}), { snapshot: undefined, omissions: "all" })
   const { errors, snapshot } = compile({ pools: [poolNamed("p", { addresses: ["2001:db8::/64"] })] }, "metallb-native")
@@ -130,4 +135,15 @@ test("the last valid routes stay with their addresses, whatever happens to the p
       [["192.0.2.0/24"], ["198.51.100.1/32 1:1"], []],
     )
   }
+})
+
+test("the last valid routes stay while their pool grows or shrinks to another first address", (t) => {
+  const [half, whole] = ["192.0.2.128/25", "192.0.2.0/24"].map((range) => [poolNamed("p", { addresses: [range] })])
+  for (const [before = [], pools = []] of [
+    [half, whole],
+    [whole, half],
+  ])
+    t.deepEqual(listRoutes(compile({ pools, peers: [dangling] }, "native", { pools: before }), "192.0.2.129"), [
+      "192.0.2.129/32",
+    ])
 })

@@ -34,6 +34,18 @@ test("a node that recovers gets its traffic back", async (t) => {
   )
 })
 
+test("a node that no speaker reaches is not fenced while it answers the controller", async (t) => {
+  const cluster = await fleet(2, 4)
+  await cluster.pass(15_000)
+  cluster.cut(new Map([["node-3", 1]]))
+  cluster.joinController("node-3")
+  await cluster.pass(4_000)
+  t.deepEqual(cluster.fences, [])
+  cluster.cut(new Map([["node-3", 1]]))
+  await cluster.pass(4_000)
+  t.like(cluster.fences, [{ node: "node-3" }])
+})
+
 test("after a short network outage, late reports fence no live node", async (t) => {
   for (let cutMs = 600; cutMs <= 1_400; cutMs += 50) {
     const cluster = await fleet(3, 3)
