@@ -51,4 +51,5 @@ test("a BGPPeer without a value on this node is exported by name, and as no sess
   const text = await scrape((to) => exportBgpMetrics(to, [unresolved]))
   t.true(text.includes('troupe_bgp_peer_unresolved{name="racks"} 1'))
   t.false(text.includes("metallb_bgp_session_up{"))
+  t.notRegex(await scrape((to) => exportBgpMetrics(to, [session("racks", "idle", 0)])), /troupe_bgp_peer_unresolved\{/)
 })

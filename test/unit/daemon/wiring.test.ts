@@ -236,6 +236,17 @@ for (const { role, flags, rows, ignored } of daemons) {
   }
 }
 
+test.serial("the webhooks judge by the rules of the BGP backend in METALLB_BGP_TYPE", async (t) => {
+  for (const mode of ["native", "frr", "frr-k8s"])
+    t.is(
+      await readSetting(
+        await runDaemon("controller", ["--namespace=troupe", `METALLB_BGP_TYPE=${mode}`]),
+        "webhooks.mode",
+      ),
+      mode,
+    )
+})
+
 test.serial("the speaker ignores --host, as MetalLB does", async (t) => {
   const settings = await runDaemon("speaker", [...required, ...withGossip, "--host=192.0.2.99"])
   const text = inspect(settings, { depth: 6 })

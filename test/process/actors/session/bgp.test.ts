@@ -33,6 +33,7 @@ test.serial("a new session sends its routes and End-of-RIB, then incremental upd
   await until(() => speaker.session("a")?.prefixesSent === 2 && speaker.session("a")?.updatesSent === 4, "report")
   const report = speaker.session("a")
   t.deepEqual([report?.state, report?.prefixesDesired, report?.port], ["established", 2, fake.port])
+  t.is(report?.failure, undefined)
   const up = speaker.lines.find(({ message }) => message === "BGP session established")
   t.is(up?.level, "info")
   t.like(up?.fields, { event: "sessionUp", peer: "127.0.0.1", localASN: 64512, peerASN: 64513 })

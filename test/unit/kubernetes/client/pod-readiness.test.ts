@@ -76,6 +76,19 @@ test("other Pods are fenced later, even after another controller's write, and no
   t.deepEqual(podsOf(writes()), ["web-1"])
 })
 
+test("a node that dies again while its Pods are restored is fenced again", async (t) => {
+  const { fake, api, writes, podsOf } = await nodeWithPods(t, systemTime)
+  fake.put("/api/v1/pods", pod("cache-1", "cache", { type: "Ready", status: "False", reason: "TroupeNodeIsDead" }))
+  const dieDuringWrite = ({ body }: { body: string }) => {
+    if (body.includes('"True"')) api.setDesiredPodReadiness("node-1", "not-ready")
+    return false
+  }
+  fake.intercept(dieDuringWrite, () => {})
+  api.setDesiredPodReadiness("node-1", "restored")
+  await until(() => writes().length > 1, "a Pod is fenced")
+  t.deepEqual(podsOf(writes()).slice(0, 2), ["cache-1", "web-1"])
+})
+
 test("a dead node's endpoints are updated without kube-controller-manager, except with publishNotReadyAddresses", async (t) => {
   const { fake, api, writes } = await nodeWithPods(t, systemTime)
   const slices = "/apis/discovery.k8s.io/v1/namespaces/shop/endpointslices"
