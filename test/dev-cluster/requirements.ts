@@ -7,7 +7,6 @@ const packages = {
   ip: "iproute2",
   curl: "curl",
   nsenter: "util-linux",
-  kubectl: "kubernetes-client",
   etcd: "etcd-server",
   containerd: "containerd",
   runc: "runc",
@@ -37,5 +36,6 @@ export async function findMissingRequirements(
     if (!exists) missing.push(inPackage)
   }
   if (missing.length > 0) return `needs the Debian packages ${missing.join(" ")}`
+  if (!(await isInstalled("kubectl"))) return "needs kubectl 1.24 or newer, which Debian 12 does not have"
   return findMissingPrerequisite()
 }

@@ -1,5 +1,7 @@
 // A stage of `npm run test:all`: builds the Go programs that are not in the cache yet.
-import { kubernetesPrograms } from "../dev-cluster/programs/build.ts"
+// The optional argument is a folder, which gets a link to kubectl.
+import fs from "node:fs"
+import { getProgramPath, kubernetesPrograms } from "../dev-cluster/programs/build.ts"
 import { frrK8sPrograms } from "./frr/frr-k8s/build.ts"
 
 const builds = { "Kubernetes and Helm": kubernetesPrograms, "frr-k8s": frrK8sPrograms }
@@ -16,3 +18,7 @@ for (const [name, programs] of Object.entries(builds)) {
   console.log(`${name}: ${await programs.directory()}`)
   clearInterval(progress)
 }
+
+const [directory] = process.argv.slice(2)
+if (directory !== undefined && kubernetesPrograms.isBuilt())
+  fs.symlinkSync(await getProgramPath("kubectl"), `${directory}/kubectl`)

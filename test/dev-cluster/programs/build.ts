@@ -6,7 +6,7 @@ import { buildIfMain, getFastBuildFlags, defineGoPrograms, type GoModule } from 
 /** The Kubernetes binaries to build from source. To build ahead of time, run this file with `node bin/with-node.mjs`. */
 
 const kubernetes = ["kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy", "kubelet"] as const
-export type ProgramName = (typeof kubernetes)[number] | "helm" | "pause"
+export type ProgramName = (typeof kubernetes)[number] | "kubectl" | "helm" | "pause"
 
 const modules = readFileSync(path.join(import.meta.dirname, "go.mod"), "utf8")
 const readModuleVersion = (module: string): string => new RegExp(`^\\s*${module} (v\\S+)`, "m").exec(modules)?.[1] ?? ""
@@ -42,8 +42,8 @@ const all: GoModule = {
   name: `kubernetes-${kubernetesVersion}`,
   sources: ["go.mod", "go.sum", "main.go", "pause/main.go"],
   flags: getFastBuildFlags(Object.entries(stamped).map(([name, value]) => `-X ${name}=${value}`)),
-  // These packages build the binaries `cluster`, `pause` and `helm`.
-  packages: [".", "./pause", "helm.sh/helm/v3/cmd/helm"],
+  // These packages build the binaries `cluster`, `pause`, `kubectl` and `helm`.
+  packages: [".", "./pause", "k8s.io/kubernetes/cmd/kubectl", "helm.sh/helm/v3/cmd/helm"],
   finish(directory) {
     for (const name of kubernetes) symlinkSync("cluster", path.join(directory, name))
   },
