@@ -55,20 +55,21 @@ const longStages = {
   "Simulations and processes": () => runAva(["test/simulation", "test/process", allCores]),
 }
 const realStages = {
-  "Programs built with Go": () => runNode(["test/support/build-programs.ts"]),
+  "Programs built with Go": usePrograms,
+  "With a named repository": () => runScript("test/e2e/operator/published.ts"),
   Bundle: useBundle,
   "Integration and lab tests": runLabs,
   // A Kubernetes cluster would slow down all other tests, so these run last.
   "Cluster tests": () => runAva(["test/e2e/cluster", twoFiles], lazyGo),
 }
 const nightlyStages = {
+  programs: usePrograms,
   properties: runProperties,
   liveness: () => runScript("test/simulation/cluster/liveness/nightly.ts"),
   fleet: () => runScript("test/simulation/fleet/nightly.ts"),
   "dead-nodes": () => runScript("test/simulation/actors/dead-nodes/nightly.ts"),
   allocator: () => runScript("test/simulation/actors/allocator/nightly.ts"),
   "bad-input": () => runScript("test/simulation/bad-input/nightly.ts"),
-  programs: () => runNode(["test/support/build-programs.ts"]),
   "address-faults": () => runScript("test/e2e/address-faults/nightly.ts"),
   "dhcp-servers": () => runScript("test/e2e/address-source/servers-nightly.ts"),
   "dhcp-home": () => runScript("test/e2e/address-source/home-nightly.ts"),
@@ -150,13 +151,25 @@ function selectNightly(names) {
   return names.length === 0 ? nightlyStages : Object.fromEntries(names.map((name) => [name, nightlyStages[name]]))
 }
 
-/** Makes later stages start their daemons from the bundle. A lab then needs a quarter less CPU time. */
-async function useBundle() {
-  const directory = mkdtempSync(path.join(tmpdir(), "troupe-bundle-"))
+/** Returns a new folder that is removed when this process ends. */
+function createScratch() {
+  const directory = mkdtempSync(path.join(tmpdir(), "troupe-test-"))
   process.once("exit", () => rmSync(directory, { recursive: true }))
   // A process that a signal ends has no "exit" event.
   process.once("SIGINT", () => process.exit(130))
-  const bundle = path.join(directory, "bundle")
+  return directory
+}
+
+/** Builds the Go programs, and makes later stages use the kubectl among them. The machine's own may be too old. */
+function usePrograms() {
+  const directory = createScratch()
+  env.PATH = `${directory}${path.delimiter}${env.PATH}`
+  return runNode(["test/support/build-programs.ts", directory])
+}
+
+/** Makes later stages start their daemons from the bundle. A lab then needs a quarter less CPU time. */
+async function useBundle() {
+  const bundle = path.join(createScratch(), "bundle")
   const isOk = await runNode(["test/support/bundled/write.ts", bundle], console.log, lazyGo)
   if (isOk) env.TROUPE_BUNDLE = bundle
   return isOk
