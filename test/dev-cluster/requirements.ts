@@ -30,6 +30,8 @@ export async function findMissingRequirements(
   if (process.platform !== "linux") return "needs Linux"
   if (process.getuid?.() !== 0) return "needs root"
   if (isCgroupRootBusy()) return "needs the host's cgroups: start this container with --cgroupns=host"
+  // Without it, a Pod gets no answer from a Service whose endpoint is on the same node.
+  if (!fs.existsSync("/proc/sys/net/bridge")) return "needs a kernel module: run modprobe br_netfilter"
   const missing: string[] = []
   for (const [requirement, inPackage] of Object.entries({ ...packages, ...extraPrograms })) {
     const exists = requirement.startsWith("/") ? fs.existsSync(requirement) : await isInstalled(requirement)
