@@ -60,6 +60,11 @@ test("clients that are cut off while an address moves find its node", (t) => {
   }
 })
 
+test("a router that misses a defense against a speaker gets no reminder, and keeps the other node", (t) => {
+  for (const scenario of [12314895, 12317886, 12317973].map((seed) => cutClients(prolong(scenarioOf(seed)))))
+    t.like(comparePair(scenario), { failures: [], isStranded: true }, describeScenario(scenario))
+})
+
 test("the events of an ordinary week move nothing, in any order", (t) => {
   for (let seed = 1; seed <= (isNightly ? 150 : 50); seed++)
     t.is(runScenario(ordinaryWeekOf(seed), true).model.moves.size, 0, describeScenario(ordinaryWeekOf(seed)))
