@@ -1,12 +1,13 @@
-// A copy of the checkout in which the owner has named the repository, as deploy/release/README.md tells.
+// A copy of the checkout in which the owner has named the repository and set a version, as deploy/release/README.md tells.
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 import fs from "node:fs"
 import os from "node:os"
-import { locateRelease, release } from "../../../common/release.ts"
+import { locateRelease } from "../../../common/release.ts"
 import { findCommands } from "./commands.ts"
 
-export const named = locateRelease("github:Some-Owner/lb", release.version)
+/** The version differs from the checkout's, and is long, so that no test may depend on it. */
+export const named = locateRelease("github:Some-Owner/lb", "10.20.0-rc.1")
 
 /** Runs a shell script, and shows its output. Rejects if a command fails. */
 export async function runScript(script: string, cwd: string, env = process.env): Promise<void> {
@@ -20,7 +21,8 @@ export async function createNamedCopy(): Promise<string> {
   process.on("exit", () => fs.rmSync(work, { recursive: true }))
   const copy = `${work}/copy`
   await runScript(`mkdir ${copy}; git ls-files -z | xargs -0 cp --parents -t ${copy}; cp -aH node_modules ${copy}`, ".")
-  await runScript(`npm pkg set repository=github:${named.repository}; npm run generate`, copy)
+  await runScript(`npm pkg set repository=github:${named.repository}`, copy)
+  await runScript(`npm version ${named.version} --no-git-tag-version; npm run generate`, copy)
   await runScript("npm run release -- --output ../files --platform linux/amd64", copy)
   return work
 }

@@ -1,6 +1,7 @@
 import fs from "node:fs"
 import test from "ava"
 import { parse } from "yaml"
+import { release } from "../../../common/release.ts"
 import { findChanging, readChanging } from "../../support/changing-commands.ts"
 
 const files = fs.globSync(
@@ -16,7 +17,8 @@ const inventory = parse(fs.readFileSync("test/unit/docs/advice.yaml", "utf8")) a
 /** Removes what a release changes in the pages: the version, and the place of its files. */
 const normalize = (command: string): string =>
   command
-    .replace(/\S*troupe-\d+\.\d+\.\d+/, "troupe-VERSION")
+    .replaceAll(release.version, "VERSION")
+    .replace(/\S*troupe-(VERSION|\d+\.\d+\.\d+)/, "troupe-VERSION")
     .replace(" CHART ", " deploy/chart ")
     .replace(" --namespace ", " -n ")
 

@@ -1,6 +1,7 @@
 import fs from "node:fs"
 import path from "node:path"
 import test from "ava"
+import { release } from "../../../common/release.ts"
 
 const exclude = ["node_modules", "dist", "coverage"]
 const pages = fs.globSync("**/*.md", { exclude })
@@ -53,6 +54,8 @@ test("the index leads to every page, and to every symptom", (t) => {
 test("prose is wrapped at 120 columns, so that a change can be reviewed", (t) => {
   const long = ["README.md", ...pages.filter((page) => page.startsWith("docs/"))].flatMap((page) =>
     readProse(page)
+      // `npm run generate` writes the version, and wraps nothing.
+      .replaceAll(release.version, "0.0.0")
       .split("\n")
       // Tables, code and URLs cannot be wrapped.
       .filter((line) => !/^(\||!| {4})/.test(line) && line.replaceAll(/\S*(:\/\/|ghcr\.io)\S+/g, "").length > 120)
