@@ -274,7 +274,9 @@ live("create, wait and delete work", async (t) => {
   t.regex(await ok("delete namespace demo --timeout=20s"), /^namespace "demo" deleted/)
   t.regex((await run("get svc web -n demo")).err, /^Error from server \(NotFound\): \w+ "\w+" not found/)
   await ok("apply -f -", list(web, pool))
-  t.is(await ok("delete -f -", list(web, pool)), 'service "web" deleted\nipaddresspool.metallb.io "lab" deleted\n')
+  // Newer versions of kubectl add the namespace.
+  const deleted = (await ok("delete -f -", list(web, pool))).replaceAll(/ from \S+ namespace/g, "")
+  t.is(deleted, 'service "web" deleted\nipaddresspool.metallb.io "lab" deleted\n')
 })
 
 live("a delete waits for the finalizer", async (t) => {
