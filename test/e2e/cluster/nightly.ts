@@ -3,6 +3,7 @@
 import assert from "node:assert/strict"
 import { setTimeout as sleep } from "node:timers/promises"
 import { startCluster } from "../../dev-cluster/cluster.ts"
+import { waitForAllBackends } from "../../dev-cluster/demo.ts"
 import { setPodRoutes } from "../../dev-cluster/network.ts"
 import { startPollingClient } from "../../dev-cluster/polling-client.ts"
 import { addClusterService, buildDemoDeployment, installTroupe, restartSpeakers } from "../../dev-cluster/troupe.ts"
@@ -112,6 +113,8 @@ try {
   const web = await addClusterService(cluster, "web")
   const shop = await addClusterService(cluster, "shop", "routed")
   await waitForEcmpRoute(cluster, `${shop.ipv4}/32`, names)
+  // The route can precede kube-proxy's rules.
+  await waitForAllBackends(cluster, shop.ipv4)
   log("Troupe is installed")
   for (const check of [() => rollOutLate(shop.ipv4), () => bootLate(web.ipv4, shop.ipv4)])
     await check().catch((error: unknown) => {
