@@ -2,6 +2,8 @@
 import assert from "node:assert/strict"
 import fs from "node:fs"
 import { pollUntil } from "../../../command/lab/wait.ts"
+import { release } from "../../../common/release.ts"
+import { renderManifests } from "../../../deploy/release/files.ts"
 import { startCluster } from "../../dev-cluster/cluster.ts"
 import {
   addClusterService,
@@ -78,7 +80,14 @@ async function checkReinstall({ cluster, directory, follow, type, succeeds, chec
     pollUntil(`waiting for ${ip}`, 90_000, () => succeeds(cluster.layout.client, `curl -f -m 3 ${ip}`), 500)
   await follow("guides/install.md", /^helm uninstall/)
   await waitForNoPods()
-  await follow("guides/install.md", /apply -k/)
+  if (release.repository === undefined) await follow("guides/install.md", /apply -k/)
+  else {
+    // The published page names only the release's manifests, which do not exist yet.
+    const apply = readChanging("docs/guides/install.md").find((command) => command.includes(release.files))
+    assert(apply, "guides/install.md does not apply the release's manifests")
+    fs.writeFileSync(`${directory}/troupe-${release.version}.yaml`, renderManifests(process.cwd()))
+    await type(apply.replace(release.files, ""))
+  }
   await type("kubectl -n metallb-system rollout status daemonset/speaker")
   await checkOthers()
   await follow("guides/install.md", /^kubectl.* delete (daemonset|validating)/)
