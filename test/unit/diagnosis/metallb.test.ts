@@ -248,19 +248,35 @@ test("a ServiceL2Status of an earlier node is no alarm if the elected node answe
   t.is(replay("native", "healthy", both(toStale, resolving)).exitCode, 0)
 })
 
+/** Reads the reports of a cluster whose lists of ServiceL2Statuses come from `list`. Also counts those lists. */
+async function readContested(list: (round: number) => readonly (readonly [uid: string, node: string])[]) {
+  let lists = 0
+  const next = () => list(lists++).map(([uid, node]) => ({ metadata: { uid, labels: { "metallb.io/node": node } } }))
+  const request: ApiClient["request"] = async ({ resource }) =>
+    ok({ metadata: {}, items: resource === "servicel2statuses" ? next() : [] })
+  const layer2 = load("native", "healthy").objects.filter(({ kind }) => kind !== "BGPPeer")
+  const reports = await readMetallbReports({ request } as ApiClient, layer2, "metallb-system")
+  return { count: reports?.contested.length, lists }
+}
+
 test("a ServiceL2Status that is left over is no rival", async (t) => {
-  const { objects } = load("native", "healthy")
-  async function countContested(nodes: readonly string[], isReplaced = false) {
-    let lists = 0
-    const list = (round: number) =>
-      nodes.map((node, i) => ({ metadata: { uid: `${round} ${i}`, labels: { "metallb.io/node": node } } }))
-    const request: ApiClient["request"] = async ({ resource }) =>
-      ok({ metadata: {}, items: resource === "servicel2statuses" ? list(isReplaced ? lists++ : 0) : [] })
-    const layer2 = objects.filter(({ kind }) => kind !== "BGPPeer")
-    return (await readMetallbReports({ request } as ApiClient, layer2, "metallb-system"))?.contested.length
-  }
-  const counts = ["gone", "node-2", "node-1"].map((other) => countContested(["node-2", other]))
-  t.deepEqual(await Promise.all([...counts, countContested(["node-2"], true)]), [0, 0, 1, 1])
+  const beside = (other: string) => readContested(() => ["node-2", other].map((node, i) => [`${i}`, node]))
+  const replaced = readContested((round) => [[`${round}`, "node-2"]])
+  const results = await Promise.all([...["gone", "node-2", "node-1"].map(beside), replaced])
+  t.deepEqual(
+    results.map(({ count }) => count),
+    [0, 0, 1, 1],
+  )
+})
+
+test("rivals are found although most lists show no ServiceL2Status", async (t) => {
+  const { count } = await readContested((round) => (round % 7 === 6 ? [[`${round}`, "node-1"]] : []))
+  t.is(count, 1)
+})
+
+test("a long list of ServiceL2Statuses is read only four times", async (t) => {
+  const { lists } = await readContested(() => Array.from({ length: 200 }, (_, i) => [`${i}`, "node-1"]))
+  t.is(lists, 4)
 })
 
 test("an answer by layer 2 does not vouch for BGP sessions that nothing reports", (t) => {
