@@ -148,34 +148,44 @@ async function withoutNetRaw(): Promise<Undo> {
 const withEndpoints = (name: string, endpoints: readonly object[]) =>
   apply(service(name, { spec: { selector: null } }), { ...slice(name, []), endpoints })
 
-/** Each of these gives this exit code of `status`, and one alert besides those of a full pool. */
-const alerting: Readonly<Record<string, readonly [alert: string, status: number, inject: () => Promise<Undo>]>> = {
+type ExitCodes = readonly [status: number, diagnose: number]
+const down: ExitCodes = [2, 2]
+/** An advertisement has no effect, but the client does not need it. */
+const leftover: ExitCodes = [1, 0]
+
+/** Each of these gives these exit codes, and one alert besides those of a full pool. */
+const alerting: Readonly<Record<string, readonly [alert: string, codes: ExitCodes, inject: () => Promise<Undo>]>> = {
   "no BGPPeer carries the route": [
     "TroupeAddressNotAnnounced",
-    2,
+    down,
     () => applyOwn("unpeered", "198.51.100.131", bgp("unpeered", { peers: ["missing"] })),
   ],
   "no node has the interface": [
     "TroupeAddressNotAnnounced",
-    2,
+    down,
     () => applyOwn("unplugged", "192.0.2.131", layer2("unplugged", { interfaces: ["eth9"] })),
   ],
-  "the leader lacks NET_RAW": ["TroupeAddressNotAnnounced", 2, withoutNetRaw],
+  "the leader lacks NET_RAW": ["TroupeAddressNotAnnounced", down, withoutNetRaw],
   "no Pod is ready": [
     "TroupeAddressNotAnnounced",
-    2,
+    down,
     () => withEndpoints("unready", [{ addresses: [victim.address], conditions: { ready: false } }]),
   ],
-  "the workload is scaled to zero": ["TroupeServiceWithoutEndpoints", 1, () => withEndpoints("idle", [])],
+  "the workload is scaled to zero": ["TroupeServiceWithoutEndpoints", [1, 2], () => withEndpoints("idle", [])],
   "only layer 2 of both protocols works": [
     "TroupeAddressPartlyAnnounced",
-    2,
+    leftover,
     () => applyOwn("half", "192.0.2.132", layer2("half", {}), bgp("half", { peers: ["missing"] })),
   ],
   "only BGP of both protocols works": [
     "TroupeAddressPartlyAnnounced",
-    2,
+    leftover,
     () => applyOwn("other", "198.51.100.132", layer2("other", nowhere), bgp("other", {})),
+  ],
+  "only layer 2 works, and the client needs BGP": [
+    "TroupeAddressPartlyAnnounced",
+    down,
+    () => applyOwn("far", "198.51.100.133", layer2("far", {}), bgp("far", { peers: ["missing"] })),
   ],
 }
 
@@ -263,14 +273,14 @@ try {
   if (fired.length > 0) throw new Error(`healthy set-ups raised ${fired.join(", ")}`)
 
   for (const object of [buildService("web"), buildService("shop", "routed")]) await lab.kube.apply(object)
-  for (const [name, [alert, code, inject]] of Object.entries(alerting).filter(([name]) => only.test(name))) {
+  for (const [name, [alert, codes, inject]] of Object.entries(alerting).filter(([name]) => only.test(name))) {
     await expect(`before ${name}`, isQuiet)
     const undo = await inject()
     await expect(
       name,
       ({ status, diagnose, problems, alerts }) =>
-        status === code &&
-        diagnose === 2 &&
+        status === codes[0] &&
+        diagnose === codes[1] &&
         problems.length > 0 &&
         alerts.filter((one) => !one.startsWith("MetalLBAddressPool")).join() === alert,
     )
