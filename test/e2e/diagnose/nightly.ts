@@ -184,7 +184,8 @@ const alerting: Readonly<Record<string, readonly [alert: string, codes: ExitCode
   ],
   "only layer 2 works, and the client needs BGP": [
     "TroupeAddressPartlyAnnounced",
-    down,
+    // `status` tests no client, so it only warns.
+    [1, 2],
     () => applyOwn("far", "198.51.100.133", layer2("far", {}), bgp("far", { peers: ["missing"] })),
   ],
 }
