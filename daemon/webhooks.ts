@@ -134,7 +134,9 @@ function createWebhookPort(
   { handler, refuse }: InstrumentedWebhooks,
 ) {
   const bodies = { limitBytes: reviewLimits.bodyBytes, budgetBytes: 2 * reviewLimits.bodyBytes, refuse }
-  const at = { host: "0.0.0.0", port: flags.number("webhook-port"), bodies }
+  // An unfinished TLS handshake holds about 90 kB, which must fit beside a review in the smallest advised memory limit.
+  const connections = { total: 200, perSource: 100 }
+  const at = { host: "0.0.0.0", port: flags.number("webhook-port"), connections, bodies }
   let newest: KeyPair
   let port: HttpPort | undefined
   const open = () =>

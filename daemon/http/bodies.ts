@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http"
 import type { Socket } from "node:net"
+import { StringDecoder } from "node:string_decoder"
 
 interface PendingBody {
   bytes: number
@@ -18,6 +19,20 @@ const timeoutMs = 10_000
 
 /** Each part of a body costs time and memory, however small it is. Ordinary clients send parts of a kilobyte or more. */
 const isFragmented = (parts: number, bytes: number): boolean => parts > 100 + bytes / 256
+
+/**
+ * Frees a buffer's memory at once, unless it is a slice of a larger one. V8 lets 64 MiB of dead buffers pile up before it collects
+ * them, which is a third of a small controller's memory limit.
+ */
+function free({ buffer, length }: Buffer): void {
+  if (buffer instanceof ArrayBuffer && buffer.byteLength === length) buffer.transfer(0)
+}
+
+/** Decodes each part alone. Node would put the text of one large buffer outside the heap, where it piles up like a dead buffer. */
+function decode(parts: readonly Buffer[]): string {
+  const decoder = new StringDecoder()
+  return [...parts.map((part) => decoder.write(part)), decoder.end()].join("")
+}
 
 const skipped = new WeakSet<IncomingMessage>()
 /** Tells Node's HTTP parser to skip the body and the rest of its input. */
@@ -76,9 +91,13 @@ export class BodyReader {
       const release = () => {
         if (this.#pending.delete(body)) this.#heldBytes -= body.bytes
       }
+      const freeParts = () => {
+        // HTTP/1 copies each part. With HTTP/2, the memory belongs to the session.
+        for (const part of parts.splice(0)) if (request.httpVersionMajor === 1) free(part)
+      }
       const abort = () => {
         clearTimeout(timeout)
-        parts.length = 0
+        freeParts()
         release()
         resolve(undefined)
         request.destroy()
@@ -99,7 +118,8 @@ export class BodyReader {
         clearTimeout(timeout)
         if (!this.#pending.has(body)) return
         body.drop = undefined
-        resolve({ text: Buffer.concat(parts).toString(), release })
+        resolve({ text: decode(parts), release })
+        freeParts()
       })
 
       request.on("error", () => undefined)

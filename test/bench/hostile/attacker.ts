@@ -101,6 +101,13 @@ async function reviews(count: number, request: HostileRequest): Promise<void> {
 /** A TLS record with a ClientHello of 16 kB, without its last octet. */
 const unfinishedHello = Buffer.concat([Buffer.from("160301400001003ffc0303", "hex"), Buffer.alloc(0x4000 - 7)])
 
+/** Opens connections from 44 addresses, each of which sends `start` and no more. */
+function stall(start: Buffer | string): Promise<void> {
+  let opened = 0
+  const open = () => net.connect({ host: address, port, localAddress: `127.0.1.${1 + (opened++ % 44)}` })
+  return connections(4_400, (socket) => void socket.resume().write(start), open)
+}
+
 const attacks: Readonly<Record<string, () => Promise<void>>> = {
   frames: () => {
     let opened = 0
@@ -128,11 +135,8 @@ const attacks: Readonly<Record<string, () => Promise<void>>> = {
   pools: () => reviews(8, buildPoolReview(1_000)),
   numbers: () => reviews(8, buildJsonBomb(2, "1")),
   objects: () => reviews(2, buildJsonBomb(bodyMib, "{}")),
-  async stalled() {
-    let opened = 0
-    const open = () => net.connect({ host: address, port, localAddress: `127.0.1.${1 + (opened++ % 44)}` })
-    await connections(4_400, (socket) => void socket.resume().write(unfinishedHello), open)
-  },
+  stalled: () => stall(unfinishedHello),
+  headers: () => stall(`GET / HTTP/1.1\r\nHost: ${"a".repeat(16_000)}`),
   bodies: () =>
     connections(
       200,

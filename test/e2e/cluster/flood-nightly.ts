@@ -16,7 +16,16 @@ const seconds = 15
 /** Larger bodies are refused unread. */
 const bodyMib = computeReviewLimits(limitMib * 2 ** 20).bodyBytes / 2 ** 20
 const attacker = fileURLToPath(new URL("../../bench/hostile/attacker.ts", import.meta.url))
-const attacks = ["pools", "numbers", "objects", "bodies", "stalled"]
+/** Each attack is a kind of `attacker.ts` and a port: the webhook's, that of the metrics, or that of the health checks. */
+const attacks = [
+  "pools 9443",
+  "numbers 9443",
+  "objects 9443",
+  "bodies 9443",
+  "stalled 9443",
+  "stalled 9120",
+  "headers 17472",
+]
 
 const stopped = new AbortController()
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => stopped.abort())
@@ -67,9 +76,10 @@ try {
   await pollUntil("waiting for the pool", 60_000, async () => (await listPools()) !== "")
   const cgroup = await openCgroup()
   console.log(`before the floods: at most ${cgroup.readPeakMib()} MiB`)
-  for (const kinds of [...attacks.map((kind) => [kind]), attacks]) {
-    const floods = kinds.map((kind) => {
-      const args = [attacker, kind, "127.0.0.1", kind === "stalled" ? "9120" : "9443", `${seconds}`, `${bodyMib}`]
+  for (const round of [...attacks.map((attack) => [attack]), attacks]) {
+    const floods = round.map((attack) => {
+      const [kind = "", port = ""] = attack.split(" ")
+      const args = [attacker, kind, "127.0.0.1", port, `${seconds}`, `${bodyMib}`]
       return runProgram("nsenter", ["--target", cgroup.pid, "--net", process.execPath, ...args], { timeoutMs: 120_000 })
     })
     const ended = Promise.all(floods)
@@ -78,7 +88,7 @@ try {
     let served = 0
     for (; !over.signal.aborted; served++) await serveHonestClient()
     for (const { code, error } of await ended) assert.equal(code, 0, error)
-    console.log(`${kinds.join(", ")}: ${served} reviews and assignments, at most ${cgroup.readPeakMib()} MiB so far`)
+    console.log(`${round.join(", ")}: ${served} reviews and assignments, at most ${cgroup.readPeakMib()} MiB so far`)
     assert.equal(cgroup.countKills(), 0, "the kernel has killed a process at the memory limit")
     assert.equal(await readContainer("restartCount"), "0")
     stopped.signal.throwIfAborted()

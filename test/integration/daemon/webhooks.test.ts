@@ -1,6 +1,7 @@
 import { execFile, type ChildProcess, spawn } from "node:child_process"
+import { once } from "node:events"
 import fs from "node:fs"
-import { createServer } from "node:net"
+import { connect, createServer } from "node:net"
 import os from "node:os"
 import path from "node:path"
 import { setTimeout } from "node:timers/promises"
@@ -115,11 +116,13 @@ test.serial("curl and openssl verify a webhook-only controller with the CA in th
   api.objects.put(peer("first"))
   t.regex((await review("BGPPeer", peer("second"))).status.message ?? "", /FRR mode doesn't support duplicate BGPPeers/)
 
-  const { stdout: metrics } = await run("curl", [
-    ..."-sS -k --max-time 30 -H".split(" "),
-    "Authorization: Bearer x",
-    `https://127.0.0.1:${metricsPort}/metrics`,
-  ])
+  const scrape = () =>
+    run("curl", [
+      ..."-sS -k --max-time 30 -H".split(" "),
+      "Authorization: Bearer x",
+      `https://127.0.0.1:${metricsPort}/metrics`,
+    ])
+  const { stdout: metrics } = await scrape()
   t.regex(
     metrics,
     /troupe_webhook_requests_total\{path="\/validate-metallb-io-v1beta1-ipaddresspool",outcome="denied"\} 1/,
@@ -134,6 +137,15 @@ test.serial("curl and openssl verify a webhook-only controller with the CA in th
   t.regex(metrics, /^controller_runtime_reconcile_total\{controller="cert-rotator",result="requeue_after"\} [1-9]/m)
   t.notRegex(metrics, /metallb_allocator|config_loaded/, "it assigns nothing, and loads no configuration")
   t.false(daemon.log().includes("PRIVATE"))
+
+  // Each unfinished handshake holds memory, so the port keeps only 200. A review makes room for itself.
+  const stalled = Array.from({ length: 300 }, (_, i) =>
+    connect({ host: "127.0.0.1", port: Number(port), localAddress: `127.0.1.${1 + (i % 10)}` }),
+  )
+  await Promise.all(stalled.map((socket) => once(socket, "connect")))
+  t.true((await review("IPAddressPool", pool(["192.0.2.0/24"]))).allowed)
+  t.regex((await scrape()).stdout, /^troupe_port_refused_total\{port="webhook",reason="connections"\} 101$/m)
+  for (const socket of stalled) socket.destroy()
 
   daemon.child.kill("SIGTERM")
   await setTimeout(500)

@@ -1,11 +1,14 @@
-// Clients that send requests without reading the responses.
+// Clients that send many or large requests, or that do not read the responses.
 import { subscribe } from "node:diagnostics_channel"
+import { once } from "node:events"
 import type { IncomingMessage } from "node:http"
+import http2 from "node:http2"
 import net from "node:net"
+import { text } from "node:stream/consumers"
 import tls from "node:tls"
 import test from "ava"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import { serveHttp, textResponse } from "../../../daemon/http/serve.ts"
+import { type HttpListenAddress, serveHttp, textResponse } from "../../../daemon/http/serve.ts"
 import { issueSelfSigned } from "../../../kubernetes/certificates/issue.ts"
 import { until } from "../../support/until.ts"
 
@@ -86,4 +89,47 @@ test.serial("an accepted body in TLS records of one byte is dropped", async (t) 
   for (let i = 0; i < 1000 && !socket.closed; i++) await write("x")
   await until(() => socket.closed)
   t.is(refused().get("bodies"), 1)
+})
+
+for (const [name, missingBytes] of Object.entries({ complete: 0, abandoned: 1 }))
+  test.serial(`${name} bodies do not pile up outside the heap`, async (t) => {
+    const body = Buffer.alloc(2 * 2 ** 20, " ")
+    const bodies = { limitBytes: body.length, budgetBytes: body.length }
+    const served = await serveHttp({ host, port: 0, bodies }, [() => textResponse("ok")])
+    if (!served.ok) throw new Error(served.error)
+    const { port, close } = served.value
+    t.teardown(close)
+
+    const samples: number[] = []
+    for (let i = 0; i < 50; i++) {
+      const socket = net.connect({ host, port }).resume()
+      socket.write(`POST / HTTP/1.1\r\nhost: x\r\ncontent-length: ${body.length}\r\n\r\n`)
+      socket.end(body.subarray(missingBytes))
+      await once(socket, "close")
+      samples.push(process.memoryUsage().external)
+    }
+
+    // The garbage of earlier tests can go at any time, so each sample is compared with the lowest before it.
+    const growth = Math.max(...samples.map((bytes, i) => bytes - Math.min(...samples.slice(0, i + 1))))
+    t.true(growth < 4 * body.length, `${growth} bytes`)
+  })
+
+test.serial("a body arrives intact over HTTP/1 and HTTP/2, although its parts end within characters", async (t) => {
+  const body = "€".repeat(300_000)
+  const bodies = { limitBytes: 1_000_000, budgetBytes: 1_000_000 }
+  async function serveEcho(options: Pick<Extract<HttpListenAddress, { host: string }>, "tls">): Promise<string> {
+    const served = await serveHttp({ host, port: 0, bodies, ...options }, [(request) => textResponse(request.body)])
+    if (!served.ok) throw new Error(served.error)
+    t.teardown(served.value.close)
+    return `${host}:${served.value.port}`
+  }
+
+  const response = await fetch(`http://${await serveEcho({})}`, { method: "POST", body })
+  t.true((await response.text()) === `${body}\n`)
+
+  const address = await serveEcho({ tls: { ...secure, http2: true } })
+  const session = http2.connect(`https://${address}`, { rejectUnauthorized: false })
+  t.teardown(() => session.destroy())
+  const stream = session.request({ ":method": "POST", "content-length": Buffer.byteLength(body) })
+  t.true((await text(stream.end(body))) === `${body}\n`)
 })
