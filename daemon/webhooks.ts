@@ -139,8 +139,7 @@ function createWebhookPort(
   const at = { host: "0.0.0.0", port: flags.number("webhook-port"), connections, bodies }
   let newest: KeyPair
   let port: HttpPort | undefined
-  const open = () =>
-    serveHttp({ ...at, tls: { settings, pair: newest, http2: flags.boolean("webhook-http2") } }, [handler])
+  const open = () => serveHttp({ ...at, tls: { settings, pair: newest } }, [handler])
   const use = (pair: KeyPair): void => {
     newest = pair
     port?.server()?.use(pair)

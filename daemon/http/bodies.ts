@@ -38,7 +38,7 @@ const skipped = new WeakSet<IncomingMessage>()
 /** Tells Node's HTTP parser to skip the body and the rest of its input. */
 const SKIP_ALL = 2
 
-/** Prepares a new HTTP/1 connection for `skipBody`. It uses a private field, because no public API stops Node's parser. */
+/** Prepares a new connection for `skipBody`. It uses a private field, because no public API stops Node's parser. */
 export function allowSkipping(socket: Socket): void {
   const { parser } = socket as { parser?: { onIncoming: (request: IncomingMessage, keepAlive: boolean) => number } }
   if (!parser) return
@@ -49,11 +49,9 @@ export function allowSkipping(socket: Socket): void {
   }
 }
 
-/** Stops reading a request whose body is refused, and closes its connection or stream when the response has been sent. */
+/** Stops reading a request whose body is refused, and closes its connection when the response has been sent. */
 export function skipBody(request: IncomingMessage, response: ServerResponse): void {
   const { socket } = request
-  // With HTTP/2, Node resets the stream after the response.
-  if (request.httpVersionMajor > 1) return
   response.setHeader("connection", "close")
   response.once("finish", () => socket.destroy())
   socket.pause()
@@ -91,10 +89,7 @@ export class BodyReader {
       const release = () => {
         if (this.#pending.delete(body)) this.#heldBytes -= body.bytes
       }
-      const freeParts = () => {
-        // HTTP/1 copies each part. With HTTP/2, the memory belongs to the session.
-        for (const part of parts.splice(0)) if (request.httpVersionMajor === 1) free(part)
-      }
+      const freeParts = () => parts.splice(0).forEach(free)
       const abort = () => {
         clearTimeout(timeout)
         freeParts()

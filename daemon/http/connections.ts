@@ -77,7 +77,7 @@ type Endpoints = Pick<Socket, "remoteAddress" | "remotePort" | "localAddress">
 
 /**
  * Returns a map key that identifies a connection by its addresses and remote port. The socket object is unsuitable as a key,
- * because TLS and HTTP/2 wrap it in other objects. Only a Unix socket, which has no addresses, is its own key.
+ * because TLS wraps it in another object. Only a Unix socket, which has no addresses, is its own key.
  */
 const getConnectionKey = (socket: Endpoints): unknown => {
   const { remoteAddress, remotePort, localAddress } = socket

@@ -1,5 +1,4 @@
 import http from "node:http"
-import type { Http2SecureServer } from "node:http2"
 import type { Server as HttpsServer } from "node:https"
 import type { Socket } from "node:net"
 import type { Server as TlsServer } from "node:tls"
@@ -11,7 +10,6 @@ export interface ServerTls {
   readonly settings: TlsSettings
   /** A function is called before each handshake. If it returns nothing, the connection is closed. */
   readonly pair: KeyPair | (() => Promise<KeyPair | undefined>)
-  readonly http2?: boolean
 }
 
 const handshakeTimeoutMs = 10_000
@@ -25,15 +23,18 @@ const keepAliveTimeoutMs = 100_000
 /** How often the Node.js HTTP server checks for timed-out connections. */
 const checkEveryMs = 1_000
 
-type AnyServer = http.Server | HttpsServer | Http2SecureServer
+type AnyServer = http.Server | HttpsServer
 
-/** Creates an HTTP, HTTPS or HTTP/2 server. TLS is imported on demand, so that the health port opens sooner. */
+/**
+ * Creates an HTTP or HTTPS server. TLS is imported on demand, so that the health port opens sooner. There is no HTTP/2, because a
+ * flood of its streams holds several times as much memory, and no client of these ports needs it.
+ */
 export async function createHttpServer(
   tls: ServerTls | undefined,
   listener: http.RequestListener,
 ): Promise<Result<AnyServer, string>> {
   try {
-    const server = await (tls?.http2 ? createHttp2(tls, listener) : createHttp1(tls, listener))
+    const server = await createServer(tls, listener)
     // By default, Node itself answers requests with an unknown Expect header or without a Host header. Turn that off, so that our
     // request limits apply to these requests too.
     server.on("checkExpectation", listener)
@@ -45,10 +46,7 @@ export async function createHttpServer(
   }
 }
 
-async function createHttp1(
-  tls: ServerTls | undefined,
-  listener: http.RequestListener,
-): Promise<http.Server | HttpsServer> {
+async function createServer(tls: ServerTls | undefined, listener: http.RequestListener): Promise<AnyServer> {
   const timeouts = {
     headersTimeout: headersTimeoutMs,
     requestTimeout: requestTimeoutMs,
@@ -57,19 +55,6 @@ async function createHttp1(
   if (!tls) return http.createServer(timeouts, listener)
   const https = await import("node:https")
   return https.createServer({ ...timeouts, keepAliveTimeout: keepAliveTimeoutMs, ...toSecureOptions(tls) }, listener)
-}
-
-async function createHttp2(tls: ServerTls, listener: http.RequestListener): Promise<Http2SecureServer> {
-  const http2 = await import("node:http2")
-  const server = http2.createSecureServer({
-    ...toSecureOptions(tls),
-    allowHTTP1: true,
-    settings: { maxConcurrentStreams: 100 },
-  })
-  // Node's HTTP/2 compatibility API mimics HTTP/1 requests and responses.
-  server.on("request", listener as unknown as Parameters<typeof server.on>[1])
-  server.setTimeout(requestTimeoutMs)
-  return server
 }
 
 /** Makes each connection wait for the certificate. Node's `SNICallback` cannot, because it skips clients that use an address. */

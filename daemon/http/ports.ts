@@ -36,7 +36,7 @@ export class HttpPorts {
     )
     exporter.counter(
       "troupe_port_refused_total",
-      "HTTP connections and requests that the daemon refused. The label reason is one of: connections (the port has too many connections), connections-of-source (one client IP address has too many connections), headers (the request line or headers are not acceptable), bodies (request bodies use too much memory, or one arrives in tiny parts), body-late (the request body did not arrive in time), pipelining (the client used HTTP pipelining), requests (too many requests are open, or too many responses are unread)",
+      "HTTP connections and requests that the daemon refused. The label reason is one of: connections (the port has too many connections), connections-of-source (one client IP address has too many connections), headers (the request line or headers are not acceptable), bodies (request bodies use too much memory, or one arrives in tiny parts), body-late (the request body did not arrive in time), pipelining (the client used HTTP pipelining), requests (too many responses are unread)",
       ["port", "reason"],
       ports.flatMap(([name, port]) =>
         [...(port.server()?.refused() ?? [])].map(([reason, count]) => [[name, reason], count] as const),

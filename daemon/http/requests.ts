@@ -2,15 +2,10 @@ import type { IncomingMessage, ServerResponse } from "node:http"
 import type { Socket } from "node:net"
 
 /**
- * The maximum number of unfinished requests on one HTTP/1 connection. One would be too few, because Node can deliver the next
+ * The maximum number of unfinished requests on one connection. One would be too few, because Node can deliver the next
  * request just before it reports the previous response as finished.
  */
 const maxPerConnection = 2
-/**
- * The maximum number of unfinished requests on one port.
- * Only HTTP/2 can reach it, because HTTP/1 hits the connection limit first.
- */
-const maxOpen = 1_000
 const maxUnsentBytes = 16 * 1024 * 1024
 
 export type RequestQueueRejection = "pipelining" | "requests"
@@ -39,13 +34,11 @@ export class RequestQueue {
    * iteration, so that a flood of requests does not delay Kubernetes watches.
    */
   add(request: IncomingMessage, response: ServerResponse, handle: () => void): void {
-    if (request.httpVersionMajor < 2 && !this.#admitHttp1(request.socket, response)) return
+    if (!this.#admit(request.socket, response)) return
     const open = { unsentBytes: 0, handle }
     this.#open.set(response, open)
     this.#waiting.add(open)
     response.once("close", () => this.#remove(response))
-    const [oldest] = this.#open.keys()
-    if (this.#open.size > maxOpen && oldest !== undefined) this.#drop(oldest)
     this.#schedule()
   }
 
@@ -68,8 +61,8 @@ export class RequestQueue {
     this.#unsentBytes += bytes
   }
 
-  /** Closes an HTTP/1 connection if the client pipelines requests. Prometheus, kubelet and the API server never do. */
-  #admitHttp1(socket: Socket, response: ServerResponse): boolean {
+  /** Closes a connection if the client pipelines requests. Prometheus, kubelet and the API server never do. */
+  #admit(socket: Socket, response: ServerResponse): boolean {
     const responses = this.#byConnection.get(socket) ?? this.#track(socket)
     if (responses.size < maxPerConnection && !socket.destroyed) {
       responses.add(response)

@@ -1,6 +1,5 @@
 import { execFile } from "node:child_process"
 import fs from "node:fs"
-import http2 from "node:http2"
 import os from "node:os"
 import path from "node:path"
 import { connect } from "node:tls"
@@ -104,32 +103,6 @@ test("TLS 1.3 is required unless 1.2 is allowed, which uses the configured ciphe
   await t.throwsAsync(shake({ ecdhCurve: "X25519" }))
   t.regex(await shake({}), /^TLSv1.3/)
   await loose.close()
-})
-
-test("HTTP/2 is off unless enabled", async (t) => {
-  const offered = async (server: HttpServer) => {
-    const session = http2.connect(url(server), { rejectUnauthorized: false })
-    session.on("error", () => undefined)
-    return new Promise<string>((resolve) => {
-      const stream = session.request({ ":path": "/" })
-      let body = ""
-      stream.on("data", (data) => {
-        body += String(data)
-      })
-      stream.on("end", () => resolve(body))
-      stream.on("error", () => resolve("no HTTP/2"))
-      stream.end()
-    }).finally(() => session.destroy())
-  }
-  const one = await serving({})
-  t.is(await offered(one), "no HTTP/2")
-  await one.close()
-  const two = await serving({ http2: true })
-  t.is(await offered(two), "here\n")
-  t.is(await curl("-k", "--http1.1", url(two)), "here\n")
-  two.use(second)
-  t.is(await curl("--cacert", caFile(second), url(two)), "here\n")
-  await two.close()
 })
 
 test("a body up to the limit arrives complete, and a larger one gets 413", async (t) => {

@@ -60,6 +60,7 @@ test.serial("curl and openssl verify a webhook-only controller with the CA in th
     "--webhook-port=0",
     `--port=${metricsPort}`,
     "--tls-curve-preferences=29",
+    "--webhook-http2",
   )
   const port = await pollUntil(
     "waiting for the webhook port",
@@ -85,11 +86,12 @@ test.serial("curl and openssl verify a webhook-only controller with the CA in th
   fs.writeFileSync(ca, Buffer.from(asString(getObjectAt(secret, "data")["ca.crt"]), "base64"))
   const { stdout: shown } = await run("sh", [
     "-c",
-    `openssl s_client -connect 127.0.0.1:${port} -CAfile ${ca} -verify_return_error -verify_hostname ${dnsName} -servername ${dnsName} </dev/null`,
+    `openssl s_client -connect 127.0.0.1:${port} -CAfile ${ca} -verify_return_error -verify_hostname ${dnsName} -servername ${dnsName} -alpn h2,http/1.1 </dev/null`,
   ])
   t.regex(shown, /Verify return code: 0 \(ok\)/)
   t.regex(shown, /TLSv1.3/)
   t.regex(shown, /X25519/)
+  t.regex(shown, /ALPN protocol: http\/1.1/, "--webhook-http2 must have no effect")
 
   const trusting = ["-sS", "--max-time", "30", "--cacert", ca, "--resolve", `${dnsName}:${port}:127.0.0.1`]
   const review = async (kind: string, object: object) => {

@@ -2,18 +2,18 @@
 import { subscribe } from "node:diagnostics_channel"
 import { once } from "node:events"
 import type { IncomingMessage } from "node:http"
-import http2 from "node:http2"
 import net from "node:net"
-import { text } from "node:stream/consumers"
 import tls from "node:tls"
 import test from "ava"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import { type HttpListenAddress, serveHttp, textResponse } from "../../../daemon/http/serve.ts"
+import { serveHttp, textResponse } from "../../../daemon/http/serve.ts"
 import { issueSelfSigned } from "../../../kubernetes/certificates/issue.ts"
 import { until } from "../../support/until.ts"
 
 const host = "127.0.0.1"
 const secure = { settings: { minVersion: "TLSv1.3" }, pair: await issueSelfSigned(Date.now()) } as const
+/** Node's HTTP/1 parser accepts each of these versions in a request line. */
+const versions = ["1.1", "1.0", "0.9", "2.0"]
 let parsedRequests = 0
 let parsedParts = 0
 subscribe("http.server.request.start", (message) => {
@@ -23,25 +23,27 @@ subscribe("http.server.request.start", (message) => {
   Object.defineProperty(request, "_dumped", { get: () => (parsedParts++, false), set() {} })
 })
 
-for (const [name, options] of Object.entries({
-  HTTP: undefined,
-  HTTPS: secure,
-  "HTTPS with HTTP/2": { ...secure, http2: true },
-}))
+for (const [name, options] of Object.entries({ HTTP: undefined, HTTPS: secure }))
   test.serial(`${name}: of 4,000 pipelined requests three are parsed, and the connection is closed`, async (t) => {
     const served = await serveHttp(omitUndefined({ host, port: 0, tls: options }), [() => textResponse("ok")])
     if (!served.ok) throw new Error(served.error)
     const { port, close, refused } = served.value
     t.teardown(close)
-    for (const headers of ["host: x\r\n", "", "host: x\r\nexpect: other\r\n", "host: x\r\nexpect: 100-continue\r\n"]) {
+    const heads = [
+      ...versions.map((version) => `HTTP/${version}\r\nhost: x\r\nconnection: keep-alive\r\n`),
+      "HTTP/1.1\r\n",
+      "HTTP/1.1\r\nhost: x\r\nexpect: other\r\n",
+      "HTTP/1.1\r\nhost: x\r\nexpect: 100-continue\r\n",
+    ]
+    for (const head of heads) {
       parsedRequests = 0
       const socket = options ? tls.connect({ host, port, rejectUnauthorized: false }) : net.connect({ host, port })
       socket.on("error", () => undefined).resume()
-      socket.write(`GET /metrics HTTP/1.1\r\n${headers}\r\n`.repeat(4_000))
+      socket.write(`GET /metrics ${head}\r\n`.repeat(4_000))
       await until(() => socket.closed || parsedRequests > 3)
-      t.is(parsedRequests, 3, headers)
+      t.is(parsedRequests, 3, head)
     }
-    t.is(refused().get("pipelining"), 4)
+    t.is(refused().get("pipelining"), heads.length)
   })
 
 test.serial("unread responses share a budget, and a client that reads is still served", async (t) => {
@@ -67,13 +69,17 @@ for (const [name, options] of Object.entries({ HTTP: undefined, HTTPS: secure })
     if (!served.ok) throw new Error(served.error)
     const { port, close, refused } = served.value
     t.teardown(close)
-    parsedParts = 0
-    const socket = options ? tls.connect({ host, port, rejectUnauthorized: false }) : net.connect({ host, port })
-    socket.on("error", () => undefined).resume()
-    socket.write(`POST / HTTP/1.1\r\nhost: x\r\ntransfer-encoding: chunked\r\n\r\n${"1\r\nx\r\n".repeat(500_000)}`)
-    await until(() => socket.closed)
-    t.is(refused().get("headers"), 1)
-    t.true(parsedParts < 5, `${parsedParts} chunks`)
+    for (const version of versions) {
+      parsedParts = 0
+      const socket = options ? tls.connect({ host, port, rejectUnauthorized: false }) : net.connect({ host, port })
+      socket.on("error", () => undefined).resume()
+      socket.write(
+        `POST / HTTP/${version}\r\nhost: x\r\ntransfer-encoding: chunked\r\n\r\n${"1\r\nx\r\n".repeat(500_000)}`,
+      )
+      await until(() => socket.closed)
+      t.true(parsedParts < 5, `HTTP/${version}: ${parsedParts} chunks`)
+    }
+    t.is(refused().get("headers"), versions.length)
   })
 
 test.serial("an accepted body in TLS records of one byte is dropped", async (t) => {
@@ -101,9 +107,9 @@ for (const [name, missingBytes] of Object.entries({ complete: 0, abandoned: 1 })
     t.teardown(close)
 
     const samples: number[] = []
-    for (let i = 0; i < 50; i++) {
+    for (const version of versions.flatMap((version) => Array<string>(25).fill(version))) {
       const socket = net.connect({ host, port }).resume()
-      socket.write(`POST / HTTP/1.1\r\nhost: x\r\ncontent-length: ${body.length}\r\n\r\n`)
+      socket.write(`POST / HTTP/${version}\r\nhost: x\r\ncontent-length: ${body.length}\r\n\r\n`)
       socket.end(body.subarray(missingBytes))
       await once(socket, "close")
       samples.push(process.memoryUsage().external)
@@ -114,22 +120,13 @@ for (const [name, missingBytes] of Object.entries({ complete: 0, abandoned: 1 })
     t.true(growth < 4 * body.length, `${growth} bytes`)
   })
 
-test.serial("a body arrives intact over HTTP/1 and HTTP/2, although its parts end within characters", async (t) => {
+test.serial("a body arrives intact, although its parts end within characters", async (t) => {
   const body = "€".repeat(300_000)
   const bodies = { limitBytes: 1_000_000, budgetBytes: 1_000_000 }
-  async function serveEcho(options: Pick<Extract<HttpListenAddress, { host: string }>, "tls">): Promise<string> {
-    const served = await serveHttp({ host, port: 0, bodies, ...options }, [(request) => textResponse(request.body)])
-    if (!served.ok) throw new Error(served.error)
-    t.teardown(served.value.close)
-    return `${host}:${served.value.port}`
-  }
+  const served = await serveHttp({ host, port: 0, bodies }, [(request) => textResponse(request.body)])
+  if (!served.ok) throw new Error(served.error)
+  t.teardown(served.value.close)
 
-  const response = await fetch(`http://${await serveEcho({})}`, { method: "POST", body })
+  const response = await fetch(`http://${host}:${served.value.port}`, { method: "POST", body })
   t.true((await response.text()) === `${body}\n`)
-
-  const address = await serveEcho({ tls: { ...secure, http2: true } })
-  const session = http2.connect(`https://${address}`, { rejectUnauthorized: false })
-  t.teardown(() => session.destroy())
-  const stream = session.request({ ":method": "POST", "content-length": Buffer.byteLength(body) })
-  t.true((await text(stream.end(body))) === `${body}\n`)
 })

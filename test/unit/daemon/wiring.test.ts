@@ -104,7 +104,6 @@ const controller: readonly Row[] = [
   ["--webhook-mode=disabled", all(undefined, "webhook-port", "rotation")],
   ["--webhook-mode=onlywebhook", all(undefined, "/controller", "/dead-nodes", "lease")],
   ["--webhook-secret=certificate", { "rotation.secretName": "certificate" }],
-  ["--webhook-http2", { "webhook-port.tls.http2": true }],
   ["--webhook-port=8443", { "webhook-port.port": 8443 }],
   ["--disable-cert-rotation", { rotation: undefined, certificateFiles: "/etc/webhook" }, ["--cert-dir=/etc/webhook"]],
   ["--cert-dir=/etc/webhook", { certificateFiles: "/etc/webhook" }, ["--disable-cert-rotation"]],
@@ -206,7 +205,7 @@ const speaker: readonly Row[] = [
 
 const required = ["--namespace=troupe", "--node-name=n1"]
 const daemons = [
-  { role: "controller", flags: controllerFlags, rows: controller, ignored: [] },
+  { role: "controller", flags: controllerFlags, rows: controller, ignored: ["webhook-http2"] },
   { role: "speaker", flags: speakerFlags, rows: speaker, ignored: ["host"] },
 ] as const
 
