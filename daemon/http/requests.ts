@@ -31,14 +31,15 @@ export class RequestQueue {
 
   /**
    * Queues a request, and calls `handle` when its turn comes unless it was dropped. One request is handled per event loop
-   * iteration, so that a flood of requests does not delay Kubernetes watches.
+   * iteration, so that a flood of requests does not delay Kubernetes watches. An urgent request is handled at once.
    */
-  add(request: IncomingMessage, response: ServerResponse, handle: () => void): void {
+  add(request: IncomingMessage, response: ServerResponse, handle: () => void, { isUrgent = false } = {}): void {
     if (!this.#admit(request.socket, response)) return
     const open = { unsentBytes: 0, handle }
     this.#open.set(response, open)
-    this.#waiting.add(open)
     response.once("close", () => this.#remove(response))
+    if (isUrgent) return handle()
+    this.#waiting.add(open)
     this.#schedule()
   }
 

@@ -23,7 +23,7 @@ export interface RequestHead {
   readonly method: string
   readonly path: string
   readonly query: URLSearchParams
-  /** The client's IP address. A Unix socket has none. */
+  /** The client's IP address. A Unix socket has none, nor has a connection that the client has reset. */
   readonly source?: string | undefined
   /** True if the client uses loopback or a Unix socket. */
   readonly isLocal: boolean
@@ -121,7 +121,7 @@ export async function serveHttp(
   const bodies = new BodyReader(rules?.budgetBytes ?? 0, refuse)
   const requests = new RequestQueue(refuse)
 
-  /** Queues a request. One with a refused body is answered at once, because Node would parse the body while it waits. */
+  /** Queues a request. One with a body does not wait, because Node would meanwhile parse and hold the body without our limits. */
   function admit(request: http.IncomingMessage, response: http.ServerResponse): void {
     const reject = (rejection: HandlerResponse) => {
       refuse("headers")
@@ -129,11 +129,12 @@ export async function serveHttp(
       skipBody(request, response)
       send(response, rejection)
     }
-    const head = parseHead(request)
+    const head = parseHead(request, "socket" in listenAddress)
     if (head === undefined) return reject(textResponse("bad request", 400))
     const rejection = checkHead(request, head, rules)
     if (rejection !== undefined) return reject(rejection)
-    requests.add(request, response, () => void respond(request, response, head))
+    const handle = () => void respond(request, response, head)
+    requests.add(request, response, handle, { isUrgent: hasBody(request) })
   }
 
   async function respond(
@@ -194,8 +195,13 @@ export async function serveHttp(
 /** Without a host, Node listens in both families, and falls back to IPv4 on a kernel without IPv6. */
 const toNodeHost = (host: string): string | undefined => (["", "0.0.0.0", "::"].includes(host) ? undefined : host)
 
-function parseHead(request: http.IncomingMessage): RequestHead | undefined {
-  const url = URL.parse(request.url ?? "/", "http://localhost")
+/** A parsed parameter costs many times its size. The commands send fewer than 50. */
+const maxParameters = 100
+
+function parseHead(request: http.IncomingMessage, isUnix: boolean): RequestHead | undefined {
+  const target = request.url ?? "/"
+  if (target.split("&", maxParameters + 1).length > maxParameters) return undefined
+  const url = URL.parse(target, "http://localhost")
   if (!url) return undefined
   const { remoteAddress } = request.socket
   return {
@@ -203,7 +209,7 @@ function parseHead(request: http.IncomingMessage): RequestHead | undefined {
     path: url.pathname,
     query: url.searchParams,
     source: remoteAddress,
-    isLocal: remoteAddress === undefined || isLoopback(remoteAddress),
+    isLocal: isUnix || isLoopback(remoteAddress ?? ""),
     header: (name) => String(request.headers[name] ?? ""),
   }
 }

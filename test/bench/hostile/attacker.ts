@@ -137,6 +137,12 @@ const attacks: Readonly<Record<string, () => Promise<void>>> = {
   objects: () => reviews(2, buildJsonBomb(bodyMib, "{}")),
   stalled: () => stall(unfinishedHello),
   headers: () => stall(`GET / HTTP/1.1\r\nHost: ${"a".repeat(16_000)}`),
+  pipelined: () => {
+    // The version is a lie, which Node's parser accepts.
+    const request = `GET /?${"a&".repeat(8_000)} HTTP/2.0\r\nConnection: keep-alive\r\n\r\n`
+    const requests = Buffer.from(request.repeat(60))
+    return connections(50, (socket) => void socket.write(requests))
+  },
   bodies: () =>
     connections(
       200,

@@ -25,6 +25,7 @@ const attacks = [
   "stalled 9443",
   "stalled 9120",
   "headers 17472",
+  "pipelined 17472",
 ]
 
 const stopped = new AbortController()

@@ -1,12 +1,15 @@
 // Clients that send many or large requests, or that do not read the responses.
+import { execFileSync } from "node:child_process"
 import { subscribe } from "node:diagnostics_channel"
 import { once } from "node:events"
 import type { IncomingMessage } from "node:http"
 import net from "node:net"
+import { Duplex } from "node:stream"
+import { text } from "node:stream/consumers"
 import tls from "node:tls"
 import test from "ava"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import { serveHttp, textResponse } from "../../../daemon/http/serve.ts"
+import { type RequestHead, serveHttp, textResponse } from "../../../daemon/http/serve.ts"
 import { issueSelfSigned } from "../../../kubernetes/certificates/issue.ts"
 import { until } from "../../support/until.ts"
 
@@ -95,6 +98,70 @@ test.serial("an accepted body in TLS records of one byte is dropped", async (t) 
   for (let i = 0; i < 1000 && !socket.closed; i++) await write("x")
   await until(() => socket.closed)
   t.is(refused().get("bodies"), 1)
+})
+
+/** Returns a connection, and the encrypted bytes for it: a request whose body is in TLS records of one byte. */
+async function prepareRecords(port: number, count: number): Promise<{ socket: net.Socket; bytes: Buffer }> {
+  const socket = net.connect({ host, port }).on("error", () => undefined)
+  let forward = (bytes: Buffer): unknown => socket.write(bytes)
+  const wire = new Duplex({ read() {}, write: (bytes: Buffer, _, done) => (forward(bytes), done()) })
+  socket.on("data", (bytes) => wire.push(bytes))
+  const client = tls.connect({ socket: wire, rejectUnauthorized: false }).on("error", () => undefined)
+  await once(client, "session")
+
+  const records: Buffer[] = []
+  forward = (bytes) => records.push(bytes)
+  const write = (text: string) => new Promise((written) => client.write(text, written))
+  await write("POST / HTTP/1.1\r\nhost: x\r\ncontent-length: 1000000\r\n\r\n")
+  for (let i = 0; i < count; i++) await write("x")
+  return { socket, bytes: Buffer.concat(records) }
+}
+
+test.serial("bodies in TLS records of one byte do not pile up while other requests wait", async (t) => {
+  const bodies = { limitBytes: 1_000_000, budgetBytes: 1_000_000 }
+  const served = await serveHttp({ host, port: 0, tls: secure, bodies }, [() => textResponse("ok")])
+  if (!served.ok) throw new Error(served.error)
+  const { port, close, refused } = served.value
+  t.teardown(close)
+  const clients = await Promise.all(Array.from({ length: 10 }, () => prepareRecords(port, 2_000)))
+
+  parsedParts = 0
+  for (const { socket, bytes } of clients) socket.write(bytes)
+  await until(() => refused().get("bodies") === clients.length)
+  t.true(parsedParts < 200 * clients.length, `${parsedParts} parts`)
+})
+
+test.serial("a request with very many headers or parameters is refused, but a long URL is not", async (t) => {
+  const served = await serveHttp({ host, port: 0 }, [() => textResponse("ok")])
+  if (!served.ok) throw new Error(served.error)
+  const { port, close } = served.value
+  t.teardown(close)
+  async function getStatus(query: string, headerCount: number): Promise<string | undefined> {
+    const socket = net.connect({ host, port })
+    socket.write(`GET /?${query} HTTP/1.1\r\nconnection: close\r\n${"a: b\r\n".repeat(headerCount)}\r\n`)
+    return (await text(socket)).split(" ")[1]
+  }
+
+  t.is(await getStatus(`subject=${"a".repeat(253)}&`.repeat(50), 50), "200")
+  t.is(await getStatus("a&".repeat(200), 0), "400")
+  t.is(await getStatus("", 200), "431")
+})
+
+test.serial("a client that resets its connection, and so has no address, does not count as local", async (t) => {
+  const seen: RequestHead[] = []
+  const served = await serveHttp({ host, port: 0 }, [(request) => (seen.push(request), textResponse("ok"))])
+  if (!served.ok) throw new Error(served.error)
+  const { port, close } = served.value
+  t.teardown(close)
+
+  // This process is blocked meanwhile, so it accepts the connection only after the reset.
+  const client = `const socket = net.connect(${port}, "${host}", () => socket.write("GET / HTTP/1.1\\r\\n\\r\\n", () => socket.resetAndDestroy()))`
+  execFileSync(process.execPath, ["--eval", client])
+  await fetch(`http://${host}:${port}`)
+  t.deepEqual(
+    seen.filter(({ isLocal }) => isLocal).map(({ source }) => source),
+    [host],
+  )
 })
 
 for (const [name, missingBytes] of Object.entries({ complete: 0, abandoned: 1 }))
