@@ -23,7 +23,10 @@ const keepAliveTimeoutMs = 100_000
 /** How often the Node.js HTTP server checks for timed-out connections. */
 const checkEveryMs = 1_000
 /** A parsed header costs many times its size. Node's default of 1,000 lets a flood take a whole core. */
-const maxHeadersCount = 100
+const maxHeaders = 100
+
+/** Whether a request has too many headers. Older versions of Node drop the rest of them, which can hide a body. */
+export const hasTooManyHeaders = ({ rawHeaders }: http.IncomingMessage): boolean => rawHeaders.length > 2 * maxHeaders
 
 type AnyServer = http.Server | HttpsServer
 
@@ -41,7 +44,7 @@ export async function createHttpServer(
     // request limits apply to these requests too.
     server.on("checkExpectation", listener)
     if (tls && "setSecureContext" in server) delayHandshakes(server, tls)
-    return ok(Object.assign(server, { requireHostHeader: false, maxHeadersCount }))
+    return ok(Object.assign(server, { requireHostHeader: false, maxHeadersCount: maxHeaders + 1 }))
   } catch (error) {
     // The error is safe to show, because OpenSSL's messages never contain the certificate or the private key.
     return err(`cannot serve over TLS: ${formatListenError(error)}`)

@@ -5,7 +5,13 @@ import type { KeyPair } from "../../kubernetes/certificates/certificates.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { allowSkipping, BodyReader, skipBody } from "./bodies.ts"
 import { ConnectionLimiter, type ConnectionLimits } from "./connections.ts"
-import { createHttpServer, formatListenError, toSecureOptions, type ServerTls } from "./http-server.ts"
+import {
+  createHttpServer,
+  formatListenError,
+  hasTooManyHeaders,
+  toSecureOptions,
+  type ServerTls,
+} from "./http-server.ts"
 import { removeStaleSocket } from "./stale-socket.ts"
 import { RequestQueue, type RequestQueueRejection } from "./requests.ts"
 
@@ -23,7 +29,7 @@ export interface RequestHead {
   readonly method: string
   readonly path: string
   readonly query: URLSearchParams
-  /** The client's IP address. A Unix socket has none, nor has a connection that the client has reset. */
+  /** The client's IP address. A Unix socket has none. */
   readonly source?: string | undefined
   /** True if the client uses loopback or a Unix socket. */
   readonly isLocal: boolean
@@ -120,16 +126,19 @@ export async function serveHttp(
   const rules = "bodies" in listenAddress ? listenAddress.bodies : undefined
   const bodies = new BodyReader(rules?.budgetBytes ?? 0, refuse)
   const requests = new RequestQueue(refuse)
+  const isUnix = "socket" in listenAddress
 
   /** Queues a request. One with a body does not wait, because Node would meanwhile parse and hold the body without our limits. */
   function admit(request: http.IncomingMessage, response: http.ServerResponse): void {
     const reject = (rejection: HandlerResponse) => {
       refuse("headers")
-      if (!hasBody(request)) return requests.add(request, response, () => send(response, rejection))
+      if (!hasBody(request) && !hasTooManyHeaders(request))
+        return requests.add(request, response, () => send(response, rejection))
       skipBody(request, response)
       send(response, rejection)
     }
-    const head = parseHead(request, "socket" in listenAddress)
+    if (hasTooManyHeaders(request)) return reject(textResponse("too many headers", 431))
+    const head = parseHead(request, isUnix)
     if (head === undefined) return reject(textResponse("bad request", 400))
     const rejection = checkHead(request, head, rules)
     if (rejection !== undefined) return reject(rejection)
@@ -157,10 +166,14 @@ export async function serveHttp(
   if (!created.ok) return created
   const server = created.value
   server.on("connection", (socket: Socket) => connections.add(socket))
-  server.on(tls ? "secureConnection" : "connection", allowSkipping)
+  server.on(tls ? "secureConnection" : "connection", (socket: Socket) => {
+    allowSkipping(socket)
+    // A reset connection has no address, and would pass the limits per address. Node keeps an address that has been read once.
+    if (!isUnix && socket.remoteAddress === undefined) socket.destroy()
+  })
 
-  if ("socket" in listenAddress) await removeStaleSocket(listenAddress.socket)
-  const address = "socket" in listenAddress ? listenAddress.socket : `${listenAddress.host}:${listenAddress.port}`
+  if (isUnix) await removeStaleSocket(listenAddress.socket)
+  const address = isUnix ? listenAddress.socket : `${listenAddress.host}:${listenAddress.port}`
   return new Promise((resolve) => {
     server.once("error", (error: NodeJS.ErrnoException) =>
       resolve(err(`cannot listen on ${address}: ${formatListenError(error)}`)),
@@ -169,8 +182,8 @@ export async function serveHttp(
     const onListening = () => {
       server.removeAllListeners("error")
       server.on("error", () => undefined)
-      if ("socket" in listenAddress) fs.chmodSync(listenAddress.socket, 0o600)
-      const port = "socket" in listenAddress ? 0 : (server.address() as AddressInfo).port
+      if (isUnix) fs.chmodSync(listenAddress.socket, 0o600)
+      const port = isUnix ? 0 : (server.address() as AddressInfo).port
       resolve(
         ok({
           port,
@@ -187,7 +200,7 @@ export async function serveHttp(
       )
     }
 
-    if ("socket" in listenAddress) server.listen(listenAddress.socket, onListening)
+    if (isUnix) server.listen(listenAddress.socket, onListening)
     else server.listen(listenAddress.port, toNodeHost(listenAddress.host), onListening)
   })
 }

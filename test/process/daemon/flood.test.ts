@@ -19,11 +19,12 @@ const secure = { settings: { minVersion: "TLSv1.3" }, pair: await issueSelfSigne
 const versions = ["1.1", "1.0", "0.9", "2.0"]
 let parsedRequests = 0
 let parsedParts = 0
+let onPart: (request: IncomingMessage) => void = () => undefined
 subscribe("http.server.request.start", (message) => {
   parsedRequests++
   // Node's parser reads this field once for each part of a body.
   const { request } = message as { readonly request: IncomingMessage }
-  Object.defineProperty(request, "_dumped", { get: () => (parsedParts++, false), set() {} })
+  Object.defineProperty(request, "_dumped", { get: () => (parsedParts++, onPart(request), false), set() {} })
 })
 
 for (const [name, options] of Object.entries({ HTTP: undefined, HTTPS: secure }))
@@ -100,8 +101,8 @@ test.serial("an accepted body in TLS records of one byte is dropped", async (t) 
   t.is(refused().get("bodies"), 1)
 })
 
-/** Returns a connection, and the encrypted bytes for it: a request whose body is in TLS records of one byte. */
-async function prepareRecords(port: number, count: number): Promise<{ socket: net.Socket; bytes: Buffer }> {
+/** Completes a TLS handshake. Returns the TCP connection, and unsent bytes for it: one record for each text. */
+async function prepareRecords(port: number, texts: readonly string[]): Promise<{ socket: net.Socket; bytes: Buffer }> {
   const socket = net.connect({ host, port }).on("error", () => undefined)
   let forward = (bytes: Buffer): unknown => socket.write(bytes)
   const wire = new Duplex({ read() {}, write: (bytes: Buffer, _, done) => (forward(bytes), done()) })
@@ -111,9 +112,7 @@ async function prepareRecords(port: number, count: number): Promise<{ socket: ne
 
   const records: Buffer[] = []
   forward = (bytes) => records.push(bytes)
-  const write = (text: string) => new Promise((written) => client.write(text, written))
-  await write("POST / HTTP/1.1\r\nhost: x\r\ncontent-length: 1000000\r\n\r\n")
-  for (let i = 0; i < count; i++) await write("x")
+  for (const text of texts) await new Promise((written) => client.write(text, written))
   return { socket, bytes: Buffer.concat(records) }
 }
 
@@ -123,18 +122,26 @@ test.serial("bodies in TLS records of one byte do not pile up while other reques
   if (!served.ok) throw new Error(served.error)
   const { port, close, refused } = served.value
   t.teardown(close)
-  const clients = await Promise.all(Array.from({ length: 10 }, () => prepareRecords(port, 2_000)))
+  const texts = ["POST / HTTP/1.1\r\nhost: x\r\ncontent-length: 1000000\r\n\r\n", ...Array<string>(300).fill("x")]
+  const clients = await Promise.all(Array.from({ length: 10 }, () => prepareRecords(port, texts)))
 
-  parsedParts = 0
+  const requests = new Set<IncomingMessage>()
+  let mostHeld = 0
+  onPart = (request) => {
+    const open = [...requests.add(request)].filter(({ destroyed }) => !destroyed)
+    mostHeld = Math.max(mostHeld, open.filter(({ readableLength }) => readableLength > 0).length)
+  }
+  t.teardown(() => void (onPart = () => undefined))
   for (const { socket, bytes } of clients) socket.write(bytes)
   await until(() => refused().get("bodies") === clients.length)
-  t.true(parsedParts < 200 * clients.length, `${parsedParts} parts`)
+  t.is(requests.size, clients.length)
+  t.true(mostHeld <= 1, `${mostHeld} requests held unread parts at once`)
 })
 
 test.serial("a request with very many headers or parameters is refused, but a long URL is not", async (t) => {
   const served = await serveHttp({ host, port: 0 }, [() => textResponse("ok")])
   if (!served.ok) throw new Error(served.error)
-  const { port, close } = served.value
+  const { port, close, refused } = served.value
   t.teardown(close)
   async function getStatus(query: string, headerCount: number): Promise<string | undefined> {
     const socket = net.connect({ host, port })
@@ -144,10 +151,12 @@ test.serial("a request with very many headers or parameters is refused, but a lo
 
   t.is(await getStatus(`subject=${"a".repeat(253)}&`.repeat(50), 50), "200")
   t.is(await getStatus("a&".repeat(200), 0), "400")
+  t.is(await getStatus("", 100), "431")
+  t.is(refused().get("headers"), 2)
   t.is(await getStatus("", 200), "431")
 })
 
-test.serial("a client that resets its connection, and so has no address, does not count as local", async (t) => {
+test.serial("a connection that is reset before it is accepted, and so has no address, is not served", async (t) => {
   const seen: RequestHead[] = []
   const served = await serveHttp({ host, port: 0 }, [(request) => (seen.push(request), textResponse("ok"))])
   if (!served.ok) throw new Error(served.error)
@@ -159,9 +168,29 @@ test.serial("a client that resets its connection, and so has no address, does no
   execFileSync(process.execPath, ["--eval", client])
   await fetch(`http://${host}:${port}`)
   t.deepEqual(
-    seen.filter(({ isLocal }) => isLocal).map(({ source }) => source),
+    seen.map(({ source }) => source),
     [host],
   )
+})
+
+test.serial("a request keeps its address although the client resets its TLS connection at once", async (t) => {
+  const sources = new Set<RequestHead["source"]>()
+  const served = await serveHttp({ host, port: 0, tls: secure }, [
+    ({ source }) => (sources.add(source), textResponse("ok")),
+  ])
+  if (!served.ok) throw new Error(served.error)
+  const { port, close } = served.value
+  t.teardown(close)
+  const request = "GET / HTTP/1.1\r\nconnection: close\r\n\r\n"
+
+  const { socket, bytes } = await prepareRecords(port, [request])
+  socket.write(bytes)
+  socket.resetAndDestroy()
+  // Some kernels discard the first request, so the test waits for a second one.
+  const honest = tls.connect({ host, port, rejectUnauthorized: false })
+  honest.write(request)
+  await text(honest)
+  t.deepEqual([...sources], [host])
 })
 
 for (const [name, missingBytes] of Object.entries({ complete: 0, abandoned: 1 }))
