@@ -38,14 +38,17 @@ live("capture records an ARP request and reply on the announcing node, and BGP m
     return file
   }
 
-  const request = new RegExp(`Request who-has ${ip} `)
-  const reply = new RegExp(`Reply ${ip} is-at `)
   const nodes = lab.layout.nodes.map(({ name }) => `${name} eth0`)
-  const isComplete = (file: string) =>
-    request.test(read(file, "arp")) &&
-    reply.test(read(file, "arp")) &&
-    read(file, "udp port 7946") !== "" &&
-    new Set(readByTshark(file).map(({ from }) => from)).size === nodes.length
+  const { address: client } = lab.layout.client
+  // The speaker's own announcements are ARP requests and replies too, so the client's address must match.
+  const exchange = [`1 ${client} ${ip}`, `2 ${ip} ${client}`]
+  const hasExchange = (packets: readonly Packet[]) =>
+    exchange.every((wanted) => packets.some(({ from, arp }) => from === `${leader} eth0` && arp === wanted))
+  const isComplete = (file: string) => {
+    const packets = readByTshark(file)
+    const hasAllNodes = new Set(packets.map(({ from }) => from)).size === nodes.length
+    return hasExchange(packets) && hasAllNodes && read(file, "udp port 7946") !== ""
+  }
   const file = await capture(ip, isComplete, async () => {
     // Client traffic that only happens to use the gossip port.
     const curl = ["netns", "exec", lab.layout.client.namespace, "curl", "--max-time", "1"]
@@ -53,11 +56,11 @@ live("capture records an ARP request and reply on the announcing node, and BGP m
     spawnSync("ip", [...curl, "--local-port", "7946", `http://${ip}/`])
     await waitForArpReply(lab, ip)
   })
-  t.is(read(file, `tcp and host ${lab.layout.client.address}`), "")
+  t.is(read(file, `tcp and host ${client}`), "")
   const packets = readByTshark(file)
   t.deepEqual([...new Set(packets.map(({ from }) => from))].sort(), nodes, "an interface for each node")
-  const exchange = packets.filter(({ arp, from }) => arp !== "" && from === `${leader} eth0`).map(({ arp }) => arp)
-  t.true(exchange.includes(`1 ${ip}`) && exchange.includes(`2 ${ip}`), `request and reply: ${exchange.join(", ")}`)
+  t.true(hasExchange(packets))
+  t.regex(read(file, "arp"), new RegExp(`Reply ${ip} is-at `))
   t.is(read(file, "tcp port 80"), "", "client traffic is not captured")
 
   if (lab.hasRouter)
@@ -68,8 +71,14 @@ live("capture records an ARP request and reply on the announcing node, and BGP m
     )
 })
 
-/** Returns each packet's interface, and for ARP its operation and address. */
-function readByTshark(file: string): readonly { readonly from: string; readonly arp: string }[] {
+interface Packet {
+  /** The node and its interface. */
+  readonly from: string
+  /** For ARP: the operation, the sender's address and the target's address. */
+  readonly arp: string
+}
+
+function readByTshark(file: string): readonly Packet[] {
   const fields = ["frame.interface_name", "arp.opcode", "arp.src.proto_ipv4", "arp.dst.proto_ipv4"]
   const { stdout } = spawnSync("tshark", ["-r", file, "-T", "fields", ...fields.flatMap((one) => ["-e", one])], {
     encoding: "utf8",
@@ -78,7 +87,7 @@ function readByTshark(file: string): readonly { readonly from: string; readonly 
     .split("\n")
     .filter((line) => line !== "")
     .map((line) => {
-      const [from = "", operation = "", source = "", target = ""] = line.split("\t")
-      return { from, arp: operation === "" ? "" : `${operation} ${operation === "1" ? target : source}` }
+      const [from = "", ...arp] = line.split("\t")
+      return { from, arp: arp.join(" ").trim() }
     })
 }
