@@ -9,9 +9,9 @@ export function addCleanupCommand(program: TroupeCommand, exit: (code: number) =
     .option("--yes", "Remove it")
     .notes(`
 Use this command after going back to MetalLB. With --yes, it removes:
-  - Service conditions and node taints with the prefix ${apiGroup}/
+  - Troupe's Service conditions, and the node taint ${apiGroup}/drain
   - the controllers' Lease and ConfigMaps
-  - the CRDs of the group ${apiGroup}, with their objects
+  - Troupe's own CRDs, with their objects
 
 Run it before going back, too. It lists the Services that MetalLB would refuse.
 

@@ -34,7 +34,7 @@ interface InitialPoolWriter {
 
 const name = "initial"
 /** This ConfigMap exists once there has been a pool. Helm does not own it, so no rollback or reinstallation resets it. */
-const recordName = "troupe-initial-pool"
+export const initialPoolConfigMap = "troupe-initial-pool"
 /** A new pool waits for the webhook, and so for kube-proxy. */
 const poolWithinMs = 60_000
 
@@ -49,7 +49,7 @@ export function createInitialPoolWriter(options: InitialPoolOptions): InitialPoo
   const { cluster, namespace, addresses, hasSources, mayWrite, reportError, log, time } = options
   const { pools, l2Advertisements } = configurationCollections(namespace)
   const sources = addressSourceCollection(namespace)
-  const record = openConfigMapStore(cluster, namespace, recordName, log)
+  const record = openConfigMapStore(cluster, namespace, initialPoolConfigMap, log)
   const reconciler = startReconciler({ description: "initial pool", workers: 1, reconcile, log, time })
   const settled = Promise.withResolvers<void>()
   let isCreating = false

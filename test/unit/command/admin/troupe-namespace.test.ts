@@ -44,6 +44,16 @@ test("a controller without speakers is found", async (t) => {
   ])
 })
 
+test("the controller of another project that is named Troupe is no installation", async (t) => {
+  const findWith = (args: readonly string[]) => {
+    const spec = { serviceAccountName: "lb", containers: [{ name: "controller", image: "example/troupe:1", args }] }
+    const deployments = [{ ...workload("troupe-system"), spec: { template: { spec } } }]
+    return find({ deployments, clusterrolebindings: [binding("troupe-system", "troupe-controller")] })
+  }
+  t.deepEqual(await findWith([]), [])
+  t.deepEqual(await findWith(["--history-dir=/dev/shm/troupe"]), ["troupe-system"])
+})
+
 test("for a viewer, an installation in metallb-system wins over a tenant's speaker", async (t) => {
   const findAs = (forbidden: readonly string[], installed: readonly string[]) => {
     const workloads = [workload("acme"), ...installed.map((name) => workload("metallb-system", name))]
