@@ -13,7 +13,7 @@ const ownConfigMaps = [
   sourceConfigMap,
 ]
 const workloads = new Set(["Pod", "Deployment", "DaemonSet"])
-const ownProgram = /^(?:metallb(?:-controller|-speaker)?|troupe|frr-k8s)$/
+const ownProgram = /^(?:metallb(?:-controller|-speaker)?|frr-k8s)$/
 const ownVariable = /^(?:METALLB|TROUPE|FRR|KUBERNETES_SERVICE)_|^NODE_OPTIONS$/
 /** What Kubernetes appends to the name of a workload for its ReplicaSets and Pods. It has no vowels. */
 const generatedSuffix = /(?:-[bcdfghj-np-tv-xz24-9]{5,10}){1,2}$/
@@ -53,8 +53,8 @@ export function createForeignFilter(objects: readonly JsonObject[]): (object: Js
 }
 
 /**
- * A controller or a speaker whose label or image names the program. A mere mention, as in an argument, is not enough. If a
- * mirror and the chart have renamed both, Troupe's own flag remains.
+ * A controller or a speaker that has Troupe's own flag, or whose label or image names MetalLB or frr-k8s. A mere mention, as in
+ * an argument, is not enough. Nor is the name Troupe, which another project has too.
  */
 function isDaemon(object: JsonObject): boolean {
   const pod = getPodTemplate(object)

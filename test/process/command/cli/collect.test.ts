@@ -13,6 +13,7 @@ import { unpacked } from "../../../support/cli/unpack.ts"
 
 const main = fileURLToPath(new URL("../../../../command/cli/main.ts", import.meta.url))
 const token = "PLANTED-kubeconfig-token-0001"
+const ownFlag = "--history-dir=/var/lib/troupe"
 
 async function collected(args: readonly string[], cwd: string) {
   const child = spawn(process.execPath, [main, "collect", ...args], { cwd, stdio: ["ignore", "pipe", "pipe"] })
@@ -62,7 +63,7 @@ async function setUp(t: ExecutionContext) {
       apiVersion: "v1",
       kind: "Pod",
       metadata: { name, namespace, labels: { "app.kubernetes.io/component": component } },
-      spec: { nodeName: "node-1", containers: [{ name: component, image: "troupe" }] },
+      spec: { nodeName: "node-1", containers: [{ name: component, image: "troupe", args: [ownFlag] }] },
       status: { phase: "Running", podIP: "192.0.2.11", containerStatuses: [{ name: component, restartCount }] },
     })
 
@@ -200,7 +201,7 @@ test.serial("the archive contains no secret", async (t) => {
     {
       name: "speaker",
       image: "troupe",
-      args: [`--witness=redis://user:${url}@192.0.2.9:6379`, "--ml-secret-name=memberlist"],
+      args: [`--witness=redis://user:${url}@192.0.2.9:6379`, "--ml-secret-name=memberlist", ownFlag],
       env: [
         { name: "TROUPE_WITNESS_PASSWORD", value: env },
         { name: "METALLB_ML_SECRET_KEY_PATH", value: "/etc/ml_secret_key" },
@@ -304,6 +305,15 @@ test.serial("other programs appear by name alone, however much they look like ou
   put("v1", "Pod", "speaker-x7k2p", { spec, status }, { app: "metallb" })
   for (const container of ["controller-https/speaker", "speaker-x7k2p/proxy"]) gateway.logs.set(container, "zebra")
   gateway.logs.set("speaker-x7k2p/speaker", "kept-log")
+
+  // Another project is named Troupe too.
+  for (const name of ["controller", "speaker"]) {
+    const containers = [
+      { name, image: "registry.example/another/troupe:1", env: [{ name: "TROUPE_DSN", value: "zebra" }] },
+    ]
+    put("v1", "Pod", `troupe-${name}`, { spec: { containers } }, { "app.kubernetes.io/name": "troupe" })
+    gateway.logs.set(`troupe-${name}/${name}`, "zebra")
+  }
 
   put("v1", "ConfigMap", "troupe-notes", { data: { notes: "zebra" } })
   put("v1", "ConfigMap", "metallb-excludel2", { data: { "excludel2.yaml": "kept-configmap" } })
