@@ -135,7 +135,8 @@ function createWebhookPort(
 ) {
   const bodies = { limitBytes: reviewLimits.bodyBytes, budgetBytes: 2 * reviewLimits.bodyBytes, refuse }
   // An unfinished TLS handshake holds about 90 kB, which must fit beside a review in the smallest advised memory limit.
-  const connections = { total: 200, perSource: 100 }
+  // An API server opens a connection for each review in progress, so one address may need them all.
+  const connections = { total: 200, perSource: 200 }
   const at = { host: "0.0.0.0", port: flags.number("webhook-port"), connections, bodies }
   let newest: KeyPair
   let port: HttpPort | undefined

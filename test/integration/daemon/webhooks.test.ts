@@ -47,8 +47,26 @@ function controller(server: string, ...args: readonly string[]) {
     out += String(data)
   })
   const ended = new Promise<number | null>((resolve) => child.on("close", resolve))
-  return { child, ended, log: () => out }
+  const readPort = async () => /"port":(\d+)/.exec(/.*webhooks enabled.*/.exec(out)?.[0] ?? "")?.[1]
+  const waitForPort = () => pollUntil("waiting for the webhook port", 45_000, readPort)
+  return { child, ended, waitForPort, log: () => out }
 }
+
+test.serial("180 reviews that one API server sends at once are all answered, as Helm 4 needs", async (t) => {
+  const api = await startEmbeddedApi({ listen: [{}], definitions: crds })
+  t.teardown(() => api.close())
+  api.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
+  const daemon = controller(api.url, "--webhook-mode=onlywebhook", "--webhook-port=0", "--port=0")
+  t.teardown(() => void daemon.child.kill("SIGKILL"))
+
+  const rule = webhookRules.find(({ kind }) => kind === "BGPPeer")
+  const url = `https://127.0.0.1:${await daemon.waitForPort()}${rule?.path}?rack=[1-180]`
+  const request = { uid: "u", operation: "CREATE", object: peer("rack") }
+  const body = JSON.stringify({ apiVersion: "admission.k8s.io/v1", kind: "AdmissionReview", request })
+  const atOnce = ["--parallel", "--parallel-immediate", "--parallel-max", "180"]
+  const { stdout } = await run("curl", ["-sSk", ...atOnce, "-H", "content-type: application/json", "-d", body, url])
+  t.is(stdout.match(/"allowed":true/g)?.length, 180)
+})
 
 test.serial("curl and openssl verify a webhook-only controller with the CA in the Secret", async (t) => {
   const api = await startEmbeddedApi({ listen: [{}], definitions: crds })
@@ -62,17 +80,7 @@ test.serial("curl and openssl verify a webhook-only controller with the CA in th
     "--tls-curve-preferences=29",
     "--webhook-http2",
   )
-  const port = await pollUntil(
-    "waiting for the webhook port",
-    45_000,
-    async () =>
-      /"port":(\d+)/.exec(
-        daemon
-          .log()
-          .split("\n")
-          .find((line) => line.includes("webhooks enabled")) ?? "",
-      )?.[1],
-  )
+  const port = await daemon.waitForPort()
 
   const state = () => api.objects.get("metallb.io/v1beta1", "ConfigurationState", "controller", namespace)
   await pollUntil(
