@@ -528,6 +528,16 @@ test("an address outside the nodes' subnets works only if a client has resolved 
   t.is(verdictOf(layer2, segment({ ...outside, clients: ["10.0.0.1"] })).state, "works")
 })
 
+test("a range outside the subnets is named also if there is no other node to test ARP", (t) => {
+  const known = { ...knownOf(layer2), speakers: [leader] }
+  const own = interfaces(eth0({ addresses: ["10.0.0.2/24"] }))
+  const seen = by(leader, { interfaces: own, endpoints: pods([]), returnPath: returnPath(true), clients: [] })
+  const network = { kind: "probed", observations: [seen] } as const
+  const remote = { ...withClient(known, network, silent, []), machine: { kind: "host", addresses: [] } } as const
+  for (const input of [{ ...known, network }, remote])
+    t.regex(diagnose(input).line, /pool segment is outside all subnets of the nodes/)
+})
+
 test("a missing return route to the client is detected", (t) => {
   const found = verdictOf(routed, byRouter(accepted), "198.18.0.1")
   t.is(found.cause, "no-return-route")
