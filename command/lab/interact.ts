@@ -96,7 +96,7 @@ async function printChanges(lab: TestLab, stopped: AbortSignal): Promise<void> {
 }
 
 const keyHelp = [
-  "Press k to kill the speaker of Service web. It restarts, and its clients stay.",
+  "Press k to kill the speaker of Service web. It restarts by itself.",
   "Press n to cut the power of that node. Another takes over. Press r to undo it.",
   "Press a to crash a random component of a speaker. The component then restarts.",
   "Press s to add a Service. Press d to delete the last added Service.",
@@ -108,12 +108,11 @@ function defineKeys(lab: TestLab, added: string[]): Readonly<Record<string, Keyb
     k: {
       label: "kill speaker",
       act: () =>
-        withLeader(lab, async (leader, ip) => {
+        withLeader(lab, async (leader) => {
           await lab.processes.kill(leader)
           // As a kubelet would. A speaker that stays away loses its addresses.
           lab.startSpeaker(leader)
-          const node = await actions.waitForArpReply(lab, ip)
-          return `Killed and restarted the speaker on ${leader}. Clients ${node === leader ? "stay there" : `moved to ${node}`}.`
+          return `Killed the speaker on ${leader}, and started it again.`
         }),
     },
     n: {

@@ -3,7 +3,7 @@ import path from "node:path"
 import type { ClientConnection, ClientMachine, ClientTarget, Neighbor } from "../../../diagnosis/input.ts"
 import { findDefaultKubeconfig } from "../../../kubernetes/client/connection/default-config.ts"
 import type { ClusterSelection } from "../connect/cluster.ts"
-import { findLabByKubeconfig, getLabNamespace } from "../connect/local-labs.ts"
+import { findLabByKubeconfig, getLabNamespace, readLabProcessId } from "../connect/local-labs.ts"
 import { connectSeries, listOwnAddresses } from "./connect.ts"
 import { readNeighbors } from "./neighbors.ts"
 import { noDebugSignalFlag } from "../../../common/debug-signal.ts"
@@ -38,7 +38,7 @@ export async function openTestClient({ kubeconfig }: ClusterSelection): Promise<
   const [lab] = labs
   // Merged files do not tell whose network the addresses belong to.
   if (labs.some((other) => other !== lab)) return undefined
-  if (lab !== undefined) return enterNamespace(getLabNamespace(lab, "client"), "lab")
+  if (lab !== undefined) return enterLabClient(lab)
 
   const namespace = process.env["TROUPE_CLIENT_NETNS"]
   if (namespace) return enterNamespace(namespace, "host")
@@ -52,8 +52,21 @@ export async function openTestClient({ kubeconfig }: ClusterSelection): Promise<
   }
 }
 
-async function enterNamespace(namespace: string, kind: ClientMachine["kind"]): Promise<TestClient | undefined> {
-  const child = spawn("ip", ["netns", "exec", namespace, process.execPath, noDebugSignalFlag, connectProgram], {
+/** A lab that runs without root has its network namespaces inside its own user and mount namespace. */
+async function enterLabClient(lab: string): Promise<TestClient | undefined> {
+  const [namespace, pid] = [getLabNamespace(lab, "client"), readLabProcessId(lab)]
+  const client = await enterNamespace(namespace, "lab")
+  if (client !== undefined || pid === undefined) return client
+  return enterNamespace(namespace, "lab", ["nsenter", `--target=${pid}`, "--user", "--mount", "--preserve-credentials"])
+}
+
+async function enterNamespace(
+  namespace: string,
+  kind: ClientMachine["kind"],
+  wrapper: readonly string[] = [],
+): Promise<TestClient | undefined> {
+  const [program, ...args] = [...wrapper, "ip", "netns", "exec", namespace]
+  const child = spawn(program, [...args, process.execPath, noDebugSignalFlag, connectProgram], {
     stdio: ["ignore", "ignore", "ignore", "ipc"],
   })
   const ended = new Promise<undefined>((resolve) => {

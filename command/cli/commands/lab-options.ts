@@ -23,7 +23,7 @@ export function addLabCommand(program: TroupeCommand, exit: (code: number) => vo
 The test lab runs Troupe on several virtual nodes. On Linux with iproute2 and curl, each node is a network namespace
 and sends real packets. You do not need root if user namespaces are allowed. To test BGP, install BIRD.
 
-On other systems, the nodes use a simulated network that carries ARP, NDP and gossip.
+On other systems, the nodes use a simulated network that carries ARP, NDP and gossip. On Windows, use WSL 2.
 The test lab runs only in a checkout of Troupe's sources.
 
 Exit code: 0 the test lab was stopped, or every step of the --script scenario passed; 2 the verdict of --script chaos

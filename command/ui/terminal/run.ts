@@ -54,6 +54,7 @@ export async function runTop(options: TopOptions, stopped: AbortSignal, extensio
     const { banner = [], hints = [], keys: actions = {} } = extension ?? {}
     const keys = Object.entries(actions).map(([key, { label }]) => [key, label] as const)
     let content: ScreenContent = { model: undefined, events: [], keys, banner, hints }
+    if (extension !== undefined) content = { ...content, client: new Map() }
     let state = initialViewState
     let isStale = true
     let timer: NodeJS.Timeout | undefined

@@ -45,8 +45,8 @@ const dim = (text: string) => styleText("dim", text)
 
 /** Renders the screen, exactly as high and at most as wide as the terminal. */
 export function renderScreen(content: ScreenContent, state: ViewState, size: TerminalSize): Frame {
-  const { model, banner = [] } = content
-  const head = [...renderHeader(model, size.columns), ""]
+  const { banner = [] } = content
+  const head = [...renderHeader(content, size.columns), ""]
   const foot = [...banner.map((line) => truncateLine(line, size.columns)), renderFooter(content, state, size.columns)]
   const rows = Math.max(0, size.rows - head.length - foot.length - (banner.length > 0 ? 1 : 0))
   const { lines, from } = renderBody(content, state, { ...size, rows })
@@ -65,7 +65,7 @@ function renderBody(content: ScreenContent, state: ViewState, size: TerminalSize
   return { lines: [dim(`PROBLEMS${position}`), ...(problems.length === 0 ? ["None found."] : visible)], from }
 }
 
-function renderHeader(model: ViewModel | undefined, width: number): readonly string[] {
+function renderHeader({ model, client }: ScreenContent, width: number): readonly string[] {
   if (model === undefined) return [styleText("bold", "troupe top"), ""]
   const { headline, severity, scope, counts } = model.health
   const titleWidth = Math.max(0, width - headline.length - 2)
@@ -80,7 +80,8 @@ function renderHeader(model: ViewModel | undefined, width: number): readonly str
   return [
     styleText("bold", `${title}  ${paint(severity, headline)}`),
     fitting.map((item) => paint(item.severity, item.text)).join("   "),
-    dim(truncateLine(scope, width)),
+    // The scope says that traffic was not tested, which the lab's client does.
+    ...(client === undefined ? [dim(truncateLine(scope, width))] : []),
   ]
 }
 

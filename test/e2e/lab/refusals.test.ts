@@ -69,13 +69,15 @@ test("--network real does not fall back to the simulated network", async (t) => 
   t.deepEqual(leftovers(name), [])
 })
 
-test("without CAP_NET_ADMIN the lab uses a user namespace, and its page and API server are reachable", async (t) => {
+test("without CAP_NET_ADMIN the lab uses a user namespace, and its page, API server and client are reachable", async (t) => {
   const lab = troupe(["lab", "--name", name, "--nodes", "1"], { under: ["setpriv", "--bounding-set", "-net_admin"] })
   t.teardown(() => void lab.child.kill())
   await pollUntil("waiting for an HTTP response", 90_000, async () => lab.output().includes("web 192.0.2.200 answers"))
   t.regex(lab.output(), /nsenter/)
   t.is((await fetch(/http:\/\/127\S+/.exec(lab.output())?.[0] ?? "")).status, 200)
   await everySpeakerReady(t, 1)
+  const diagnosis = await troupe(["diagnose", "web", "--lab", name, "--wait"]).ended
+  t.regex(diagnosis.out.replaceAll("\n", " "), /default\/web works at .* from the lab's client/)
   lab.child.kill("SIGINT")
   t.is((await lab.ended).code, 0)
   t.deepEqual(leftovers(name), [])

@@ -164,6 +164,10 @@ test("data that cannot be read is never reported as free of problems", (t) => {
   t.regex(drawn({ model: model([service("web")], { readErrors: ["pods: forbidden"] }) })[0] ?? "", /Not fully checked$/)
 })
 
+test("the lab does not call traffic untested above its client's requests", (t) => {
+  t.notRegex(drawn({ client: new Map() }).join("\n"), /not tested/)
+})
+
 test("the lab's banner is whole at 80 columns, also in the help", (t) => {
   const banner = ["Web page: http://127.0.0.1:39437/#token=0123456789abcdef"]
   for (const state of [initialViewState, after("?")]) t.is(drawn({ banner }, state).at(-2), banner[0])
