@@ -30,7 +30,7 @@ import { runNotes } from "./operator.ts"
 
 // The Helm chart over an installed MetalLB, and back. One cluster for all tests, in this order.
 
-const deploy = new URL("../../../deploy/", import.meta.url).pathname
+const deploy = `${import.meta.dirname}/../../../deploy/`
 const chart = `${deploy}chart`
 const release = ["metallb", "--namespace", systemNamespace]
 const waiting = ["--wait", "--timeout=150s"]

@@ -1,6 +1,7 @@
 import { execFile, execFileSync, spawn, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import { createInterface } from "node:readline"
+import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import { until } from "../until.ts"
 import { addNamespace } from "../add-namespace.ts"
@@ -82,7 +83,7 @@ export class Wire {
 
   /** Starts a TypeScript program in the host's namespace that reads and prints JSON lines. */
   start(script: URL, ...args: readonly string[]): Program {
-    const program = startInside(this.host, [process.execPath, script.pathname, ...args])
+    const program = startInside(this.host, [process.execPath, fileURLToPath(script), ...args])
     this.#programs.push(program)
     return program
   }

@@ -196,7 +196,7 @@ live("ndisc6 finds exactly one MAC, and none where nothing is announced", async 
 
 live("ARP of hardware type 6, and solicitations behind headers with options, get an answer", async (t) => {
   await start()
-  const client = wire.watch(process.execPath, new URL("../../io/programs/port.ts", import.meta.url).pathname)
+  const client = wire.watch(process.execPath, `${import.meta.dirname}/../../io/programs/port.ts`)
   const command = (message: PortCommand) => client.send(message)
   const interfaceIndex = Number(await wire.onClient("cat", "/sys/class/net/eth0/ifindex"))
   const request = { mac: mac(Wire.clientMac), to: undefined }

@@ -92,7 +92,7 @@ interface Speaker {
 }
 
 function startOnNode(t: ExecutionContext): Speaker {
-  const script = new URL("import-program.ts", import.meta.url).pathname
+  const script = `${import.meta.dirname}/import-program.ts`
   const child = spawn("ip", ["netns", "exec", node, process.execPath, script], { stdio: ["pipe", "pipe", "inherit"] })
   programs.add(child)
   const exited = once(child, "exit").then(() => void programs.delete(child))
