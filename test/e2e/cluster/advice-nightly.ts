@@ -3,8 +3,10 @@ import assert from "node:assert/strict"
 import fs from "node:fs"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { release } from "../../../common/release.ts"
+import { buildLayerTar } from "../../../deploy/image/layer.ts"
 import { renderManifests } from "../../../deploy/release/files.ts"
 import { startCluster } from "../../dev-cluster/cluster.ts"
+import { packPrograms } from "../../dev-cluster/host-image.ts"
 import {
   addClusterService,
   buildDemoDeployment,
@@ -13,6 +15,7 @@ import {
   waitForSpeakers,
 } from "../../dev-cluster/troupe.ts"
 import { findChanging, readChanging } from "../../support/changing-commands.ts"
+import { importImage } from "./metallb-images.ts"
 import { createReader, type Reader } from "./reader.ts"
 import { checkSecondNetwork } from "./second-network.ts"
 
@@ -37,6 +40,30 @@ async function checkKeyRotation({ cluster, follow, checkOthers }: Reader): Promi
     120_000,
     async () => (await countStarted()) === cluster.layout.nodes.length,
     1_000,
+  )
+  await checkOthers()
+}
+
+/** The nodes cannot pull BusyBox, so they get this machine's. */
+async function checkDebugShell({ cluster, type, checkOthers }: Reader): Promise<void> {
+  const image = "troupe.invalid/busybox:debian"
+  const shell = { path: "usr/bin/sh", content: fs.readFileSync("/bin/busybox"), isExecutable: true }
+  // ldd fails for a static BusyBox. A dynamic one needs the C library and its resolver.
+  const programs = packPrograms(fs.globSync("/lib/*/libresolv.so.2"), ["/bin/busybox"])
+  await importImage(cluster, image, "busybox", [programs, { description: "sh", tar: await buildLayerTar([shell]) }])
+
+  const pod = await type(
+    "kubectl -n metallb-system get pods -l component=speaker -o 'jsonpath={.items[0].metadata.name}'",
+  )
+  const printed = readChanging("docs/guides/troubleshooting.md").find((one) => one.includes(" debug -it")) ?? "false"
+  const command = printed.replace("SPEAKER-POD", pod).replace("busybox", image)
+  // What is typed before kubectl has attached can get lost.
+  const keys = "while sleep 2; do echo '/bin/busybox ps; /bin/busybox ip address; exit' || break; done"
+  const shown = await type(`${keys} | script -qec '${command}' /dev/null`)
+  assert.match(shown, /^ +1 .*speaker/m)
+  assert(
+    cluster.layout.nodes.some(({ address }) => shown.includes(`inet ${address}/`)),
+    shown,
   )
   await checkOthers()
 }
@@ -114,7 +141,15 @@ async function checkReinstall({ cluster, directory, follow, type, succeeds, chec
   await expectAnswer("192.0.2.50")
 }
 
-const checks = [checkSecondNetwork, checkPodSecurity, checkMaintenance, checkUpgrades, checkKeyRotation, checkReinstall]
+const checks = [
+  checkSecondNetwork,
+  checkPodSecurity,
+  checkDebugShell,
+  checkMaintenance,
+  checkUpgrades,
+  checkKeyRotation,
+  checkReinstall,
+]
 const selected = process.argv.slice(2)
 const cluster = await startCluster({ name: `advice${process.pid}`, nodes: 2, onProgress: console.log })
 try {

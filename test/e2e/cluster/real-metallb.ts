@@ -29,6 +29,7 @@ import type { MigrationCheck } from "../../../command/cli/check/metallb/check.ts
 import { asStringArray, getObjectAt } from "../../../common/json.ts"
 import { release } from "../../../common/release.ts"
 import { getProgramPath } from "../../dev-cluster/programs/build.ts"
+import { readChanging } from "../../support/changing-commands.ts"
 
 const project = path.resolve(import.meta.dirname, "../../..")
 const timeoutMs = 240_000
@@ -65,7 +66,7 @@ async function expectCheck(exitCode: number): Promise<MigrationCheck> {
   return check
 }
 
-/** Runs commands that the check has printed. Only the chart's location is replaced. */
+/** Runs commands that the check or the guide has printed. Only the chart's location is replaced. */
 async function paste(commands: string | undefined): Promise<void> {
   assert(commands)
   const program = process.env["TROUPE_TEST_HELM"] ?? (await getProgramPath("helm"))
@@ -215,7 +216,12 @@ const scenarios: Record<string, () => Promise<void>> = {
     })
     assert.equal(await kubectl("get", "frrconfigurations", "--output=name"), "")
     const frrK8s = "--selector=app.kubernetes.io/part-of=frr-k8s"
-    await step("frr-k8s is removed", () => kubectl("delete", "daemonsets,deployments", frrK8s, "--cascade=foreground"))
+    await step("frr-k8s is removed", async () => {
+      const removal = readChanging("docs/guides/from-metallb.md").find((one) => one.includes("daemonset/frr-k8s"))
+      await paste(`KUBECONFIG=${cluster.kubeconfig} ${removal}`)
+      assert.equal(await kubectl("get", "daemonsets,deployments", frrK8s, "--output=name"), "")
+      await pollUntil("waiting for frr-k8s to end", timeoutMs, async () => (await listFrrPods()) === "", 1_000)
+    })
     await cluster.kubectl(["delete", "clusterrolebinding,clusterrole", "metallb-system:return-to-metallb-frr-k8s"])
     await step("frr-k8s is restored", () => apply(manifest, frrK8s))
     await step("back to MetalLB", () => paceSpeakers("speaker").then(() => apply(manifest)))
