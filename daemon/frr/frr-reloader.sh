@@ -65,7 +65,8 @@ reload() {
   else
     outcome=failure message="Failed to fully apply configuration file"
   fi
-  sed -i 's/password.*/password <retracted>/' output
+  # frr-reload.py logs a long password on the next line, which N appends.
+  sed -i -e "/password '\$/N" -e 's/password.*/password <retracted>/' output
   cat output
   if [ $outcome = failure ]; then refused_lines >last-error; else : >last-error; fi
   printf '%s %s' "$(date +%s)" $outcome >.status.new && mv .status.new .status

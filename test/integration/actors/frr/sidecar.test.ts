@@ -143,3 +143,14 @@ test("graceful restart: a Pod that ends just after its session came up keeps its
   t.regex(routeAt(site, "198.51.100.7/32"), /BGP\.community: \(64512,10\)/)
   t.notRegex(readFileSync(routerLog, "utf8"), /> removed/, "the route was not gone for a moment")
 })
+
+test("the reloader logs no password, not even one that frr-reload.py puts on a line of its own", async (t) => {
+  const { host, output, stop } = await startFrrSidecar(await frrAndRouter((end) => t.teardown(end)))
+  t.teardown(stop)
+  const session = { ...exampleRouter.session, password: "zebu".repeat(20) }
+  host.desire(buildFrrConfiguration([{ ...exampleRouter, session }]).configuration)
+  host.extras("")
+
+  await until(() => /password <retracted>[^]*FRR reloaded successfully!/.test(output()), output, 60_000)
+  t.notRegex(output(), /zebu/)
+})
