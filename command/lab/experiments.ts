@@ -62,8 +62,7 @@ export function createFaultInjector(lab: TestLab): FaultInjector {
       if (ip === undefined) return `${done}. No failover was measured, because ${node} announced no Service by layer 2.`
       const limitMs = failoverTimeoutMs
       const to = await waitForArpReply(lab, ip, target === "link" ? { not: node, limitMs } : { limitMs })
-      if (to === node)
-        return `${done}. The clients of ${ip} stay on ${node}, because its machine still forwards traffic.`
+      if (to === node) return `${done}. For now, its machine still forwards the traffic of ${ip}.`
       return `${done}. Failover of ${ip} to ${to} took ${Math.round(performance.now() - startMs)} ms.`
     },
   }

@@ -1,5 +1,6 @@
 import fs from "node:fs"
 import { fileURLToPath } from "node:url"
+import { shell } from "../../common/plain-text.ts"
 import type { TestLab } from "./lab.ts"
 import { getKubeconfigPath } from "./layout.ts"
 import { isInUserNamespace } from "./privileges.ts"
@@ -23,11 +24,12 @@ const listClientHints = ({ layout }: TestLab): readonly string[] => [
 
 const program = fileURLToPath(new URL("../../bin/troupe.mjs", import.meta.url))
 
-/** Returns `troupe` if the PATH resolves it to this program, and otherwise the full path. */
+/** Returns `troupe` if the PATH resolves it to this program, and otherwise the full path, quoted for a shell. */
 export function getTroupeCommand(path = process.env["PATH"] ?? ""): string {
+  const quoted = shell`${program}`
   for (const directory of path.split(":")) {
     const file = `${directory}/troupe`
-    if (directory !== "" && fs.existsSync(file)) return fs.realpathSync(file) === program ? "troupe" : program
+    if (directory !== "" && fs.existsSync(file)) return fs.realpathSync(file) === program ? "troupe" : quoted
   }
-  return program
+  return quoted
 }

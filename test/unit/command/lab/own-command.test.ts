@@ -1,3 +1,4 @@
+import { execSync } from "node:child_process"
 import fs from "node:fs"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
@@ -11,6 +12,8 @@ test("the printed command runs this program from any directory", (t) => {
   fs.symlinkSync(program, path.join(own, "troupe"))
   fs.writeFileSync(path.join(other, "troupe"), "")
   t.is(getTroupeCommand(`/nowhere:${own}:${other}`), "troupe")
-  t.is(getTroupeCommand(`${other}:${own}`), program, "another program has the name")
-  t.is(getTroupeCommand("/nowhere"), program)
+
+  const readFirstWord = (command: string) => execSync(`set -- ${command}; printf %s "$1"`, { encoding: "utf8" })
+  t.is(readFirstWord(getTroupeCommand(`${other}:${own}`)), program, "another program has the name")
+  t.is(readFirstWord(getTroupeCommand("/nowhere")), program)
 })
