@@ -1,4 +1,5 @@
 import { spawnSync } from "node:child_process"
+import { fileURLToPath } from "node:url"
 import test from "ava"
 import type { Actor, AskFailure, ActorContext, Exit, MailboxLimits } from "../../../supervision/actor.ts"
 import { createRealEnvironment } from "../../../supervision/real-environment.ts"
@@ -373,13 +374,13 @@ test("logs carry the actor's path; a crash is logged with its reason", async (t)
 })
 
 test("after stop the process exits, although timers, asks, sockets and a thread were in use", (t) => {
-  const module = `${import.meta.dirname}/../../support/supervision/threads/whole-process.ts`
+  const module = fileURLToPath(new URL("../../support/supervision/threads/whole-process.ts", import.meta.url))
   const run = spawnSync(process.execPath, [module], { encoding: "utf8", timeout: 60_000 })
   t.deepEqual([run.status, run.stdout.trim(), run.stderr], [0, "stopped", ""])
 })
 
 test.serial("stopping a thread while it loads native code does not crash the process", (t) => {
-  const module = `${import.meta.dirname}/../../support/supervision/threads/early-end.ts`
+  const module = fileURLToPath(new URL("../../support/supervision/threads/early-end.ts", import.meta.url))
   const run = spawnSync(process.execPath, [module], { encoding: "utf8", timeout: 90_000 })
   t.deepEqual([run.status, run.stdout.trim(), run.stderr], [0, "stopped", ""])
 })

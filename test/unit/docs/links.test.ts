@@ -1,6 +1,7 @@
 import fs from "node:fs"
 import path from "node:path"
 import test from "ava"
+import { apiGroup } from "../../../common/api-group.ts"
 import { release } from "../../../common/release.ts"
 
 const exclude = ["node_modules", "dist", "coverage"]
@@ -56,6 +57,8 @@ test("prose is wrapped at 120 columns, so that a change can be reviewed", (t) =>
     readProse(page)
       // `npm run generate` writes the version, and wraps nothing.
       .replaceAll(release.version, "0.0.0")
+      // Nor do the commands that replace the API group (deploy/release/README.md).
+      .replaceAll(apiGroup, apiGroup.slice(0, 10))
       .split("\n")
       // Tables, code and URLs cannot be wrapped.
       .filter((line) => !/^(\||!| {4})/.test(line) && line.replaceAll(/\S*(:\/\/|ghcr\.io)\S+/g, "").length > 120)

@@ -18,6 +18,7 @@ import {
 } from "./settings.ts"
 import { describeSetOption, isValueSet, formatHelmSetOption } from "./values.ts"
 import { type ApiObject, getPodTemplate, listContainers } from "../../../../kubernetes/objects.ts"
+import { drainTaint } from "../../../../decisions/announcement/node-eligibility.ts"
 
 /** The Deployment or DaemonSet of a daemon, before and after the migration. */
 export interface MigratedWorkload {
@@ -189,7 +190,7 @@ export function* checkPodSpec(
   const { affinity, nodeSelector, imagePullSecrets } = getPodTemplate(applied).spec ?? {}
   const builtIn = /^((metallb-)?(controller|speaker)|frr|reloader|frr-metrics|kube-rbac-proxy.*)$/
   const isDefaultToleration = (key: string) =>
-    component === "speaker" && /^(node-role\.kubernetes\.io\/(master|control-plane)|troupe\.dev\/drain)$/.test(key)
+    component === "speaker" && (key === drainTaint || /^node-role\.kubernetes\.io\/(master|control-plane)$/.test(key))
   const values = { ...release?.values, ...getObjectAt(release?.values, component) }
   const listedKeys = asArray(values["tolerations"]).map((one) => asString(getObjectAt(one)["key"]))
 

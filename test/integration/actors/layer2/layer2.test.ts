@@ -1,4 +1,5 @@
 // Runs a speaker's layer 2 thread on one end of a veth pair, and the kernel and real programs on the other.
+import { fileURLToPath } from "node:url"
 import test from "ava"
 import type { Layer2Config } from "../../../../actors/layer2/layer2.ts"
 import type { Layer2Report } from "../../../../actors/layer2/messages.ts"
@@ -196,7 +197,7 @@ live("ndisc6 finds exactly one MAC, and none where nothing is announced", async 
 
 live("ARP of hardware type 6, and solicitations behind headers with options, get an answer", async (t) => {
   await start()
-  const client = wire.watch(process.execPath, `${import.meta.dirname}/../../io/programs/port.ts`)
+  const client = wire.watch(process.execPath, fileURLToPath(new URL("../../io/programs/port.ts", import.meta.url)))
   const command = (message: PortCommand) => client.send(message)
   const interfaceIndex = Number(await wire.onClient("cat", "/sys/class/net/eth0/ifindex"))
   const request = { mac: mac(Wire.clientMac), to: undefined }

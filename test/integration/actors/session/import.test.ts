@@ -2,6 +2,7 @@ import anyTest, { type ExecutionContext } from "ava"
 import { execFileSync, spawn, spawnSync, type ChildProcess } from "node:child_process"
 import { once } from "node:events"
 import { createInterface } from "node:readline"
+import { fileURLToPath } from "node:url"
 import type { BgpReport, DesiredBgpPeer, BgpSessionReport } from "../../../../actors/session/messages.ts"
 import type { PeerImportSettings } from "../../../../config/snapshot.ts"
 import { birdRouter, frrRouter, gobgpRouter } from "../../../support/prerequisites.ts"
@@ -92,7 +93,7 @@ interface Speaker {
 }
 
 function startOnNode(t: ExecutionContext): Speaker {
-  const script = `${import.meta.dirname}/import-program.ts`
+  const script = fileURLToPath(new URL("import-program.ts", import.meta.url))
   const child = spawn("ip", ["netns", "exec", node, process.execPath, script], { stdio: ["pipe", "pipe", "inherit"] })
   programs.add(child)
   const exited = once(child, "exit").then(() => void programs.delete(child))
