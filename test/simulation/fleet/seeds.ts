@@ -9,7 +9,7 @@ const seedsATest = 10
 export function testSeeds(first: number, count: number): void {
   const all = { two: [] as number[], unanswered: [] as number[], healed: [] as number[], moves: 0 }
   for (let from = first; from < first + count; from += seedsATest) {
-    test.serial(`seeds ${from} to ${from + seedsATest - 1}`, async (t) => {
+    test.serial(`the sample of seeds ${from} to ${from + seedsATest - 1} violates no invariant`, async (t) => {
       for (let seed = from; seed < from + seedsATest; seed++) {
         const outcome = await runScenario(generateScenario(seed))
         if (outcome.violation !== undefined) return t.fail(formatFailure(outcome))

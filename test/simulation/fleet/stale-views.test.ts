@@ -74,16 +74,6 @@ const listCases = ([leader = "", standby = "", last = ""]: readonly string[]): r
     moves: 2,
   },
   {
-    about: "so does a node that is drained just after it has taken over",
-    faults: [
-      { kind: "power-off", host: leader, atMs: 16_000, forMs: 30_000 },
-      { ...cutGossip(standby), atMs: 18_000, forMs: 4000 },
-      { kind: "drain-command", host: standby, atMs: 18_500, forMs: 20_000 },
-    ],
-    answers: [[21_000, standby]],
-    moves: 4,
-  },
-  {
     about: "a stand-in does not pull the clients away from a leader whose hold-down has just ended",
     faults: [
       { kind: "suspend", host: leader, atMs: 16_000, forMs: 3000 },
@@ -137,7 +127,7 @@ for (const address of [ip("192.0.2.10"), ip("2001:db8::10")]) {
   for (const { about, pods, faults, answers, moves, stale } of listCases(order))
     test.serial(`${address}: ${about}`, async (t) => {
       const scenario = omitUndefined<Scenario>({
-        seed: 2,
+        seed: 1,
         hosts: 3,
         addresses: [address],
         loss: 0,

@@ -15,6 +15,7 @@ import {
 } from "../../../support/liveness/pairs.ts"
 import { measureRates, modelWithAddresses } from "../../../support/liveness/rates.ts"
 import { isNightly } from "../../../support/requires.ts"
+import { getSeedRange } from "../../../support/seed.ts"
 
 const address = ip("192.0.2.1")
 const quick = { detectionMs: 100, restartMs: 0 }
@@ -29,17 +30,25 @@ function powerOff(model: Model, ...indexes: readonly number[]): void {
   }
 }
 
-test("clients are served at least as well as with gossip alone, and move less often", (t) => {
-  const total = { moves: 0, baselineMoves: 0 }
-  for (let seed = 1; seed <= (isNightly ? 300 : 100); seed++) {
-    const { violations, secondFailures, moves, baselineMoves } = comparePair(scenarioOf(seed))
-    t.deepEqual([...violations, ...secondFailures], [], describeScenario(scenarioOf(seed)))
-    total.moves += moves
-    total.baselineMoves += baselineMoves
+// With two or three faults, about one pair in a hundred is out for longer. Heartbeats also save moves, but only the
+// thousands of pairs in `nightly.ts` show that for any seeds.
+test("outages are shorter in total than with gossip alone, and at most 0.5 s longer after a single fault", (t) => {
+  const [first = 1, last = first] = getSeedRange(isNightly ? 300 : 150)
+    .split("-")
+    .map(Number)
+  const total = { outageMs: 0, baselineMs: 0 }
+  for (let seed = first; seed <= last; seed++) {
+    const scenario = scenarioOf(seed)
+    const pair = comparePair(scenario)
+    const problems = scenario.faults.length === 1 ? [...pair.violations, ...pair.secondFailures] : pair.failures
+    t.deepEqual(problems, [], describeScenario(scenario))
+    total.outageMs += pair.outageMs
+    total.baselineMs += pair.baselineMs
   }
-  t.true(total.moves < total.baselineMoves, JSON.stringify(total))
+  t.true(total.outageMs < total.baselineMs, JSON.stringify(total))
 })
 
+// The seeds of the next three tests are chosen because they generate the rare situation in the title.
 test("a stand-in whose replies are dropped does not hold back a node that gossip has elected", (t) => {
   t.deepEqual(comparePair(scenarioOf(1605)).violations, [], describeScenario(scenarioOf(1605)))
 })
@@ -60,6 +69,7 @@ test("clients that are cut off while an address moves find its node", (t) => {
   }
 })
 
+// These seeds are chosen because their router is cut off during the last defense, which is rare.
 test("a router that misses a defense against a speaker gets no reminder, and keeps the other node", (t) => {
   for (const scenario of [12314895, 12317886, 12317973].map((seed) => cutClients(prolong(scenarioOf(seed)))))
     t.like(comparePair(scenario), { failures: [], isStranded: true }, describeScenario(scenario))
