@@ -135,8 +135,9 @@ function createWebhookPort(
 ) {
   const bodies = { limitBytes: reviewLimits.bodyBytes, budgetBytes: 2 * reviewLimits.bodyBytes, refuse }
   // An unfinished TLS handshake holds about 90 kB, which must fit beside a review in the smallest advised memory limit.
-  // An API server opens a connection for each review in progress, so one address may need them all.
-  const connections = { total: 200, perSource: 200 }
+  // An API server opens a connection for each review in progress, so one address may need them all. If a flood fills
+  // the queue of reviews, more than 64 remain for the API server.
+  const connections = { total: 250, perSource: 250 }
   const at = { host: "0.0.0.0", port: flags.number("webhook-port"), connections, bodies }
   let newest: KeyPair
   let port: HttpPort | undefined

@@ -1,12 +1,13 @@
 import { execFile, type ChildProcess, spawn } from "node:child_process"
 import { once } from "node:events"
 import fs from "node:fs"
+import https from "node:https"
 import { connect, createServer } from "node:net"
 import os from "node:os"
 import path from "node:path"
 import { setTimeout } from "node:timers/promises"
 import { promisify } from "node:util"
-import ava from "ava"
+import ava, { type ExecutionContext } from "ava"
 import { getObjectAt, asString } from "../../../common/json.ts"
 import { startEmbeddedApi } from "../../../command/lab/api-server/index.ts"
 import { crds } from "../../../kubernetes/resources/definitions.ts"
@@ -15,6 +16,7 @@ import { troupeMain } from "../../../command/lab/processes.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { peer } from "../../support/cli/small-cluster.ts"
 import { kubeconfig } from "../../support/kubernetes/client/fake-api.ts"
+import { buildPoolReview } from "../../support/kubernetes/hostile-reviews.ts"
 import { requires } from "../../support/requires.ts"
 
 const test = requires("curl", "openssl")
@@ -52,20 +54,50 @@ function controller(server: string, ...args: readonly string[]) {
   return { child, ended, waitForPort, log: () => out }
 }
 
-test.serial("180 reviews that one API server sends at once are all answered, as Helm 4 needs", async (t) => {
+/** Returns the port of a controller that only serves the webhooks. */
+async function startWebhook(t: ExecutionContext): Promise<string> {
   const api = await startEmbeddedApi({ listen: [{}], definitions: crds })
   t.teardown(() => api.close())
   api.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
   const daemon = controller(api.url, "--webhook-mode=onlywebhook", "--webhook-port=0", "--port=0")
   t.teardown(() => void daemon.child.kill("SIGKILL"))
+  return daemon.waitForPort()
+}
 
+/** Sends reviews of BGPPeers at once, each on a connection of its own. Returns how many are allowed. */
+async function sendBurst(port: string, count: number): Promise<number | undefined> {
   const rule = webhookRules.find(({ kind }) => kind === "BGPPeer")
-  const url = `https://127.0.0.1:${await daemon.waitForPort()}${rule?.path}?rack=[1-180]`
+  const url = `https://127.0.0.1:${port}${rule?.path}?rack=[1-${count}]`
   const request = { uid: "u", operation: "CREATE", object: peer("rack") }
   const body = JSON.stringify({ apiVersion: "admission.k8s.io/v1", kind: "AdmissionReview", request })
-  const atOnce = ["--parallel", "--parallel-immediate", "--parallel-max", "180"]
+  const atOnce = ["--parallel", "--parallel-immediate", "--parallel-max", `${count}`]
   const { stdout } = await run("curl", ["-sSk", ...atOnce, "-H", "content-type: application/json", "-d", body, url])
-  t.is(stdout.match(/"allowed":true/g)?.length, 180)
+  return stdout.match(/"allowed":true/g)?.length
+}
+
+test.serial("180 reviews that one API server sends at once are all answered, as Helm 4 needs", async (t) => {
+  t.is(await sendBurst(await startWebhook(t), 180), 180)
+})
+
+test.serial("while another address fills the queue, 64 reviews that arrive at once are all answered", async (t) => {
+  const port = await startWebhook(t)
+  const { path: endpoint, body } = buildPoolReview(200)
+  const agent = new https.Agent({ keepAlive: true, localAddress: "127.0.0.9", rejectUnauthorized: false })
+  t.teardown(() => agent.destroy())
+  const options = { agent, method: "POST", headers: { "content-type": "application/json" } }
+
+  // Each client repeats its review until it is refused. The queue holds one fewer than these.
+  const full = Promise.withResolvers<void>()
+  const flood = (): void => {
+    const request = https.request(`https://127.0.0.1:${port}${endpoint}`, options, (response) =>
+      response.resume().on("end", response.statusCode === 503 ? full.resolve : flood),
+    )
+    request.on("error", () => undefined).end(body)
+  }
+  for (let i = 0; i < 182; i++) flood()
+  await full.promise
+
+  t.is(await sendBurst(port, 64), 64)
 })
 
 test.serial("curl and openssl verify a webhook-only controller with the CA in the Secret", async (t) => {
@@ -148,13 +180,13 @@ test.serial("curl and openssl verify a webhook-only controller with the CA in th
   t.notRegex(metrics, /metallb_allocator|config_loaded/, "it assigns nothing, and loads no configuration")
   t.false(daemon.log().includes("PRIVATE"))
 
-  // Each unfinished handshake holds memory, so the port keeps only 200. A review makes room for itself.
+  // Each unfinished handshake holds memory, so the port keeps only 250. A review makes room for itself.
   const stalled = Array.from({ length: 300 }, (_, i) =>
     connect({ host: "127.0.0.1", port: Number(port), localAddress: `127.0.1.${1 + (i % 10)}` }),
   )
   await Promise.all(stalled.map((socket) => once(socket, "connect")))
   t.true((await review("IPAddressPool", pool(["192.0.2.0/24"]))).allowed)
-  t.regex((await scrape()).stdout, /^troupe_port_refused_total\{port="webhook",reason="connections"\} 101$/m)
+  t.regex((await scrape()).stdout, /^troupe_port_refused_total\{port="webhook",reason="connections"\} 51$/m)
   for (const socket of stalled) socket.destroy()
 
   daemon.child.kill("SIGTERM")
