@@ -1,6 +1,7 @@
 // Everyday disturbances, with whole speakers and the default settings. A move of an address resets its open connections.
 import test from "ava"
 import { checkStatuses } from "../../../../command/admin/health/speakers.ts"
+import { rankCandidates } from "../../../../decisions/announcement/election.ts"
 import { endpoints, ip } from "../../../support/announcer/objects.ts"
 import { cluster } from "../../../support/liveness/cluster.ts"
 import { type NetworkOptions, switchedNetwork } from "../../../support/liveness/switched-network.ts"
@@ -27,8 +28,8 @@ for (const [family, address] of [
   ["IPv4", ip("192.0.2.10")],
   ["IPv6", ip("2001:db8::10")],
 ] as const) {
-  const start = async (options: NetworkOptions = {}) => {
-    const it = switchedNetwork(1, { addresses: [address], ...options })
+  const start = async (options: NetworkOptions = {}, seed = 1) => {
+    const it = switchedNetwork(seed, { addresses: [address], ...options })
     await it.settled()
     it.moves.length = 0
     const leader = it.cache.get(address) ?? ""
@@ -129,7 +130,7 @@ for (const [family, address] of [
     t.true(it.logged("takeOver").length > 0, "the far side has served its own clients")
   })
 
-  for (const hosts of [2, 3, 7])
+  for (const hosts of [2, 3])
     test(`${family}: an upgrade of ${hosts} speakers moves nothing and leaves no request unanswered`, async (t) => {
       const it = await start({ hosts })
       for (const host of [...it.others.slice(0, 1), it.leader]) {
@@ -140,6 +141,32 @@ for (const [family, address] of [
         t.deepEqual(await it.ask(3000), [it.leader], `with the new ${host}`)
       }
       t.deepEqual([it.moves, it.logged("takeOver")], [[], []])
+    })
+
+  // With this many peers, gossip can miss the standby. The second seed is chosen because that happens, which is rare.
+  for (const seed of family === "IPv4" ? [1, 658_860_155] : [1])
+    test(`${family}: an upgrade of 7 speakers moves nothing if gossip tells the standby; seed ${seed}`, async (t) => {
+      const it = await start({ hosts: 7 }, seed)
+      const [, standby = ""] = rankCandidates(it.hosts, address, () => 0).map(({ node }) => node)
+      const answers = new Set<string>()
+      const replace = async (host: string) => {
+        const [stopped, fromMs] = [it.leave(host, true), it.sim.nowMs()]
+        for (const answer of await it.ask(12_000)) answers.add(answer)
+        const told = it.lines.filter(
+          ({ atMs, fields }) => atMs >= fromMs && fields["node event"] === "NodeUpdate" && fields["node name"] === host,
+        )
+        await stopped
+        it.start(host)
+        for (const answer of await it.ask(3000)) answers.add(answer)
+        return told.map((line) => line.host)
+      }
+
+      await replace(it.others[0] ?? "")
+      const told = await replace(it.leader)
+      t.true(told.length > it.hosts.length / 2, told.join())
+      // A standby that was not told sees a crash, so it takes over when gossip gives the leader up.
+      if (told.includes(standby)) t.deepEqual([[...answers], it.moves, it.logged("takeOver")], [[it.leader], [], []])
+      else t.deepEqual([answers.has(""), it.moves], [false, [standby, it.leader]])
     })
 
   test(`${family}: nothing moves if the standby restarts together with the leader, and is back first`, async (t) => {
