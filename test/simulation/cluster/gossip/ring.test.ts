@@ -164,9 +164,9 @@ for (const partedMs of [2000, 15_000, 120_000]) {
         for (const other of ring.stations.keys())
           if (left.has(name) === left.has(other)) t.is(ring.view(name, other), "alive", `seed ${seed}`)
       ring.parted = () => false
-      // Nodes that know the first one's address try to join it at least once a minute.
+      // Nodes that know the first one's address try to join it at least once a minute. Gossip can then miss a node.
       t.true(
-        ring.run(75_000, () => ring.agreed()),
+        ring.run(60_000 + syncMs, () => ring.agreed()),
         `seed ${seed}`,
       )
     }
