@@ -5,6 +5,7 @@ import https from "node:https"
 import { connect, createServer } from "node:net"
 import os from "node:os"
 import path from "node:path"
+import { text } from "node:stream/consumers"
 import { setTimeout } from "node:timers/promises"
 import { promisify } from "node:util"
 import ava, { type ExecutionContext } from "ava"
@@ -79,25 +80,36 @@ test.serial("180 reviews that one API server sends at once are all answered, as 
   t.is(await sendBurst(await startWebhook(t), 180), 180)
 })
 
-test.serial("while another address fills the queue, 64 reviews that arrive at once are all answered", async (t) => {
-  const port = await startWebhook(t)
-  const { path: endpoint, body } = buildPoolReview(200)
-  const agent = new https.Agent({ keepAlive: true, localAddress: "127.0.0.9", rejectUnauthorized: false })
+// The flood and the burst share an address, so the queue ranks them by size alone. Between two addresses, the measured
+// times of the first reviews would decide.
+test.serial("while a flood fills the queue, the port has room for 64 smaller reviews at once", async (t) => {
+  const [small, large] = [buildPoolReview(1), buildPoolReview(200)]
+  const url = `https://127.0.0.1:${await startWebhook(t)}${small.path}`
+  const options = { method: "POST", headers: { "content-type": "application/json" }, rejectUnauthorized: false }
+  const clients = 182
+  const agent = new https.Agent({ keepAlive: true, maxSockets: clients })
   t.teardown(() => agent.destroy())
-  const options = { agent, method: "POST", headers: { "content-type": "application/json" } }
 
   // Each client repeats its review until it is refused. The queue holds one fewer than these.
   const full = Promise.withResolvers<void>()
   const flood = (): void => {
-    const request = https.request(`https://127.0.0.1:${port}${endpoint}`, options, (response) =>
+    const request = https.request(url, { ...options, agent }, (response) =>
       response.resume().on("end", response.statusCode === 503 ? full.resolve : flood),
     )
-    request.on("error", () => undefined).end(body)
+    request.on("error", full.reject).end(large.body)
   }
-  for (let i = 0; i < 182; i++) flood()
+  for (let i = 0; i < clients; i++) flood()
   await full.promise
 
-  t.is(await sendBurst(port, 64), 64)
+  // All connect before any sends its review. Otherwise, one could use the room that another has left.
+  const burst = Array.from({ length: 64 }, () => https.request(url, { ...options, agent: false }))
+  const answers = burst.map((request) => once(request, "response").then(([response]) => text(response), String))
+  await Promise.allSettled(burst.map(async (request) => once((await once(request, "socket"))[0], "secureConnect")))
+  for (const request of burst) request.end(small.body)
+  t.deepEqual(
+    (await Promise.all(answers)).filter((answer) => !answer.includes('"allowed":true')),
+    [],
+  )
 })
 
 test.serial("curl and openssl verify a webhook-only controller with the CA in the Secret", async (t) => {
