@@ -5,7 +5,7 @@ import type { KeyPair } from "../kubernetes/certificates/certificates.ts"
 import { rotateCertificates } from "../kubernetes/certificates/rotation.ts"
 import type { ApiClient } from "../kubernetes/client/connection/api-client.ts"
 import { createWebhookHandler } from "../kubernetes/webhooks/handler.ts"
-import { reviewLimits } from "../kubernetes/webhooks/review-queue.ts"
+import { maxJobs, reviewLimits } from "../kubernetes/webhooks/review-queue.ts"
 import { UserError } from "../common/user-error.ts"
 import type { DaemonContext } from "./context.ts"
 import { watchCertificateFiles } from "./http/certificate-files.ts"
@@ -135,9 +135,11 @@ function createWebhookPort(
 ) {
   const bodies = { limitBytes: reviewLimits.bodyBytes, budgetBytes: 2 * reviewLimits.bodyBytes, refuse }
   // An unfinished TLS handshake holds about 90 kB, which must fit beside a review in the smallest advised memory limit.
-  // An API server opens a connection for each review in progress, so one address may need them all. If a flood fills
-  // the queue of reviews, more than 64 remain for the API server.
-  const connections = { total: 250, perSource: 250 }
+  // An API server opens a connection for each review in progress, so one address may need them all.
+  // A full port refuses new connections if the busiest address has no idle one. A Pod with two addresses can fill the
+  // queue from one, and hold as many idle connections from the other. The rest remains for the API server.
+  const total = 2 * maxJobs + 30
+  const connections = { total, perSource: total }
   const at = { host: "0.0.0.0", port: flags.number("webhook-port"), connections, bodies }
   let newest: KeyPair
   let port: HttpPort | undefined

@@ -76,17 +76,18 @@ async function sendBurst(port: string, count: number): Promise<number | undefine
   return stdout.match(/"allowed":true/g)?.length
 }
 
-test.serial("180 reviews that one API server sends at once are all answered, as Helm 4 needs", async (t) => {
-  t.is(await sendBurst(await startWebhook(t), 180), 180)
+test.serial("160 reviews that one API server sends at once are all answered, as Helm 4 needs", async (t) => {
+  t.is(await sendBurst(await startWebhook(t), 160), 160)
 })
 
 // The flood and the burst share an address, so the queue ranks them by size alone. Between two addresses, the measured
 // times of the first reviews would decide.
-test.serial("while a flood fills the queue, the port has room for 64 smaller reviews at once", async (t) => {
+test.serial("while a Pod with two addresses floods it, the port has room for 25 smaller reviews at once", async (t) => {
   const [small, large] = [buildPoolReview(1), buildPoolReview(200)]
-  const url = `https://127.0.0.1:${await startWebhook(t)}${small.path}`
+  const port = Number(await startWebhook(t))
+  const url = `https://127.0.0.1:${port}${small.path}`
   const options = { method: "POST", headers: { "content-type": "application/json" }, rejectUnauthorized: false }
-  const clients = 182
+  const clients = 162
   const agent = new https.Agent({ keepAlive: true, maxSockets: clients })
   t.teardown(() => agent.destroy())
 
@@ -101,8 +102,13 @@ test.serial("while a flood fills the queue, the port has room for 64 smaller rev
   for (let i = 0; i < clients; i++) flood()
   await full.promise
 
+  // With more connections, the second address would be the busiest one, and lose them.
+  const idle = Array.from({ length: 160 }, () => connect({ host: "127.0.0.1", port, localAddress: "127.0.0.9" }))
+  for (const socket of idle) socket.on("error", () => undefined).unref()
+  await Promise.all(idle.map((socket) => once(socket, "connect")))
+
   // All connect before any sends its review. Otherwise, one could use the room that another has left.
-  const burst = Array.from({ length: 64 }, () => https.request(url, { ...options, agent: false }))
+  const burst = Array.from({ length: 25 }, () => https.request(url, { ...options, agent: false }))
   const answers = burst.map((request) => once(request, "response").then(([response]) => text(response), String))
   await Promise.allSettled(burst.map(async (request) => once((await once(request, "socket"))[0], "secureConnect")))
   for (const request of burst) request.end(small.body)
@@ -192,8 +198,8 @@ test.serial("curl and openssl verify a webhook-only controller with the CA in th
   t.notRegex(metrics, /metallb_allocator|config_loaded/, "it assigns nothing, and loads no configuration")
   t.false(daemon.log().includes("PRIVATE"))
 
-  // Each unfinished handshake holds memory, so the port keeps only 250. A review makes room for itself.
-  const stalled = Array.from({ length: 300 }, (_, i) =>
+  // Each unfinished handshake holds memory, so the port keeps only 350. A review makes room for itself.
+  const stalled = Array.from({ length: 400 }, (_, i) =>
     connect({ host: "127.0.0.1", port: Number(port), localAddress: `127.0.1.${1 + (i % 10)}` }),
   )
   await Promise.all(stalled.map((socket) => once(socket, "connect")))

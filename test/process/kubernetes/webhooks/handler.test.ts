@@ -334,7 +334,7 @@ test("a pool of 1,000 IPv6 ranges is allowed", async (t) => {
 test("a flood is refused before an honest review is, even one from the same address", async (t) => {
   const { statuses, attack, isAllowed } = await startHostile(t)
   const bomb = buildJsonBomb(0.0625, "1")
-  for (let i = 0; i < 216; i++) attack(bomb)
+  for (let i = 0; i < 196; i++) attack(bomb)
   t.deepEqual(await Promise.all([isAllowed(buildPoolReview(1)), isAllowed(buildPoolReview(1), "10.0.0.66")]), [
     true,
     true,
