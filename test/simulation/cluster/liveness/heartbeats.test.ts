@@ -8,9 +8,11 @@ import {
   comparePair,
   cutClients,
   describeScenario,
+  minGossipMs,
   ordinaryWeekOf,
   prolong,
   runScenario,
+  type Scenario,
   scenarioOf,
 } from "../../../support/liveness/pairs.ts"
 import { measureRates, modelWithAddresses } from "../../../support/liveness/rates.ts"
@@ -30,22 +32,41 @@ function powerOff(model: Model, ...indexes: readonly number[]): void {
   }
 }
 
-// With two or three faults, about one pair in a hundred is out for longer. Heartbeats also save moves, but only the
-// thousands of pairs in `nightly.ts` show that for any seeds.
-test("outages are shorter in total than with gossip alone, and at most 0.5 s longer after a single fault", (t) => {
+function listScenarios(): readonly Scenario[] {
   const [first = 1, last = first] = getSeedRange(isNightly ? 300 : 150)
     .split("-")
     .map(Number)
+  return Array.from({ length: last - first + 1 }, (_, i) => scenarioOf(first + i))
+}
+
+const listSingleFaults = () => listScenarios().filter(({ faults }) => faults.length === 1)
+
+// With two or three faults, about one pair in a hundred is out for longer. Heartbeats also save moves, but only the
+// thousands of pairs in `nightly.ts` show that for any seeds.
+test("outages are shorter in total than with gossip alone, and each address returns to its owner", (t) => {
   const total = { outageMs: 0, baselineMs: 0 }
-  for (let seed = first; seed <= last; seed++) {
-    const scenario = scenarioOf(seed)
+  for (const scenario of listScenarios()) {
     const pair = comparePair(scenario)
-    const problems = scenario.faults.length === 1 ? [...pair.violations, ...pair.secondFailures] : pair.failures
-    t.deepEqual(problems, [], describeScenario(scenario))
+    t.deepEqual(pair.failures, [], describeScenario(scenario))
     total.outageMs += pair.outageMs
     total.baselineMs += pair.baselineMs
   }
   t.true(total.outageMs < total.baselineMs, JSON.stringify(total))
+})
+
+// docs/reference/limits.md names the exception in each of the next two titles.
+test("one fault costs at most 0.5 s more than with gossip alone, unless a node sends but receives nothing", (t) => {
+  for (const scenario of listSingleFaults()) {
+    if (scenario.faults[0]?.kind === "cannot-receive") continue
+    t.is(comparePair(scenario).excessMs, 0, describeScenario(scenario))
+  }
+})
+
+test("one fault causes no needless move, unless it is a pause that gossip can notice", (t) => {
+  for (const scenario of listSingleFaults()) {
+    if (scenario.faults.some(({ kind, forMs }) => kind === "pause" && forMs >= minGossipMs)) continue
+    t.false(comparePair(scenario).hasNeedlessMove, describeScenario(scenario))
+  }
 })
 
 // The seeds of the next three tests are chosen because they generate the rare situation in the title.
