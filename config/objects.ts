@@ -36,7 +36,7 @@ export interface ParsedService {
   readonly externalTrafficPolicy: string
   readonly selector: Readonly<Record<string, string>>
   readonly ports: readonly { readonly protocol: string; readonly port: number }[]
-  /** `status.loadBalancer.ingress` in order. `ip` is not validated, and is empty for an entry with only a hostname. */
+  /** `status.loadBalancer.ingress` in order. `ip` is canonical if it is valid, and empty for an entry with only a hostname. */
   readonly ingress: readonly { readonly ip: string }[]
   /** The field manager that wrote `ingress`, if it is neither Troupe nor MetalLB. */
   readonly foreignStatusWriter?: string

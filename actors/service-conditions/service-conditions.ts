@@ -18,6 +18,8 @@ import {
 
 export interface ServiceConditionsConfig {
   readonly api: ClusterApi
+  /** The class of the managed Services. Absent or empty for Services without a class. */
+  readonly loadBalancerClass?: string
 }
 
 type Message = ApiMessage | { readonly kind: "reconcile" }
@@ -36,6 +38,9 @@ interface KnownService {
 
 interface ServiceConditionsState {
   readonly api: ClusterApi
+  readonly loadBalancerClass: string
+  /** The LoadBalancer Services of that class. A speaker's report about any other Service is ignored. */
+  readonly managed: Set<ServiceKey>
   /**
    * The Services that currently have a status condition from Troupe, which reports a split brain or an unreachable
    * address.
@@ -63,12 +68,14 @@ const expiryCheckMs = 5_000
 /** Writes the problems that speakers report to each Service's status conditions. */
 export const serviceConditionsActor: Actor<ServiceConditionsConfig, ServiceConditionsState, Message> = {
   kind: "service-conditions",
-  start({ api }, context) {
+  start({ api, loadBalancerClass = "" }, context) {
     // Use a separate watch from the address allocator's, so that a crash here does not affect the allocator.
     const watched = { services: true, serviceReports: true }
     context.spawn({ id: "api", actor: apiActor, config: { api, watched, subscriber: context.self } })
     return {
       api,
+      loadBalancerClass,
+      managed: new Set(),
       services: new Map(),
       received: new Map(),
       hasListedReports: false,
@@ -81,7 +88,7 @@ export const serviceConditionsActor: Actor<ServiceConditionsConfig, ServiceCondi
     if (message.kind === "service") {
       if (!updateService(state, message.key, message.service)) return state
     } else if (message.kind === "service-reports") onReports(state, message.reports, context)
-    else if (message.kind === "synced") state.isSynced = true
+    else if (message.kind === "synced") onSynced(state, message.services)
     else if (message.kind === "connection") onConnection(state, message.connected, context)
     else if (message.kind !== "reconcile") return state
     if (state.isSynced && state.lostAtMs === undefined) reconcile(state, context)
@@ -89,12 +96,25 @@ export const serviceConditionsActor: Actor<ServiceConditionsConfig, ServiceCondi
   },
 }
 
+function onSynced(state: ServiceConditionsState, listed: ReadonlySet<ServiceKey>): void {
+  for (const key of [...state.managed, ...state.services.keys()])
+    if (!listed.has(key)) updateService(state, key, undefined)
+  state.isSynced = true
+}
+
 /** Caches a Service's current `status.conditions`. Returns true if they have changed and must be reconciled. */
 function updateService(
-  { services, received }: ServiceConditionsState,
+  { services, managed, received, loadBalancerClass }: ServiceConditionsState,
   key: ServiceKey,
-  service: ParsedService | undefined,
+  watched: ParsedService | undefined,
 ): boolean {
+  const isLoadBalancer = watched?.type === "LoadBalancer"
+  const isManaged = isLoadBalancer && (watched.loadBalancerClass ?? "") === loadBalancerClass
+  if (isManaged) managed.add(key)
+  else managed.delete(key)
+
+  // Another installation may set the conditions of its class. A former LoadBalancer has no class, so any may heal it.
+  const service = isLoadBalancer && !isManaged ? undefined : watched
   const present = kinds.flatMap(({ type }) => {
     const condition = service?.conditions?.[type]
     return condition === undefined ? [] : [[type, condition] as const]
@@ -169,7 +189,7 @@ function recordEvents(
 
 function decideConditions(
   kind: ConditionDefinition,
-  { services }: ServiceConditionsState,
+  { services, managed }: ServiceConditionsState,
   unexpired: readonly ReceivedReport[],
 ): DesiredServiceConditions["services"] {
   const claims = Map.groupBy(
@@ -179,7 +199,7 @@ function decideConditions(
   const wanted = new Map<ServiceKey, { readonly uid: string; readonly condition: ServiceCondition }>()
   for (const key of new Set([...services.keys(), ...claims.keys()])) {
     const known = services.get(key)
-    const reported = claims.get(key) ?? []
+    const reported = managed.has(key) ? (claims.get(key) ?? []) : []
     const uid = known?.uid ?? reported[0]?.uid
     const matching: readonly SpeakerFinding[] = reported.filter((claim) => claim.uid === uid)
     const condition = decideCondition(kind, known?.conditions[kind.type], matching)

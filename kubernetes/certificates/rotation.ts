@@ -65,7 +65,7 @@ export function rotateCertificates(options: RotationOptions): CertificateRotator
     let failed: ReconcileResult | undefined
     let requeueAfterMs = checkEveryMs
     for (const target of caBundleTargets) {
-      const injected = await injectCaBundle(cluster, target, certificates.ca.cert, signal)
+      const injected = await injectCaBundle(cluster, target, certificates.ca.cert, namespace, signal)
       if (!injected.ok) failed = toReconcileResult(injected.error)
       // Helm and kubectl create the webhook configuration after the controller's Deployment.
       else if (injected.value === "missing" && time.monotonicMs() < quietUntilMs) requeueAfterMs = quietStartMs
@@ -92,7 +92,8 @@ export function rotateCertificates(options: RotationOptions): CertificateRotator
     if (outcome === "written") log.info(`injected the webhook CA certificate into ${collection.kind} ${name}`, fields)
     if (outcome === "missing")
       log.warn(`${collection.kind} ${name} does not exist, so its webhooks will not be called`, fields)
-    if (outcome === "no-webhook") log.warn(`${collection.kind} ${name} configures no webhook`, fields)
+    if (outcome === "no-webhook")
+      log.warn(`${collection.kind} ${name} configures no webhook in the namespace ${namespace}`, fields)
   }
 
   return {

@@ -9,6 +9,7 @@ import {
   asStringArray,
   asObjectArray,
 } from "../../../../common/json.ts"
+import { parseIp } from "../../../../protocols/ip.ts"
 import type { ObjectMeta, Service, ServiceIngress } from "../../../objects.ts"
 
 /** The API server accepts 80,000, and the controller indexes them. */
@@ -47,7 +48,8 @@ export function parseService(service: Service): ParsedService {
       protocol: asString(port.protocol) || "TCP",
       port: asNumber(port.port),
     })),
-    ingress: ingress.map((entry) => ({ ip: asString(entry.ip) })),
+    // A status write keeps an address's spelling, so another spelling must not count as a difference.
+    ingress: ingress.map((entry) => ({ ip: parseIp(asString(entry.ip)) ?? asString(entry.ip) })),
     foreignStatusWriter: asString(listForeignWriters(metadata)[0]?.manager) || undefined,
     hasStrayFields: (!ingress.every(isPlainEntry) && !hasIngressOwner(metadata)) || undefined,
     conditions: Object.keys(conditions).length > 0 ? conditions : undefined,

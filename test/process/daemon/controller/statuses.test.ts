@@ -22,3 +22,23 @@ test.serial("the memberlist Secret waits for its Deployment, and nothing else wa
   await until(() => api.objects.get("v1", "Secret", "memberlist", namespace) !== undefined)
   t.is(failures().length, 1, "logged once")
 })
+
+test.serial("an address that a status spells otherwise is kept, and the writes end", async (t) => {
+  const { api, controller, close } = await stage()
+  t.teardown(close)
+  const ingress = [{ ip: "::ffff:10.0.0.99" }]
+  api.objects.put(pool("p", "10.0.0.0/24"))
+  api.objects.put({ ...service("web"), status: { loadBalancer: { ingress } } })
+  const daemon = controller("one")
+
+  // Each later Service gives the controller the time for another write.
+  for (const name of ["a", "b", "c", "d", "e"]) {
+    api.objects.put(service(name))
+    await until(() => addresses(api).get(name) !== "")
+  }
+  t.is(addresses(api).get("web"), ingress[0]?.ip)
+  const writes = daemon
+    .lines()
+    .filter((line) => line["event"] === "serviceUpdated" && line["service"] === "default/web")
+  t.true(writes.length <= 1, `${writes.length} writes`)
+})

@@ -209,3 +209,13 @@ test("rejected writes are retried and logged without keys, and only stored certi
   t.is(served.length, 0)
   t.false(log.lines.join().includes("PRIVATE"))
 })
+
+test("a webhook of an installation in another namespace keeps its CA", async (t) => {
+  const { server, rotate, data, bundles } = await start(t, { configured: false })
+  const clientConfig = { service: { namespace: "second", name: "metallb-webhook-service" }, caBundle: btoa("theirs") }
+  const [own, other] = configuration.webhooks
+  server.objects.create({ ...configuration, webhooks: [own, { ...other, clientConfig }] })
+  const { served } = await rotate()
+  await until(() => served.length > 0, "served")
+  t.deepEqual(bundles().slice(0, 2), [data("ca.crt"), "theirs"])
+})

@@ -61,6 +61,14 @@ test("a Service is converted to facts", (t) => {
   })
 })
 
+test("an address in a Service's status gets its canonical spelling, and an invalid one stays as it is", (t) => {
+  const ingress = [{ ip: "2001:DB8:1:0::0010" }, { ip: "010.0.0.1" }]
+  t.deepEqual(parseService({ status: { loadBalancer: { ingress } } }).ingress, [
+    { ip: "2001:db8:1::10" },
+    { ip: "010.0.0.1" },
+  ])
+})
+
 test("a slice belongs to the Service its label names; absent conditions stay absent", (t) => {
   const slice = {
     metadata: { name: "web-x1", namespace: "shop", labels: { "kubernetes.io/service-name": "web" } },
