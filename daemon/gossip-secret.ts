@@ -25,7 +25,10 @@ export interface GossipSecret {
   readonly key: Promise<Uint8Array>
   /** Returns the reason why the gossip encryption key is not available yet, or undefined once it is. */
   readonly getWaitReason: () => string | undefined
-  /** Starts watching the gossip key for changes, and calls `onChange` at each step of a key rotation. */
+  /**
+   * Starts watching the gossip key for changes, and calls `onChange` at each step of a key rotation. The latest step is repeated
+   * every 10 s, because an actor that restarts misses its messages.
+   */
   readonly follow: (onChange: (keyring: Keyring) => void) => void
   readonly stop: () => void
 }
@@ -83,8 +86,10 @@ export function loadGossipSecret(
   /** Watches the gossip encryption key, and starts a key rotation whenever the key changes. */
   function follow(initial: Uint8Array, onChange: (keyring: Keyring) => void): void {
     if (initial.length === 0 || stopped.signal.aborted) return
+    let latest: Keyring | undefined
     const rotation = new KeyRotation(initial, time, (keyring, step) => {
       log.info(rotationMessages[step], { op: "gossipKey" })
+      latest = keyring
       onChange(keyring)
     })
     const informer = startInformer({ cluster, collection: selectByName(secrets, name), keep: decodeKey, log, time })
@@ -99,9 +104,15 @@ export function loadGossipSecret(
       if (key.ok && key.value !== undefined) rotation.rotateTo(key.value)
     }
     informer.listen({ changed: update })
-    const poll = setInterval(update, filePollMs)
+
+    let cancelPoll = time.after(filePollMs, poll)
+    function poll(): void {
+      if (latest !== undefined) onChange(latest)
+      update()
+      cancelPoll = time.after(filePollMs, poll)
+    }
     stopped.signal.addEventListener("abort", () => {
-      clearInterval(poll)
+      cancelPoll()
       rotation.stop()
       void informer.stop()
     })

@@ -157,6 +157,7 @@ export const deadNodesActor: Actor<DeadNodesConfig, DeadNodesState, Message> = {
         storeReports(state, message.reports, nowMs)
         break
       case "synced":
+        for (const name of state.nodes.keys()) if (!message.nodes.has(name)) state.nodes.delete(name)
         state.connectedSinceMs ??= nowMs
         break
       case "connection":

@@ -121,9 +121,11 @@ export function createReadinessWriter(
 
   return {
     reconciler,
-    /** Sets the desired state. `not-ready` marks the node's Pods as not ready, and `restored` reverts that. */
+    /**
+     * Sets the desired state. `not-ready` marks the node's Pods as not ready, and `restored` reverts that. Each call reads the
+     * Pods again, because their kubelet may have undone an earlier `not-ready`.
+     */
     desire(node: string, desired: "not-ready" | "restored"): void {
-      if (desiredByNode.get(node) === desired) return
       desiredByNode.set(node, desired)
       reconciler.enqueue(node)
     },

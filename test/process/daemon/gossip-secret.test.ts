@@ -67,6 +67,20 @@ test("a key that changes between its first reading and the watch is followed", a
   t.deepEqual(keys, ["first", "second"])
 })
 
+test("the last step of a rotation is repeated, because a speaker that restarts misses it", async (t) => {
+  const directory = fs.mkdtempSync(path.join(at.directory, "key-"))
+  fs.writeFileSync(path.join(directory, "secretkey"), "first")
+  const context = { flags: flagsOf(directory, "unrelated"), namespace, log: memoryLog() }
+  const secret = loadGossipSecret(await connectTo(at.api), context, accelerated(1_000))
+  t.teardown(() => secret?.stop())
+  await secret?.key
+  fs.writeFileSync(path.join(directory, "secretkey"), "second")
+  const keyrings: string[] = []
+  secret?.follow(({ active, retired }) => keyrings.push([...active, ...retired].map((key) => Buffer.from(key)).join()))
+  await until(() => keyrings.filter((keys) => keys === "second").length > 1, "a repetition")
+  t.is(context.log.lines.filter((line) => line.includes("rotation complete")).length, 1)
+})
+
 /** Below the ephemeral port range, so that no other socket takes it. */
 const gossipPort = 31_000 + (process.pid % 1000)
 const healthPort = gossipPort - 1000

@@ -8,7 +8,7 @@ import type { SourceStore, StoredPool } from "../../../config/address-source/sto
 import type { ParsedService } from "../../../config/objects.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import type { Simulator } from "../../../supervision/simulator/environment.ts"
-import { startActorSystem } from "../../../supervision/system.ts"
+import { type ActorSystem, startActorSystem } from "../../../supervision/system.ts"
 import { MemoryClusterApi } from "../memory-cluster-api.ts"
 import { MemoryConfigMap } from "../memory-config-map.ts"
 import { service } from "../service.ts"
@@ -23,6 +23,7 @@ export class SourceCluster {
   readonly speakers = new Set<string>()
   readonly crashes: unknown[] = []
   readonly nodes: readonly string[]
+  controller: ActorSystem
   source: SourceObject | undefined
   isApiDown = false
   isGossipDown = false
@@ -46,7 +47,7 @@ export class SourceCluster {
     }))
     this.api.configure({ nodes })
     this.source = { name: "lan", spec, status: {} }
-    this.startController()
+    this.controller = this.startController()
     for (const name of this.nodes) this.startSpeaker(name)
   }
 
@@ -82,7 +83,7 @@ export class SourceCluster {
     for (const store of [this.exchange, this.retention]) store.failure = isDown ? "down" : undefined
   }
 
-  startController(): void {
+  startController(): ActorSystem {
     const { api, exchange, retention } = this
     const system = this.#boot(`controller-${this.#id}`, `10.9.0.${this.#id}` as Ip, () => this.skewMs)
 
@@ -116,6 +117,7 @@ export class SourceCluster {
       actor: poolKeeperActor,
       config: { api, store, exchange, retention, loadBalancerClass: "", isLeader: () => true },
     })
+    return (this.controller = system)
   }
 
   killController = () => this.#sim.network.kill(`controller-${this.#id}`)

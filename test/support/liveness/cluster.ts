@@ -256,6 +256,11 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     nodeOf,
     shutDown,
     snapshot: (host: string) => systems.get(host)?.snapshot(),
+    systemOf(host: string): ActorSystem {
+      const system = systems.get(host)
+      if (system === undefined) throw new Error(`${host} does not run`)
+      return system
+    },
     killActor: async (host: string, path: string) => (await systems.get(host)?.kill(path)) === true,
     api,
     hosts,

@@ -87,6 +87,10 @@ const outages = ["power-off", "link-down", "cable-out"] as const
 /** Shorter than any pause that may move an address. */
 const maxShortPauseMs = 300
 
+/**
+ * A scenario is data that exists before any tree, so it names the actors that take part in a failover. The test of all actors,
+ * with the root, is `test/simulation/actors/speaker/crashes.test.ts`.
+ */
 const actorPaths = [
   "/speaker/cluster",
   "/speaker/layer2",

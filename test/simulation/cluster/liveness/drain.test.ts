@@ -4,6 +4,7 @@ import type { DrainStatus } from "../../../../actors/announcer/drain-messages.ts
 import type { ParsedNode } from "../../../../config/objects.ts"
 import { ip } from "../../../support/arp/frames.ts"
 import { type Cluster, quickCluster as cluster, type Options, web } from "../../../support/liveness/cluster.ts"
+import { listVictims } from "../../../support/supervision/victims.ts"
 
 const seeds = [1, 2, 3]
 
@@ -99,7 +100,7 @@ test("a drain by command loses no request and survives actor crashes", async (t)
       ],
     )
 
-    for (const path of ["/speaker/announcer", "/speaker/layer2", "/speaker/cluster", "/speaker/announcer/api"]) {
+    for (const path of await listVictims(it.systemOf("charlie"))) {
       t.true(await it.killActor("charlie", path))
       goesTo(t, await requestRepeatedly(it, 4000), "bravo", seed)
       t.true((await it.drainStatus("charlie")).command, path)

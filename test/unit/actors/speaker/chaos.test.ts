@@ -8,6 +8,7 @@ import { endpoints, ip, node, service } from "../../../support/announcer/objects
 import { nothing } from "../../../support/configuration.ts"
 import { plain, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
 import { peersAfter, tablesAfter } from "../../../support/speaker/tables.ts"
+import { killAny } from "../../../support/supervision/victims.ts"
 import { isNightly } from "../../../support/requires.ts"
 
 /**
@@ -17,22 +18,9 @@ import { isNightly } from "../../../support/requires.ts"
 
 const nodes = ["alpha", "bravo", "charlie"]
 const names = ["a", "b", "c", "d"]
-const paths = [
-  "/speaker/cluster",
-  "/speaker/layer2",
-  "/speaker/bgp",
-  "/speaker/bfd",
-  "/speaker/peers",
-  "/speaker/reports",
-  "/speaker/announcer",
-  "/speaker/announcer/default~steady",
-  ...names.map((name) => `/speaker/announcer/default~${name}`),
-  "/speaker/announcer/api",
-  "/speaker/node-health",
-]
 
 type Action =
-  | { readonly kind: "kill"; readonly path: string }
+  | { readonly kind: "kill"; readonly choice: number }
   | { readonly kind: "service"; readonly name: string; readonly last: number; readonly local: boolean }
   | { readonly kind: "delete"; readonly name: string }
   | { readonly kind: "endpoints"; readonly name: string; readonly on: readonly string[] }
@@ -43,7 +31,7 @@ type Action =
 
 const name = fc.constantFrom(...names)
 const action: fc.Arbitrary<Action> = fc.oneof(
-  { weight: 4, arbitrary: fc.record({ kind: fc.constant("kill"), path: fc.constantFrom(...paths) }) },
+  { weight: 4, arbitrary: fc.record({ kind: fc.constant("kill"), choice: fc.nat() }) },
   {
     weight: 4,
     arbitrary: fc.record({
@@ -105,7 +93,7 @@ class Model {
 async function perform(speaker: Speaker, model: Model, action: Action): Promise<void> {
   switch (action.kind) {
     case "kill":
-      return void (await speaker.system.kill(action.path))
+      return killAny(speaker.system, action.choice)
     case "service": {
       const key = `default/${action.name}`
       const facts = service({

@@ -7,6 +7,7 @@ import { member, plain, pods, put, type Speaker, speaker } from "../../../suppor
 import { createActorRef } from "../../../../supervision/system.ts"
 import { troupeMember } from "../../../support/speaker/large-cluster.ts"
 import { peersAfter, tablesAfter } from "../../../support/speaker/tables.ts"
+import { listVictims } from "../../../support/supervision/victims.ts"
 import { expectCrashes } from "../../../support/crashes.ts"
 
 expectCrashes(/by the test$/)
@@ -24,6 +25,8 @@ async function announcing(): Promise<Speaker> {
   await harness.members("alpha", "bravo", "charlie")
   return harness
 }
+
+const victims = await listVictims((await announcing()).system)
 
 const prefixes = (speaker: Speaker) =>
   speaker.peers()?.map(({ name, routes }) => [name, ...routes.flatMap((group) => group.prefixes)])
@@ -467,20 +470,7 @@ const routes = (speaker: Speaker) =>
     .flatMap(peersAfter)
     .map((peers) => peers.map(({ name, routes }) => [name, ...routes.flatMap((group) => group.prefixes)]))
 
-const paths = [
-  "/speaker/cluster",
-  "/speaker/layer2",
-  "/speaker/bgp",
-  "/speaker/peers",
-  "/speaker/reports",
-  "/speaker/announcer",
-  "/speaker/announcer/default~web",
-  "/speaker/announcer/default~mail",
-  "/speaker/announcer/api",
-  "/speaker/node-health",
-]
-
-for (const path of paths) {
+for (const path of victims) {
   test(`after a crash of ${path}, no update to the threads omits an announced address`, async (t) => {
     const speaker = await announcing()
     const [before, routesBefore] = [tables(speaker).length, routes(speaker).length]
@@ -492,14 +482,15 @@ for (const path of paths) {
     t.deepEqual(speaker.addresses(), ["192.0.2.10", "192.0.2.11"], "the thread that lives now knows the table")
     t.deepEqual(prefixes(speaker), [all])
 
+    const hasRestarted = (child: string) => path === "/speaker" || path === `/speaker/${child}`
     const expected = {
-      layer2: path.endsWith("/layer2") || path.endsWith("/announcer") ? 1 : 0,
-      bgp: path.endsWith("/bgp") || path.endsWith("/peers") ? 1 : 0,
+      layer2: hasRestarted("layer2") || hasRestarted("announcer") ? 1 : 0,
+      bgp: hasRestarted("bgp") || hasRestarted("peers") ? 1 : 0,
     }
     t.deepEqual({ layer2: newTables.length, bgp: routesAfter.length }, expected)
     t.deepEqual(
       [speaker.gossip.length, speaker.layer2.length, speaker.bgp.length],
-      ["cluster", "layer2", "bgp"].map((thread) => (path.endsWith(`/${thread}`) ? 2 : 1)),
+      ["cluster", "layer2", "bgp"].map((thread) => (hasRestarted(thread) ? 2 : 1)),
       "no thread takes another with it",
     )
 

@@ -4,10 +4,10 @@ import { bfdActor } from "../../../../actors/bfd/bfd.ts"
 import { drainingActor } from "../../../../actors/draining/draining.ts"
 import { observerActor } from "../../../../actors/probe/observer.ts"
 import { bgpActor } from "../../../../actors/session/bgp.ts"
-import { err } from "../../../../common/result.ts"
 import { listTopics } from "../../../../supervision/introspection.ts"
 import { peerNamed } from "../../../support/configuration.ts"
 import { cluster } from "../../../support/liveness/cluster.ts"
+import { withoutKernel } from "../../../support/speaker/environment.ts"
 import { plain } from "../../../support/speaker/harness.ts"
 import { MemoryWitness } from "../../../support/witness/memory-store.ts"
 
@@ -24,27 +24,12 @@ function readDocumentedTopics() {
   return topics.sort((a, b) => (a.name < b.name ? -1 : 1))
 }
 
-const refuse = () => err({ code: "ENOENT", message: "no nftables" })
-const noTable = {
-  readHops: refuse,
-  create: refuse,
-  update: refuse,
-  read: refuse,
-  remove: refuse,
-  scanConnections: refuse,
-}
-
 test("ARCHITECTURE.md lists the topics of a speaker that uses every feature", async (t) => {
   const it = cluster(1, {
     nodeWatch: true,
     keyOf: () => "0123456789abcdef",
     witness: (nowMs) => new MemoryWitness(nowMs).store(),
-    // The simulator has neither nftables nor a loopback interface.
-    environmentOf: (_, { packets, ...environment }) => ({
-      ...environment,
-      openPassTable: () => noTable,
-      packets: { ...packets, open: (at, on) => packets.open({ ...at, interfaceIndex: 2 }, on) },
-    }),
+    environmentOf: (_, environment) => withoutKernel(environment),
     threads: {
       bgp: { kind: "inline", actor: bgpActor, config: {} },
       bfd: { kind: "inline", actor: bfdActor, config: {} },
