@@ -17,15 +17,26 @@ export interface AddressRecord {
   readonly addresses: readonly Ip[]
   /** When the Service released the addresses, in Unix milliseconds. Absent while it holds them. */
   readonly releasedAtMs?: number
+  /**
+   * Set if the Service is missing, but nobody saw it release the addresses, as during a restore. `releasedAtMs` is then the time
+   * since which it has been awaited.
+   */
+  readonly isAwaited?: true
 }
+
+const awaitedPrefix = "awaited:"
 
 /** The current or last addresses of each Service, by the Service's `namespace/name`. */
 export type AddressRecords = ReadonlyMap<ServiceKey, AddressRecord>
 
-/** Formats a record as one line: `default/web 192.0.2.1,2001:db8::1 2026-01-01T00:00:00.000Z`. */
+/**
+ * Formats a record as one line: `default/web 192.0.2.1,2001:db8::1 2026-01-01T00:00:00.000Z`. The time of an awaited Service
+ * begins with `awaited:`.
+ */
 export function formatAddressRecord(serviceKey: ServiceKey, record: AddressRecord): string {
-  const { addresses, releasedAtMs } = record
-  const releasedAt = releasedAtMs === undefined ? "" : ` ${new Date(releasedAtMs).toISOString()}`
+  const { addresses, releasedAtMs, isAwaited } = record
+  const prefix = isAwaited ? awaitedPrefix : ""
+  const releasedAt = releasedAtMs === undefined ? "" : ` ${prefix}${new Date(releasedAtMs).toISOString()}`
   return `${serviceKey} ${addresses.join(",")}${releasedAt}\n`
 }
 
@@ -46,10 +57,12 @@ export function parseAddressRecords(text: string): {
     const [key = "", list = "", time, ...extra] = line.trim().split(/\s+/)
     if (key === "" || key.startsWith("#")) continue
     const addresses = list.split(",").map((address) => parseIp(address))
-    const releasedAtMs = time === undefined ? undefined : Date.parse(time)
+    const isAwaited = time?.startsWith(awaitedPrefix) || undefined
+    const releasedAtMs =
+      time === undefined ? undefined : Date.parse(isAwaited ? time.slice(awaitedPrefix.length) : time)
     const isWellFormed = /^[a-z0-9-]{1,63}\/[a-z0-9-]{1,63}$/.test(key) && addresses.length <= 4 && extra.length === 0
     if (isWellFormed && !Number.isNaN(releasedAtMs) && addresses.every((address) => address !== undefined))
-      records.set(key, omitUndefined({ addresses, releasedAtMs }))
+      records.set(key, omitUndefined({ addresses, releasedAtMs, isAwaited }))
     else invalidLines.push(index + 1)
   }
   return { records, invalidLines }

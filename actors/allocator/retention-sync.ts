@@ -153,7 +153,8 @@ export class RetentionStore {
     const { revision, retentionMs } = table
     if (!this.#canWrite || revision === this.#savedRevision) return
     const data = { retention: formatDuration(retentionMs), assignments: formatAddressRecords(table.records) }
-    const { retention, assignments } = this.#stored?.data ?? { retention: "0s", assignments: "" }
+    // Even `0s` is written, so that `troupe addresses import` can refuse.
+    const { retention, assignments } = this.#stored?.data ?? {}
     if (retention !== data.retention || assignments !== data.assignments) {
       // The write fails if another writer has changed the ConfigMap. The next read then merges that writer's changes.
       const version = this.#stored === undefined ? await this.#create() : ok(this.#stored.resourceVersion)

@@ -1,6 +1,7 @@
 import { noLog } from "../../common/log.ts"
 import { UserError } from "../../common/user-error.ts"
 import {
+  type AddressRecord,
   type AddressRecords,
   formatAddressRecords,
   maxRecordBytes,
@@ -31,9 +32,15 @@ export async function exportAddresses(cluster: ApiClient, namespace: string): Pr
   return records
 }
 
+export interface ImportResult {
+  /** A message for each Service that was skipped because of a conflict. */
+  readonly skipped: readonly string[]
+  /** False if no controller has stored its `--address-retention` yet. One that runs with 0 will erase the records. */
+  readonly isRetentionKnown: boolean
+}
+
 /**
  * Reserves the IP addresses in `backup` for their Services.
- * Returns a message for each Service skipped because of a conflict.
  * @throws {UserError} if retention is off, the records are too large, or the cluster cannot be read or written.
  */
 export async function importAddresses(
@@ -42,7 +49,7 @@ export async function importAddresses(
   backup: AddressRecords,
   /** The current time, in Unix milliseconds. The expiry of each restored address reservation counts from this time. */
   nowMs: number,
-): Promise<readonly string[]> {
+): Promise<ImportResult> {
   const assigned = await listAssignments(cluster)
   const conflicts = findConflicts(backup, assigned)
   const accepted = [...backup].filter(([key]) => !conflicts.has(key) && !assigned.has(key))
@@ -52,14 +59,15 @@ export async function importAddresses(
   const store = openConfigMapStore(cluster, namespace, retentionConfigMap, noLog)
   for (let attempt = 1; ; attempt++) {
     const { records, stored } = await readRecords(store)
-    if (stored?.data["retention"] === "0s")
+    const retention = stored?.data["retention"]
+    if (retention === "0s")
       throw new UserError(
-        "Nothing was imported. The controller runs with --address-retention=0, so it does not reserve addresses for Services.",
+        "Nothing was imported. The controller runs with --address-retention=0, so it does not reserve addresses for Services. Set the Helm value controller.addressRetention to a duration such as 7d, and import again.",
       )
 
     for (const [key, { addresses }] of records)
       if (!assigned.has(key) && addresses.some((ip) => claimed.has(ip))) records.delete(key)
-    for (const [key, { addresses }] of accepted) records.set(key, { addresses, releasedAtMs: nowMs })
+    for (const [key, record] of renewRecords(accepted, nowMs)) records.set(key, record)
     const assignments = formatAddressRecords(records)
     if (assignments.length > maxRecordBytes)
       throw new UserError(
@@ -67,10 +75,24 @@ export async function importAddresses(
       )
 
     const written = await store.apply({ ...stored?.data, assignments }, stored?.resourceVersion)
-    if (written.ok) return [...conflicts.values()]
+    if (written.ok) return { skipped: [...conflicts.values()], isRetentionKnown: retention !== undefined }
     if (written.error !== "conflict" || attempt === maxAttempts)
       throw new UserError(`Cannot write ConfigMap ${namespace}/${retentionConfigMap}: ${written.error}`)
   }
+}
+
+/**
+ * Lets the retention of each record begin anew. A full pool must still reuse the addresses in the order of the old cluster, so the
+ * deleted Services keep their order, and the others are awaited.
+ */
+function renewRecords(records: readonly (readonly [ServiceKey, AddressRecord])[], nowMs: number): AddressRecords {
+  const newestFirst = records.toSorted(([, a], [, b]) => (b.releasedAtMs ?? nowMs) - (a.releasedAtMs ?? nowMs))
+  const renewed = new Map<ServiceKey, AddressRecord>()
+  for (const [place, [key, { addresses, releasedAtMs, isAwaited }]] of newestFirst.entries()) {
+    if (releasedAtMs === undefined || isAwaited) renewed.set(key, { addresses, releasedAtMs: nowMs, isAwaited: true })
+    else renewed.set(key, { addresses, releasedAtMs: nowMs - place })
+  }
+  return renewed
 }
 
 function findConflicts(imported: AddressRecords, assigned: ReadonlyMap<ServiceKey, readonly Ip[]>) {

@@ -7,6 +7,8 @@ import type { SharingConstraints } from "./sharing-constraints.ts"
 export interface AddressRetention {
   readonly service: ServiceKey
   readonly releasedAtMs: number
+  /** See `AddressRecord`. */
+  readonly isAwaited?: true
   /** The most addresses that the Service's namespace has held at once. Absent if an earlier controller saw the release. */
   readonly peak?: number
 }
@@ -32,17 +34,17 @@ export interface AddressCandidate {
 /**
  * Returns a negative number if `a` is the better choice for the Service. Retained addresses are reused in this order: those of a
  * namespace that has more of them than it ever used at once, those of the Service's own namespace, those of the namespace that has
- * the most. So short-lived Services cannot push out the records of other namespaces. An external IP only breaks a tie, because any
- * tenant can list one.
+ * the most. So short-lived Services cannot push out the records of other namespaces. The addresses of awaited Services come after
+ * all of these. An external IP only breaks a tie, because any tenant can list one.
  */
 export function compareCandidates(key: ServiceKey, a: AddressCandidate, b: AddressCandidate): number {
   const rank = ({ use, retention }: AddressCandidate): readonly number[] => {
     const isHost = Number(use !== undefined && use.kind !== "external-ip")
-    if (retention === undefined) return [isHost, 1, Number(use !== undefined), 0]
-    const { service, count, peak = count, releasedAtMs } = retention
-    if (service === key) return [isHost, 0, 0, 0]
+    if (retention === undefined) return [isHost, 0, 1, Number(use !== undefined), 0]
+    const { service, count, peak = count, releasedAtMs, isAwaited = false } = retention
+    if (service === key) return [isHost, 0, 0, 0, 0]
     const isOwn = getNamespace(service) === getNamespace(key)
-    return [isHost, (count > peak ? 2 : 4) + Number(!isOwn), isOwn ? 0 : -count, releasedAtMs]
+    return [isHost, Number(isAwaited), (count > peak ? 2 : 4) + Number(!isOwn), isOwn ? 0 : -count, releasedAtMs]
   }
   const others = rank(b)
   return rank(a).reduce((order, value, i) => order || value - (others[i] ?? 0), 0)

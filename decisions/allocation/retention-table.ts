@@ -24,6 +24,12 @@ const replacementGraceMs = 60_000
 const countHeld = (record: AddressRecord | undefined): number =>
   record?.releasedAtMs === undefined ? (record?.addresses.length ?? 0) : 0
 
+/** A stored record without a time is of a Service that was alive when the record was saved. */
+const asReleased = (record: AddressRecord, nowMs: number): AddressRecord =>
+  record.releasedAtMs === undefined
+    ? { ...record, releasedAtMs: nowMs, isAwaited: true }
+    : { ...record, releasedAtMs: Math.min(record.releasedAtMs, nowMs) }
+
 /** Remembers the addresses most recently assigned to each Service, by namespace and name. Times are Unix milliseconds. */
 export class RetentionTable {
   readonly retentionMs: number
@@ -99,7 +105,7 @@ export class RetentionTable {
       if (isHeld || isDeepStrictEqual(base.get(key), record)) continue
       // Copy the Service's record from the ConfigMap into this table, and mark its addresses as released.
       // The Service may no longer exist, and a record expires only after its addresses are released.
-      this.#set(key, record && { ...record, releasedAtMs: Math.min(record.releasedAtMs ?? nowMs, nowMs) })
+      this.#set(key, record && asReleased(record, nowMs))
     }
   }
 
@@ -135,10 +141,10 @@ export class RetentionTable {
 
   /** Cancels the records of an address in one namespace. Those of other namespaces stay, or any tenant could erase them. */
   #forget(address: Ip, namespace: string): void {
-    for (const { service, releasedAtMs } of this.#byAddress.get(address) ?? []) {
+    for (const { service, releasedAtMs, isAwaited } of this.#byAddress.get(address) ?? []) {
       if (getNamespace(service) !== namespace) continue
       const addresses = this.#records.get(service)?.addresses.filter((ip) => ip !== address) ?? []
-      this.#set(service, addresses.length === 0 ? undefined : { addresses, releasedAtMs })
+      this.#set(service, addresses.length === 0 ? undefined : omitUndefined({ addresses, releasedAtMs, isAwaited }))
     }
   }
 
@@ -154,7 +160,8 @@ export class RetentionTable {
     if (previous?.releasedAtMs !== undefined) for (const address of previous.addresses) this.#index(address, key)
     if (record?.releasedAtMs === undefined) return
     const peak = countHeld(previous) > 0 ? usage.peak : undefined
-    const retention = omitUndefined<AddressRetention>({ service: key, releasedAtMs: record.releasedAtMs, peak })
+    const { releasedAtMs, isAwaited } = record
+    const retention = omitUndefined<AddressRetention>({ service: key, releasedAtMs, isAwaited, peak })
     for (const address of record.addresses) this.#index(address, key, retention)
   }
 

@@ -2,7 +2,7 @@ import { exportAddresses, importAddresses } from "../../admin/addresses.ts"
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
 import { readManifestSources } from "../../admin/manifests/sources.ts"
 import { exitCode } from "../../../common/exit-code.ts"
-import { print } from "../../../common/output.ts"
+import { print, printError } from "../../../common/output.ts"
 import { UserError } from "../../../common/user-error.ts"
 import { formatAddressRecords, parseAddressRecords } from "../../../config/address-records.ts"
 
@@ -33,9 +33,14 @@ export async function runImportCommand(options: AddressesOptions & { readonly fi
       `${name}:${invalidLines[0]}: Expected NAMESPACE/NAME ADDRESS[,ADDRESS] [TIME]. Nothing was imported.`,
     )
   if (records.size === 0) throw new UserError(`${name} contains no assignments.`)
-  const skipped = await withCluster(options, (cluster) =>
+  const { skipped, isRetentionKnown } = await withCluster(options, (cluster) =>
     importAddresses(cluster, options.troupeNamespace, records, Date.now()),
   )
   print([...skipped, `Imported ${records.size - skipped.length} of ${records.size} assignments.`].join("\n"))
+  if (!isRetentionKnown)
+    printError(
+      `Warning: no controller has saved its records in ${options.troupeNamespace} yet.\n` +
+        "If it runs with --address-retention=0, it erases these assignments.",
+    )
   return skipped.length === 0 ? exitCode.ok : exitCode.failed
 }

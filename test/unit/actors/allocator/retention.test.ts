@@ -146,13 +146,13 @@ test("a retained address is free again after the retention period, also across a
   t.is(await create("late"), "10.0.0.1")
 })
 
-test("retention 0 assigns the lowest free address and stores nothing", async (t) => {
+test("retention 0 assigns the lowest free address and stores no record", async (t) => {
   const { create, remove, advance, store } = await start(t, small, 0)
   for (const name of ["a", "b"]) await create(name)
   await remove("a", "b")
   t.is(await create("b"), "10.0.0.1")
   await advance(60_000)
-  t.is(store.stored, undefined)
+  t.deepEqual(store.stored?.data, { retention: "0s", assignments: "" })
 })
 
 test("a running controller merges edits, and rebuilds a deleted or damaged ConfigMap", async (t) => {
@@ -204,4 +204,14 @@ test("Services get back the addresses that they showed before the first pool exi
   pools(small)
   await advance(1_000)
   t.deepEqual(["web", "database"].map(addressOf), ["10.0.0.1", "10.0.0.3"])
+})
+
+test("a restored ConfigMap keeps the addresses of living Services before those of deleted ones, across a restart", async (t) => {
+  const { create, advance, restart, store, environment } = await start(t, small)
+  await advance(2_000)
+  const deletedAt = new Date(environment.clock.wallMs()).toISOString()
+  store.replace({ assignments: `ns/dns 10.0.0.1\nns/web 10.0.0.2\ntests/old 10.0.0.3 ${deletedAt}\n` })
+  await advance(2_000)
+  await restart()
+  t.deepEqual([await create("new"), await create("web"), await create("dns")], ["10.0.0.3", "10.0.0.2", "10.0.0.1"])
 })
