@@ -1,4 +1,4 @@
-import type { CancelFunction, HostNetworkConfigReader, NetworkResult, PacketSocket } from "../../common/host-network.ts"
+import type { CancelFunction, NetworkResult, PacketSocket } from "../../common/host-network.ts"
 import { getProbePort, probeAddresses } from "../../common/pass-table.ts"
 import type { DrainingAddress } from "../../decisions/draining/announcers.ts"
 import { probeIntervalMs, probeTimeoutMs, restIntervalMs } from "../../decisions/draining/probes.ts"
@@ -9,6 +9,7 @@ import { buildTcpFrame } from "../../protocols/tcp/packet.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import { DesiredStateReplica } from "../../supervision/desired-state.ts"
 import { healthTopic, type NodeHealth } from "../node-health/messages.ts"
+import { createClientTest } from "./clients.ts"
 import {
   announcersTopic,
   type AnnouncersUpdate,
@@ -205,24 +206,13 @@ function countConnections(state: DrainingState, { environment }: Context): Conne
   const { clock, host } = environment
   const fromMs = clock.monotonicMs()
   if (state.counted !== undefined && fromMs < state.counted.untilMs) return state.counted.reply
-  if (state.announcers.header === undefined || host === undefined) return { kind: "connections" }
-  const counts = state.tables.listKeepers().map(([, keeper]) => keeper.countConnections(createClientTest(host)))
+  const interfaces = environment.packets.interfaces("cached")
+  if (state.announcers.header === undefined || host === undefined || !interfaces.ok) return { kind: "connections" }
+
+  const isClient = createClientTest(host, interfaces.value)
+  const counts = state.tables.listKeepers().map(([, keeper]) => keeper.countConnections(isClient))
   const count = counts.reduce((sum, one) => (sum === undefined || one === undefined ? undefined : sum + one), 0)
   const reply: ConnectionCount = { kind: "connections", ...(count !== undefined && { count }) }
   state.counted = { reply, untilMs: fromMs + 10 * (clock.monotonicMs() - fromMs) }
   return reply
-}
-
-const maxLookups = 1_000
-
-/** This node's own Pods and programs do not count, because their connections end with it anyway. */
-function createClientTest(host: HostNetworkConfigReader): (source: string, interfaceIndex: number) => boolean {
-  const known = new Map<string, boolean>()
-  return (source, interfaceIndex) => {
-    if (!known.has(source) && known.size < maxLookups) {
-      const route = host.reach(source)
-      known.set(source, route.ok && route.value.interfaceIndex === interfaceIndex)
-    }
-    return known.get(source) ?? true
-  }
 }
