@@ -49,6 +49,13 @@ export const buildUnknownCheck = (
   advice?: ServiceCheck["advice"],
 ): ServiceCheck => omitUndefined({ ...target, result: "unknown", message, advice })
 
+/** Builds the result `unknown` for a test that could not run. `message` states why. */
+export const buildSkippedCheck = (
+  target: CheckSubject,
+  message: string,
+  advice?: ServiceCheck["advice"],
+): ServiceCheck => ({ ...buildUnknownCheck(target, message, advice), isSkipped: true })
+
 /** Builds a check that failed, with the finding that explains it. */
 export const buildFailedCheck = (target: CheckSubject, finding: DiagnosisFinding): ServiceCheck => ({
   ...target,
@@ -125,7 +132,7 @@ export function buildUnprobedCheck(
   target: CheckSubject,
 ): ServiceCheck {
   const answer = getProbeResult(input, probingNode, probeName)
-  return buildUnknownCheck(
+  return buildSkippedCheck(
     target,
     "observation" in answer
       ? `the ${probeName} probe on ${probingNode} returned an incomplete result`

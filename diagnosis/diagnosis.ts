@@ -91,6 +91,8 @@ export interface ServiceCheck extends CheckOutcome, CheckSubject {
   readonly advice?: Partial<Pick<Diagnosis, "candidates" | "fix" | "commands">>
   /** True if the result is `unknown` only because a node is no client. A client's connection settles it. */
   readonly needsClient?: boolean
+  /** True if the result is `unknown` because the test could not run. Its message says nothing about the Service. */
+  readonly isSkipped?: boolean
   /** True if the message stays as a warning once a connection has settled the check. */
   readonly isWarning?: boolean
   /** True if the result is `unknown` because the command's machine gets no answer, and may not be meant to get one. */

@@ -4,7 +4,7 @@ import type { DiagnosisFinding, ServiceCheck, CauseExplanation } from "../diagno
 import type { DiagnosisInput } from "../input.ts"
 import type { ObservedEndpoint } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
-import { buildFailedCheck, buildUnprobedCheck, buildPassedCheck, getObservation, buildUnknownCheck } from "../checks.ts"
+import { buildFailedCheck, buildUnprobedCheck, buildPassedCheck, getObservation, buildSkippedCheck } from "../checks.ts"
 import { isSameFamily } from "../subnets.ts"
 import {
   listServiceAddresses,
@@ -45,7 +45,7 @@ function checkNode(input: DiagnosisInput, node: string): ServiceCheck | readonly
 
   if (observation.omitted > 0)
     return [
-      buildUnknownCheck(
+      buildSkippedCheck(
         { node },
         `${pluralize(observation.omitted, "endpoint port")} went untested because the Service has too many endpoints`,
       ),

@@ -11,7 +11,7 @@ import {
   explainNoProber,
   buildPassedCheck,
   getObservation,
-  buildUnknownCheck,
+  buildSkippedCheck,
   buildUntestableCheck,
   buildClientOnlyCheck,
   toSomeNodes,
@@ -150,7 +150,9 @@ function requireTcpTest(input: DiagnosisInput, check: ServiceCheck, all: readonl
   const ports = input.service.ports.filter(
     (one) => one.protocol === "TCP" && (check.port === undefined || one.port === check.port),
   )
-  return ports.every(({ port }) => isTested(port)) ? check : buildClientOnlyCheck(input, rest, check.message)
+  return ports.every(({ port }) => isTested(port))
+    ? check
+    : { ...buildClientOnlyCheck(input, rest, check.message), isSkipped: true }
 }
 
 const describePath = ({ kind, name }: Path): string => `${kind === "router" ? "through" : "on"} ${name}`
@@ -162,7 +164,7 @@ function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: Servic
     return buildUntestableCheck(subject, ["sctp", name], `${protocol} is not probed`)
 
   const all = path.probes.filter((probe) => probe.protocol === protocol && probe.port === port)
-  if (all.length === 0) return buildUnknownCheck(subject, `${name} was not probed ${place}`)
+  if (all.length === 0) return buildSkippedCheck(subject, `${name} was not probed ${place}`)
 
   const reportUntestable = (reason: string) =>
     buildUntestableCheck(

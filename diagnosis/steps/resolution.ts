@@ -62,8 +62,8 @@ function checkLayer2(
   const subnetChecks = hasSubnet ? [] : checkForeignSubnet(input, address)
   if (resolutions.length === 0) {
     const why = hasMissingProbes ? "the other nodes' probes did not complete" : explainNoProber(input)
-    // The verdict names the first open check, and a wrong range says more than a test that could not run.
-    return [...subnetChecks, buildClientOnlyCheck(input, subject, `${protocol} to ${node} was not tested: ${why}`)]
+    const untested = buildClientOnlyCheck(input, subject, `${protocol} to ${node} was not tested: ${why}`)
+    return [...subnetChecks, { ...untested, isSkipped: true }]
   }
 
   // Group the ARP and NDP probes by network segment. If the address's subnet is unknown, assume that interfaces of the same name

@@ -2,7 +2,7 @@ import type { DiagnosisCause, ServiceCheck } from "../diagnosis.ts"
 import type { HealthFinding } from "../health-finding.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { ProbePlan } from "../plan.ts"
-import { buildFailedCheck, buildPassedCheck, buildUnknownCheck } from "../checks.ts"
+import { buildFailedCheck, buildPassedCheck, buildSkippedCheck, buildUnknownCheck } from "../checks.ts"
 import { describeUnreachable, formatList, listServiceAddresses, pluralize } from "../text.ts"
 
 /** Returns the finding that the part which the Service needs now is not installed. Another program may do that work. */
@@ -37,7 +37,7 @@ export function checkTroupe(input: DiagnosisInput, { announcers, leader }: Probe
   const faults = [...crashes, ...stale.map((report) => ({ ...buildUnknownCheck({}, report.message), report }))]
   if (faults.length > 0) return faults
 
-  if (runningSpeakers === undefined) return [buildUnknownCheck({}, "the speaker Pods cannot be listed")]
+  if (runningSpeakers === undefined) return [buildSkippedCheck({}, "the speaker Pods cannot be listed")]
   const controllers = { runs: "a controller", "does-not-run": "no controller", "not-known": "perhaps a controller" }
   return [buildPassedCheck({}, `running: ${pluralize(runningSpeakers, "speaker")} and ${controllers[controller]}`)]
 }

@@ -1203,6 +1203,20 @@ test("a session that is down does not explain why a layer 2 client behind a rout
   t.is(found.reason, "this machine gets no answer")
 })
 
+test("a test that could not run does not head the verdict, or hide the client's causes", (t) => {
+  const known = knownOf(layer2)
+  const network = segment()
+  const expected = diagnose(fromAfar(withClient(known, network, silent, [])))
+  const observations = network.kind === "probed" ? network.observations.filter(({ node }) => node === leader) : []
+  const alone = withClient({ ...known, speakers: [leader] }, { kind: "probed", observations }, silent, [])
+  const withoutHistory = withClient({ ...known, missingHistories: ["n1"] }, network, silent, [])
+  for (const input of [alone, withoutHistory]) {
+    const found = diagnose(fromAfar(input))
+    t.notRegex(found.line, /not tested|could not be read/)
+    t.deepEqual(found.candidates, expected.candidates)
+  }
+})
+
 test("a refusal that no node has seen does not show that the client comes by layer 2", (t) => {
   const known = knownOf([...routed, resource("L2Advertisement", "stale"), ...downSessions()])
   const outside = segment({ found: { isInSubnet: false }, interfaces: elsewhere, own: elsewhere })
