@@ -9,6 +9,7 @@ import { createObjectSet } from "../../../command/admin/manifests/objects.ts"
 import { createExplainer } from "../../../command/admin/planning/explain.ts"
 import { describeSpeaker } from "../../../command/admin/status/layer2.ts"
 import { redactObject } from "../../../command/cli/collect/redact.ts"
+import { SecretScrubber } from "../../../command/cli/collect/scrub.ts"
 import { decodeNodeMeta } from "../../../cluster/node-meta.ts"
 import type { JsonObject } from "../../../common/json.ts"
 import { ok, type Result } from "../../../common/result.ts"
@@ -268,6 +269,17 @@ const ofTenants: Record<string, Row> = {
     const object = service("web", { annotations: labels(n) }, {})
     return () => [findAnnotationWarnings(parseService(object)), redactObject(object, () => undefined)]
   },
+  "Services with a label named password, in an archive": (n) => {
+    const objects = Array.from({ length: n }, (_, i) => ({
+      kind: "Service",
+      metadata: { labels: { password: `aaaaaa-${i}` } },
+    }))
+    return () => {
+      const scrubber = new SecretScrubber()
+      for (const object of objects) redactObject(object, (secret) => scrubber.add(secret))
+      return scrubber.clean("a".repeat(n))
+    }
+  },
   "an EndpointSlice in an election": (n) => decide(service("web", {}, { externalTrafficPolicy: "Local" }), slice(n)),
   "an EndpointSlice that is written again": (n) => {
     const object = slice(n)
@@ -341,4 +353,20 @@ export const inputs: Readonly<Record<string, Row>> = {
   ...ofNodes,
   "a stored pool": (n) => () =>
     accepted(compileConfiguration({ ...nothing, pools: [poolNamed("a", { addresses: ranges(n / 50) })] })),
+}
+
+const fill = (unit: string) => unit.repeat(Math.ceil(20_000 / unit.length))
+const tabs = String.raw`\\\\t`.repeat(20)
+
+/** What a tenant can put into an annotation, or into a log, to make a pattern of `redactText` start again and again. */
+export const textsToRedact: Readonly<Record<string, string>> = {
+  "escaped tabs between passwords": fill(`${tabs}password`),
+  "escaped tabs around a key's type": fill(`${tabs}password${tabs}8`),
+  "escaped tabs": fill(tabs),
+  "long names of neighbors": fill(`${" ".repeat(20)}${"a".repeat(100)}${" ".repeat(20)}password 8 x`),
+  "spaces after an assignment": `password${fill(" ")}=${fill(" ")};`,
+  "backslashes in a quoted password": `password="${fill(`${"\\".repeat(201)}a`)}`,
+  "wrapped passwords without an end": fill(`password ${"\\n".repeat(15)} '${"\\n".repeat(500)}`),
+  "quoted lines without an end": fill(`'password ${"a".repeat(201)}`),
+  "URLs without a host": fill(`${"a.".repeat(10)}a://${"a".repeat(100)}:${":".repeat(201)}`),
 }
