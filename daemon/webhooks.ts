@@ -136,8 +136,7 @@ function createWebhookPort(
   const bodies = { limitBytes: reviewLimits.bodyBytes, budgetBytes: 2 * reviewLimits.bodyBytes, refuse }
   // An unfinished TLS handshake holds about 90 kB, which must fit beside a review in the smallest advised memory limit.
   // An API server opens a connection for each review in progress, so one address may need them all.
-  // A full port refuses new connections if the busiest address has no idle one. A Pod with two addresses can fill the
-  // queue from one, and hold as many idle connections from the other. The rest remains for the API server.
+  // A flood can fill the queue, and keep those connections busy. The rest leaves as many for the API server.
   const total = 2 * maxJobs + 30
   const connections = { total, perSource: total }
   const at = { host: "0.0.0.0", port: flags.number("webhook-port"), connections, bodies }

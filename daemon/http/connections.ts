@@ -39,7 +39,7 @@ export class ConnectionLimiter {
     const all = [...this.#open.values()]
     const ofSource = all.filter((other) => other.source === source)
     if (ofSource.length > this.#limits.perSource) return this.#evict(ofSource, connection, "connections-of-source")
-    if (all.length > this.#limits.total) this.#evict(selectBusiestSource(all), connection, "connections")
+    if (all.length > this.#limits.total) this.#evict(sortByBusiestSource(all), connection, "connections")
   }
 
   /** Marks the connection as busy, so that it is not closed to make room for others. The returned function removes the mark. */
@@ -67,10 +67,10 @@ export class ConnectionLimiter {
   }
 }
 
-/** Finds the source address with the most open connections, and returns those connections. */
-function selectBusiestSource(all: readonly Connection[]): readonly Connection[] {
+/** Puts the connections of the busiest address first. If none of them is idle, the next busiest address loses one. */
+function sortByBusiestSource(all: readonly Connection[]): readonly Connection[] {
   const bySource = Map.groupBy(all, ({ source }) => source)
-  return [...bySource.values()].reduce((largest, ofSource) => (ofSource.length > largest.length ? ofSource : largest))
+  return [...bySource.values()].sort((a, b) => b.length - a.length).flat()
 }
 
 type Endpoints = Pick<Socket, "remoteAddress" | "remotePort" | "localAddress">

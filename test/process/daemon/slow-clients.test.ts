@@ -103,3 +103,24 @@ test("a request is rejected on its headers before its body arrives", async (t) =
   t.is(await sendRequest(bodiless.port, { method: "POST" }, "x"), 413)
   t.is(await sendRequest(bodiless.port, { method: "POST" }), 200)
 })
+
+requires(linux).serial("a full port closes an idle connection, even if the busiest address has none", async (t) => {
+  const release = Promise.withResolvers<void>()
+  let waiting = 0
+  const served = await serveHttp({ host: "0.0.0.0", port: 0, connections: { total: 7, perSource: 7 } }, [
+    async ({ path }) => {
+      if (path !== "/slow") return textResponse("ok")
+      waiting++
+      return release.promise.then(() => textResponse("late"))
+    },
+  ])
+  if (!served.ok) throw new Error(served.error)
+  t.teardown(() => served.value.close())
+  t.teardown(() => release.resolve())
+
+  const { port } = served.value
+  await openIdleClients(t, port, 3, "GET /slow HTTP/1.1\r\nhost: x\r\n\r\n", "127.0.0.2")
+  await until(() => waiting === 3)
+  for (const source of ["127.0.0.3", "127.0.0.4"]) await openIdleClients(t, port, 2, "", source)
+  t.is(await sendRequest(port), 200)
+})
