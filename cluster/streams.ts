@@ -174,7 +174,9 @@ export class GossipStreams {
       stream.connection?.end()
     }
 
-    const target = omitUndefined<TcpTarget>({ ...to, timeoutMs: Math.max(1, timeoutMs), sourceAddress })
+    // In a dual-stack cluster, a peer may gossip in the other IP family. TCP alone then keeps it in the ring, as in MetalLB.
+    const source = sourceAddress?.includes(":") === to.address.includes(":") ? sourceAddress : undefined
+    const target = omitUndefined<TcpTarget>({ ...to, timeoutMs: Math.max(1, timeoutMs), sourceAddress: source })
     const connect = (attempt: 1 | 2): TcpConnection => {
       // Allow a reply as large as the largest supported member list. This is safe, because this node chose whom to connect to.
       const decoder = new StreamDecoder(this.#getSecurity(to.address), "reply", computeStreamLimits(maxRingSize))

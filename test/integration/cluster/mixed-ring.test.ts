@@ -313,6 +313,17 @@ requires(linux, goProgram, ipv6Loopback).serial("IPv6", async (t) => {
   t.deepEqual(warningsOf([them]), [])
 })
 
+requires(linux, goProgram, ipv6Loopback).serial("nodes of different IP families form one ring over TCP", async (t) => {
+  t.timeout(120_000)
+  const six = await startTroupe({ name: "ours-a", bindAddress: "::1", bindPort: 0, profile, secretKey: secret })
+  const four = await ours("ours-b", true)
+  const them = await theirs("real-a", true)
+  six.join(four)
+  four.join(them)
+  await agree([six, four, them])
+  t.pass()
+})
+
 live(
   "nodes with different keys reject each other and log the reason, and an unencrypted node is rejected too",
   async (t) => {
