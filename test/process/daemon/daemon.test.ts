@@ -118,9 +118,9 @@ for (const [what, args, message] of [
     /^troupe: unable to parse ml-bindport: "x" is not a port\n$/,
   ],
   [
-    "gossip on all addresses",
+    "gossip on all addresses without the node's own",
     ["speaker", ...quiet, "--node-name=a", "--ml-bindaddr=0.0.0.0", "--ml-labels=a=b"],
-    /^troupe: --ml-bindaddr 0\.0\.0\.0: other speakers cannot connect to it/,
+    /^troupe: --ml-bindaddr 0\.0\.0\.0 needs the node's IP address in --host/,
   ],
   [
     "the node's old IP address",

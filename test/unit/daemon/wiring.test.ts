@@ -149,6 +149,16 @@ const speaker: readonly Row[] = [
     withGossip,
   ],
   [
+    "--host=192.0.2.2",
+    all("192.0.2.2", `${gossip}.advertise.address`, "/capture.thread.config.gossip.address"),
+    [...withGossip, "--ml-bindaddr=0.0.0.0", "--host=192.0.2.1"],
+  ],
+  [
+    "--host=2001:db8::2",
+    { [`${gossip}.advertise.address`]: "2001:db8::2", [`${gossip}.bindAddress`]: "::" },
+    [...withGossip, "--ml-bindaddr=0.0.0.0", "--host=192.0.2.1"],
+  ],
+  [
     "--ml-bindport=7000",
     all(7000, `${gossip}.bindPort`, "/speaker.nodeWatch.gossipPort", "/capture.thread.config.gossip.port"),
     withGossip,
@@ -206,7 +216,7 @@ const speaker: readonly Row[] = [
 const required = ["--namespace=troupe", "--node-name=n1"]
 const daemons = [
   { role: "controller", flags: controllerFlags, rows: controller, ignored: ["webhook-http2"] },
-  { role: "speaker", flags: speakerFlags, rows: speaker, ignored: ["host"] },
+  { role: "speaker", flags: speakerFlags, rows: speaker, ignored: [] },
 ] as const
 
 for (const { role, flags, rows, ignored } of daemons) {
@@ -246,7 +256,7 @@ test.serial("the webhooks judge by the rules of the BGP backend in METALLB_BGP_T
     )
 })
 
-test.serial("the speaker ignores --host, as MetalLB does", async (t) => {
+test.serial("a speaker that gossips on one address ignores --host, as MetalLB does", async (t) => {
   const settings = await runDaemon("speaker", [...required, ...withGossip, "--host=192.0.2.99"])
   const text = inspect(settings, { depth: 6 })
   t.true(text.includes("192.0.2.1"))
