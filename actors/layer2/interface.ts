@@ -288,7 +288,7 @@ function updateWatch(state: InterfaceState, changed: readonly Ip[] | undefined, 
   const { desired, watch, watched, generation, config } = state
   if (watch === undefined || typeof desired?.watch !== "object") return
   const { link, arp, ndp, watch: livenessConfig } = desired
-  const { gossip: _gossip, watchesNodesOn: _on, eventsTo: _to, ...settings } = livenessConfig
+  const { gossip: _gossip, gossipAddress: _address, watchesNodesOn: _on, eventsTo: _to, ...settings } = livenessConfig
   const addresses = [...(changed ?? watched)].flatMap(
     (ip) => toRankedAddress(desired, livenessConfig, ip, config.table.get(ip)) ?? [],
   )

@@ -4,6 +4,7 @@ import type { ReachabilityResult } from "../../cluster/liveness/reachability.ts"
 import { type HeartbeatStatus, SegmentLiveness } from "../../cluster/liveness/segment.ts"
 import type {
   ElectionOverrides,
+  GossipLink,
   AddressClaim,
   AnnounceMode,
   SegmentConfig,
@@ -208,15 +209,19 @@ class LivenessState implements SegmentEnvironment {
   probePort(member: SegmentMember, local: Ip | undefined): void {
     const { name, address, port } = member
     const link = this.#current?.link.name ?? ""
-    if (this.#config.resources.flapping.has(link)) return
-    const isNeighbor = (ip: Ip) => this.#config.resources.isNeighbor(ip, link)
-    const isOnSegment = isNeighbor(address)
+    const { resources } = this.#config
+    if (resources.flapping.has(link)) return
+
+    // The peer has said that `local` is on this segment. Its subnet may be on another card, if this one is a spare.
+    const isDirect = local !== undefined && (isIpv6LinkLocal(local) || resources.findLinks(local).length > 0)
+    const isOnSegment = resources.findLinks(address).includes(link) || (isDirect && local === address)
     const report = (result: PortProbeResult) => {
       this.#runSupervised(() => this.#segment.onPortProbe(name, result))
       this.#schedule()
     }
     this.#connect({ address, port }, (isRefused) => report({ isOnSegment, port: "gossip", isRefused }))
-    if (isOnSegment || local === undefined || !(isIpv6LinkLocal(local) || isNeighbor(local))) return
+    if (isOnSegment || !isDirect) return
+
     const scoped = isIpv6LinkLocal(local) ? `${local}%${link}` : local
     this.#connect({ address: scoped, port }, (isRefused) => report({ isOnSegment: true, port: "nothing", isRefused }))
   }
@@ -277,6 +282,10 @@ class LivenessState implements SegmentEnvironment {
 
   isOnLink(ip: Ip, interfaceName = this.#current?.link.name ?? ""): boolean {
     return this.#config.resources.isOnLink(ip, interfaceName)
+  }
+
+  getGossipLink(): GossipLink | undefined {
+    return this.#config.resources.gossipLink
   }
 
   announce(ip: Ip, mode: AnnounceMode): void {

@@ -1,3 +1,4 @@
+import type { GossipLink } from "../../cluster/liveness/state.ts"
 import type { NetworkInterface } from "../../common/host-network.ts"
 import { RateWindow } from "../../common/rate-window.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
@@ -31,6 +32,8 @@ export class SharedLayer2Resources {
    * just flushed its neighbors, its request would be lost, and it would hold back the clients' packets for a second.
    */
   flapping: ReadonlySet<string> = new Set()
+  /** See `SegmentEnvironment.getGossipLink`. */
+  gossipLink: GossipLink | undefined
   /** True once the kernel has denied a packet socket, because the process lacks NET_RAW. */
   isDenied = false
   /** One callback per monitored interface. Each is called when any interface has seen an address's successor. */
@@ -61,6 +64,16 @@ export class SharedLayer2Resources {
     for (const mac of this.#ports.keys()) if (!macs.has(mac)) this.#ports.delete(mac)
   }
 
+  /** Updates `gossipLink` from all of the node's interfaces, including those that do not answer ARP or NDP. */
+  trackGossipLink(address: string, links: readonly NetworkInterface[]): void {
+    const owners = links.filter(({ addresses }) => addresses.some((each) => each.address === address))
+    // An address that disappears counts as down, because a network manager removes it from a link without a carrier.
+    const isUp = owners.some(({ up }) => up)
+    if (this.gossipLink === undefined) {
+      if (owners.length > 0) this.gossipLink = { isUp, sinceMs: -Infinity }
+    } else if (this.gossipLink.isUp !== isUp) this.gossipLink = { isUp, sinceMs: this.#clock.monotonicMs() }
+  }
+
   /**
    * Returns true if the address may be on this interface's link.
    * An address outside all of this node's subnets may be on any link.
@@ -70,10 +83,11 @@ export class SharedLayer2Resources {
     return matches.length === 0 || matches.some(({ name }) => name === interfaceName)
   }
 
-  /** Returns true if the address lies in a subnet of this interface and of no other. */
-  isNeighbor(ip: Ip, interfaceName: string): boolean {
+  /** Returns the interfaces that have the narrowest subnet of the address. They share a segment, as a cable and Wi-Fi do. */
+  findLinks(ip: Ip): readonly string[] {
     const matches = this.#subnets.filter(({ prefix }) => prefixContains(prefix, ip))
-    return matches.length > 0 && matches.every(({ name }) => name === interfaceName)
+    const longest = Math.max(...matches.map(({ prefix }) => prefix.length))
+    return matches.filter(({ prefix }) => prefix.length === longest).map(({ name }) => name)
   }
 
   /**

@@ -1,6 +1,6 @@
 // The states, events and effects of one address on one segment. `step.ts` draws the states, and has their rules.
 import type { Claim } from "../../protocols/heartbeat/message.ts"
-import type { AnnounceMode, LivenessEvent, RankedAddress, SegmentContext } from "./state.ts"
+import type { AnnounceMode, FailureCause, GossipLink, LivenessEvent, RankedAddress, SegmentContext } from "./state.ts"
 
 /** What this node does for one address. In `standby` it does nothing. In `ceased` it leaves it to a host outside the cluster. */
 export type AddressState = { readonly kind: "standby" | "ceased" } | StandingIn | Active | Handover | Yield
@@ -123,7 +123,8 @@ export type AddressEffect =
   | { readonly kind: "evaluate" }
   /** Publishes the overrides of the election, although the state alone does not show a change. */
   | { readonly kind: "publish" }
-  | { readonly kind: "took-over"; readonly from: string }
+  /** `cause` is set if the other node has told it. */
+  | { readonly kind: "took-over"; readonly from: string; readonly cause?: FailureCause }
   | { readonly kind: "report"; readonly event: LivenessEvent }
 
 /** What this node knows at the time of an event: its place in the election for the address, and the state of the segment. */
@@ -132,6 +133,7 @@ export interface AddressView
     Pick<SegmentContext, "config" | "members"> {
   readonly nowMs: number
   readonly wallMs: number
+  readonly gossipLink: GossipLink | undefined
   /** The speaker that has announced the address last. */
   readonly announcer: string | undefined
   /** This node asks the others before it announces anything. */

@@ -9,6 +9,7 @@ const causes: Readonly<Record<FailureCause, string>> = {
     "the speaker that announced the address has stopped answering heartbeat pings on the local network",
   "not-on-segment": "the speaker that announced the address has never answered a heartbeat ping on the local network",
   released: "the speaker that announced the address no longer answers ARP or NDP for it",
+  unplugged: "the node that announced the address has lost its link to the cluster's network",
 }
 
 /** Describes why a node lost an address, as a clause for Events and the history. */

@@ -1,12 +1,17 @@
 import { type Claim, type ClaimRank, claimRanks } from "../../protocols/heartbeat/message.ts"
-import { type AddressState, type AddressView, isActive } from "./address-state.ts"
+import { type Active, type AddressState, type AddressView, isActive } from "./address-state.ts"
+
+/** The ports of a switch that has restarted return one by one. The first node back waits this long for the others. */
+export const replugGraceMs = 10_000
+
+type Announces = Extract<Claim, { kind: "announces" }>
 
 /** The claim of a node that answers with its own MAC, and the node's name. */
 export type NamedClaim = Extract<Claim, { sinceMs: number }> & { readonly from: string }
 
 /** Returns what heartbeats tell the peer about an address. */
 export function getClaim(state: AddressState, peer: string, view: AddressView): Claim {
-  if (isActive(state)) return { kind: "announces", sinceMs: state.claimedMs, rank: getRank(peer, view) }
+  if (isActive(state)) return getActiveClaim(state, peer, view)
   switch (state.kind) {
     case "handing-over":
       return { kind: "hands-over", sinceMs: state.claimedMs }
@@ -29,7 +34,16 @@ export function getClaim(state: AddressState, peer: string, view: AddressView): 
   }
 }
 
-export function getRank(peer: string, { ahead, config }: AddressView): ClaimRank {
+export function getActiveClaim({ claimedMs }: Active, peer: string, view: AddressView): Announces {
+  const claim = { kind: "announces", sinceMs: claimedMs, rank: getRank(peer, view) } as const
+  return isUnplugged(view) ? { ...claim, isUnplugged: true } : claim
+}
+
+/** Such a node cannot reach the Pods on other nodes, although a second card may still reach the clients. */
+const isUnplugged = ({ gossipLink, config, nowMs }: AddressView): boolean =>
+  gossipLink?.isUp === false && nowMs - gossipLink.sinceMs >= config.detectionMs
+
+function getRank(peer: string, { ahead, config }: AddressView): ClaimRank {
   if (ahead.includes(peer)) return "ranks-below-peer"
   return config.isStale === true ? "may-rank-above-peer" : "ranks-above-peer"
 }
@@ -38,7 +52,19 @@ export function getRank(peer: string, { ahead, config }: AddressView): ClaimRank
 export const mayHaveClients = ({ kind }: Claim): boolean =>
   kind === "announces" || kind === "hands-over" || kind === "stopped"
 
-const getStrength = (claim: NamedClaim): number => (claim.kind === "announces" ? claimRanks.indexOf(claim.rank) : -1)
+/** Every claim of an unplugged node is weaker than those of the others. If all nodes are unplugged, their ranks still decide. */
+export function getStrength(claim: Claim): number {
+  if (claim.kind !== "announces") return -1
+  return claimRanks.indexOf(claim.rank) + (claim.isUnplugged ? 0 : claimRanks.length)
+}
+
+/** Returns true if this node should stop waiting for a holder that would never stop by itself. It then wins the contest. */
+export function mayDisplace(holder: string, claim: Announces, view: AddressView): boolean {
+  const { isUp = true, sinceMs = -Infinity } = view.gossipLink ?? {}
+  if (claim.isUnplugged) return isUp && view.nowMs - sinceMs >= replugGraceMs
+  // A holder that has lost the API server may have lost its Pod too.
+  return !isUnplugged(view) && claim.rank === "may-rank-above-peer" && getRank(holder, view) === "ranks-above-peer"
+}
 
 /**
  * Returns true if `ours` keeps the address against `theirs`. Both nodes compare the same two claims, as in VRRP

@@ -32,12 +32,13 @@ const fields = {
   from: 1,
   to: 2,
   suspect: 3,
-  /** The code has the rank in its high four bits, and the kind in the low ones. The value is the time, if any, and the address. */
+  /** The code has `unpluggedBit`, three bits of rank and four of kind. The value is the time, if any, and the address. */
   claim: 4,
   sample: 5,
   message: 6,
   machine: 7,
 } as const
+const unpluggedBit = 0x80
 /** Each field of a heartbeat frame starts with three bytes: its type, a type-specific code, and its value's length. */
 const fieldHeaderBytes = 3
 /** The size of the fixed-length part of a heartbeat: `isReplaced` (1 byte), the session ID (4) and the send time (8). */
@@ -145,7 +146,8 @@ export function encodeHeartbeats(
 }
 
 function encodeClaim(claim: HeartbeatClaim): [code: number, value: Uint8Array] {
-  const code = (claim.kind === "announces" ? claimRanks.indexOf(claim.rank) << 4 : 0) | claimKinds.indexOf(claim.kind)
+  let code = claimKinds.indexOf(claim.kind)
+  if (claim.kind === "announces") code |= (claimRanks.indexOf(claim.rank) << 4) | (claim.isUnplugged ? unpluggedBit : 0)
   if (!("sinceMs" in claim)) return [code, ipToBytes(claim.ip)]
   const time = Buffer.allocUnsafe(claimTimeBytes)
   time.writeIntBE(claim.sinceMs, 0, claimTimeBytes)
@@ -227,11 +229,13 @@ function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> 
 }
 
 function decodeClaim(code: number, value: Buffer): HeartbeatClaim | undefined {
-  const [rank, kind] = [claimRanks[code >> 4], claimKinds[code & 15]]
+  const rank = claimRanks[(code >> 4) & 7]
+  const kind = claimKinds[code & 15]
   const hasTime = kind === "hands-over" || kind === "announces"
   const ip = ipFromBytes(value.subarray(hasTime ? claimTimeBytes : 0))
   if (rank === undefined || kind === undefined || ip === undefined) return undefined
   if (!hasTime) return { ip, kind }
   const sinceMs = value.readIntBE(0, claimTimeBytes)
-  return kind === "announces" ? { ip, kind, sinceMs, rank } : { ip, kind, sinceMs }
+  if (kind === "hands-over") return { ip, kind, sinceMs }
+  return (code & unpluggedBit) === 0 ? { ip, kind, sinceMs, rank } : { ip, kind, sinceMs, rank, isUnplugged: true }
 }

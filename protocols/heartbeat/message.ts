@@ -56,6 +56,7 @@ export type Claim =
   | { readonly kind: "stopped" }
   /** It answers until a successor does. */
   | { readonly kind: "hands-over"; readonly sinceMs: number }
-  | { readonly kind: "announces"; readonly sinceMs: number; readonly rank: ClaimRank }
+  /** It answers with its own MAC. With `isUnplugged`, the link of its gossip address is down. */
+  | { readonly kind: "announces"; readonly sinceMs: number; readonly rank: ClaimRank; readonly isUnplugged?: true }
 
 export type HeartbeatClaim = Claim & { readonly ip: Ip }

@@ -5,6 +5,7 @@ import { pollUntil } from "../../../command/lab/wait.ts"
 import { runShellOnHost } from "../../dev-cluster/stacked.ts"
 import { buildDemoDeployment } from "../../dev-cluster/troupe.ts"
 import { readBlocks } from "../../support/docs.ts"
+import { holdConnections } from "./client.ts"
 import type { Reader } from "./reader.ts"
 
 export async function checkSecondNetwork({ cluster, directory, type, succeeds, checkOthers }: Reader): Promise<void> {
@@ -21,19 +22,47 @@ export async function checkSecondNetwork({ cluster, directory, type, succeeds, c
   const expectSilence = async (when: string) => assert.ok(!(await succeeds(client, curl)), `an answer ${when}`)
   const patch = (object: string, spec: object) =>
     type(`kubectl patch ${object} --type=merge -p '${JSON.stringify({ spec })}'`)
+  async function expectAnnouncer(name: string): Promise<void> {
+    const mac = (await cluster.inNode(name, "ip", ["-br", "link", "show", "eth1"])).out.match(/(\w\w:){5}\w\w/)?.[0]
+    const resolve = `arping -c 1 -I eth1 10.20.0.240 | grep ${mac} && ip neighbor flush dev eth1`
+    await pollUntil(`waiting for ${name} to announce`, 90_000, () => succeeds(router, resolve), 500)
+  }
   /** The only Pod is on one node, so the other node forwards through the tunnel. */
   async function expectAnswers(when: string): Promise<void> {
     for (const { name } of nodes) {
       await patch("-n metallb-system l2advertisement/dmz", {
         nodeSelectors: [{ matchLabels: { "kubernetes.io/hostname": name } }],
       })
-      const mac = (await cluster.inNode(name, "ip", ["-br", "link", "show", "eth1"])).out.match(/(\w\w:){5}\w\w/)?.[0]
-      const resolve = `arping -c 1 -I eth1 10.20.0.240 | grep ${mac} && ip neighbor flush dev eth1`
-      await pollUntil(`waiting for ${name} to announce`, 60_000, () => succeeds(router, resolve), 500)
+      await expectAnnouncer(name)
       await expectAnswer(`through ${name} ${when}`)
     }
     await patch("-n metallb-system l2advertisement/dmz", { nodeSelectors: null })
     await checkOthers()
+  }
+
+  /** The node without the Pod announces, and loses the cable of `eth0`: first for a moment, and then until it is replaced. */
+  async function pullCable(): Promise<void> {
+    const podNode = await type("kubectl get pods -l app=shop -o jsonpath={.items[0].spec.nodeName}")
+    const name = nodes.find((node) => node.name !== podNode)?.name ?? ""
+    const preference = { matchLabels: { "kubernetes.io/hostname": name } }
+    await patch("-n metallb-system l2advertisement/dmz", { preferredNodeSelectors: [{ weight: 1, preference }] })
+    await expectAnnouncer(name)
+    await expectAnswer("before the cable is pulled")
+
+    const cable = (state: string) => `ip link set ${name} ${state}`
+    const flap = () => runShellOnHost(cluster.layout.switch, `${cable("down")}; sleep 0.5; ${cable("up")}; sleep 10`)
+    const [held] = await holdConnections(cluster, "a loose cable", ["10.20.0.240"], flap)
+    assert.equal(held?.broken, 0)
+
+    await runShellOnHost(cluster.layout.switch, cable("down"))
+    const pulledMs = performance.now()
+    await expectAnnouncer(podNode)
+    console.log(`${podNode} answers ${Math.round(performance.now() - pulledMs)} ms after the cable was pulled`)
+    await expectAnswer("while the cable is out")
+    await runShellOnHost(cluster.layout.switch, cable("up"))
+    await expectAnnouncer(name)
+    await expectAnswer("after the cable has returned")
+    await patch("-n metallb-system l2advertisement/dmz", { preferredNodeSelectors: null })
   }
 
   await runShellOnHost(router, "ip link add eth1 up type bridge && ip address add 10.20.0.1/24 dev eth1")
@@ -52,6 +81,7 @@ export async function checkSecondNetwork({ cluster, directory, type, succeeds, c
   await runShellOnHost(router, curl)
   await type(`kubectl exec deployment/hello -- /bin/node -e 'fetch("http://10.20.0.240/").then(() => process.exit())'`)
   await type("troupe diagnose shop --wait --timeout 60s")
+  await pullCable()
 
   await runOnNodes("sysctl -w net.ipv4.conf.eth1.rp_filter=1")
   await expectSilence("without step 2")

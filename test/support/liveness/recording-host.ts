@@ -30,6 +30,7 @@ export class RecordingHost implements SegmentEnvironment {
   report = (event: LivenessEvent) => void this.events.push(event)
   reserveCheckMs = () => Infinity
   isOnLink = () => true
+  getGossipLink = () => undefined
   receivedMs = () => -Infinity
   testLink(): void {}
   send(): void {}

@@ -23,6 +23,7 @@ const ack: Heartbeat = {
   suspects: [{ name: "charlie" }, { name: "delta", isConfirmed: true }],
   addresses: [
     { ip: ip("192.0.2.1"), kind: "announces", rank: "ranks-above-peer", sinceMs: 1_800_000_000_123 },
+    { ip: ip("192.0.2.3"), kind: "announces", rank: "ranks-below-peer", sinceMs: 1, isUnplugged: true },
     { ip: ip("2001:db8::2"), kind: "hands-over", sinceMs: 0 },
     { ip: ip("192.0.2.2"), kind: "none" },
   ],
