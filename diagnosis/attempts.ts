@@ -4,13 +4,17 @@ const maxAttempts = 3
 
 /** Returns true if the diagnosis need not be repeated, for example because it passed, or failed twice in the same way. */
 export function isDiagnosisConclusive(attempts: readonly Diagnosis[]): boolean {
-  const [last, previous] = [attempts.at(-1), attempts.at(-2)]
+  const last = attempts.at(-1)
   if (last?.state === "unmanaged" || attempts.length >= maxAttempts) return true
-  // All connections of one attempt can miss a broken path by chance.
+
+  // One pass is enough, unless a node has served only some connections. All connections of this attempt may then have
+  // missed the broken path by chance.
   if (last?.state === "works") return !attempts.some(({ unsteady }) => unsteady)
+
+  // Any other verdict counts once two attempts in a row agree on the result of each step.
   const formatOutcome = (attempt: Diagnosis | undefined) =>
     `${attempt?.state} ${attempt?.steps.map(({ result }) => result).join()}`
-  return formatOutcome(last) === formatOutcome(previous)
+  return formatOutcome(last) === formatOutcome(attempts.at(-2))
 }
 
 /**
@@ -19,14 +23,15 @@ export function isDiagnosisConclusive(attempts: readonly Diagnosis[]): boolean {
  */
 export function combineAttempts(earlier: Diagnosis, later: Diagnosis): Diagnosis {
   const failure = earlier.checks.find(({ result }) => result === "failed")
-  // A pass is only repeated after a failure, and it carries the warning about that.
+  // Without an earlier failure, the later attempt counts. The exception is a second pass: `earlier` may be a merged result,
+  // whose warning about a failure before it would get lost.
   if (failure === undefined) return earlier.state === "works" && later.state === "works" ? earlier : later
 
+  // The failure stands unless the later attempt has really repeated its check. That check may have got no answer, for example
+  // because the probed host limits its ICMP errors, or the whole attempt may have been skipped.
   const repeated = later.checks.filter((check) =>
     (["step", "address", "protocol", "port", "node"] as const).every((field) => check[field] === failure[field]),
   )
-  // Detect a check that failed in the first diagnosis attempt and was inconclusive in the retry.
-  // Such a check still counts as failed: the probed host may have rate-limited its ICMP errors during the retry.
   const isUnconfirmed =
     repeated.some(({ result }) => result === "unknown") && !repeated.some(({ result }) => result === "failed")
   if (isUnconfirmed || later.skippedReason !== undefined) return earlier

@@ -1,3 +1,17 @@
+/*
+ * When this speaker probes another node, from left to right. D is the detection time.
+ *
+ *               a probe or the                D has             D + 4 s             D + 60 s
+ *               heartbeats fail               passed            (`newSilence`)      (`longSilentMs`)
+ *   ──────────────────┬─────────────────────────┬───────────────────┬───────────────────┬───────────────────►
+ *   routine rounds    │ thorough rounds: one at once, then after    │ after pauses      │ after pauses
+ *                     │ pauses of 100 ms                            │ of 1 s            │ of 15 s
+ *                                               └ From here on, each round is reported to the controller.
+ *
+ * Routine rounds probe the next three nodes: after 750 ms, or after 5 s if the node answers heartbeats. Once a minute, they
+ * probe up to 32 nodes, as each thorough round does. A round lasts up to 250 ms, and a thorough one repeats its probes after
+ * 110 ms. A round that ends more than 100 ms late proves no silence. An answer leads back to the routine rounds.
+ */
 import type { MonitoredNodes } from "../liveness/state.ts"
 
 /** A speaker's schedule for the probes that check whether other nodes are alive. `actors/node-watch/` sends the probes. */

@@ -62,12 +62,20 @@ async function createServer(tls: ServerTls | undefined, listener: http.RequestLi
   return https.createServer({ ...timeouts, keepAliveTimeout: keepAliveTimeoutMs, ...toSecureOptions(tls) }, listener)
 }
 
-/** Makes each connection wait for the certificate. Node's `SNICallback` cannot, because it skips clients that use an address. */
+/**
+ * Makes each connection wait for the certificate. Node's `SNICallback` cannot, because it skips clients that use an address.
+ *
+ * Node has no other hook before a handshake. Its TLS server starts the handshake in its own listener for `connection`, so this
+ * function removes that listener, and calls it once the certificate is there. If a version of Node starts the handshake in
+ * another way, `test/process/daemon/metrics-certificate.test.ts` fails.
+ */
 function delayHandshakes(server: TlsServer, { settings, pair: getPair }: ServerTls): void {
   if (typeof getPair !== "function") return
   const handshakes = server.listeners("connection")
   let used: KeyPair | undefined
+
   const accept = async (socket: Socket) => {
+    // Until the handshake begins, nobody else handles the socket's errors, and a reset would end the process.
     socket.on("error", () => undefined)
     const pair = await getPair()
     if (pair === undefined || socket.destroyed) return void socket.destroy()
@@ -75,6 +83,7 @@ function delayHandshakes(server: TlsServer, { settings, pair: getPair }: ServerT
     used = pair
     for (const handshake of handshakes) handshake.call(server, socket)
   }
+
   server.removeAllListeners("connection").on("connection", (socket: Socket) => void accept(socket))
 }
 

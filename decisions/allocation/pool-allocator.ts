@@ -53,16 +53,25 @@ interface Block extends AddressRange {
 /** Tracks and assigns the addresses of one pool. */
 export class PoolAllocator {
   readonly pool: Pool
-  readonly #available: Record<IpFamily, bigint>
-  readonly #reservations = new TombstoneMap<Ip, Reservation>()
-  /** The number of retained addresses by namespace. */
-  readonly #retained = new Map<string, number>()
-  readonly #blocks: readonly Block[]
-  readonly #used = new TombstoneMap<Ip, AddressUsers>()
+
+  // These two maps are the pool's state. The fields below them are indexes, which must always agree with them.
+  /** Only `#record` and `release` change it. */
   readonly #assignments = new TombstoneMap<ServiceKey, Assignment>()
-  /** The assigned addresses that more Services can share, indexed by `allow-shared-ip` value and Pod selector. */
+  /** Only `reserve` changes it. No entry is empty. */
+  readonly #reservations = new TombstoneMap<Ip, Reservation>()
+
+  /** `#assignments` by address. An address has an entry exactly while a Service has it. */
+  readonly #used = new TombstoneMap<Ip, AddressUsers>()
+  /** The addresses of `#used` that can be shared, by the `allow-shared-ip` value and Pod selector of their entry. No set is empty. */
   readonly #shared = new TombstoneMap<string, Set<Ip>>()
+  /** By namespace, the number of addresses in `#reservations` that are retained for one of its Services. No count is 0. */
+  readonly #retained = new Map<string, number>()
+  /** The assignable ranges. An address is free there unless it is in `#used` or reserved, which `#updateFreeSpace` keeps true. */
+  readonly #blocks: readonly Block[]
+  /** The number of addresses in `#used`. */
   readonly #assigned = { ipv4: 0n, ipv6: 0n }
+  /** The number of addresses in `#blocks` that are not in `#used`. A reserved address counts as available. */
+  readonly #available: Record<IpFamily, bigint>
 
   constructor(pool: Pool) {
     this.pool = pool

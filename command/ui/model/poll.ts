@@ -33,17 +33,13 @@ export async function pollHealth(
 ): Promise<void> {
   let findings: PolledHealth["findings"] = []
   for (let round = 0; !signal.aborted; round++) {
-    const { daemons } = await findDaemons().catch((thrown: unknown): FoundDaemons => {
-      if (thrown instanceof UserError) return { daemons: [], missing: [] }
-      throw thrown
-    })
-    const { speaker: speakers = [], controller = [] } = Object.groupBy(
-      daemons,
-      ({ component }) => component ?? "speaker",
-    )
+    const { speaker: speakers = [], controller = [] } = await groupDaemons(findDaemons)
 
-    const isWebhookDue: boolean = round % webhookRounds === 0 || findings.some(({ result }) => result !== "forbidden")
-    findings = isWebhookDue ? await checkWebhook(cluster, installNamespace) : findings
+    // A webhook that has failed is tested in each round, so that its recovery shows soon. "Forbidden" is no such failure:
+    // the user lacks the permission for the test, and each try would add a refusal to the audit log.
+    const hasFailed = findings.some(({ result }) => result !== "forbidden")
+    if (hasFailed || round % webhookRounds === 0) findings = await checkWebhook(cluster, installNamespace)
+
     const [{ answers, silent, isForbidden }, { responses }, workloads, refusals, metallbReports] = await Promise.all([
       readSpeakerStatuses(speakers),
       fetchHistories(controller, { subjects: [], sinceMs: Date.now() }),
@@ -53,8 +49,10 @@ export async function pollHealth(
     ])
 
     const polled = { statuses: answers.map(({ status }) => status), silent, isForbidden }
+    // If no daemon answers at all, the fault may be this connection's, so nothing is known about the controller.
     const hasController = responses.length + answers.length > 0 ? responses.length > 0 : undefined
     const histories = responses.map(({ history }) => history)
+
     if (!signal.aborted)
       onResult(
         omitUndefined({
@@ -71,4 +69,13 @@ export async function pollHealth(
     const waitMs = Math.max(minIntervalMs, speakers.length * perSpeakerMs)
     await setTimeout(waitMs, undefined, { signal }).catch(() => undefined)
   }
+}
+
+/** Returns the daemons by component. If none can be found, the round goes on without them. */
+async function groupDaemons(findDaemons: () => Promise<FoundDaemons>) {
+  const { daemons } = await findDaemons().catch((thrown: unknown): FoundDaemons => {
+    if (thrown instanceof UserError) return { daemons: [], missing: [] }
+    throw thrown
+  })
+  return Object.groupBy(daemons, ({ component }) => component ?? "speaker")
 }
