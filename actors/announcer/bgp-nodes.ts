@@ -5,7 +5,6 @@ import { coversIp, coversService, listBlocking } from "../../decisions/announcem
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import {
   hasLocalTrafficPolicy,
-  isEndpointReady,
   listEndpointNodes,
   listServingEndpoints,
 } from "../../decisions/announcement/endpoints.ts"
@@ -55,9 +54,7 @@ export function createBgpNodeCounter(clusterState: ClusterView): BgpNodeCounter 
     cache.set(key, announcing)
 
     if (!hasLocalTrafficPolicy(service)) return announcing.size
-    const ready = !view.isMixedRing
-      ? listEndpointNodes(listServingEndpoints(endpoints).filter(isEndpointReady)).intersection(announcing).size
-      : 0
-    return ready > 0 ? ready : listEndpointNodes(listServingEndpoints(endpoints)).intersection(announcing).size
+    const local = [...listEndpointNodes(listServingEndpoints(endpoints)), ...(endpoints?.waitingNodes ?? [])]
+    return announcing.intersection(new Set(local)).size
   }
 }

@@ -1,12 +1,18 @@
 import { lowerBound, setOrDelete } from "../../common/collections.ts"
 import type { RouteGroup } from "./messages.ts"
-import { type AdvertisedRoute, compareCommunities, coversPeer } from "../../decisions/announcement/route.ts"
+import {
+  type AdvertisedRoute,
+  compareCommunities,
+  coversPeer,
+  gracefulShutdown,
+  isLastResortRoute,
+} from "../../decisions/announcement/route.ts"
 
 type Attributes = Omit<RouteGroup, "prefixes">
 
 /**
- * Groups a peer's routes by path attributes, in a deterministic order. Routes for the same prefix are merged into one, which has
- * all their communities, the first LOCAL_PREF, the lowest MED and the fewest AS path prepends.
+ * Groups a peer's routes by path attributes, in a deterministic order. Routes for the same prefix are merged into one
+ * (`mergeAttributes`).
  */
 export function groupPeerRoutes(peer: string, advertised: Iterable<AdvertisedRoute>): readonly RouteGroup[] {
   const byPrefix = new Map<string, Attributes>()
@@ -67,18 +73,29 @@ const buildAttributes = (
 
 /**
  * Merges the path attributes of two routes to one prefix. The result has the lower MED, the lower AS path prepend count, the
- * communities of both routes, and the LOCAL_PREF of `first`.
+ * communities of both routes, and the first LOCAL_PREF that is set. It has the lowest preference only if both routes have it,
+ * because another Service may need an aggregate or a shared address on this node.
  */
 function mergeAttributes(first: Attributes, second: Attributes): Attributes {
+  if (isLastResortRoute(first) && !isLastResortRoute(second)) return mergeAttributes(dropPreference(first), second)
+  if (isLastResortRoute(second) && !isLastResortRoute(first)) return mergeAttributes(first, dropPreference(second))
+
+  const localPref = first.localPref || second.localPref
   const med = pickLowest(first.med, second.med)
   const prepend = pickLowest(first.prepend, second.prepend)
   const hasAllCommunities = second.communities.every((community) => first.communities.includes(community))
-  if (hasAllCommunities && med === first.med && prepend === first.prepend) return first
+  if (hasAllCommunities && localPref === first.localPref && med === first.med && prepend === first.prepend) return first
   const communities = hasAllCommunities
     ? first.communities
     : [...new Set([...first.communities, ...second.communities])].sort(compareCommunities)
-  return buildAttributes(first.localPref, communities, med, prepend)
+  return buildAttributes(localPref, communities, med, prepend)
 }
+
+/** Keeps only the communities of the BGPAdvertisement, on which the router's filters may depend. */
+const dropPreference = ({ communities }: Attributes): Attributes => ({
+  localPref: 0,
+  communities: communities.filter((community) => community !== gracefulShutdown),
+})
 
 const pickLowest = (a: number | undefined, b: number | undefined): number | undefined =>
   a === undefined || b === undefined ? (a ?? b) : Math.min(a, b)

@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { EndpointSliceEntry, ServiceEndpoints, ParsedService } from "../../config/objects.ts"
+import type { ServiceEndpoints, ParsedService } from "../../config/objects.ts"
 import { selectorsAllow } from "../../config/selector.ts"
 import type { BGPAdvertisement, Pool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
@@ -36,7 +36,8 @@ export type BgpReason =
     }
   | { readonly rule: "node-ineligible"; readonly reason: IneligibleReason }
   | { readonly rule: "no-local-endpoints" }
-  | { readonly rule: "only-terminating-endpoints"; readonly readyOn: string }
+  | { readonly rule: "only-terminating-endpoints" }
+  | { readonly rule: "only-new-endpoints" }
   | { readonly rule: "no-endpoints" }
   | { readonly rule: "last-resort"; readonly reason: LastResortReason }
   | { readonly rule: "advertised"; readonly advertisement: string; readonly prefixes: readonly string[] }
@@ -90,50 +91,30 @@ export function decideBgp(
 
   // As in MetalLB, an endpoint without an IP address does not count for BGP, although it counts for layer 2.
   const serving = listServingEndpoints(endpoints).filter(({ addresses }) => addresses.length > 0)
-  if (hasLocalTrafficPolicy(service) && !listEndpointNodes(serving).has(me)) {
+  const isWaiting = endpoints?.waitingNodes?.includes(me) === true
+  if (hasLocalTrafficPolicy(service) && !listEndpointNodes(serving).has(me) && !isWaiting) {
     return withhold("noLocalEndpoints", { rule: "no-local-endpoints" })
   }
   if (serving.length === 0) return withhold("noEndpoints", { rule: "no-endpoints" })
-  // A node with only terminating endpoints keeps advertising, as in MetalLB, unless another node can take the traffic.
-  const readyOn = hasLocalTrafficPolicy(service) ? findReplacementNode(serving, advertisements, view) : undefined
-  if (readyOn !== undefined) return withhold("noLocalEndpoints", { rule: "only-terminating-endpoints", readyOn })
 
   const invalid = covering.filter((one) => one.isInvalid && coversService(one, service))
   const { routes, reasons } = buildRoutes(ips, advertisements, invalid, view)
   if (routes.length === 0) return { decision: { kind: "withhold", reason: "invalidAdvertisement" }, reasons }
 
+  const yielding: BgpReason[] = []
+  if (hasLocalTrafficPolicy(service) && !listEndpointNodes(serving.filter(isEndpointReady)).has(me))
+    yielding.push({ rule: isWaiting ? "only-new-endpoints" : "only-terminating-endpoints" })
   const lastResort = findLastResort(view, me)
   // A hold-down is about the layer 2 heartbeats. Rerouting for it would reset connections whose BGP path never failed.
-  if (lastResort === undefined || lastResort === "hold-down") return { decision: { kind: "announce", routes }, reasons }
+  if (lastResort !== undefined && lastResort !== "hold-down") yielding.push({ rule: "last-resort", reason: lastResort })
+  if (yielding.length === 0) return { decision: { kind: "announce", routes }, reasons }
+
+  // The routes stay, because only the router knows whether another node has a route.
   const longestPrepend = Math.max(...pool.bgpAdvertisements.map(({ prepend = 0 }) => prepend))
-  // The routes stay, because only the router knows whether another node has a session.
   return {
     decision: { kind: "announce", routes: routes.map((route) => toLastResortRoute(route, longestPrepend)) },
-    reasons: [...reasons, { rule: "last-resort", reason: lastResort }],
+    reasons: [...reasons, ...yielding],
   }
-}
-
-/**
- * If all of this node's endpoints are terminating, returns another node that advertises the Service and has a ready
- * endpoint.
- */
-function findReplacementNode(
-  serving: readonly EndpointSliceEntry[],
-  advertisements: readonly BGPAdvertisement[],
-  view: ClusterView,
-): string | undefined {
-  const { nodeName, speakers, nodes, nodesWithoutPeer } = view
-  const ready = listEndpointNodes(serving.filter(isEndpointReady))
-  if (ready.has(nodeName) || view.isMixedRing || speakers === "unknown") return undefined
-  return [...ready]
-    .sort()
-    .find(
-      (node) =>
-        (speakers === "off" ? nodes : speakers).has(node) &&
-        nodesWithoutPeer?.has(node) !== true &&
-        findIneligibleReason(view, node) === undefined &&
-        advertisements.every((advertisement) => advertisement.nodes.has(node)),
-    )
 }
 
 function withhold(reason: WithdrawalReason, cause: BgpReason): Verdict<BgpDecision, BgpReason> {
@@ -249,7 +230,9 @@ export function describeBgpReason(reason: BgpReason): string {
     case "no-local-endpoints":
       return "externalTrafficPolicy is Local and this node has no ready endpoint"
     case "only-terminating-endpoints":
-      return `externalTrafficPolicy is Local and all endpoints on this node are terminating. ${reason.readyOn} is preferred because it has a ready endpoint`
+      return "with the lowest preference, because externalTrafficPolicy is Local and all endpoints on this node are terminating"
+    case "only-new-endpoints":
+      return "with the lowest preference, because kube-proxy may not know this node's first endpoint yet"
     case "no-endpoints":
       return "the Service has no ready endpoint"
     case "last-resort":

@@ -39,6 +39,10 @@ export const toLastResortRoute = (route: AdvertisedRoute, longestPrepend: number
 export const hasLowestLocalPref = (route: Pick<AdvertisedRoute, "localPref" | "communities">): boolean =>
   route.localPref === 0 && route.communities.includes(gracefulShutdown)
 
+/** Returns true for a result of `toLastResortRoute`. The community alone does not tell, because a BGPAdvertisement can set it. */
+export const isLastResortRoute = (route: Pick<AdvertisedRoute, "localPref" | "communities" | "med">): boolean =>
+  hasLowestLocalPref(route) && route.med === worstMed
+
 /** Compares two communities, such as `65000:1`, numerically and field by field. */
 export function compareCommunities(a: string, b: string): number {
   const [left, right] = [a.split(":").map(Number), b.split(":").map(Number)]

@@ -68,8 +68,7 @@ export function isAffected(
   if (
     service !== undefined &&
     hasLocalTrafficPolicy(service) &&
-    // Other nodes' endpoints matter for BGP: a node with only terminating endpoints withdraws its routes
-    // once another node can take the traffic.
+    // The reports and connection draining count the other nodes that advertise the Service by BGP.
     endpoints?.endpoints.some(({ nodeName = "" }) => nodes.includes(nodeName))
   )
     return true

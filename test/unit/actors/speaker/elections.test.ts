@@ -1,6 +1,7 @@
 // Three speakers with the same facts must agree on the leader, the standbys and the BGP advertisers.
 import test from "ava"
 import { rankCandidates } from "../../../../decisions/announcement/election.ts"
+import { isLastResortRoute } from "../../../../decisions/announcement/route.ts"
 import type { DrainingStatus, LinkStatus } from "../../../../decisions/draining/status.ts"
 import { ip, node } from "../../../support/announcer/objects.ts"
 import { bgpNamed, l2Named, poolNamed } from "../../../support/configuration.ts"
@@ -42,6 +43,8 @@ async function ring(kind: "troupe" | "mixed", before: (cluster: MemoryClusterApi
     speakers,
     answering: (address: string) => where((speaker) => speaker.addresses()?.includes(address)),
     advertising: () => where((speaker) => speaker.peers()?.some(({ routes }) => routes.length > 0)),
+    /** The nodes whose routes do not have the lowest preference. */
+    preferred: () => where((speaker) => speaker.peers()?.some(({ routes }) => !routes.every(isLastResortRoute))),
     async change(how: (cluster: MemoryClusterApi) => void, thenMs = 0) {
       for (const speaker of speakers.values()) {
         await speaker.change(how)
@@ -85,21 +88,26 @@ for (const [family, addressOf] of Object.entries(families)) {
 
   test(`${family}: terminating endpoints count only if no node can announce a ready one`, async (t) => {
     const speaker = await ring("troupe", terminating)
-    t.deepEqual([speaker.answering(address), speaker.advertising()], [[second], [second]])
+    t.deepEqual([speaker.answering(address), speaker.preferred()], [[second], [second]])
     await speaker.change((cluster) => cluster.putNode(node(second, { networkUnavailable: true })))
     t.deepEqual([speaker.answering(address), speaker.advertising()], [[first], [first]])
   })
 
-  test(`${family}: a terminating endpoint is advertised once the ready one's node leaves the BGPAdvertisement`, async (t) => {
-    const nodeSelectors = [{ matchExpressions: [{ key: "no-bgp", operator: "DoesNotExist" }] }]
-    const speaker = await ring("troupe", (cluster) => {
-      cluster.configure({ ...dualStack, bgpAdvertisements: [bgpNamed("bgp", { nodeSelectors })] })
-      terminating(cluster)
+  for (const [how, draining] of Object.entries({ without: undefined, with: { links: [activeLink] } }))
+    test(`${family}: ${how} connection draining, both nodes of a rolling update have a route until the old Pod is gone`, async (t) => {
+      const before = (cluster: MemoryClusterApi) => {
+        cluster.putEndpoints(endpointsOn("a", [first]))
+        put(cluster, "a", address, local)
+      }
+      const speaker = await ring("troupe", before, draining)
+      const both = [first, second].sort()
+      await speaker.change((cluster) => cluster.putEndpoints(endpointsOn("a", [first, second])), 100)
+      t.deepEqual([speaker.advertising(), speaker.preferred()], [both, [first]], "the old Pod may exit at once")
+      await speaker.change(terminating, 1000)
+      t.deepEqual([speaker.advertising(), speaker.preferred()], [both, [second]])
+      await speaker.change((cluster) => cluster.putEndpoints(endpointsOn("a", [second])), 100)
+      t.deepEqual([speaker.advertising(), speaker.preferred()], [[second], [second]])
     })
-    t.deepEqual(speaker.advertising(), [second])
-    await speaker.change((cluster) => cluster.putNode(node(second, { labels: { "no-bgp": "" } })), 1000)
-    t.deepEqual(speaker.advertising(), [first])
-  })
 
   test(`${family}: in a rolling update, the address moves once kube-proxy has had a second for the new Pod`, async (t) => {
     const speaker = await ring("troupe", (cluster) => {
@@ -107,9 +115,9 @@ for (const [family, addressOf] of Object.entries(families)) {
       put(cluster, "a", address, local)
     })
     await speaker.change(terminating, 900)
-    t.deepEqual([speaker.answering(address), speaker.advertising()], [[first], [first]])
+    t.deepEqual([speaker.answering(address), speaker.preferred()], [[first], [first]])
     await speaker.change(() => undefined, 100)
-    t.deepEqual([speaker.answering(address), speaker.advertising()], [[second], [second]])
+    t.deepEqual([speaker.answering(address), speaker.preferred()], [[second], [second]])
   })
 
   test(`${family}: with connection draining, the address leaves a terminating Pod at once, whose port may be closed`, async (t) => {
@@ -119,9 +127,9 @@ for (const [family, addressOf] of Object.entries(families)) {
     }
     const speaker = await ring("troupe", before, { links: [activeLink] })
     await speaker.change((cluster) => cluster.putEndpoints(endpointsOn("a", [first, second])), 100)
-    t.deepEqual([speaker.answering(address), speaker.advertising()], [[first], [first]])
+    t.deepEqual([speaker.answering(address), speaker.preferred()], [[first], [first]])
     await speaker.change(terminating)
-    t.deepEqual([speaker.answering(address), speaker.advertising()], [[second], [second]])
+    t.deepEqual([speaker.answering(address), speaker.preferred()], [[second], [second]])
   })
 
   for (const [where, links] of Object.entries<readonly LinkStatus[]>({
@@ -137,7 +145,7 @@ for (const [family, addressOf] of Object.entries(families)) {
       }
       const speaker = await ring("troupe", before, { links })
       await speaker.change(terminating, 900)
-      t.deepEqual([speaker.answering(address), speaker.advertising()], [[first], [first]])
+      t.deepEqual([speaker.answering(address), speaker.preferred()], [[first], [first]])
     })
 
   test(`${family}: in a rolling update, the address visits no other old Pod, and returns to no terminating one`, async (t) => {

@@ -1,6 +1,7 @@
 import test from "ava"
 import { type BgpReason, decideBgp, describeBgpReason } from "../../../../decisions/announcement/bgp.ts"
 import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
+import { type AdvertisedRoute, toLastResortRoute } from "../../../../decisions/announcement/route.ts"
 import { groupPeerRoutes } from "../../../../actors/session/route-groups.ts"
 import type { ServiceEndpoints, ParsedService } from "../../../../config/objects.ts"
 import type { BGPAdvertisement } from "../../../../config/snapshot.ts"
@@ -318,13 +319,46 @@ test("a Service keeps its routes if its advertisements agree on the MED, or diff
   t.is(decide({ advertisements: [bgp({ family: "ipv4" }), other] }).decision.kind, "announce")
 })
 
-test("a terminating Pod keeps the route while the node with the ready Pod cannot advertise it", (t) => {
-  const terminating = { addresses: ["10.244.1.1"], nodeName: "charlie", ready: false, serving: true }
-  const there = { key: "default/web", endpoints: [...endpoints("alpha").endpoints, terminating] }
-  const kind = (around: Partial<ClusterView>) =>
-    decide({ service: { externalTrafficPolicy: "Local" }, endpoints: there, around }).decision.kind
-  t.is(kind({}), "withhold")
-  t.is(kind({ speakers: "off" }), "withhold")
-  t.is(kind({ speakers: new Set(["charlie"]) }), "announce")
-  t.is(kind({ nodesWithoutPeer: new Set(["alpha"]) }), "announce")
+test("Services that share an address get the LOCAL_PREF that one of them sets, in any order", (t) => {
+  const all = [route("192.0.2.1/32"), { ...route("192.0.2.1/32"), localPref: 200 }]
+  for (const routes of [all, all.toReversed()]) t.like(groupPeerRoutes("a", routes), [{ localPref: 200 }])
+})
+
+const terminating = { addresses: ["10.244.1.1"], nodeName: "charlie", ready: false, serving: true }
+const local = { externalTrafficPolicy: "Local" } as const
+const withEndpoints = (...all: ServiceEndpoints["endpoints"]) => ({ key: "default/web", endpoints: all })
+
+test("a node keeps its route with the lowest preference while its Pods terminate, or while kube-proxy learns its first", (t) => {
+  const lowest = { kind: "announce", routes: [toLastResortRoute(route("192.0.2.10/32"), 0)] }
+  const cases = [
+    [withEndpoints(terminating, ...endpoints("alpha").endpoints), /lowest preference, .* terminating$/],
+    [withEndpoints(terminating), /lowest preference, .* terminating$/],
+    [{ ...endpoints("alpha"), waitingNodes: ["charlie"] }, /lowest preference, because kube-proxy/],
+  ] as const
+  for (const [there, text] of cases) {
+    const { decision, reasons } = decide({ service: local, endpoints: there })
+    t.deepEqual(decision, lowest)
+    t.regex(reasons.map(describeBgpReason).join(), text)
+  }
+
+  const withReady = withEndpoints(terminating, ...endpoints("charlie").endpoints)
+  t.deepEqual(decide({ service: local, endpoints: withReady }).decision, host)
+  t.deepEqual(decide({ endpoints: withEndpoints(terminating) }).decision, host, "with the policy Cluster")
+})
+
+test("the lowest preference does not reach a prefix that another Service needs", (t) => {
+  const prefix = "192.0.2.0/24"
+  const yielding = toLastResortRoute({ ...route(prefix), localPref: 300, communities: ["65000:1"] }, 0)
+  const merge = (other: AdvertisedRoute) => {
+    t.deepEqual(groupPeerRoutes("a", [other, yielding]), groupPeerRoutes("a", [yielding, other]))
+    return groupPeerRoutes("a", [yielding, other])
+  }
+  t.deepEqual(merge(route(prefix)), [{ localPref: 0, communities: ["65000:1"], prefixes: [prefix] }])
+  t.like(merge({ ...route(prefix), localPref: 200, med: 5, prepend: 9 }), [{ localPref: 200, med: 5, prepend: 9 }])
+  t.like(merge(toLastResortRoute(route(prefix), 0)), [{ communities: ["65000:1", "65535:0"], prepend: 3 }])
+})
+
+test("GRACEFUL_SHUTDOWN that a BGPAdvertisement sets stays on a route that another one sends too", (t) => {
+  const all = [route("192.0.2.1/32"), { ...route("192.0.2.1/32"), communities: ["65535:0"] }]
+  t.like(groupPeerRoutes("a", all), [{ communities: ["65535:0"] }])
 })

@@ -139,14 +139,6 @@ const changes: readonly (readonly [string, Around, Around, Partial<ElectionInput
     { speakers: except(self), speakerNodes: except(self) },
     { speakers: except(self), speakerNodes: except(self), drained: new Set([self]) },
   ],
-  ["the node with the only ready Pod dies", withoutFar, { ...withoutFar, speakers: except(far) }, terminatingHere],
-  [
-    "the node with the only ready Pod loses its BGPPeer",
-    withoutFar,
-    { ...withoutFar, nodesWithoutPeer: new Set([far]) },
-    terminatingHere,
-  ],
-  ["the node with the only ready Pod loses its BGPAdvertisement", {}, advertise({}, except(far)), terminatingHere],
 ]
 for (const [what, from, to, over] of changes)
   test(`the address and the routes follow when ${what}, and back`, (t) => {
@@ -156,6 +148,15 @@ for (const [what, from, to, over] of changes)
     t.true(isDecidedAgain(before, after))
     t.true(isDecidedAgain(after, before))
   })
+
+test("the other BGP nodes of a Service with the policy Local are counted again, but do not change this node's routes", (t) => {
+  const before = toInput(withoutFar, terminatingHere)
+  for (const change of [{ speakers: except(far) }, { nodesWithoutPeer: new Set([far]) }]) {
+    const after = toInput({ ...withoutFar, ...change }, terminatingHere)
+    t.deepEqual(decide(after), decide(before))
+    t.true(isDecidedAgain(before, after))
+  }
+})
 
 const nonChanges: typeof changes = [
   ["a node that ranks low dies", {}, { speakers: except(far) }],
