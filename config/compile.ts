@@ -102,14 +102,26 @@ function readConfiguration(
   const selectForNode = <S extends { readonly nodeSelectors?: readonly LabelSelector[] }>(
     all: readonly ParsedResource<S>[],
   ) => (nodeName === undefined ? all : all.filter(({ spec }) => appliesToNode(spec.nodeSelectors ?? [], node?.labels)))
+  const ownPeers = selectForNode(filterWellTyped("BGPPeer", resources.peers, errors))
+  const advertisements = selectForNode(filterWellTyped("BGPAdvertisement", resources.bgpAdvertisements, errors))
+  // An invalid advertisement stays, so that the routes that need it are not sent.
+  addViolations("BGPAdvertisement", advertisements, errors)
+  const filterValid = <Spec>(kind: ConfigurationKind, all: readonly ParsedResource<Spec>[]) => {
+    addViolations(kind, all, errors)
+    return filterWellTyped(
+      kind,
+      all.filter(({ violations }) => violations === undefined),
+      errors,
+    )
+  }
   const sorted: ConfigResources = {
     ...resources,
-    pools: filterWellTyped("IPAddressPool", resources.pools, errors),
-    l2Advertisements: filterWellTyped("L2Advertisement", resources.l2Advertisements, errors),
-    bgpAdvertisements: selectForNode(filterWellTyped("BGPAdvertisement", resources.bgpAdvertisements, errors)),
-    peers: selectForNode(filterWellTyped("BGPPeer", resources.peers, errors)),
-    communities: filterWellTyped("Community", resources.communities, errors),
-    bfdProfiles: filterWellTyped("BFDProfile", resources.bfdProfiles ?? [], errors),
+    pools: filterValid("IPAddressPool", resources.pools),
+    l2Advertisements: filterValid("L2Advertisement", resources.l2Advertisements),
+    bgpAdvertisements: advertisements,
+    peers: filterValid("BGPPeer", ownPeers),
+    communities: filterValid("Community", resources.communities),
+    bfdProfiles: filterValid("BFDProfile", resources.bfdProfiles ?? []),
   }
 
   // Keep the following checks in MetalLB's order, so that the first error is the one that MetalLB would report.
@@ -147,7 +159,7 @@ function readConfiguration(
       return bindToNode(spec === undefined ? peer : { ...peer, frr: toFrrPeer(spec, profiles) }, node)
     }),
   })
-  return { errors, isLayer2Valid, peerNames: new Set(sorted.peers.map(({ name }) => name)), build }
+  return { errors, isLayer2Valid, peerNames: new Set(ownPeers.map(({ name }) => name)), build }
 }
 
 const layer2Kinds: readonly ConfigurationKind[] = ["IPAddressPool", "L2Advertisement"]
@@ -196,14 +208,20 @@ function filterWellTyped<Spec>(
   return sortByName(all).flatMap((resource) => {
     const spec = validateTypes(specSchemas[kind] as TypedSchema<Spec>, resource.spec ?? {}, "spec")
     if (spec.ok) return [{ ...resource, spec: spec.value }]
-    for (const { path, message } of spec.error)
-      errors.push({
-        object: { kind, name: resource.name },
-        field: path.replace(/^spec\.?/, ""),
-        text: message,
-      })
+    addViolations(kind, [{ name: resource.name, violations: spec.error }], errors)
     return []
   })
+}
+
+/** Adds an error for each field of these resources that violates its schema. */
+function addViolations(
+  kind: ConfigurationKind,
+  all: readonly Pick<ParsedResource, "name" | "violations">[],
+  errors: ValidationError[],
+): void {
+  for (const { name, violations = [] } of sortByName(all))
+    for (const { path, message } of violations)
+      errors.push({ object: { kind, name }, field: path.replace(/^spec\.?/, ""), text: message })
 }
 
 /**

@@ -2,6 +2,7 @@ import type { Ip } from "../protocols/ip.ts"
 import type { bfdProfileSchema } from "./resources/bfd-profile.ts"
 import type { bgpAdvertisementSchema } from "./resources/bgp-advertisement.ts"
 import type { bgpPeerSchema } from "./resources/bgp-peer.ts"
+import type { SchemaViolation } from "./resources/check.ts"
 import type { communitySchema } from "./resources/community.ts"
 import type { labelSelectorSchema } from "./resources/fields.ts"
 import type { ipAddressPoolSchema } from "./resources/ip-address-pool.ts"
@@ -116,13 +117,15 @@ export interface ParsedSpeakerPod {
   readonly isDeleted?: true
 }
 
-/** A custom resource that has passed only the schema validation of its CRD. */
+/** A custom resource that has been compared only with its schema. */
 export interface ParsedResource<Spec = Readonly<Record<string, unknown>>> {
   readonly name: string
   readonly labels: Readonly<Record<string, string>>
   /** The object's annotations that have Troupe's prefix. Absent if there are none. */
   readonly annotations?: Readonly<Record<string, string>>
   readonly spec: Spec
+  /** Set if the stored spec violates the schema. The resource is then invalid, and `spec` lacks the fields of a wrong type. */
+  readonly violations?: readonly SchemaViolation[]
 }
 
 /** A Kubernetes label selector. This type and the specs below are derived from the schemas in `resources/`. */

@@ -1,4 +1,4 @@
-import { isObject } from "../../common/json.ts"
+import { getObjectAt, isObject, type JsonObject } from "../../common/json.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { TypedSchema } from "./schema.ts"
 import { findViolations, getFieldSchema, listTypes, type Schema, type Violation } from "./violations.ts"
@@ -24,6 +24,22 @@ export const validateSchema = <Value>(schema: TypedSchema<Value>, value: unknown
 /** Works like `validateSchema`, but checks only types and required fields. */
 export const validateTypes = <Value>(schema: TypedSchema<Value>, value: unknown, path: string) =>
   read(schema, value, path, false)
+
+/**
+ * Returns an object that has the schema's types, whatever `value` is. A field with a wrong type is left out, or is empty if the
+ * schema requires it.
+ */
+export function keepWellTyped({ properties = {}, required = [] }: TypedSchema, value: unknown): JsonObject {
+  const fields: Record<string, unknown> = {}
+  for (const [name, schema] of Object.entries(properties)) {
+    const field = validateTypes(schema, getObjectAt(value)[name], name)
+    if (field.ok) fields[name] = field.value
+    else if (required.includes(name)) fields[name] = emptyValues[schema.type]
+  }
+  return fields
+}
+
+const emptyValues = { string: "", integer: 0, boolean: false, array: [], object: {} }
 
 function read<Value>(
   schema: TypedSchema<Value>,

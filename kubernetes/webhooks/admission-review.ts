@@ -39,13 +39,10 @@ export function readReviewRequest(
   const apiVersion = `metallb.io/${version}`
   if (object["kind"] !== kind || object["apiVersion"] !== apiVersion)
     return err(`request.${field} is not a valid ${kind} of ${apiVersion}`)
-  const read = parseResource(object, kind)
+  const parsed = parseResource(object, kind)
   // Allow deleting an object that violates the schema. Only the object's name is needed to validate a deletion.
-  const parsed = read.ok ? read.value : { name: read.name, labels: {}, spec: {} }
-  if (!read.ok && operation !== "DELETE") {
-    const errors = read.error.slice(0, 10).map(({ message }) => message)
-    return err(`${kind} ${read.name}: ${errors.join("; ")}`)
-  }
+  if (parsed.violations !== undefined && operation !== "DELETE")
+    return err(`${kind} ${parsed.name}: ${parsed.violations.map(({ message }) => message).join("; ")}`)
   const namespace = asString(getObjectAt(object, "metadata")["namespace"]) || asString(request["namespace"])
   const name = parsed.name || asString(request["name"])
   return ok({ kind, operation: operation as Operation, namespace, object: { ...parsed, name } })

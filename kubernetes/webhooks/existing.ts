@@ -63,10 +63,7 @@ function parseValidResources(
   objects: readonly JsonObject[],
   { kind }: Collection<ConfigurationKind>,
 ): readonly ParsedResource[] {
-  return objects.flatMap((object) => {
-    const parsed = parseResource(object, kind)
-    return parsed.ok ? [parsed.value] : []
-  })
+  return objects.map((object) => parseResource(object, kind)).filter(({ violations }) => violations === undefined)
 }
 
 async function list(cluster: ApiClient, collection: Collection): Promise<Result<readonly JsonObject[], string>> {

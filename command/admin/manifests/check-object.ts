@@ -1,5 +1,6 @@
 import { compileSource } from "../../../config/address-source/source.ts"
 import { validateName } from "../../../config/name-syntax.ts"
+import { storedSchemas } from "../../../config/resources/specs.ts"
 import { checkCelRules } from "../../../kubernetes/schema/cel.ts"
 import type { OpenApiSchema } from "../../../kubernetes/schema/openapi.ts"
 import { pruneUnknownFields } from "../../../kubernetes/schema/prune.ts"
@@ -30,8 +31,12 @@ const failWith = (path: string, text: string): ObjectCheck => ({
   isReadable: false,
 })
 
-/** Validates a `metallb.io` object as the API server would (name, schema, unknown fields, CEL). Other objects pass. */
-export function checkObject(object: JsonObject): ObjectCheck {
+/**
+ * Validates a `metallb.io` object as the API server would (name, schema, unknown fields, CEL). Other objects pass.
+ *
+ * @param isStored True if an API server has accepted the object. The daemons' rules then decide on the values of its spec.
+ */
+export function checkObject(object: JsonObject, isStored = false): ObjectCheck {
   if (!isMetalLBResource(object)) return passed
 
   const { apiVersion, kind } = object
@@ -48,8 +53,7 @@ export function checkObject(object: JsonObject): ObjectCheck {
   const schema = version.schema.openAPIV3Schema as OpenApiSchema
   const unknown: string[] = []
   pruneUnknownFields(schema, body, "", unknown)
-  const invalid = validateAgainstSchema(schema, body)
-  const broken = invalid.length > 0 ? invalid : checkCelRules(schema, body, undefined, "")
+  const broken = isStored && asString(kind) in storedSchemas ? [] : validateBody(schema, body)
 
   const deprecation = version.deprecationWarning
   return {
@@ -62,6 +66,11 @@ export function checkObject(object: JsonObject): ObjectCheck {
     isReadable: broken.length === 0,
     warnings: deprecation === undefined ? [] : [{ path: "apiVersion", text: deprecation }],
   }
+}
+
+function validateBody(schema: OpenApiSchema, body: JsonObject) {
+  const invalid = validateAgainstSchema(schema, body)
+  return invalid.length > 0 ? invalid : checkCelRules(schema, body, undefined, "")
 }
 
 /**

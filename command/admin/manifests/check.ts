@@ -77,7 +77,7 @@ export function checkManifests(
     findings.push(createFinding(severity, manifest, installNamespace, field, text))
   for (const manifest of manifests) {
     const key = toObjectKey(getObjectId(manifest.object, installNamespace))
-    const { errors, warnings, isReadable } = checkObject(manifest.object)
+    const { errors, warnings, isReadable } = checkObject(manifest.object, manifest.file === undefined)
     for (const { path, text } of errors) add("error", manifest, path, text)
     for (const { path, text } of warnings) add("warning", manifest, path, text)
     for (const { path, text } of checkNamespace(manifest.object, installNamespace)) add("error", manifest, path, text)

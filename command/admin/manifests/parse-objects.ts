@@ -20,7 +20,7 @@ import { parseService } from "../../../kubernetes/client/watch/parse/service.ts"
 import { type JsonObject, getObjectAt, asStringMap, asString } from "../../../common/json.ts"
 import { convertBGPPeer } from "../../../kubernetes/resources/convert.ts"
 import { findLastResortTaints, ignoresExcludeLabel } from "./load-balancer-class.ts"
-import { getObjectId, isMetalLBResource, type ObjectId, type ObjectSet } from "./objects.ts"
+import { getObjectId, isMetalLBResource, type ObjectSet } from "./objects.ts"
 import { listAnnotationKeys, withAnnotations } from "../../../config/peer-sources.ts"
 
 /** A snapshot of the cluster data that determines which addresses Services get and which nodes announce them. */
@@ -41,8 +41,6 @@ export interface ParsedCluster {
   /** True if the speakers run with `--ignore-exclude-lb`. */
   readonly ignoresExcludeLabel: boolean
   readonly lastResortTaints: readonly string[]
-  /** Resources that fail schema validation, and are ignored. */
-  readonly unreadable: readonly { readonly id: ObjectId; readonly text: string }[]
 }
 
 /** Extracts the inputs of allocation and announcement decisions from Kubernetes objects, with the same code as the daemons. */
@@ -60,7 +58,7 @@ export function parseClusterObjects(
   const gateways: NodeGateways[] = []
 
   const readSecret = createSecretParser()
-  const { configuration, unreadable } = readResources(objects, installNamespace)
+  const configuration = readResources(objects, installNamespace)
   const keys = listAnnotationKeys(configuration.peers)
 
   for (const object of objects.values()) {
@@ -97,14 +95,12 @@ export function parseClusterObjects(
     speakers: speakers.size === 0 ? "off" : speakers,
     ignoresExcludeLabel: ignoresExcludeLabel(objects.values(), installNamespace),
     lastResortTaints: findLastResortTaints(objects.values(), installNamespace),
-    unreadable,
   }
 }
 
 type Resources = Omit<ConfigResources, "nodes" | "namespaces" | "passwordSecrets">
 
-function readResources(objects: ObjectSet, installNamespace: string) {
-  const unreadable: { readonly id: ObjectId; readonly text: string }[] = []
+function readResources(objects: ObjectSet, installNamespace: string): Resources {
   const found: Record<string, ParsedResource[]> = {}
   for (const [list, { kind }] of Object.entries(configurationCollections(installNamespace))) {
     const all: ParsedResource[] = []
@@ -113,13 +109,11 @@ function readResources(objects: ObjectSet, installNamespace: string) {
       const id = getObjectId(object, installNamespace)
       if (!isMetalLBResource(object) || id.kind !== kind || id.namespace !== installNamespace) continue
       const current = kind === "BGPPeer" ? convertBGPPeer(object, "v1beta2") : object
-      const parsed = parseResource(current, kind)
-      if (parsed.ok) all.push(parsed.value)
-      else unreadable.push({ id, text: parsed.error.map(({ message }) => message).join("; ") })
+      all.push(parseResource(current, kind))
     }
   }
-  // `parseResource` has validated each spec against the schema of its kind.
-  return { configuration: found as unknown as Resources, unreadable }
+  // `parseResource` gives each spec the types of its schema.
+  return found as unknown as Resources
 }
 
 /** Returns true for a Pod that has an IP address and whose `app.kubernetes.io/component` or `component` label is `speaker`. */

@@ -27,7 +27,7 @@ const traits = {
   sharesWithSelectors: { before: "0.16.2" },
   /** With FRR, each session carries IPv4 and IPv6. BGPPeers have no field `dualStackAddressFamily`. */
   sendsBothFamilies: { before: "0.15.0" },
-  /** The default hold time is 90 s with FRR too. */
+  /** The default hold time is 90 s with FRR too, and `holdTime: 0s` selects it. */
   setsHoldTime: { before: "0.14.9" },
 
   // What it reports.

@@ -23,7 +23,7 @@ import type { ValidationError } from "../../../config/validation-error.ts"
 import type { Pool } from "../../../config/snapshot.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { type ParsedCluster, parseClusterObjects } from "../manifests/parse-objects.ts"
-import { formatObjectId, type ObjectSet } from "../manifests/objects.ts"
+import type { ObjectSet } from "../manifests/objects.ts"
 import { type ReportedStatus, readReportedStatus } from "../manifests/reported-status.ts"
 import { findAnnotationWarnings } from "../../../diagnosis/annotations.ts"
 import { listCandidates, listLayer2Reasons } from "../../../diagnosis/steps/unannounced/reasons.ts"
@@ -179,9 +179,6 @@ function listNotes(
     ...errors.map(
       ({ object, text }) =>
         `the controller keeps using the last valid pool configuration because ${object.kind} ${object.name} is invalid: ${text}`,
-    ),
-    ...parsedObjects.unreadable.map(
-      ({ id, text }) => `${formatObjectId(id)} is ignored because it does not match its schema: ${text}`,
     ),
     ...checkConfiguration(rejected, readCost(statuses)).map(({ message }) => message),
     ...(active.omitted === undefined || live !== undefined

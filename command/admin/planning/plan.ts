@@ -100,8 +100,6 @@ export function planChanges(present: ObjectSet, manifests: readonly Manifest[], 
       "the cluster's current configuration is invalid, so `troupe plan` cannot tell which nodes currently announce the Services",
     )
   if (after.omissions !== undefined) notes.push(`each speaker ${describeRestart(after.omissions)}`)
-  for (const { id, text } of planned.unreadable)
-    notes.push(`${formatObjectId(id)} is ignored because it does not match its schema: ${text}`)
   if (current.speakers === "off") notes.push("no speaker Pod was found, so every node is assumed to run one")
 
   return {

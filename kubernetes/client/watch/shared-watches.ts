@@ -252,9 +252,9 @@ export class SharedClusterWatches {
 
   /** Starts an informer for each kind of MetalLB configuration resource, such as IPAddressPool. */
   #startResourceInformers(): ResourceInformers {
-    const { namespace, onPool, log } = this.#options
+    const { namespace, onPool } = this.#options
     const informers = Object.entries(configurationCollections(namespace)).map(([name, collection]) => {
-      const keep = createResourceParser(collection, log)
+      const keep = createResourceParser(collection)
       const observeAndKeep: typeof keep = (object, previous) => {
         if (name === "pools") onPool(object)
         return keep(object, previous)

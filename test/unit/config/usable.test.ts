@@ -4,6 +4,8 @@ import { compileUsable } from "../../../config/compile.ts"
 import type { BgpMode } from "../../../config/modes.ts"
 import type { BGPPeerSpec, ConfigResources, ParsedService } from "../../../config/objects.ts"
 import { decideService } from "../../../decisions/announcement/service.ts"
+import type { ConfigurationKind } from "../../../config/validation-error.ts"
+import { parseResource } from "../../../kubernetes/client/watch/parse/resource.ts"
 import { endpoints, service } from "../../support/announcer/objects.ts"
 import { bgpNamed, communityNamed, l2Named, node, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
 
@@ -146,4 +148,58 @@ test("the last valid routes stay while their pool grows or shrinks to another fi
     t.deepEqual(listRoutes(compile({ pools, peers: [dangling] }, "native", { pools: before }), "192.0.2.129"), [
       "192.0.2.129/32",
     ])
+})
+
+/** Returns a resource named `stored`, as a speaker reads it from the API server. */
+const stored = (kind: ConfigurationKind, spec?: object) =>
+  parseResource({ metadata: { name: "stored" }, ...(spec && { spec }) }, kind) as never
+
+test("a stored resource that violates its schema is invalid like any other of its kind", (t) => {
+  const leftOut = (peers: readonly string[], advertisements: readonly string[] = []) => ({ peers, advertisements })
+  const { spec: tor } = peer("tor")
+  const cases: readonly (readonly [Partial<ConfigResources>, string, unknown])[] = [
+    [{ pools: [stored("IPAddressPool", { addresses: "192.0.2.0/24" })] }, "spec.addresses must be a list", "all"],
+    [{ l2Advertisements: [stored("L2Advertisement", { interfaces: 1 })] }, "spec.interfaces must be a list", "all"],
+    [{ peers: [stored("BGPPeer")] }, "spec.myASN is required", leftOut(["stored"])],
+    [
+      { peers: [stored("BGPPeer", { ...tor, peerASN: 2 ** 32 })] },
+      "spec.peerASN must be at most 4294967295",
+      leftOut(["stored"]),
+    ],
+    [
+      { bfdProfiles: [stored("BFDProfile", { echoMode: "yes" })], peers: [peer("tor", { bfdProfile: "stored" })] },
+      "spec.echoMode must be true or false",
+      leftOut(["tor"]),
+    ],
+    [{ communities: [stored("Community", { communities: {} })] }, "spec.communities must be a list", leftOut([])],
+    ...Object.entries({
+      "spec.localPref must be at least 0": { localPref: -1 },
+      "spec.localPref must be at most 4294967295": { localPref: 2 ** 32 },
+      "spec.nodeSelectors must be a list": { nodeSelectors: "all" },
+    }).map(
+      ([text, spec]) =>
+        [{ bgpAdvertisements: [stored("BGPAdvertisement", spec)] }, text, leftOut([], ["stored"])] as const,
+    ),
+  ]
+  for (const [change, text, omitted] of cases) {
+    const { errors, omissions } = compile(change)
+    t.deepEqual([errors.map((error) => [error.object.name, error.text]), omissions], [[["stored", text]], omitted])
+  }
+})
+
+test("a stored BGP resource that violates its schema does not concern the nodes that it does not select", (t) => {
+  const nodeSelectors = [{ matchLabels: { rack: "other" } }]
+  const peers = [stored("BGPPeer", { nodeSelectors })]
+  const bgpAdvertisements = [stored("BGPAdvertisement", { nodeSelectors, localPref: -1 })]
+  t.deepEqual(compile({ peers, bgpAdvertisements }).errors, [])
+})
+
+test("stored values that MetalLB uses are valid, although its CRDs do not describe them", (t) => {
+  const { errors, snapshot } = compile({
+    peers: [stored("BGPPeer", { ...peer("tor").spec, peerPort: 0 })],
+    bgpAdvertisements: [stored("BGPAdvertisement", { localPref: 2 ** 32 - 1 })],
+  })
+  t.deepEqual(errors, [])
+  t.is(snapshot?.peers[0]?.session.port, 179)
+  t.is(snapshot?.pools.get("p")?.bgpAdvertisements[0]?.localPref, 2 ** 32 - 1)
 })

@@ -1,6 +1,7 @@
 import type { ParsedCluster } from "../../../admin/manifests/parse-objects.ts"
 import { predictAnnouncements, compileActiveConfig } from "../../../admin/planning/announcements.ts"
 import { findSharingConflict, selectAdvertisements } from "../../../../decisions/announcement/candidates.ts"
+import { parsePeerTimers } from "../../../../config/peer-timers.ts"
 import { parseIp } from "../../../../protocols/ip.ts"
 import { prefixContains } from "../../../../protocols/prefix.ts"
 import { excludeLabel } from "../../../../decisions/announcement/node-eligibility.ts"
@@ -186,6 +187,13 @@ function listBehaviorChanges(input: BehaviorCheckInput, startsExcluding: boolean
       kind: "BGPPeer",
       names: selectNames(peers, ({ spec }) => spec.myASN === spec.peerASN),
       text: "If localPref is not set, Troupe sends LOCAL_PREF 100, like MetalLB's FRR mode. MetalLB's native mode sends 0. An iBGP peer therefore sends all traffic to the first node that runs Troupe, and later prefers these routes to any with a localPref below 100. To keep its choice, set localPref in every BGPAdvertisement before you migrate: 100 if none has one, otherwise less than the others.",
+    },
+    {
+      isApplicable: hasTrait(installed, "setsHoldTime"),
+      impact: "first",
+      kind: "BGPPeer",
+      names: selectNames(peers, ({ spec }) => parsePeerTimers(spec, () => undefined).holdSeconds === 0),
+      text: "Your MetalLB reads a timer of 0s as not set, and uses a hold time of 90 s. For Troupe, as for MetalLB 0.14.9 and later, the hold time is then 0, so the router would keep the routes of a dead node forever. Set holdTime to 90s, also in your own manifests.",
     },
     {
       isApplicable: wasFrr && usesBuiltInBgp && !hasTrait(installed, "setsHoldTime"),

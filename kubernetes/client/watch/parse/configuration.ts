@@ -1,4 +1,3 @@
-import type { Log } from "../../../../common/log.ts"
 import type {
   ConfigResources,
   NodeGateways,
@@ -33,29 +32,17 @@ type Resources = ReturnType<typeof configurationCollections>
 /** An informer for each kind of configuration resource, such as IPAddressPool. */
 export type ResourceInformers = { readonly [K in keyof Resources]: Informer<ParsedResource> }
 
-/**
- * Returns a function that parses a custom resource for the informer cache. If an object violates the schema, the function logs
- * the errors and returns the last valid version.
- */
-export function createResourceParser({ kind }: Collection<ConfigurationKind>, log: Log) {
+/** Returns a function that parses a custom resource for the informer cache. */
+export function createResourceParser({ kind }: Collection<ConfigurationKind>) {
   const versions = new WeakMap<ParsedResource, string>()
-  return (object: ApiObject, previous: ParsedResource | undefined): ParsedResource | undefined => {
+  return (object: ApiObject, previous: ParsedResource | undefined): ParsedResource => {
     // A rollback to an older MetalLB restores its CRD first, which hides newer fields of a peer that nobody has changed.
     // Following that would restart the sessions of all remaining speakers at once, and drop an IP family.
     const version = getResourceVersion(object)
     if (kind === "BGPPeer" && version !== "" && previous && versions.get(previous) === version) return previous
     const parsed = parseResource(object, kind)
-    if (parsed.ok) {
-      versions.set(parsed.value, version)
-      return parsed.value
-    }
-    for (const { message } of parsed.error.slice(0, 10))
-      log.error(
-        previous
-          ? `${kind} ${parsed.name}: ${message}. The last valid version of this resource stays active`
-          : `${kind} ${parsed.name}: ${message}. This resource is ignored`,
-      )
-    return previous
+    versions.set(parsed, version)
+    return parsed
   }
 }
 
@@ -81,6 +68,6 @@ export function collectResources(
   })
 }
 
-/** Returns an informer's cached resources. The cast is safe, because each spec was validated against its schema. */
+/** Returns an informer's cached resources. The cast is safe, because each spec has the types of its schema. */
 const listResources = <Spec>(informer: Informer<ParsedResource>) =>
   [...informer.values.values()] as ParsedResource<unknown>[] as ParsedResource<Spec>[]

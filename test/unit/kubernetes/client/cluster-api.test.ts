@@ -213,24 +213,13 @@ test("a missing CRD is logged, counts as empty, and does not block the sync", as
   await until(() => configurations.at(-1)?.peers.length === 1, "the peer once the kind is there")
 })
 
-test("an object that fails its schema is logged, and the last valid one stays", async (t) => {
-  const { fake, log, listen } = await start(t, (fake) => {
-    fake.put(pools, pool("blue", "10.1.0.0/24"))
-    fake.put(pools, { ...pool("bad"), spec: { addresses: "10.3.0.0/24" } })
-  })
-  const { calls, synced, waitFor } = listen({ configuration: true })
+test("an object that fails its schema is delivered with its violations, and without a field of the wrong type", async (t) => {
+  const { fake, listen } = await start(t, (fake) => fake.put(pools, pool("blue", "10.1.0.0/24")))
+  const { configurations, synced, waitFor } = listen({ configuration: true })
   await synced()
-  t.true(calls.includes("pools blue=10.1.0.0/24"))
-  fake.put(pools, { ...pool("blue"), spec: {} })
-  fake.put(pools, pool("green", "10.4.0.0/24"))
-  await waitFor("pools blue=10.1.0.0/24 green=10.4.0.0/24")
-  t.deepEqual(
-    log.lines.filter((line) => line.startsWith("error")).map((line) => line.replace(" {}", "")),
-    [
-      "error IPAddressPool bad: spec.addresses must be a list. This resource is ignored",
-      "error IPAddressPool blue: spec.addresses is required. The last valid version of this resource stays active",
-    ],
-  )
+  fake.put(pools, { ...pool("blue"), spec: { addresses: "10.3.0.0/24" } })
+  await waitFor("pools blue=")
+  t.like(configurations.at(-1)?.pools, [{ violations: [{ message: "spec.addresses must be a list" }] }])
 })
 
 test("speaker Pods are selected by label and delivered as one set once they have an address", async (t) => {

@@ -6,7 +6,6 @@ import { parseResource } from "../../../../kubernetes/client/watch/parse/resourc
 import { parseService } from "../../../../kubernetes/client/watch/parse/service.ts"
 import { isObject } from "../../../../common/json.ts"
 import { isNightly } from "../../../support/requires.ts"
-import { noLog } from "../../../../common/log.ts"
 import {
   configurationCollections,
   createResourceParser,
@@ -165,7 +164,7 @@ test("malformed objects never throw", (t) => {
 })
 
 test("a BGPPeer keeps a field that an older CRD hides, until somebody changes the peer", (t) => {
-  const parse = createResourceParser(configurationCollections("lb").peers, noLog)
+  const parse = createResourceParser(configurationCollections("lb").peers)
   const peer = (resourceVersion: string, more = {}) => ({
     metadata: { name: "router", resourceVersion },
     spec: { myASN: 1, peerASN: 2, peerAddress: "192.0.2.1", ...more },
