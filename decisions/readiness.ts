@@ -19,7 +19,7 @@ export interface ReadinessFacts {
   readonly hasJoined: boolean
   /** Why the speaker has not joined, if that is known. */
   readonly gossipProblem: string | undefined
-  /** The addresses of the peers whose sessions the speaker takes from frr-k8s, or `closing` while FRR still has them. */
+  /** The addresses or interfaces of the peers whose sessions the speaker takes from frr-k8s, or `closing` while FRR still has them. */
   readonly inherited: readonly string[] | "closing"
   /** True while FRR runs no configuration of this speaker. */
   readonly awaitsFrr: boolean

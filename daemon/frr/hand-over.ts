@@ -1,4 +1,5 @@
 import { readFile } from "node:fs/promises"
+import { networkInterfaces } from "node:os"
 import { setTimeout as sleep } from "node:timers/promises"
 import { apiGroup } from "../../common/api-group.ts"
 import type { Log } from "../../common/log.ts"
@@ -6,16 +7,17 @@ import type { FrrHost } from "../../config/frr-host.ts"
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
 import { frrK8sCollections } from "../../kubernetes/client/connection/collections.ts"
 import { asNumber, asObjectArray, asString, getObjectAt } from "../../common/json.ts"
-import { type Ip, ipFromBytes, parseIp } from "../../protocols/ip.ts"
+import { type Ip, ipFromBytes, isIpv6LinkLocal, parseIp } from "../../protocols/ip.ts"
 import { requestObject } from "../../kubernetes/client/connection/requests.ts"
 
 /** frr-k8s reloads FRR three seconds after a change. */
 const maxWaitMs = 20_000
 const pollMs = 200
+const bgpPort = 179
 const peersAnnotation = `${apiGroup}/awaited-peers`
 
 export interface HandOver {
-  /** The addresses of the peers with which FRR had a session. Unnumbered peers have none. */
+  /** The peers with which FRR had a session: their addresses, or the interfaces of unnumbered peers. */
   readonly peers: readonly string[]
   /** Deletes the FRRConfiguration. Until then it names the peers, for a speaker that replaces this one. */
   readonly finish: () => void
@@ -43,7 +45,10 @@ export async function takeOverFromFrrK8s(
   const finish = () => host.desire(undefined)
   const neighbors = asObjectArray(getObjectAt(found.value, "spec", "bgp")["routers"])
     .flatMap((router) => asObjectArray(router["neighbors"]))
-    .map(({ address, port }) => ({ address: parseIp(asString(address)), port: asNumber(port) || 179 }))
+    .map(({ address, interface: device, port }) => ({
+      at: parseIp(asString(address)) ?? asString(device).trim(),
+      port: asNumber(port) || bgpPort,
+    }))
   const { metadata } = found.value
   const recorded = metadata?.annotations?.[peersAnnotation]
   // After a rollback, MetalLB fills the object again and leaves the annotation.
@@ -51,8 +56,8 @@ export async function takeOverFromFrrK8s(
 
   const ports = neighbors.map(({ port }) => port)
   const before = await listConnections(ports)
-  const connected = new Set(before.values())
-  const peers = neighbors.flatMap(({ address }) => (address !== undefined && connected.has(address) ? [address] : []))
+  const connected = listConnectedPeers([...before.values()])
+  const peers = neighbors.flatMap(({ at }) => (connected.has(at) ? [at] : []))
 
   const body = { ...found.value, metadata: { ...metadata, annotations: { [peersAnnotation]: peers.join() } }, spec: {} }
   // An update needs the webhook of frr-k8s, and a deletion does not.
@@ -73,13 +78,41 @@ async function waitForClose(before: ReadonlySet<string>, ports: readonly number[
   })
 }
 
-/** Maps the established TCP connections to these ports to their remote addresses (proc_net_tcp in the kernel's documentation). */
-async function listConnections(ports: readonly number[]): Promise<ReadonlyMap<string, Ip | undefined>> {
+interface Connection {
+  readonly local: Ip | undefined
+  readonly remote: Ip | undefined
+}
+
+/**
+ * Returns the remote addresses of the connections, and the interfaces on which one may be an unnumbered session. FRR opens such a
+ * session from a link-local address, or from an IPv4 /30 or /31. An address that several interfaces have counts for all of them.
+ */
+function listConnectedPeers(connections: readonly Connection[]): ReadonlySet<string | undefined> {
+  const sources = new Set(connections.map(({ local }) => local))
+  const peers = new Set<string | undefined>(connections.map(({ remote }) => remote))
+  for (const [device, addresses = []] of Object.entries(networkInterfaces()))
+    for (const { address, family, cidr } of addresses) {
+      const isUnnumbered = family === "IPv4" ? /\/3[01]$/.test(cidr ?? "") : isIpv6LinkLocal(address)
+      if (isUnnumbered && sources.has(parseIp(address))) peers.add(device)
+    }
+  return peers
+}
+
+/**
+ * Returns the established TCP connections to these ports, and those that a router has opened, by a key that names both ends
+ * (proc_net_tcp in the kernel's documentation).
+ */
+async function listConnections(ports: readonly number[]): Promise<ReadonlyMap<string, Connection>> {
   const tables = await Promise.all(["tcp", "tcp6"].map((name) => readFile(`/proc/net/${name}`, "utf8").catch(() => "")))
-  const connections = new Map<string, Ip | undefined>()
-  // The kernel prints an address as 32-bit words, which are little-endian on amd64 and arm64.
-  for (const [ends, address = "", port = ""] of tables.join("").matchAll(/: \w+:\w+ (\w+):(\w+) 01 /g))
-    if (ports.includes(Number.parseInt(port, 16)))
-      connections.set(ends, ipFromBytes(Buffer.from(address, "hex").swap32()))
+  const rows = tables.join("").matchAll(/: (\w+):(\w+) (\w+):(\w+) 01 /g)
+  const connections = new Map<string, Connection>()
+  for (const [ends, local = "", localPort = "", remote = "", remotePort = ""] of rows) {
+    const isAccepted = ports.length > 0 && Number.parseInt(localPort, 16) === bgpPort
+    if (isAccepted || ports.includes(Number.parseInt(remotePort, 16)))
+      connections.set(ends, { local: parseProcIp(local), remote: parseProcIp(remote) })
+  }
   return connections
 }
+
+/** The kernel prints an address as 32-bit words, which are little-endian on amd64 and arm64. */
+const parseProcIp = (hex: string): Ip | undefined => ipFromBytes(Buffer.from(hex, "hex").swap32())
