@@ -87,6 +87,8 @@ const nightlyStages = {
   "power-cut": () => runScript("test/e2e/cluster/power-cut-nightly.ts"),
   recovery: () => runScript("test/e2e/cluster/recovery-nightly.ts"),
   frr: () => runScript("test/e2e/cluster/frr-nightly.ts"),
+  "hand-over": () => runScript("test/e2e/cluster/hand-over-nightly.ts"),
+  "roll-out": () => runScript("test/e2e/cluster/roll-out-nightly.ts"),
   newest: runWithNewestPeers,
   "late-events": () => runScript("test/e2e/cluster/nightly.ts"),
   ...(process.env.TROUPE_TEST_METALLB_SOURCE && {

@@ -1,10 +1,19 @@
+import assert from "node:assert/strict"
 import { spawn } from "node:child_process"
-import { readFileSync } from "node:fs"
+import { readFileSync, writeFileSync } from "node:fs"
 import { createInterface } from "node:readline"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { killAndWait } from "../../dev-cluster/process.ts"
 import { systemNamespace } from "../../../command/lab/objects.ts"
-import { getRouterLogPath } from "../../../command/lab/router.ts"
+import { getControlSocketPath, getRouterLogPath } from "../../../command/lab/router.ts"
+import { runProgram } from "../../../command/lab/run.ts"
+
+/** Changes BIRD's configuration file, and has BIRD load it. */
+export async function editRouter({ layout }: DevCluster, edit: (text: string) => string): Promise<void> {
+  const file = `${layout.directory}/bird.conf`
+  writeFileSync(file, edit(readFileSync(file, "utf8")))
+  assert.match((await runProgram("birdc", ["-s", getControlSocketPath(layout), "configure"])).out, /Reconfigur/)
+}
 
 /** Returns BIRD's log lines for each time that it lost the last route to an address. Unlike polling, this misses no gap. */
 export const listRouteLosses = ({ layout }: DevCluster, ip: string): readonly string[] =>

@@ -6,7 +6,6 @@
 //     node bin/with-node.mjs test/e2e/cluster/real-metallb.ts [printed]             # an older version
 
 import assert from "node:assert/strict"
-import { readFileSync, writeFileSync } from "node:fs"
 import path from "node:path"
 import { setTimeout } from "node:timers/promises"
 import { renderManifests } from "../../../deploy/release/files.ts"
@@ -21,7 +20,7 @@ import { readKernelNextHops } from "../../../command/lab/router.ts"
 import { runProgram } from "../../../command/lab/run.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { importMetallbImages, setOwnFrr } from "./metallb-images.ts"
-import { listRouteLosses, watchControllers } from "./migration-watch.ts"
+import { editRouter, listRouteLosses, watchControllers } from "./migration-watch.ts"
 import { adapt, metallb, namespace, readManifest, releaseName } from "./metallb-source.ts"
 import { hasTrait } from "../../../command/admin/metallb/versions.ts"
 import { describeCheck } from "../../../command/cli/check/text.ts"
@@ -130,17 +129,13 @@ async function paceSpeakers(name: string, minReadySeconds = 30): Promise<void> {
 }
 
 /** FRR offers graceful restart even if the BGPPeer does not ask for it, and stale routes would hide a gap. */
-async function configureRouter({ layout: { directory } }: DevCluster): Promise<void> {
-  const file = `${directory}/bird.conf`
-  writeFileSync(
-    file,
-    readFileSync(file, "utf8").replaceAll(
+const configureRouter = (cluster: DevCluster) =>
+  editRouter(cluster, (text) =>
+    text.replaceAll(
       "graceful restart aware;",
       `graceful restart off; long lived graceful restart off; ${metallb.isOld ? 'password "word";' : ""}`,
     ),
   )
-  assert.match((await runProgram("birdc", ["-s", `${directory}/bird.ctl`, "configure"])).out, /Reconfigur/)
-}
 
 let stepCount = 0
 
