@@ -208,21 +208,27 @@ function filterWellTyped<Spec>(
   return sortByName(all).flatMap((resource) => {
     const spec = validateTypes(specSchemas[kind] as TypedSchema<Spec>, resource.spec ?? {}, "spec")
     if (spec.ok) return [{ ...resource, spec: spec.value }]
-    addViolations(kind, [{ name: resource.name, violations: spec.error }], errors)
+    for (const { path, message } of spec.error) errors.push(toSchemaError(kind, resource.name, path, message))
     return []
   })
 }
 
-/** Adds an error for each field of these resources that violates its schema. */
+/** Adds the `violations` of stored resources. Each text names its object, because a ConfigurationState shows only the text. */
 function addViolations(
   kind: ConfigurationKind,
-  all: readonly Pick<ParsedResource, "name" | "violations">[],
+  all: readonly ParsedResource<unknown>[],
   errors: ValidationError[],
 ): void {
   for (const { name, violations = [] } of sortByName(all))
     for (const { path, message } of violations)
-      errors.push({ object: { kind, name }, field: path.replace(/^spec\.?/, ""), text: message })
+      errors.push(toSchemaError(kind, name, path, `${message} in ${kind} ${name}`))
 }
+
+const toSchemaError = (kind: ConfigurationKind, name: string, path: string, text: string): ValidationError => ({
+  object: { kind, name },
+  field: path.replace(/^spec\.?/, ""),
+  text,
+})
 
 /**
  * Returns the valid BGPPeers whose Secret and BFD profile can be used. Errors are grouped by peer. Errors about references to other

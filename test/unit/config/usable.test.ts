@@ -183,7 +183,8 @@ test("a stored resource that violates its schema is invalid like any other of it
   ]
   for (const [change, text, omitted] of cases) {
     const { errors, omissions } = compile(change)
-    t.deepEqual([errors.map((error) => [error.object.name, error.text]), omissions], [[["stored", text]], omitted])
+    const texts = errors.map((error) => error.text)
+    t.deepEqual([texts, omissions], [[`${text} in ${errors[0]?.object.kind} stored`], omitted])
   }
 })
 
