@@ -1,10 +1,12 @@
 import { execFile } from "node:child_process"
+import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import { childEnvironment } from "../../support/child-environment.ts"
 import { namespaces } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 
 const test = requires(namespaces, "unshare")
+const programPath = fileURLToPath(new URL("./hand-over-program.ts", import.meta.url))
 
 /** Each interface has one address. The program connects to that address, which is then the source too. */
 const addresses = {
@@ -21,7 +23,7 @@ async function listAwaited(neighbors: readonly object[], ...endpoints: readonly 
     ip link set dev ${name} up; ip link set dev ${name}-end up; ip address add ${address} dev ${name}`,
   )
   const script = `ip link set lo up; ${links.join("\n")}; exec "$0" "$@"`
-  const program = [process.execPath, `${import.meta.dirname}/hand-over-program.ts`, JSON.stringify(neighbors)]
+  const program = [process.execPath, programPath, JSON.stringify(neighbors)]
   const args = ["--net", "sh", "-ec", script, ...program, ...endpoints]
   return (await promisify(execFile)("unshare", args, { env: childEnvironment })).stdout
 }
