@@ -83,6 +83,16 @@ export interface NetworkInterface {
   }[]
 }
 
+/** An address of the interface with this `index`. Its flags are named after the kernel's `IFA_F_*` flags. */
+export interface InterfaceAddress {
+  readonly index: number
+  readonly address: string
+  readonly prefixLength: number
+  /** True if duplicate address detection is pending or has failed. */
+  readonly tentative: boolean
+  readonly deprecated?: true
+}
+
 /** Selects the frames that a packet socket receives. The kernel drops all others. */
 export interface PacketSocketFilter {
   readonly interfaceIndex: number

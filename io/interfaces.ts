@@ -1,3 +1,4 @@
+import type { InterfaceAddress } from "../common/host-network.ts"
 import { setOrDelete, takeSetValues } from "../common/collections.ts"
 import type { DescriptorTable } from "./descriptors.ts"
 import { addressFamily, netlinkRoute, netlinkType, socketType } from "./linux.ts"
@@ -6,16 +7,17 @@ import {
   decodeLink,
   encodeDumpRequest,
   encodeLinkRequest,
-  type LinkAddress,
   type NetlinkLink,
+  type NetlinkMessage,
+  readLinkIndex,
 } from "./netlink.ts"
-import { bindNetlink, dumpNetlink, enableStrictChecking } from "./netlink-socket.ts"
+import { bindNetlink, dumpNetlink, enableStrictChecking, withNetlinkSocket } from "./netlink-socket.ts"
 import { toSyscallFailure, type SyscallResult } from "./outcome.ts"
 import { openSocket } from "./socket.ts"
 
 /** A network interface with its IP addresses. */
 export interface NetlinkInterface extends NetlinkLink {
-  readonly addresses: readonly LinkAddress[]
+  readonly addresses: readonly InterfaceAddress[]
 }
 
 /**
@@ -52,8 +54,29 @@ export function listInterfaces(
   }
 }
 
-/** The maximum number of changed links that are read one by one. With more, one dump is cheaper. */
-const maxSingleReads = 16
+/** Lists the addresses of all links in the kernel's order, or only those of the link with this `index`. */
+export const listAddresses = (index = 0): SyscallResult<readonly InterfaceAddress[]> =>
+  withNetlinkSocket((fd) => {
+    enableStrictChecking(fd)
+    const decode = (body: DataView) => (index === 0 || readLinkIndex(body) === index ? decodeAddress(body) : undefined)
+    return dumpNetlink(
+      fd,
+      encodeLinkRequest(netlinkType.getAddress, index),
+      netlinkType.newAddress,
+      decode,
+      "addresses",
+    )
+  })
+
+/** This many changed links are always read one by one. With more, one dump may be cheaper. */
+const minSingleReads = 16
+/** Reading one link takes about as long as this many addresses take in a dump. */
+const addressesPerRead = 32
+/**
+ * A link with this many addresses is not read again if one of them changes, although that loses the kernel's order.
+ * kube-proxy in IPVS mode puts the address of each Service on one link.
+ */
+const manyAddresses = 128
 /** The maximum age of the interface cache. It expires because the kernel sends no event for some changes. */
 const maxAgeMs = 60_000
 
@@ -66,14 +89,17 @@ export class InterfaceCache {
   readonly #stale = new Set<number>()
   #links = new Map<number, NetlinkInterface>()
   #expiresMs = 0
+  #maxSingleReads = minSingleReads
 
   constructor(descriptors: DescriptorTable) {
     this.#descriptors = descriptors
   }
 
-  /** Marks the cached interface with this index as outdated. If `index` is undefined, marks all interfaces. */
-  invalidate(index: number | undefined): void {
-    if (index === undefined || this.#stale.size >= maxSingleReads) this.#expiresMs = 0
+  /** Takes note of a netlink event. Undefined means that any interface may have changed. */
+  update(event: NetlinkMessage | undefined): void {
+    if (event !== undefined && this.#applyAddress(event)) return
+    const index = event && readLinkIndex(event.body)
+    if (index === undefined || this.#stale.size >= this.#maxSingleReads) this.#expiresMs = 0
     else this.#stale.add(index)
   }
 
@@ -83,8 +109,24 @@ export class InterfaceCache {
       return { ok: true, value: [...this.#links.values()] }
     const all = listInterfaces(this.#descriptors)
     this.#expiresMs = all.ok ? performance.now() + maxAgeMs : 0
-    if (all.ok) this.#links = new Map(all.value.map((link) => [link.index, link]))
+    if (!all.ok) return all
+    this.#links = new Map(all.value.map((link) => [link.index, link]))
+    const addressCount = all.value.reduce((sum, { addresses }) => sum + addresses.length, 0)
+    this.#maxSingleReads = minSingleReads + addressCount / addressesPerRead
     return all
+  }
+
+  /** Adds, replaces or removes an address of a link that has many. Returns false for any other event. */
+  #applyAddress({ type, body }: NetlinkMessage): boolean {
+    const changed = type === netlinkType.newAddress || type === netlinkType.delAddress ? decodeAddress(body) : undefined
+    const link = changed && this.#links.get(changed.index)
+    if (changed === undefined || link === undefined || link.addresses.length < manyAddresses) return false
+    const addresses = link.addresses.filter(
+      ({ address, prefixLength }) => address !== changed.address || prefixLength !== changed.prefixLength,
+    )
+    if (type === netlinkType.newAddress) addresses.push(changed)
+    this.#links.set(link.index, { ...link, addresses })
+    return true
   }
 
   #read(index: number): boolean {

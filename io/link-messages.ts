@@ -1,4 +1,4 @@
-import { networkInterfaces } from "node:os"
+import { listAddresses } from "./interfaces.ts"
 import { encodeSocketAddress } from "./ip-address.ts"
 import { errno, addressFamily, ipv6Option, socketLevel, messageFlag, socketProtocol, socketType } from "./linux.ts"
 import { syscallSuccess, type SyscallResult, syscallError } from "./outcome.ts"
@@ -12,7 +12,9 @@ import { toNoSuchInterfaceFailure, setIntegerOption, setTcpOptions } from "./tcp
 export function sendToAllNodes(device: string, message: Uint8Array): SyscallResult<void> {
   const index = getInterfaceIndex(device)
   if (index <= 0) return toNoSuchInterfaceFailure(device)
-  const source = networkInterfaces()[device]?.find(({ address }) => address.startsWith("fe80:"))
+  const own = listAddresses(index)
+  if (!own.ok) return own
+  const source = own.value.find(({ address }) => address.startsWith("fe80:"))
   if (source === undefined) {
     const text = `interface "${device}" is down or has no IPv6 link-local address`
     return { ok: false, error: { code: "EADDRNOTAVAIL", message: text } }

@@ -1,7 +1,7 @@
 import type { CancelFunction } from "../common/host-network.ts"
 import { errno, addressFamily, messageFlag, netlinkGroup, netlinkRoute, netlinkType, socketType } from "./linux.ts"
 import { bindNetlink } from "./netlink-socket.ts"
-import { readDeletedLinkIndex, readLinkIndex, splitNetlinkMessages } from "./netlink.ts"
+import { type NetlinkMessage, readDeletedLinkIndex, splitNetlinkMessages } from "./netlink.ts"
 import { toSyscallFailure, type SyscallResult } from "./outcome.ts"
 import type { PollLoop } from "./poll-loop.ts"
 import { openSocket } from "./socket.ts"
@@ -13,17 +13,16 @@ export interface LinkEvents {
    * changed, because the kernel can drop netlink events (ENOBUFS).
    */
   changed(): void
-  /**
-   * Called for each netlink event about an interface or its addresses, with the index of that interface.
-   * The index is undefined if events were lost, so that any interface may have changed.
-   */
-  touched(index: number | undefined): void
+  /** Called for each netlink event about an interface or an address. Undefined means that events were lost. */
+  touched(event: NetlinkMessage | undefined): void
   /** Called when an interface was deleted. */
   onRemoved(index: number): void
 }
 
 const bufferLength = 65536
 const maxDatagramsPerRead = 64
+/** More than a socket's default receive buffer holds. */
+const maxQueuedDatagrams = 4096
 const groups = netlinkGroup.link | netlinkGroup.ipv4Address | netlinkGroup.ipv6Address
 
 /** Subscribes to link and address events of this network namespace. */
@@ -54,16 +53,19 @@ export function monitorLinks(loop: PollLoop, handlers: LinkEvents): SyscallResul
 /** Reads pending events and returns the indexes of deleted interfaces. */
 function drain(fd: number, buffer: Uint8Array, handlers: LinkEvents): number[] {
   const removed: number[] = []
-  for (let i = 0; i < maxDatagramsPerRead; i++) {
+  let limit = maxDatagramsPerRead
+  for (let i = 0; i < limit; i++) {
     const length = receiveFromSocket(fd, buffer, buffer.length, messageFlag.doNotWait)
     if (length === errno.again) break
     if (length < 0) {
       handlers.touched(undefined)
+      // The waiting events are older than the lost ones, so they must not be applied after the next dump.
+      limit = maxQueuedDatagrams
       continue
     }
-    for (const { type, body } of splitNetlinkMessages(buffer.subarray(0, length))) {
-      handlers.touched(readLinkIndex(body))
-      const index = type === netlinkType.delLink ? readDeletedLinkIndex(body) : undefined
+    for (const event of splitNetlinkMessages(buffer.subarray(0, length))) {
+      handlers.touched(event)
+      const index = event.type === netlinkType.delLink ? readDeletedLinkIndex(event.body) : undefined
       if (index !== undefined) removed.push(index)
     }
   }

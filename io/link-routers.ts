@@ -1,3 +1,5 @@
+import type { InterfaceAddress } from "../common/host-network.ts"
+import { listAddresses } from "./interfaces.ts"
 import { withIcmpv6Socket } from "./link-messages.ts"
 import { listNeighbors } from "./neighbors.ts"
 import type { SyscallResult } from "./outcome.ts"
@@ -5,12 +7,18 @@ import { getInterfaceIndex } from "./system-calls.ts"
 import { toNoSuchInterfaceFailure } from "./tcp-options.ts"
 
 /**
- * Returns the link-local address of the most recently confirmed router on an interface. The kernel's neighbor table marks each
+ * Returns the address of the router at the other end of an interface, as FRR finds it. That is the other address of an IPv4
+ * /30 or /31, or else the link-local address of the most recently confirmed router. The kernel's neighbor table marks each
  * sender of Router Advertisements as a router (RFC 4861 §6.3.4), even if the kernel otherwise ignores the advertisements.
  */
 export function discoverRouter(device: string): SyscallResult<string> {
   const index = getInterfaceIndex(device)
   if (index <= 0) return toNoSuchInterfaceFailure(device)
+  const own = listAddresses(index)
+  if (!own.ok) return own
+  const [otherEnd] = own.value.flatMap((address) => findOtherEnd(address) ?? [])
+  if (otherEnd !== undefined) return { ok: true, value: otherEnd }
+
   const solicited = solicit(device, index)
   const found = listNeighbors("ipv6")
   if (!found.ok) return found
@@ -22,6 +30,13 @@ export function discoverRouter(device: string): SyscallResult<string> {
   if (!solicited.ok) return solicited
   const message = `no Router Advertisement was received on interface "${device}"`
   return { ok: false, error: { code: "EHOSTUNREACH", message } }
+}
+
+/** Returns the other host address of an IPv4 /30 or /31 (RFC 3021). */
+function findOtherEnd({ address, prefixLength }: InterfaceAddress): string | undefined {
+  if (address.includes(":") || (prefixLength !== 30 && prefixLength !== 31)) return undefined
+  const hostBits = prefixLength === 31 ? 0b01 : 0b11
+  return address.replace(/\d+$/, (lastOctet) => String(Number(lastOctet) ^ hostBits))
 }
 
 /** A Router Solicitation (RFC 4861 §4.1). The kernel adds the checksum. */

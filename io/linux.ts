@@ -77,6 +77,7 @@ export const netlinkType = {
   delLink: 17,
   getLink: 18,
   newAddress: 20,
+  delAddress: 21,
   getAddress: 22,
   newRoute: 24,
   delRoute: 25,
@@ -122,4 +123,4 @@ export const neighborState = {
   permanent: 0x80,
 } as const
 export const linkFlag = { up: 1, broadcast: 2, loopback: 8, noArp: 0x80, lowerUp: 0x10000 } as const
-export const addressFlag = { dadFailed: 8, tentative: 0x40 } as const
+export const addressFlag = { dadFailed: 8, deprecated: 0x20, tentative: 0x40 } as const

@@ -1,3 +1,4 @@
+import type { InterfaceAddress } from "../common/host-network.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { stringifyIp } from "ip-bigint"
 import { addressAttribute, addressFlag, linkAttribute, linkFlag, netlinkFlag, netlinkType } from "./linux.ts"
@@ -100,28 +101,21 @@ export function readDeletedLinkIndex(body: DataView): number | undefined {
   return body.byteLength < linkLength || body.getUint8(0) !== 0 ? undefined : body.getInt32(4, true)
 }
 
-export interface LinkAddress {
-  readonly index: number
-  readonly address: string
-  readonly prefixLength: number
-  /** True if duplicate address detection is pending or has failed. */
-  readonly tentative: boolean
-}
-
 /** Decodes an ifaddrmsg. On a point-to-point link, IFA_ADDRESS is the peer and IFA_LOCAL is the local address. */
-export function decodeAddress(body: DataView): LinkAddress | undefined {
+export function decodeAddress(body: DataView): InterfaceAddress | undefined {
   if (body.byteLength < addressLength) return undefined
   const attributes = decodeNetlinkAttributes(body, addressLength)
   const address = formatLinkAddress(attributes.get(addressAttribute.local) ?? attributes.get(addressAttribute.address))
   if (address === undefined) return undefined
   const wide = attributes.get(addressAttribute.flags)
   const flags = wide?.length === 4 ? Buffer.from(wide).readUInt32LE(0) : body.getUint8(2)
-  return {
+  const decoded = {
     index: body.getUint32(4, true),
     address,
     prefixLength: body.getUint8(1),
     tentative: (flags & (addressFlag.tentative | addressFlag.dadFailed)) !== 0,
   }
+  return (flags & addressFlag.deprecated) === 0 ? decoded : { ...decoded, deprecated: true }
 }
 
 /** Decodes rtattr attributes: length, type and payload, padded to four bytes. The payloads are views into `body`. */

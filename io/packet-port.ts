@@ -29,13 +29,13 @@ export function createPacketSocketApi(loop: PollLoop): PacketSocketApi {
       changed: () => {
         for (const changed of watchers) changed()
       },
-      touched: (index) => cache.invalidate(index),
+      touched: (event) => cache.update(event),
       onRemoved: (index) => {
         for (const socket of sockets) if (socket.interfaceIndex === index) socket.onInterfaceRemoved()
       },
     })
     if (!monitor.ok) return monitor
-    cache.invalidate(undefined)
+    cache.update(undefined)
     stopMonitor = monitor.value
     return syscallSuccess
   }

@@ -6,7 +6,10 @@ import { requires } from "../../support/requires.ts"
 
 const program = fileURLToPath(new URL("./programs/many-links.ts", import.meta.url))
 
-requires(namespaces)("each of forty interfaces receives, and a link event reads only its own link", async (t) => {
-  const { stdout } = await promisify(execFile)("unshare", ["--net", process.execPath, program])
-  t.deepEqual(JSON.parse(stdout), { received: 40, isCurrent: true, reread: ["a1", "new"] })
-})
+requires(namespaces)(
+  "each of forty interfaces receives, and an event reads only its own link or address",
+  async (t) => {
+    const { stdout } = await promisify(execFile)("unshare", ["--net", process.execPath, program])
+    t.deepEqual(JSON.parse(stdout), { received: 40, isCurrent: true, reread: ["a1", "new"], rereadAddresses: 1 })
+  },
+)

@@ -459,6 +459,9 @@ test("a forwarding node imports IPv6 and IPv4 routes via the link-local address 
   ip("-n", node, "address", "flush", "dev", "up1", "scope", "link")
   ip("-n", one, "address", "flush", "dev", "to-node", "scope", "link")
   ip("-n", node, "-6", "neighbor", "flush", "dev", "up1")
+  // The speaker would connect to the other address of a /30.
+  address(node, "up1", "100.64.1.1/29")
+  ip("-n", node, "address", "del", "100.64.1.1/30", "dev", "up1")
   address(node, "up1", "fe80::1/64")
   address(one, "to-node", "fe80::2/64")
 

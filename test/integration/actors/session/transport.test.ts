@@ -233,7 +233,7 @@ test("a configured connect time gives a constant retry interval without backoff"
 })
 
 test("an unnumbered router is discovered by its Router Advertisement and receives IPv4 and IPv6 routes", async (t) => {
-  const link = addLink()
+  const link = addLink({ ipv4: false })
   const { device } = link
   // BIRD accepts only the two addresses below, so remove those that the kernel generates once the link is up.
   for (const [name = "", ...where] of [[device], ["up0", "-n", link.namespace]]) {

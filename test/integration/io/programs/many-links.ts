@@ -38,5 +38,17 @@ ip("address add 192.0.2.1/24 dev a1", "link delete a2", "link add new type bridg
 const isCurrent = () => isDeepStrictEqual(new Set(cached()), new Set(valueOf(port.interfaces())))
 await until(isCurrent)
 const reread = cached().flatMap((link) => (before.has(link) ? [] : [link.name]))
-console.log(JSON.stringify({ received: received.size, isCurrent: isCurrent(), reread }))
+
+// kube-proxy in IPVS mode has an address for each Service on one link. An address that is read again is a new object.
+const listAddresses = () => cached().flatMap(({ addresses }) => addresses)
+const changeAddress = (verb: string, at: number) => `address ${verb} 10.96.${at >> 8}.${at % 256}/32 dev new`
+ip(...Array.from({ length: 2000 }, (_, at) => changeAddress("add", at)))
+await until(() => listAddresses().length === 2001 && isCurrent())
+const known = new Set(listAddresses())
+const newLinks = Array.from({ length: 20 }, (_, at) => `link add pod${at} type bridge`)
+ip(changeAddress("add", 2000), changeAddress("delete", 7), ...newLinks)
+await until(() => cached().some(({ name }) => name === "pod19") && isCurrent())
+const rereadAddresses = listAddresses().filter((address) => !known.has(address)).length
+
+console.log(JSON.stringify({ received: received.size, isCurrent: isCurrent(), reread, rereadAddresses }))
 loop.stop()
