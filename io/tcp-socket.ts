@@ -1,4 +1,5 @@
 import net from "node:net"
+import { listAddresses } from "./interfaces.ts"
 import { discoverRouter } from "./link-routers.ts"
 import { errno, addressFamily, ipv6Option, socketLevel, socketOption, socketType } from "./linux.ts"
 import { syscallSuccess, type SyscallResult, syscallError } from "./outcome.ts"
@@ -81,6 +82,7 @@ export const tcpWithOptions = {
   supportsTcpRouting: true,
   supportsTcpListening: true,
   interfaceIndex: getInterfaceIndex,
+  listAddresses,
 } as const
 
 /** A listening TCP socket that supports a TCP MD5 key and TTL security for each peer. */

@@ -36,3 +36,11 @@ export function prefixContains(prefix: Prefix, ip: Ip): boolean {
   const hostBits = BigInt(getAddressBits(prefix.family) - prefix.length)
   return ipToNumber(ip) >> hostBits === ipToNumber(prefix.address) >> hostBits
 }
+
+/** Returns true if `ip` is in the subnet of an interface's address. A /32 or /128 has no room for a neighbor. */
+export function isInSubnet(ip: Ip, own: { readonly address: string; readonly prefixLength: number }): boolean {
+  // This test comes first, because a node can have thousands of such addresses.
+  if (own.prefixLength === (own.address.includes(":") ? 128 : 32)) return false
+  const address = parseIp(own.address)
+  return address !== undefined && prefixContains(toEnclosingPrefix(address, own.prefixLength), ip)
+}

@@ -2,6 +2,7 @@ import type { Clock } from "../common/clock.ts"
 import type {
   CancelFunction,
   DatagramSocketApi,
+  InterfaceAddress,
   IpAndPort,
   HostNetworkConfigReader,
   KernelRoutingApi,
@@ -71,6 +72,8 @@ export interface SocketApi {
   readonly supportsTcpListening?: boolean
   /** Returns the ifindex of a device, or 0 if it does not exist. Absent where sockets cannot be bound to devices. */
   readonly interfaceIndex?: (device: string) => number
+  /** Lists this host's addresses in the kernel's order, or only those of one interface. Absent if unsupported. */
+  readonly listAddresses?: (index?: number) => NetworkResult<readonly InterfaceAddress[]>
 }
 
 /** Callbacks for a `BoundUdpSocket`. */
@@ -144,8 +147,8 @@ export interface TcpHandlers {
 export interface TcpConnection {
   /** The local address and port. Undefined until the connection is established. */
   readonly local: IpAndPort | undefined
-  /** All IP addresses of the network interface that has the local address. Available once the connection is established. */
-  readonly interfaceAddresses?: readonly string[]
+  /** The interface's name, if the local address is link-local. Available once `local` has been read. */
+  readonly zone?: string | undefined
   /** The peer's address and port. For an unnumbered BGP peer, the address is that of the router discovered on the interface. */
   readonly remote: IpAndPort
   /** Queues the bytes. Returns false if the caller should wait for `drained`. */

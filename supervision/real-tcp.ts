@@ -1,5 +1,4 @@
 import net from "node:net"
-import { networkInterfaces } from "node:os"
 import type { IpAndPort, NetworkError } from "../common/host-network.ts"
 import { toIpAndPort, toNetworkError, validateEndpoint } from "./real-udp.ts"
 import type {
@@ -31,7 +30,7 @@ export const createTcpConnector =
     const prepared = validationError === undefined ? prepare(to) : err(validationError)
     if (!prepared.ok) return startConnection({ socket: new net.Socket() }, to, callbacks, () => fail(prepared.error))
     const { socket, host = to.address } = prepared.value
-    // With BGP unnumbered, `host` is the discovered router's link-local address. Remove its `%interface` suffix.
+    // With BGP unnumbered, `host` is the discovered router's address. A link-local one has the suffix `%interface`.
     const remote = { address: host.split("%")[0] ?? host, port: to.port }
     return startConnection(prepared.value, to, callbacks, () => socket.connect({ host, port: to.port }), remote)
   }
@@ -183,8 +182,8 @@ function wrapSocket(socket: net.Socket, remote: IpAndPort): TcpConnection {
       zone = device
       return (local = toIpAndPort(address, socket.localPort))
     },
-    get interfaceAddresses() {
-      return local === undefined ? [] : findInterfaceAddresses(local.address, zone)
+    get zone() {
+      return zone
     },
     remote,
     send: (bytes) => !socket.writableEnded && !socket.destroyed && socket.write(bytes),
@@ -193,21 +192,6 @@ function wrapSocket(socket: net.Socket, remote: IpAndPort): TcpConnection {
     pause: () => void socket.pause(),
     resume: () => void socket.resume(),
   }
-}
-
-/**
- * Returns all addresses of the interface that has `address`. Several VLAN interfaces can have the same link-local address. In
- * that case, `zone` names the interface.
- */
-export function findInterfaceAddresses(
-  address: string,
-  zone?: string,
-  interfaces: Readonly<NodeJS.Dict<readonly { readonly address: string }[]>> = networkInterfaces(),
-): readonly string[] {
-  const found = Object.entries(interfaces)
-    .map(([name, all = []]) => ({ name, addresses: all.map((entry) => entry.address) }))
-    .filter(({ addresses }) => addresses.includes(address))
-  return (found.find(({ name }) => name === zone) ?? found[0])?.addresses ?? []
 }
 
 /** Forwards socket events to the handlers. Node emits `close` exactly once. */

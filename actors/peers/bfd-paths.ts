@@ -7,7 +7,7 @@ import type { BfdPathStates, BgpSessionReport } from "../session/messages.ts"
 /** The BFD session of each peer that has one, by the peer's name. */
 export type BfdSessionsByPeer = ReadonlyMap<string, DesiredBfdSession>
 
-/** The discovered link-local address of each unnumbered peer, by peer name. */
+/** The discovered address of each unnumbered peer, by peer name. */
 export type RouterAddressByPeer = ReadonlyMap<string, string>
 
 /**
@@ -39,10 +39,7 @@ export function selectBfdSessions(
   return bfdSessions
 }
 
-/**
- * Returns the link-local addresses of unnumbered BGP peers: those already `known`, plus those that `sessions`
- * discovered.
- */
+/** Returns the addresses of unnumbered BGP peers: those already `known`, plus those that `sessions` discovered. */
 export function addRouterAddresses(
   known: RouterAddressByPeer,
   sessions: readonly BgpSessionReport[],
@@ -52,8 +49,7 @@ export function addRouterAddresses(
       ? [[name, remote.address] as const]
       : [],
   )
-  // Remember a router's link-local address after its BGP session goes down, so that BFD can detect when the router is
-  // back.
+  // Remember a router's address after its BGP session goes down, so that BFD can detect when the router is back.
   return discovered.length === 0 ? known : new Map([...known, ...discovered])
 }
 

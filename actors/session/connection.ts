@@ -17,6 +17,7 @@ import type { MessageCounters } from "./counters.ts"
 import type { InboundConnection } from "./incoming.ts"
 import { describeNetworkError } from "./network-error.ts"
 import { sendHoldMinutes } from "./transport.ts"
+import { type LocalLink, readLocalLink } from "./local-link.ts"
 
 /** A TCP connection to a BGP peer. It decodes the received bytes into events for the BGP state machine. */
 export interface BgpConnection {
@@ -25,8 +26,8 @@ export interface BgpConnection {
   /** The local address and port of the connection. */
   readonly localEnd: IpAndPort | undefined
   readonly remoteEnd: IpAndPort
-  /** All addresses of the interface that has this connection's local address. */
-  readonly interfaceAddresses: readonly string[]
+  /** Reads the interface that has the local address. Undefined if there is none. */
+  readLink(): LocalLink | undefined
   send(message: OutgoingMessage): boolean
   /**
    * Sends an encoded message. Returns false if the socket's buffer is full. The `drained` handler is called when it has space
@@ -113,6 +114,7 @@ function createConnection(
   let ignoresInput = false
   let pendingChunks = 0
   let isClosed = false
+  let link: LocalLink | undefined
   let stopLinger = (): void => {}
   /** Cancels the Send Hold Timer, which runs only while the socket's buffer is full. Undefined at other times. */
   let cancelSendHold: (() => void) | undefined
@@ -192,9 +194,13 @@ function createConnection(
 
   /** Selects an IPv4 address of the interface as the BGP Identifier of an IPv6 session, as MetalLB does. */
   function selectIdentifier(): { readonly identifier?: Ip } {
-    const ips = (tcp.interfaceAddresses ?? []).map((text) => parseIp(text))
-    const identifier = ips.find((ip) => ip !== undefined && getIpFamily(ip) === "ipv4")
-    return tcp.local?.address.includes(":") === true && identifier !== undefined ? { identifier } : {}
+    if (tcp.local?.address.includes(":") !== true) return {}
+    return omitUndefined({ identifier: readLink()?.addresses.find((ip) => getIpFamily(ip) === "ipv4") })
+  }
+
+  function readLink(): LocalLink | undefined {
+    link = readLocalLink(environment, tcp, link)
+    return link
   }
 
   function writeBytes(bytes: Uint8Array): boolean {
@@ -244,9 +250,7 @@ function createConnection(
       return isConnected ? tcp.local : undefined
     },
     remoteEnd: tcp.remote,
-    get interfaceAddresses() {
-      return tcp.interfaceAddresses ?? []
-    },
+    readLink,
 
     send(message) {
       // Both OPENs must have the capability (RFC 6793 §4.1), and a bare one has not.

@@ -1,16 +1,16 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { NegotiatedBgpParameters } from "../../protocols/bgp/negotiation.ts"
 import type { NextHop } from "../../protocols/bgp/rib-out.ts"
-import { type IpFamily, getIpFamily, type Ip, parseIp, isLinkLocal } from "../../protocols/ip.ts"
-import { toEnclosingPrefix } from "../../protocols/prefix.ts"
+import { type IpFamily, getIpFamily, type Ip, isLinkLocal } from "../../protocols/ip.ts"
+import type { LocalLink } from "./local-link.ts"
 import type { BgpPeerSettings } from "./messages.ts"
 import { listSessionFamilies } from "./offer.ts"
 
 interface NextHopInputs {
   /** This node's address on the connection. */
   readonly local: Ip
-  readonly peer: string
-  /** All IP addresses of this node's interface for the BGP connection. */
-  readonly interfaceAddresses: readonly string[]
+  /** The interface that has `local`, if it is known. */
+  readonly link: Omit<LocalLink, "index"> | undefined
   /** Configured address families. */
   readonly families: readonly IpFamily[]
   readonly negotiated: Pick<NegotiatedBgpParameters, "families" | "extendedNextHop">
@@ -21,22 +21,20 @@ export function selectNextHops(inputs: NextHopInputs): Readonly<Record<IpFamily,
   return { ipv4: selectNextHop("ipv4", inputs), ipv6: selectNextHop("ipv6", inputs) }
 }
 
-/**
- * Returns true if the session advertises an IP family other than that of its `local` address. The next hop for that family must
- * then be another address of the interface.
- */
+/** Returns true if a next hop of the session can be another address of the interface than the IPv4 or IPv6 address `local`. */
 export const needsInterfaceAddress = (settings: BgpPeerSettings, local: Ip): boolean =>
-  listSessionFamilies(settings).some((family) => family !== getIpFamily(local))
+  getIpFamily(local) === "ipv6" || listSessionFamilies(settings).includes("ipv6")
 
-/** Returns true if the `candidate` next hop is usable, and the `advertised` one is unreachable or gone from the interface. */
-export function shouldReplaceNextHop(
-  candidate: NextHop,
-  advertised: NextHop,
-  interfaceAddresses: readonly string[],
-): boolean {
+/**
+ * Returns true if the `candidate` next hop is usable, and the `advertised` one is unreachable, has an address that is no longer
+ * among the interface's `addresses`, or lacks a global or link-local address that the candidate has.
+ */
+export function shouldReplaceNextHop(candidate: NextHop, advertised: NextHop, addresses: readonly Ip[]): boolean {
   if (candidate.kind !== "reachable" || advertised.kind === "family-disabled") return false
   if (advertised.kind === "unreachable") return true
-  return advertised.nextHop !== candidate.nextHop && !interfaceAddresses.includes(advertised.nextHop)
+  const before = new Set([advertised.nextHop, advertised.linkLocal ?? advertised.nextHop])
+  const after = new Set([candidate.nextHop, candidate.linkLocal ?? candidate.nextHop])
+  return after.size > before.size || [...before].some((ip) => !after.has(ip) && !addresses.includes(ip))
 }
 
 const familyNames: Readonly<Record<IpFamily, string>> = { ipv4: "IPv4", ipv6: "IPv6" }
@@ -51,9 +49,9 @@ function selectNextHop(family: IpFamily, inputs: NextHopInputs): NextHop {
 
 /** Selects the next hop of IPv4 routes. It prefers an IPv4 address, which every router supports. */
 function selectIpv4NextHop(inputs: NextHopInputs): NextHop {
-  const { local, negotiated } = inputs
+  const { local, link, negotiated } = inputs
   if (getIpFamily(local) === "ipv4") return { kind: "reachable", nextHop: local }
-  const own = listAddresses(inputs).find((ip) => getIpFamily(ip) === "ipv4" && !isLinkLocal(ip))
+  const own = link?.addresses.find((ip) => getIpFamily(ip) === "ipv4" && !isLinkLocal(ip))
   if (own !== undefined && !isLinkLocal(local)) return { kind: "reachable", nextHop: own }
   if (negotiated.extendedNextHop) return selectIpv6NextHop(inputs)
   const reason =
@@ -61,34 +59,13 @@ function selectIpv4NextHop(inputs: NextHopInputs): NextHop {
   return own === undefined ? { kind: "unreachable", reason } : { kind: "reachable", nextHop: own }
 }
 
-function selectIpv6NextHop(inputs: NextHopInputs): NextHop {
-  const { local, peer } = inputs
-  const own = listAddresses(inputs).filter((ip) => getIpFamily(ip) === "ipv6")
-  const global = getIpFamily(local) === "ipv6" && !isLinkLocal(local) ? local : own.find((ip) => !isLinkLocal(ip))
-  const link = isLinkLocal(local) ? local : own.find(isLinkLocal)
-  if (global === undefined) {
-    // Without a global address, use the link-local address as both the global and the link-local next hop, as FRR does.
-    if (isLinkLocal(local)) return { kind: "reachable", nextHop: local, linkLocal: local }
-    return { kind: "unreachable", reason: "the interface has no global IPv6 address to use as the next hop" }
-  }
-  return link !== undefined && isOnLink(local, peer)
-    ? { kind: "reachable", nextHop: global, linkLocal: link }
-    : { kind: "reachable", nextHop: global }
+/** Selects the next hop of IPv6 routes. Only a peer on the link can use a link-local address (RFC 2545 §3). */
+function selectIpv6NextHop({ local, link }: NextHopInputs): NextHop {
+  const own = [local, ...(link?.addresses ?? [])].filter((ip) => getIpFamily(ip) === "ipv6")
+  const global = own.find((ip) => !isLinkLocal(ip))
+  const linkLocal = isLinkLocal(local) || link?.hasPeer === true ? own.find(isLinkLocal) : undefined
+  // Without a global address, the link-local one takes its place too, as in FRR.
+  const nextHop = global ?? linkLocal
+  if (nextHop !== undefined) return omitUndefined({ kind: "reachable", nextHop, linkLocal })
+  return { kind: "unreachable", reason: "the interface has no global IPv6 address to use as the next hop" }
 }
-
-/** Returns true if the peer is link-local or in the same /64 (RFC 4291 §2.5.1). */
-function isOnLink(local: Ip, peer: string): boolean {
-  const ip = parseIp(peer.split("%")[0] ?? "")
-  if (isLinkLocal(local) || ip === undefined) return isLinkLocal(local)
-  return (
-    getIpFamily(ip) === "ipv6" &&
-    getIpFamily(local) === "ipv6" &&
-    toEnclosingPrefix(ip, 64).text === toEnclosingPrefix(local, 64).text
-  )
-}
-
-/** Returns the interface's addresses, without loopback addresses. */
-const listAddresses = ({ interfaceAddresses }: NextHopInputs): readonly Ip[] =>
-  interfaceAddresses
-    .map((text) => parseIp(text.split("%")[0] ?? ""))
-    .filter((ip) => ip !== undefined && ip !== "::1" && !ip.startsWith("127.")) as Ip[]

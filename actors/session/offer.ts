@@ -3,7 +3,7 @@ import type { LocalCapabilities } from "../../protocols/bgp/session.ts"
 import { type IpFamily, getIpFamily, parseIp } from "../../protocols/ip.ts"
 import type { BgpPeerSettings } from "./messages.ts"
 
-/** Returns the family of the TCP connection. Unnumbered sessions use IPv6. */
+/** Returns the family of the TCP connection. An unnumbered session counts as IPv6, which it uses except on a /30 or /31. */
 const getTransportFamily = ({ address }: BgpPeerSettings): IpFamily => {
   const ip = parseIp(address)
   return ip === undefined ? "ipv6" : getIpFamily(ip)

@@ -7,6 +7,7 @@ import { setDesiredRoutes, type AdjRibOut, createAdjRibOut, sendUpdateBatch, mar
 import { type BgpConnection, type BgpConnectionHandlers, openConnection } from "./connection.ts"
 import { createImportState, buildMaxPrefixCease } from "./import-state.ts"
 import { withdrawImportedRoutes, importPeerUpdate } from "./peer-imports.ts"
+import { borrowRouterId, followDirectRoute, type LocalLink } from "./local-link.ts"
 import { logStateChange, logRefusedRoutes, logUnsentRoutes } from "./log.ts"
 import { getConnection, type PeerContext, type PeerState } from "./peer-state.ts"
 import { listCapabilities, extractLastNotification } from "./report.ts"
@@ -132,17 +133,27 @@ function withLastError(state: PeerState, reason: SessionDownReason | undefined):
 
 function establish(state: PeerState, context: PeerContext): PeerState {
   const { desired, session } = state
-  const connection = getConnection(state)
-  const local = connection?.local
+  const local = getConnection(state)?.local
   const negotiated = session?.negotiated
   if (local === undefined || negotiated === undefined || desired === undefined) return state
-  const { interfaceAddresses = [] } = connection ?? {}
-  const routeContext = buildRibOutContext(desired.session, { local, interfaceAddresses }, negotiated)
+  const routeContext = buildRibOutContext(desired.session, { local, link: readLink(state, context) }, negotiated)
   if (needsInterfaceAddress(desired.session, local))
     context.timers.set("next-hops", nextHopCheckMs, { kind: "next-hops" })
   const ribOut = createAdjRibOut(routeContext, negotiated.endOfRib ? negotiated.families : [])
   const importing = createImportState(desired.session, local, negotiated, state.rejected)
   return advertiseRoutes(omitUndefined({ ...state, cause: undefined, failure: undefined, ribOut, importing }), context)
+}
+
+/** Reads the interface of the established connection, with the last resorts for a family that has no next hop there. */
+function readLink(state: PeerState, { environment }: PeerContext): LocalLink | undefined {
+  const connection = getConnection(state)
+  const link = connection?.readLink()
+  const negotiated = state.session?.negotiated
+  if (connection === undefined || link === undefined || negotiated === undefined) return undefined
+  const settings = state.desired?.session
+  const routed = followDirectRoute(environment, link, connection.remoteEnd.address, settings?.vrf)
+  const needsIpv4 = negotiated.families.includes("ipv4") && !negotiated.extendedNextHop
+  return needsIpv4 ? borrowRouterId(environment, routed, settings?.routerId) : routed
 }
 
 /** The interval at which the interface's addresses are read again, if one of them has to serve as a BGP next hop. */
@@ -154,13 +165,15 @@ export function recheckNextHops(state: PeerState, context: PeerContext): PeerSta
   const connection = getConnection(state)
   const negotiated = session?.negotiated
   if (ribOut === undefined || desired === undefined || connection === undefined) return state
-  const { local, interfaceAddresses } = connection
+  const { local } = connection
   if (local === undefined || negotiated === undefined) return state
   context.timers.set("next-hops", nextHopCheckMs, { kind: "next-hops" })
-  const next = buildRibOutContext(desired.session, { local, interfaceAddresses }, negotiated)
+  const link = readLink(state, context)
+  if (link === undefined) return state
+  const next = buildRibOutContext(desired.session, { local, link }, negotiated)
   const { nextHops } = ribOut.context
   const changedFamilies = negotiated.families.filter((family) =>
-    shouldReplaceNextHop(next.nextHops[family], nextHops[family], interfaceAddresses),
+    shouldReplaceNextHop(next.nextHops[family], nextHops[family], link.addresses),
   )
   if (changedFamilies.length === 0) return state
   const hops = Object.fromEntries(changedFamilies.map((family) => [family, next.nextHops[family]]))

@@ -3,19 +3,20 @@ import type { NegotiatedBgpParameters } from "../../protocols/bgp/negotiation.ts
 import { maxExtendedMessageLength, maxBgpMessageLength } from "../../protocols/bgp/packet.ts"
 import type { RibOutContext } from "../../protocols/bgp/rib-out.ts"
 import type { Ip } from "../../protocols/ip.ts"
+import type { LocalLink } from "./local-link.ts"
 import type { RouteGroup, BgpPeerSettings } from "./messages.ts"
 import { selectNextHops } from "./next-hops.ts"
 import { listSessionFamilies } from "./offer.ts"
 
 interface LocalAddresses {
   readonly local: Ip
-  readonly interfaceAddresses: readonly string[]
+  readonly link: LocalLink | undefined
 }
 
 /** Returns the session parameters that are needed to encode UPDATEs. */
 export const buildRibOutContext = (
   settings: BgpPeerSettings,
-  { local, interfaceAddresses }: LocalAddresses,
+  { local, link }: LocalAddresses,
   negotiated: NegotiatedBgpParameters,
 ): RibOutContext => ({
   myASN: settings.myASN,
@@ -24,8 +25,7 @@ export const buildRibOutContext = (
   limit: negotiated.extendedMessage ? maxExtendedMessageLength : maxBgpMessageLength,
   nextHops: selectNextHops({
     local,
-    peer: settings.address,
-    interfaceAddresses,
+    link,
     families: listSessionFamilies(settings),
     negotiated,
   }),

@@ -28,7 +28,8 @@ export function resolveTcpTarget(settings: BgpPeerSettings, network: SocketApi):
   if (!hasNoAddress && isIpv6LinkLocal(address) && device === undefined) {
     return err(`link-local peer address ${address} needs an interface`)
   }
-  if (sourceAddress !== undefined && getCanonicalFamily(sourceAddress) !== (family ?? "ipv6")) {
+  // The family of an unnumbered peer is not known before it is discovered.
+  if (sourceAddress !== undefined && !hasNoAddress && getCanonicalFamily(sourceAddress) !== family) {
     return err(`source address "${sourceAddress}" must be in the same address family as peer ${address}`)
   }
 

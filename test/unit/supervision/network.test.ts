@@ -1,6 +1,5 @@
 import test from "ava"
 import type { IpAndPort } from "../../../common/host-network.ts"
-import { findInterfaceAddresses } from "../../../supervision/real-tcp.ts"
 import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import type { TcpConnection, TcpHandlers, TcpListener, TcpTarget } from "../../../supervision/environment.ts"
 import { ipv6Loopback, linux } from "../../support/prerequisites.ts"
@@ -208,17 +207,6 @@ requires(linux)("TCP source address is used; destroy closes both sides", async (
       error: { code: "EADDRNOTAVAIL" },
     },
   )
-})
-
-test("VLANs on one NIC share a link-local address, and the zone distinguishes them", (t) => {
-  const interfaces = {
-    eth0: [{ address: "192.0.2.1" }, { address: "2001:db8::1" }, { address: "fe80::1" }],
-    "eth0.100": [{ address: "fe80::1" }, { address: "2001:db8:100::1" }],
-  }
-  t.deepEqual(findInterfaceAddresses("fe80::1", "eth0.100", interfaces), ["fe80::1", "2001:db8:100::1"])
-  t.deepEqual(findInterfaceAddresses("192.0.2.1", undefined, interfaces), ["192.0.2.1", "2001:db8::1", "fe80::1"])
-  t.deepEqual(findInterfaceAddresses("fe80::1", "a-vrf", interfaces), ["192.0.2.1", "2001:db8::1", "fe80::1"])
-  t.deepEqual(findInterfaceAddresses("192.0.2.9", undefined, interfaces), [])
 })
 
 test("a delay above Node's timer limit does not fire at once", async (t) => {

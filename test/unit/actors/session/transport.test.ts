@@ -33,6 +33,10 @@ for (const [more, want] of [
     { address: "eth0", interface: "eth0" },
     { address: "eth0", device: "eth0", unnumbered: true },
   ],
+  [
+    { address: "eth0", interface: "eth0", sourceAddress: "192.0.2.1" },
+    { address: "eth0", device: "eth0", unnumbered: true, sourceAddress: "192.0.2.1" },
+  ],
 ] as const satisfies readonly (readonly [Partial<BgpPeerSettings>, object])[])
   test(`connection target: ${JSON.stringify(more)}`, (t) => {
     const made = plan(more)
@@ -57,11 +61,6 @@ for (const [more, network, text] of [
     { sourceAddress: "2001:db8::2" },
     able,
     'source address "2001:db8::2" must be in the same address family as peer 192.0.2.1',
-  ],
-  [
-    { address: "eth0", interface: "eth0", sourceAddress: "192.0.2.2" },
-    able,
-    'source address "192.0.2.2" must be in the same address family as peer eth0',
   ],
   [{ routerId: "2001:db8::1" }, able, 'router ID "2001:db8::1" is not an IPv4 address'],
   [
