@@ -33,7 +33,7 @@ export class EchoLink {
     returned: (sequence: number) => void,
   ): Result<EchoLink, string> {
     if (getIpFamily(config.own) !== "ipv4") return err("BFD echo mode is supported only for IPv4")
-    const links = environment.packets.interfaces()
+    const links = environment.packets.interfaces("cached")
     if (!links.ok) return err(links.error.message)
     const link = links.value.find(({ index }) => index === config.interfaceIndex)
     if (link?.mac.length !== 6)

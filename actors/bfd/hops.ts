@@ -1,6 +1,6 @@
 import type { NetworkInterface } from "../../common/host-network.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import { toEnclosingPrefix, prefixContains } from "../../protocols/prefix.ts"
+import { isInSubnet } from "../../protocols/prefix.ts"
 import type { DesiredBfdSession } from "./messages.ts"
 
 type Link = Pick<NetworkInterface, "name" | "index" | "masterIndex" | "addresses">
@@ -21,10 +21,5 @@ export function selectHopMode(desired: DesiredBfdSession, links: readonly Link[]
 function isOnLink(links: readonly Link[], peer: string): boolean {
   const ip = parseIp(peer)
   if (ip === undefined) return true
-  return links.some(({ addresses }) =>
-    addresses.some(({ address, prefixLength }) => {
-      const own = parseIp(address)
-      return own !== undefined && prefixContains(toEnclosingPrefix(own, prefixLength), ip)
-    }),
-  )
+  return links.some(({ addresses }) => addresses.some((own) => isInSubnet(ip, own)))
 }

@@ -2,9 +2,10 @@ import { bfdPorts, bfdDiagnostics } from "../../protocols/bfd/iana.ts"
 import { encodeBfdPacket } from "../../protocols/bfd/packet.ts"
 import { buildHoldPacket, createBfdSession, stepBfd } from "../../protocols/bfd/session.ts"
 import type { RemoteState } from "../../protocols/bfd/state.ts"
+import { isIpv6LinkLocal } from "../../protocols/ip.ts"
 import type { Environment } from "../../supervision/environment.ts"
 import type { BfdSessionReport, DesiredBfdSession } from "./messages.ts"
-import { maxBfdSessions, resolveBfdSession } from "./settings.ts"
+import { getWildcard, maxBfdSessions, resolveBfdSession } from "./settings.ts"
 
 /** Returns what a session that was Up needs to go on after a crash. Its last report has all of it. */
 export const getResumeState = ({ state, remote }: BfdSessionReport): RemoteState | undefined =>
@@ -38,15 +39,16 @@ export async function sendHoldPacket(
   const plan = resolveBfdSession(desired)
   const remote = getResumeState(report)
   if (!plan.ok || remote === undefined || report.sourcePort === undefined || desired.vrf !== undefined) return
-  const { peer, local = peer.includes(":") ? "::" : "0.0.0.0", settings } = plan.value
+  const { peer, local = report.sourceAddress, settings } = plan.value
+  const withZone = (ip: string) => (isIpv6LinkLocal(ip) ? `${ip}%${desired.interface}` : ip)
   const resume = { kind: "resume", remote, refusesEcho: report.refusesEcho } as const
   const [session] = stepBfd(createBfdSession(settings, report.localDiscriminator), resume, 0)
   // The dead thread's socket still has the session's port. This is another of those that `listSourcePorts` gives it.
-  const at = { address: local, port: report.sourcePort ^ maxBfdSessions, ttl: 255 }
+  const at = { address: withZone(local ?? getWildcard(peer)), port: report.sourcePort ^ maxBfdSessions, ttl: 255 }
   const opened = await network.openUdp(at, { datagram: () => {}, error: () => {} })
   if (!opened.ok) return
   opened.value.send(encodeBfdPacket(buildHoldPacket(session)), {
-    address: peer.includes(":") && desired.interface !== undefined ? `${peer}%${desired.interface}` : peer,
+    address: withZone(peer),
     port: report.multihop ? bfdPorts.multihop : bfdPorts.singleHop,
   })
   timers.after(sendWithinMs, () => opened.value.close())

@@ -15,7 +15,7 @@ import {
 export interface BfdReportInput {
   readonly desired: DesiredBfdSession
   readonly session?: BfdSession
-  readonly sender?: { readonly port: number }
+  readonly sender?: { readonly port: number; readonly address?: string }
   readonly sinceMs: number
   readonly lastDown?: { readonly atMs: number; readonly diagnostic: string }
   readonly counters: BfdCounters
@@ -54,6 +54,7 @@ export function buildBfdSessionReport({
     diagnostic: error ?? describeBfdState(session),
     localDiscriminator: session.localDiscriminator,
     sourcePort: sender?.port,
+    sourceAddress: sender?.address,
     transmitIntervalMs: computeTxIntervalUs(session) / 1000,
     remote: session.remote && buildRemoteReport(session.remote),
     detectionTimeMs: timeUs && timeUs / 1000,

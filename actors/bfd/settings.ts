@@ -21,6 +21,9 @@ export function listSourcePorts(sessionIndex: number, random: number): readonly 
   )
 }
 
+/** Returns the address of a socket that lets the kernel select the source of packets to `peer`. */
+export const getWildcard = (peer: Ip): string => (getIpFamily(peer) === "ipv6" ? "::" : "0.0.0.0")
+
 export interface ResolvedBfdSession {
   readonly peer: Ip
   readonly local?: Ip

@@ -93,6 +93,7 @@ const bfdSession = {
   "lastDown?": { atMs: "number", diagnostic: "string" },
   localDiscriminator: "number",
   "sourcePort?": "number",
+  "sourceAddress?": "string",
   "remote?": {
     discriminator: "number",
     state: oneOf(...bfdStates),

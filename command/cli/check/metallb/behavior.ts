@@ -118,7 +118,7 @@ function predictAnnouncedServices(
 
 function listBehaviorChanges(input: BehaviorCheckInput, startsExcluding: boolean): readonly BehaviorChange[] {
   const { installed, objects, parsedObjects, usesBuiltInBgp } = input
-  const { nodes, peers, pools, bgpAdvertisements } = parsedObjects.configuration
+  const { nodes, peers, pools, bgpAdvertisements, bfdProfiles = [] } = parsedObjects.configuration
   const selectNames = <T extends { readonly name: string }>(all: readonly T[], matches: (item: T) => boolean) =>
     all.filter(matches).map(({ name }) => name)
   const listKind = indexByKind(objects)
@@ -166,6 +166,13 @@ function listBehaviorChanges(input: BehaviorCheckInput, startsExcluding: boolean
       kind: "BGPPeer",
       names: selectNames(peers, ({ spec }) => Boolean(spec.sourceAddress || spec.localASN)),
       text: "MetalLB with frr-k8s ignores sourceAddress and localASN. Troupe uses them, so the router may refuse the new sessions. Remove both fields from the BGPPeer.",
+    },
+    {
+      isApplicable: wasFrr && usesBuiltInBgp,
+      impact: "different",
+      kind: "BFDProfile",
+      names: selectNames(bfdProfiles, ({ spec }) => (spec.minimumTtl ?? 1) > 1),
+      text: "FRR ignores minimumTtl for a BGP peer, and the built-in BGP applies it. A multihop BFD session stays down if the router's packets arrive with a lower TTL. Remove the field to keep today's behavior.",
     },
     {
       isApplicable: hasTrait(installed, "skipsPriorityPools"),

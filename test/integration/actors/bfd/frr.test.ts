@@ -91,7 +91,7 @@ live("a passive session comes up when FRR starts it", async (t) => {
   await net.reached(direct, isUp)
 })
 
-live("multihop: the default minimum TTL of 254 allows one router in between", async (t) => {
+live("multihop: the default minimum TTL allows a router in between", async (t) => {
   const net = network("frrfar")
   const frr = await net.frr("far", [
     "bfd",
