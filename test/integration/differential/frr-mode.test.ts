@@ -5,10 +5,10 @@ import { specSchemas } from "../../../config/resources/specs.ts"
 import { getObjectAt } from "../../../common/json.ts"
 import { frrSidecar, vrfDevices } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
-import { generateCases, type PeerCase, usesVrfs } from "./generate.ts"
+import { clusterObjects, generateCases, listLinkCommands, type PeerCase, routerAsnFor, usesVrfs } from "./generate.ts"
 import { readHeaders } from "./headers.ts"
 import { knownDifferences } from "./known-differences.ts"
-import { type NeighborView, readRouter } from "./router.ts"
+import { type NeighborView, readRouter, routerConfiguration } from "./router.ts"
 import { Testbed } from "./testbed.ts"
 
 // Sends the same generated configuration through the built-in speaker and through FRR mode, and compares what the router
@@ -81,8 +81,15 @@ for (const seed of seeds) {
   test(`seed ${seed}${usesVrfs(seed) ? " with VRFs" : ""}: the router sees the same before, during and after a restart, and in maintenance`, async (t) => {
     t.timeout(6 * convergenceMs)
     const cases = generateCases(seed)
-    const frrTestbed = new Testbed("frr", seed)
-    const testbeds = [new Testbed("native", seed), frrTestbed]
+    const layout = {
+      name: String(seed),
+      objects: clusterObjects(cases),
+      links: cases.map(({ name }) => name),
+      commands: listLinkCommands(cases),
+      router: routerConfiguration(routerAsnFor(seed), cases),
+    }
+    const frrTestbed = new Testbed("frr", layout)
+    const testbeds = [new Testbed("native", layout), frrTestbed]
     const onBoth = <T>(action: (testbed: Testbed) => Promise<T>) => Promise.all(testbeds.map(action))
     t.teardown(() => onBoth((testbed) => testbed.stop()))
 

@@ -109,6 +109,23 @@ export function generateCases(seed: number): readonly PeerCase[] {
   })
 }
 
+/** Returns the commands of `ip` that set up the links of `cases` on each side. */
+export function listLinkCommands(cases: readonly PeerCase[]): Readonly<Record<"node" | "router", readonly string[]>> {
+  const vrfs = [...new Set(cases.flatMap(({ peer }) => peer.vrf ?? []))].flatMap((vrf, position) => [
+    `link add ${vrf} up type vrf table ${100 + position}`,
+    ...cases.filter(({ peer }) => peer.vrf === vrf).map(({ name }) => `link set ${name} master ${vrf}`),
+  ])
+  const setUpLinks = (host: number) =>
+    cases.flatMap(({ name, index, peer }) => [
+      // Fixed MAC addresses give both testbeds the same link-local addresses.
+      `link set ${name} address 02:00:00:00:${index}:${host} up`,
+      ...(peer.interface === undefined ? [`10.0.${index}.${host}/24`, `fd00:${index}::${host}/64`] : []).map(
+        (address) => `address add ${address} dev ${name}`,
+      ),
+    ])
+  return { router: setUpLinks(1), node: [...vrfs, ...setUpLinks(2)] }
+}
+
 /** Returns the content of a cluster with the node `n1`, four Services, and the objects of `cases`. */
 export function clusterObjects(cases: readonly PeerCase[]): readonly JsonObject[] {
   const addresses = ["198.51.100.1", "198.51.100.200", "2001:db8::1", "2001:db8::1:1"]

@@ -8,51 +8,72 @@ import { promisify } from "node:util"
 import { defineFrrReloader } from "../../../command/lab/frr.ts"
 import { buildTroupeCommand } from "../../../command/lab/processes.ts"
 import { killProcess } from "../../../command/lab/run.ts"
+import type { JsonObject } from "../../../common/json.ts"
 import { installNamespace } from "../../support/cli/small-cluster.ts"
 import { listBfddFlags } from "../../support/frr/flags.ts"
 import { until } from "../../support/until.ts"
-import { generateCases, type PeerCase, routerAsnFor, routerPort } from "./generate.ts"
+import { routerPort } from "./generate.ts"
 import { captureCommand } from "./headers.ts"
-import { routerConfiguration } from "./router.ts"
 import { addNamespace } from "../../support/add-namespace.ts"
 
 type Side = "node" | "router"
 const sides = ["router", "node"] as const
 
-/** A node with the speaker program, and an FRR router. One link for each generated BGPPeer joins their namespaces. */
+/** Commands of `ip`, for each side. */
+export type IpCommands = Readonly<Partial<Record<Side, readonly string[]>>>
+
+/** What a testbed consists of. Both backends get the same. */
+export interface Layout {
+  /** Distinguishes the namespaces of the testbeds in one process. */
+  readonly name: string
+  /** The content of the cluster, whose only node is `n1`. */
+  readonly objects: readonly JsonObject[]
+  /** The names of the veth pairs that join the node and the router. */
+  readonly links: readonly string[]
+  readonly commands: IpCommands
+  /** The router's configuration files by daemon: `bird`, or FRR's `bgpd` and `bfdd`. */
+  readonly router: Readonly<Record<string, string>>
+  /** If set, FRR on the node starts with these files and without a speaker, because a reload of many peers takes long. */
+  readonly nodeFrr?: Readonly<Record<string, string>>
+}
+
+/** A node with the speaker program, and a router, each in its own namespace. */
 export class Testbed {
   /** Output of the speaker and of FRR's reloader. */
   log = ""
   /** The output of `captureCommand` on the router. */
   capture = ""
   readonly #directory = fs.mkdtempSync(path.join(tmpdir(), "troupe-test-"))
-  /** Holds the VTY sockets of the router. */
+  /** Holds the control sockets of the router. */
   readonly routerDirectory = `${this.#directory}/router`
   readonly #backend: "native" | "frr"
-  readonly #seed: number
+  readonly #layout: Layout
   readonly #processes: ChildProcess[] = []
   #pod: ChildProcess[] = []
   #api: ChildProcess | undefined
 
-  constructor(backend: "native" | "frr", seed: number) {
-    this.#seed = seed
+  constructor(backend: "native" | "frr", layout: Layout) {
+    this.#layout = layout
     this.#backend = backend
   }
 
   async start(): Promise<void> {
-    const seed = this.#seed
-    const cases = generateCases(seed)
-    fs.chmodSync(this.#directory, 0o755)
-    this.#createLinks(cases)
-    const api = fileURLToPath(new URL("api-program.ts", import.meta.url))
-    this.#api = this.#spawn("node", process.execPath, api, String(seed), `${this.#directory}/kubeconfig`)
+    const directory = this.#directory
+    const { objects, router, nodeFrr } = this.#layout
+    fs.chmodSync(directory, 0o755)
+    this.#createLinks()
     const tcpdump = this.#spawn("router", ...captureCommand)
     tcpdump.stdout?.removeAllListeners("data").on("data", (data: Buffer) => (this.capture += data.toString()))
     await until(
       () => this.log.includes("listening on"),
       () => `tcpdump: ${this.log}`,
     )
-    await this.#startFrr("router", routerConfiguration(routerAsnFor(seed), cases))
+    await (router["bird"] === undefined ? this.#startFrr("router", router) : this.#startBird(router["bird"]))
+    if (this.#backend === "frr" && nodeFrr !== undefined) return void (await this.#startFrr("node", nodeFrr))
+
+    const api = fileURLToPath(new URL("api-program.ts", import.meta.url))
+    fs.writeFileSync(`${directory}/objects.json`, JSON.stringify(objects))
+    this.#api = this.#spawn("node", process.execPath, api, `${directory}/objects.json`, `${directory}/kubeconfig`)
     await this.#waitForFile("kubeconfig")
     await this.startPod()
   }
@@ -81,6 +102,17 @@ export class Testbed {
     ]
     const { command, args } = buildTroupeCommand("speaker", ...flags, "--log-level=warn")
     this.#pod.push(this.#spawn("node", "env", ...variables, command, ...args))
+  }
+
+  /** Changes the network, the router's side first. */
+  runIp(commands: IpCommands): void {
+    for (const side of sides)
+      execFileSync("ip", ["-n", this.#namespace(side), "-batch", "-"], { input: commands[side]?.join("\n") ?? "" })
+  }
+
+  /** Runs a program in the router's namespace, and returns its output. */
+  async runOnRouter(...command: readonly string[]): Promise<string> {
+    return (await promisify(execFile)("ip", ["netns", "exec", this.#namespace("router"), ...command])).stdout
   }
 
   /** Makes the node the last resort. */
@@ -117,36 +149,27 @@ export class Testbed {
   }
 
   #namespace(side: Side): string {
-    return `troupe-test-${process.pid}-${this.#backend}${this.#seed}-${side}`
+    return `troupe-test-${process.pid}-${this.#backend}${this.#layout.name}-${side}`
   }
 
-  #createLinks(cases: readonly PeerCase[]): void {
-    const run = (side: Side, commands: readonly string[]) =>
-      execFileSync("ip", ["-n", this.#namespace(side), "-batch", "-"], { input: commands.join("\n") })
+  #createLinks(): void {
     const settings = ["net.ipv4.ip_forward=1", "net.ipv6.conf.all.forwarding=1", "net.ipv6.conf.default.accept_dad=0"]
     for (const side of sides) {
       addNamespace(this.#namespace(side))
       execFileSync("ip", ["netns", "exec", this.#namespace(side), "sysctl", "-qw", ...settings])
     }
-    run(
-      "node",
-      cases.map(({ name }) => `link add ${name} type veth peer name ${name} netns ${this.#namespace("router")}`),
-    )
-    for (const [position, vrf] of [...new Set(cases.flatMap(({ peer }) => peer.vrf ?? []))].entries()) {
-      const ports = cases.filter(({ peer }) => peer.vrf === vrf).map(({ name }) => `link set ${name} master ${vrf}`)
-      run("node", [`link add ${vrf} up type vrf table ${100 + position}`, ...ports])
-    }
-    for (const [position, side] of sides.entries()) {
-      const host = position + 1
-      const links = cases.flatMap(({ name, index, peer }) => [
-        // Fixed MAC addresses give both testbeds the same link-local addresses.
-        `link set ${name} address 02:00:00:00:${index}:${host} up`,
-        ...(peer.interface === undefined ? [`10.0.${index}.${host}/24`, `fd00:${index}::${host}/64`] : []).map(
-          (address) => `address add ${address} dev ${name}`,
-        ),
-      ])
-      run(side, ["link set lo up", ...links])
-    }
+    const { links, commands } = this.#layout
+    const pairs = links.map((name) => `link add ${name} type veth peer name ${name} netns ${this.#namespace("router")}`)
+    this.runIp({ node: ["link set lo up", ...pairs], router: ["link set lo up"] })
+    this.runIp(commands)
+  }
+
+  async #startBird(configuration: string): Promise<void> {
+    const directory = this.routerDirectory
+    fs.mkdirSync(directory)
+    fs.writeFileSync(`${directory}/bird.conf`, configuration)
+    this.#spawn("router", "bird", "-f", "-c", `${directory}/bird.conf`, "-s", `${directory}/bird.ctl`)
+    await this.#waitForFile("router/bird.ctl")
   }
 
   async #startFrr(side: Side, configuration: Readonly<Record<string, string>>): Promise<readonly ChildProcess[]> {
