@@ -11,7 +11,7 @@ import {
   type TargetsRequest,
 } from "./messages.ts"
 
-export interface NodeHealthConfig {
+interface NodeHealthConfig {
   readonly announcer: ActorRef<TargetsRequest>
   /** If set, kube-proxy is checked, and a node that has just booted warms up. */
   readonly checks: { readonly hasJustBooted: boolean } | undefined

@@ -205,6 +205,8 @@ export async function runDaemon(
 async function useDaemon(settings: Settings): Promise<void> {
   const witness = (await readSetting(settings, "/speaker.witness")) as { exchange: () => unknown } | undefined
   await witness?.exchange()
+  const checks = (await readSetting(settings, "/speaker.healthChecks")) as { hasJustBooted: () => boolean } | undefined
+  settings["hasJustBooted"] = checks?.hasJustBooted()
 
   for (const port of ["health-port", "debug-port"]) {
     const handlers = ((await readSetting(settings, `${port}.handlers`)) ?? []) as HttpHandler[]

@@ -199,7 +199,7 @@ const speaker: readonly Row[] = [
   ["--last-resort-taints=a,b", { "/speaker.lastResortTaints": ["a", "b"] }],
   [
     "--boot-window-seconds=999999999",
-    all(true, "/speaker.healthChecks.hasJustBooted", "bootCheck"),
+    all(true, "hasJustBooted", "bootCheck"),
     // With the default, the result would depend on this machine's uptime.
     ["--boot-window-seconds=0"],
   ],

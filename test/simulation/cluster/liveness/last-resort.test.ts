@@ -69,6 +69,7 @@ test("NotReady moves nothing from a running speaker, even if its actors crash", 
 /** Starts charlie beside two running speakers. A Pod on alpha answers once `pod.isReachable` is set. */
 async function join(over: Partial<ParsedNode>, hasJustBooted: boolean) {
   const pod = { isReachable: false }
+  const boot = { isRecent: hasJustBooted }
   const environmentOf = (_: string, environment: Environment): Environment => ({
     ...environment,
     network: {
@@ -82,7 +83,7 @@ async function join(over: Partial<ParsedNode>, hasJustBooted: boolean) {
   })
   const it = cluster(1, {
     environmentOf,
-    speakerOf: (host) => ({ healthChecks: { hasJustBooted: hasJustBooted && host === "charlie" } }),
+    speakerOf: (host) => ({ healthChecks: { hasJustBooted: () => boot.isRecent && host === "charlie" } }),
   })
 
   const endpoints = ["10.244.1.5", "10.0.0.1"].map((address) => ({
@@ -97,7 +98,7 @@ async function join(over: Partial<ParsedNode>, hasJustBooted: boolean) {
   await it.sim.runFor(8000)
   await it.answeredBy("bravo", 1000)
   it.start("charlie")
-  return { it, pod }
+  return { it, pod, boot }
 }
 
 test("an address does not return to a node before it is Ready", async (t) => {
@@ -121,6 +122,18 @@ test("a booted node that reaches a Pod at once is never the last resort", async 
   const { it, pod } = await join({}, true)
   pod.isReachable = true
   await it.answeredBy("charlie", 10_000)
+  t.deepEqual(it.logged("lastResort"), [])
+})
+
+test("a crash of the root actor long after the boot starts no second warm-up", async (t) => {
+  const { it, pod, boot } = await join({}, true)
+  pod.isReachable = true
+  await it.answeredBy("charlie", 10_000)
+  pod.isReachable = false
+  boot.isRecent = false
+  void it.killActor("charlie", "/speaker")
+  await it.sim.runFor(10_000)
+  t.deepEqual(await watchAnswers(it, 1000), ["charlie"])
   t.deepEqual(it.logged("lastResort"), [])
 })
 

@@ -49,7 +49,7 @@ for (const address of [web, web6]) {
     const it: Cluster = cluster(1, {
       ...base,
       environmentOf: (host, environment) => withKubeProxy(environment, it.addressOf(host), () => running.has(host)),
-      speakerOf: () => ({ healthChecks: { hasJustBooted: false } }),
+      speakerOf: () => ({ healthChecks: { hasJustBooted: () => false } }),
     })
     await it.settled()
     running.delete(first)
