@@ -269,11 +269,10 @@ const ofTenants: Record<string, Row> = {
     const object = service("web", { annotations: labels(n) }, {})
     return () => [findAnnotationWarnings(parseService(object)), redactObject(object, () => undefined)]
   },
-  "Services with a label named password, in an archive": (n) => {
-    const objects = Array.from({ length: n }, (_, i) => ({
-      kind: "Service",
-      metadata: { labels: { password: `aaaaaa-${i}` } },
-    }))
+  "objects with a label named password, in an archive": (n) => {
+    const objects = ["Service", "Event", "Node"].flatMap((kind) =>
+      Array.from({ length: n }, (_, i) => ({ kind, metadata: { labels: { password: `aaaaaa-${kind}-${i}` } } })),
+    )
     return () => {
       const scrubber = new SecretScrubber()
       for (const object of objects) redactObject(object, (secret) => scrubber.add(secret))
@@ -364,6 +363,7 @@ export const textsToRedact: Readonly<Record<string, string>> = {
   "escaped tabs around a key's type": fill(`${tabs}password${tabs}8`),
   "escaped tabs": fill(tabs),
   "long names of neighbors": fill(`${" ".repeat(20)}${"a".repeat(100)}${" ".repeat(20)}password 8 x`),
+  "backslashes in names of neighbors": fill(`${"\\".repeat(100)}${tabs}password${tabs}8`),
   "spaces after an assignment": `password${fill(" ")}=${fill(" ")};`,
   "backslashes in a quoted password": `password="${fill(`${"\\".repeat(201)}a`)}`,
   "wrapped passwords without an end": fill(`password ${"\\n".repeat(15)} '${"\\n".repeat(500)}`),
