@@ -1,5 +1,5 @@
 import type { InterfaceAddress } from "../../common/host-network.ts"
-import { getIpFamily, type Ip, isLinkLocal, parseIp } from "../../protocols/ip.ts"
+import { getIpFamily, type Ip, isIpv6LinkLocal, isLinkLocal, parseIp } from "../../protocols/ip.ts"
 import { isInSubnet } from "../../protocols/prefix.ts"
 import type { Environment, TcpConnection } from "../../supervision/environment.ts"
 
@@ -46,7 +46,8 @@ function describeLink(index: number, all: readonly InterfaceAddress[], peer: Ip)
     ...preferred,
     ...parse(own.filter(({ deprecated }) => deprecated)).filter((ip) => !hasSuccessor(ip)),
   ]
-  return { index, addresses, hasPeer: isLinkLocal(peer) || own.some((address) => isInSubnet(peer, address)) }
+  // Some hosting providers route 169.254.0.0/16, so only an IPv6 link-local address proves that the peer is on the link.
+  return { index, addresses, hasPeer: isIpv6LinkLocal(peer) || own.some((address) => isInSubnet(peer, address)) }
 }
 
 /**

@@ -1,7 +1,7 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { NegotiatedBgpParameters } from "../../protocols/bgp/negotiation.ts"
 import type { NextHop } from "../../protocols/bgp/rib-out.ts"
-import { type IpFamily, getIpFamily, type Ip, isLinkLocal } from "../../protocols/ip.ts"
+import { type IpFamily, getIpFamily, type Ip, isIpv6LinkLocal, isLinkLocal } from "../../protocols/ip.ts"
 import type { LocalLink } from "./local-link.ts"
 import type { BgpPeerSettings } from "./messages.ts"
 import { listSessionFamilies } from "./offer.ts"
@@ -51,9 +51,11 @@ function selectNextHop(family: IpFamily, inputs: NextHopInputs): NextHop {
 function selectIpv4NextHop(inputs: NextHopInputs): NextHop {
   const { local, link, negotiated } = inputs
   if (getIpFamily(local) === "ipv4") return { kind: "reachable", nextHop: local }
-  const own = link?.addresses.find((ip) => getIpFamily(ip) === "ipv4" && !isLinkLocal(ip))
-  if (own !== undefined && !isLinkLocal(local)) return { kind: "reachable", nextHop: own }
+  const all = link?.addresses.filter((ip) => getIpFamily(ip) === "ipv4") ?? []
+  const global = all.find((ip) => !isLinkLocal(ip))
+  if (global !== undefined && !isLinkLocal(local)) return { kind: "reachable", nextHop: global }
   if (negotiated.extendedNextHop) return selectIpv6NextHop(inputs)
+  const own = global ?? all[0]
   const reason =
     "the interface has no IPv4 address for the next hop, and the peer does not accept an IPv6 next hop (RFC 8950)"
   return own === undefined ? { kind: "unreachable", reason } : { kind: "reachable", nextHop: own }
@@ -63,7 +65,7 @@ function selectIpv4NextHop(inputs: NextHopInputs): NextHop {
 function selectIpv6NextHop({ local, link }: NextHopInputs): NextHop {
   const own = [local, ...(link?.addresses ?? [])].filter((ip) => getIpFamily(ip) === "ipv6")
   const global = own.find((ip) => !isLinkLocal(ip))
-  const linkLocal = isLinkLocal(local) || link?.hasPeer === true ? own.find(isLinkLocal) : undefined
+  const linkLocal = isIpv6LinkLocal(local) || link?.hasPeer === true ? own.find(isLinkLocal) : undefined
   // Without a global address, the link-local one takes its place too, as in FRR.
   const nextHop = global ?? linkLocal
   if (nextHop !== undefined) return omitUndefined({ kind: "reachable", nextHop, linkLocal })

@@ -80,6 +80,22 @@ test("the interface's subnets decide whether the peer is on the link", (t) => {
   t.deepEqual(hops({ local: "192.0.2.1", peer: "203.0.113.1", addresses: all }).ipv6, reachable("2001:db8::1"))
 })
 
+test("a peer in 169.254.0.0/16 can be behind a gateway, as at some hosting providers", (t) => {
+  const ipv6 = (local: string) =>
+    hops({ local, peer: "169.254.255.1", addresses: [local, "2001:db8::1", "fe80::1"] }).ipv6
+  t.deepEqual(ipv6("192.0.2.1"), reachable("2001:db8::1"))
+  t.deepEqual(ipv6("169.254.0.2"), reachable("2001:db8::1"))
+  t.deepEqual(ipv6("169.254.255.2"), reachable("2001:db8::1", "fe80::1"))
+})
+
+test("an address in 169.254.0.0/16 is the next hop of IPv4 routes if there is no other", (t) => {
+  const ipv4 = (addresses: readonly string[], extendedNextHop = false) =>
+    hops({ local: "2001:db8::1", peer: "2001:db8::2", addresses: ["169.254.0.2", ...addresses], extendedNextHop }).ipv4
+  t.deepEqual(ipv4(["2001:db8::1"]), reachable("169.254.0.2"))
+  t.deepEqual(ipv4(["2001:db8::1"], true), reachable("2001:db8::1"))
+  t.deepEqual(ipv4(all), reachable("192.0.2.1"))
+})
+
 test("without a global address, a peer on the link gets the link-local one", (t) => {
   const addresses = ["192.0.2.1", "fe80::1"]
   t.deepEqual(hops({ local: "192.0.2.1", peer: "192.0.2.2", addresses }).ipv6, reachable("fe80::1", "fe80::1"))
