@@ -32,7 +32,7 @@ export function buildBfdSessionReport({
   counters,
   error,
 }: BfdReportInput): BfdSessionReport {
-  const { profile: _, ...id } = desired
+  const { profile: _, bgpSource: _source, ...id } = desired
   const common = { ...id, key: toBfdSessionKey(desired), sinceMs, counters, lastDown }
 
   if (session === undefined) {

@@ -18,7 +18,10 @@ export function selectBfdSessions(
   peers: readonly Peer[],
   labels: Readonly<Record<string, string>>,
   routerAddresses: RouterAddressByPeer,
+  reports: readonly BgpSessionReport[] = [],
 ): BfdSessionsByPeer {
+  const established = reports.filter(({ state }) => state === "established")
+  const sources = new Map(established.map(({ name, transport }) => [name, transport.local?.address]))
   const bfdSessions = new Map<string, DesiredBfdSession>()
   for (const { name, session, bfd, nodeSelectors, multihop = false } of peers) {
     const { sourceAddress, interface: device, vrf, myASN, peerASN } = session
@@ -33,6 +36,7 @@ export function selectBfdSessions(
       multihop,
       multihopOffLink: (isInternal && !multihop && device === undefined) || undefined,
       profile: bfd,
+      bgpSource: sourceAddress === undefined ? sources.get(name) : undefined,
     })
     bfdSessions.set(name, desired)
   }
