@@ -10,7 +10,8 @@ export function createClientTest(
   host: Pick<HostNetworkConfigReader, "reach">,
   interfaces: readonly NetworkInterface[],
 ): (source: string, interfaceIndex: number) => boolean {
-  const tunnels = new Set(interfaces.filter(({ noArp }) => noArp).map(({ index }) => index))
+  // A link to the Pods may do without ARP too, as cilium_host does, but it has broadcast.
+  const tunnels = new Set(interfaces.filter(({ noArp, broadcast }) => noArp && !broadcast).map(({ index }) => index))
 
   /** A routing rule may send the replies to a distant client through any interface, so it counts for the first table that asks. */
   function findLink(source: string, asking: number): number | "local" {

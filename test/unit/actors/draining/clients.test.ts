@@ -4,9 +4,10 @@ import { createClientTest } from "../../../../actors/draining/clients.ts"
 import type { NetworkInterface, NetworkResult, RouteLookupResult } from "../../../../common/host-network.ts"
 import { err, ok } from "../../../../common/result.ts"
 
-const index = { lan: 2, storage: 3, uplink: 4, tunnel: 5, pods: 6 }
+const index = { lan: 2, storage: 3, uplink: 4, tunnel: 5, pods: 6, cilium: 7 }
 const interfaces = Object.entries(index).map(
-  ([name, index]) => ({ index, noArp: name === "tunnel" }) as NetworkInterface,
+  ([name, index]) =>
+    ({ index, noArp: name === "tunnel" || name === "cilium", broadcast: name !== "tunnel" }) as NetworkInterface,
 )
 
 const rows: readonly (readonly [string, NetworkResult<RouteLookupResult>, number])[] = [
@@ -16,6 +17,7 @@ const rows: readonly (readonly [string, NetworkResult<RouteLookupResult>, number
   ["a client, if the default route uses a tunnel", ok({ interfaceIndex: index.tunnel }), 1],
   ["a client that only a routing rule reaches", err({ code: "ENETUNREACH", message: "no route" }), 1],
   ["a Pod of this node", ok({ interfaceIndex: index.pods }), 0],
+  ["a Pod of this node behind a link without ARP", ok({ interfaceIndex: index.cilium }), 0],
   ["a program on this node", err({ code: "EADDRINUSE", message: "an address of this host" }), 0],
 ]
 
