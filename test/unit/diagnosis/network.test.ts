@@ -1217,6 +1217,16 @@ test("a test that could not run does not head the verdict, or hide the client's 
   }
 })
 
+test("an unknown ingress interface does not head the verdict", (t) => {
+  const network = segment({ returnPath: { ...returnPath(true), arriving: [] }, clients: ["192.0.2.50"] })
+  const observations = network.kind === "probed" ? network.observations.filter(({ node }) => node === leader) : []
+  const known = { ...knownOf(layer2), speakers: [leader] }
+  const found = diagnose(fromAfar(withClient(known, { kind: "probed", observations }, silent, [])))
+  t.regex(found.checks.map(({ message }) => message).join(), /receives the traffic is unknown/)
+  t.notRegex(found.line, /is unknown/)
+  t.regex(found.candidates.map(({ text }) => text).join(), /VPN/)
+})
+
 test("a refusal that no node has seen does not show that the client comes by layer 2", (t) => {
   const known = knownOf([...routed, resource("L2Advertisement", "stale"), ...downSessions()])
   const outside = segment({ found: { isInSubnet: false }, interfaces: elsewhere, own: elsewhere })
