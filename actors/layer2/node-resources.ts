@@ -69,9 +69,11 @@ export class SharedLayer2Resources {
     const owners = links.filter(({ addresses }) => addresses.some((each) => each.address === address))
     // An address that disappears counts as down, because a network manager removes it from a link without a carrier.
     const isUp = owners.some(({ up }) => up)
-    if (this.gossipLink === undefined) {
-      if (owners.length > 0) this.gossipLink = { isUp, sinceMs: -Infinity }
-    } else if (this.gossipLink.isUp !== isUp) this.gossipLink = { isUp, sinceMs: this.#clock.monotonicMs() }
+    const mac = owners[0] === undefined ? this.gossipLink?.mac : formatMac(owners[0].mac)
+    if (mac === undefined) return
+
+    const before = this.gossipLink ?? { isUp, sinceMs: -Infinity }
+    this.gossipLink = { mac, isUp, sinceMs: before.isUp === isUp ? before.sinceMs : this.#clock.monotonicMs() }
   }
 
   /**

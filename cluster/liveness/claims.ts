@@ -6,6 +6,8 @@ export const replugGraceMs = 10_000
 
 type Announces = Extract<Claim, { kind: "announces" }>
 
+type LinkView = Pick<AddressView, "gossipLink" | "config" | "nowMs">
+
 /** The claim of a node that answers with its own MAC, and the node's name. */
 export type NamedClaim = Extract<Claim, { sinceMs: number }> & { readonly from: string }
 
@@ -40,8 +42,11 @@ export function getActiveClaim({ claimedMs }: Active, peer: string, view: Addres
 }
 
 /** Such a node cannot reach the Pods on other nodes, although a second card may still reach the clients. */
-const isUnplugged = ({ gossipLink, config, nowMs }: AddressView): boolean =>
+const isUnplugged = ({ gossipLink, config, nowMs }: LinkView): boolean =>
   gossipLink?.isUp === false && nowMs - gossipLink.sinceMs >= config.detectionMs
+
+/** Returns true if this node is unplugged, and reaches this segment through another card. */
+export const isOnSecondCard = (view: LinkView): boolean => isUnplugged(view) && view.gossipLink?.mac !== view.config.mac
 
 function getRank(peer: string, { ahead, config }: AddressView): ClaimRank {
   if (ahead.includes(peer)) return "ranks-below-peer"

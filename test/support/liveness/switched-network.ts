@@ -110,7 +110,9 @@ export function switchedNetwork(seed: number, { second, dropsStandIns, firewall,
       const isCut = [host, peer].some(
         (each) => (isSecond && blocked.get(each) === "all") || !hasLink.get(each)?.(Number(isSecond)),
       )
-      const address = isCut ? "10.9.9.9" : speakers.addressOf(peer)
+      // A partition of the first segment does not affect the second, so this host's own kernel refuses in the peer's place.
+      const isUnplugged = isSecond && [host, peer].some((each) => !hasLink.get(each)?.(0))
+      const address = isCut ? "10.9.9.9" : speakers.addressOf(isUnplugged ? host : peer)
       return environment.network.connectTcp({ ...to, address, port: isSecond ? 9 : to.port }, on)
     }
 

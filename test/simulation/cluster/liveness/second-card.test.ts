@@ -131,6 +131,42 @@ for (const address of isNightly ? [web, ip("2001:db8::10")] : [web]) {
     t.deepEqual(it.moves, [])
   })
 
+  test(`${address}: an unplugged node draws no client while its successor stalls or restarts`, async (t) => {
+    const it = await start({ hosts: 2 })
+    unplug(it, it.leader)
+    await it.sim.runFor(verdictMs)
+
+    it.sim.network.pause(it.standby, "process")
+    await it.sim.runFor(4000)
+    it.sim.network.resume(it.standby)
+    await it.sim.runFor(6000)
+    t.deepEqual(it.moves, [it.standby])
+
+    void it.leave(it.standby, true)
+    await it.sim.runFor(10_000)
+    it.start(it.standby)
+    await it.sim.runFor(10_000)
+    t.deepEqual(await it.resolve(address), [it.standby])
+    t.deepEqual(it.moves, [it.standby])
+  })
+
+  test(`${address}: an unplugged node draws no client from a drained successor, but does once all others are dead`, async (t) => {
+    const it = await start()
+    const third = rank(it, address)[2]
+    unplug(it, it.leader)
+    await it.sim.runFor(verdictMs)
+    it.drain(it.standby, true)
+    await it.sim.runFor(6000)
+    t.deepEqual(it.moves, [it.standby, third])
+
+    for (const host of it.hosts.filter((each) => each !== it.leader)) {
+      it.sim.network.kill(host)
+      it.blocked.set(host, "all")
+    }
+    await it.sim.runFor(verdictMs)
+    t.deepEqual(it.moves, [it.standby, third, it.leader])
+  })
+
   test(`${address}: an unplugged node does not take the address back when its layer 2 thread restarts`, async (t) => {
     const it = await start()
     unplug(it, it.leader)

@@ -68,7 +68,7 @@ function pickView(nowMs: number): AddressView {
     members: new Map(["a", "c"].map((name) => [name, toMember(name)])),
     nowMs,
     wallMs: nowMs,
-    gossipLink: { isUp: pickFlag(), sinceMs: 0 },
+    gossipLink: { mac: "", isUp: pickFlag(), sinceMs: 0 },
     announcer: pickPeer(),
     isListening: pickFlag(),
     isHeldDown: pickFlag(),
