@@ -30,22 +30,38 @@ shown_multihop_ttl() {
 # lines after it. FRR deletes these lines and adds them again, which takes seconds. Meanwhile the router loses routes that did
 # not change. So this function gives each line a number that depends only on its prefix. The order of the lines has no meaning:
 # all of them permit.
+# The entries of an outgoing route map have the same problem, and come and go with each roll-out. They are numbered by their
+# prefix list, and the two that allow the routes stay last. A map keeps MetalLB's numbers if bgpextras, which follows the routers,
+# has an entry of it. The first pass over the file finds those.
 # bgpd waits 5 seconds before it applies a changed list. "delay-timer 1" makes this 1 second. It comes first, because
 # frr-reload.py would take it for a line of the last router, and remove it at each reload.
 normalize_lines() {
   awk -v ttl="$(shown_multihop_ttl)" -v delays="$(grep -c '^ *bgp route-map delay-timer ' loading.conf)" '
+    function pick_number(scope, text, limit,    i, number) {
+      for (i = 1; i <= length(text); i++)
+        number = (number * 31 + index("0123456789abcdef.:/ghijklmnopqrstuvwxyz", substr(text, i, 1))) % limit
+      while ((scope, ++number) in taken);
+      taken[scope, number]
+      return number
+    }
     BEGIN { if (!delays) print "bgp route-map delay-timer 1" }
+    NR == FNR {
+      if ($1 == "router") past_maps = 1
+      if (past_maps && $1 == "route-map") in_extras[$2]
+      if (!past_maps && $1 == "match") list_of[FNR - 1] = $5
+      next
+    }
     ttl && NF == 3 && $3 == "ebgp-multihop" { $0 = $0 " " ttl }
     $2 == "prefix-list" && $3 ~ /-(allowed-ipv[46]|(localpref|community|med|prepend)-prefixes)$/ && $6 == "permit" {
-      number = 0
-      for (i = 1; i <= length($7); i++)
-        number = (number * 31 + index("0123456789abcdef.:/", substr($7, i, 1))) % 2147483647
-      while (($1, $3, ++number) in taken);
-      taken[$1, $3, number]
-      $5 = number
+      $5 = pick_number($1 " " $3, $7, 2147483647)
+    }
+    $1 == "route-map" && list_of[FNR] ~ /-(allowed-ipv[46]|prefixes)$/ && $2 ~ /-out$/ && !($2 in in_extras) {
+      if (list_of[FNR] ~ /-allowed-ipv4$/) $4 = 65534
+      else if (list_of[FNR] ~ /-allowed-ipv6$/) $4 = 65535
+      else $4 = pick_number($2, list_of[FNR], 60000)
     }
     { print }
-  ' loading.conf >numbered.conf
+  ' loading.conf loading.conf >numbered.conf
 }
 
 # frr-reload.py reads the whole file before it touches FRR. A file that FRR refuses changes nothing.

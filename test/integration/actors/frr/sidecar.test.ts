@@ -144,6 +144,44 @@ test("graceful restart: a Pod that ends just after its session came up keeps its
   t.notRegex(readFileSync(routerLog, "utf8"), /> removed/, "the route was not gone for a moment")
 })
 
+test("a roll-out of one Service leaves the route map entries of the others alone", async (t) => {
+  t.timeout(180_000)
+  const site = await frrAndRouter((end) => t.teardown(end))
+  const { host, output, stop } = await startFrrSidecar(site)
+  t.teardown(stop)
+  const steady = { localPref: 0, communities: ["65535:65281"], prefixes: ["198.51.100.7/32"] }
+  const want = (attributes: object) => {
+    const rolling = { localPref: 0, communities: [], prefixes: ["198.51.100.8/32"], ...attributes }
+    host.desire(buildFrrConfiguration([{ ...exampleRouter, routes: [steady, rolling] }]).configuration)
+  }
+  const show = async () => {
+    const response = await queryFrr(site.frrDirectory, "bgpd", "show running-config")
+    return response.ok ? response.value : response.error
+  }
+  const waitForReload = (count: number) => until(() => output().split("FRR has loaded").length > count, output, 60_000)
+  /** FRR deletes an entry that gets another number, and withdraws its routes until it has added it again. */
+  const listEntries = async () =>
+    (await show()).match(/^route-map \S+-out permit \d+\n( on-match next\n)? match .*/gm)?.slice() ?? []
+
+  want({})
+  host.extras("")
+  await waitForReload(1)
+  const before = await listEntries()
+  t.is(before.length, 3)
+
+  want({ communities: ["65535:0"], med: 9, prepend: 3 })
+  await waitForReload(2)
+  const during = await listEntries()
+  t.is(during.length, 6)
+  t.true(new Set(before).isSubsetOf(new Set(during)), during.join("\n"))
+  await until(() => routeAt(site, "198.51.100.8/32").includes("BGP.med: 9"), output)
+
+  // The user's entry refers to MetalLB's numbers.
+  want({})
+  host.extras("route-map 192.0.2.254-out permit 2\n set weight 5\n")
+  await until(async () => /-out permit 2\n match .*-allowed-ipv4\n set weight 5/.test(await show()), output, 60_000)
+})
+
 test("the reloader logs no password, not even one that frr-reload.py puts on a line of its own", async (t) => {
   const { host, output, stop } = await startFrrSidecar(await frrAndRouter((end) => t.teardown(end)))
   t.teardown(stop)
