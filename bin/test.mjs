@@ -28,7 +28,8 @@ const failures = []
 // One more file than cores, because some tests wait for timers.
 const allCores = `--concurrency=${availableParallelism() + 1}`
 // Real programs have real timeouts. Three labs keep two cores busy, and so do two clusters.
-const [threeFiles, twoFiles] = ["--concurrency=3", "--concurrency=2"]
+const threeFiles = "--concurrency=3"
+const twoFiles = "--concurrency=2"
 // Kubernetes, Helm and the bundler are Go programs. With fewer collections, the bundler needs a third less CPU time.
 const lazyGo = { GOGC: "400" }
 
@@ -120,7 +121,8 @@ if (args[0] === "--nightly") {
 
 const stages = Object.entries(selectStages())
 for (const [name, runStage] of stages) {
-  const [startMs, failedBefore] = [performance.now(), counts.failed]
+  const startMs = performance.now()
+  const failedBefore = counts.failed
   console.log(`== ${name}`)
   const isOk = await runStage()
   if (!isOk) failures.push(`${name} failed.`)

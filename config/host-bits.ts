@@ -11,7 +11,8 @@ export interface HostBitsCidr {
 /** Finds the CIDRs with host bits among a pool's `spec.addresses` or exclusions. */
 export const findHostBits = (addresses: readonly string[]): readonly HostBitsCidr[] =>
   addresses.flatMap((text) => {
-    const [block, written] = [parsePrefix(text), parseIp(text.split("/")[0] ?? "")]
+    const block = parsePrefix(text)
+    const written = parseIp(text.split("/")[0] ?? "")
     return block === undefined || written === undefined || written === block.address ? [] : { written, block }
   })
 

@@ -166,7 +166,8 @@ function parseRange(text: string): Result<AddressRange, string> {
       : err(`invalid CIDR ${quoteGoString(text)}`)
   }
   const fail = (problem: string) => err(`invalid IP range ${quoteGoString(text)}: ${problem}`)
-  const [from, to] = [text.slice(0, dash), text.slice(dash + 1)]
+  const from = text.slice(0, dash)
+  const to = text.slice(dash + 1)
   const start = parseIp(from.trim())
   if (start === undefined) return fail(`invalid start IP ${quoteGoString(from)}`)
   const end = parseIp(to.trim())

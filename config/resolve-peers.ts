@@ -64,7 +64,8 @@ export function findRestartRisks(
     if (current === undefined || current.session.unresolved !== undefined) continue
 
     const changes = listSources(fresh.from).flatMap(([field]) => {
-      const [now, then] = [current.resolved?.[field], fresh.resolved?.[field]]
+      const now = current.resolved?.[field]
+      const then = fresh.resolved?.[field]
       return now === then ? [] : `${field} would change from ${now} to ${then}`
     })
     const risk = fresh.session.unresolved ?? changes.join(", and ")

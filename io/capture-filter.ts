@@ -40,8 +40,12 @@ const end: readonly LabeledInstruction[] = [
   { name: "accept", code: 0x06, operand: 0x40000 },
 ]
 
-const [arp, ipv4, ipv6] = [0x0806, 0x0800, 0x86dd]
-const [icmpv6, tcp, udp] = [58, 6, 17]
+const arp = 0x0806
+const ipv4 = 0x0800
+const ipv6 = 0x86dd
+const icmpv6 = 58
+const tcp = 6
+const udp = 17
 const ndpTypes = { routerSolicitation: 133, routerAdvertisement: 134, solicitation: 135, advertisement: 136 }
 const fragmentOffsetMask = 0x1fff
 const bgpPort = 179

@@ -35,7 +35,8 @@ export function openHandshakeTap(
 
   const bytes = new Uint8Array(headerBytes)
   // A struct sockaddr_ll, and its length.
-  const [from, fromLength] = [Buffer.alloc(20), Buffer.alloc(4)]
+  const from = Buffer.alloc(20)
+  const fromLength = Buffer.alloc(4)
   let readCount = 0
   function read() {
     for (let i = 0; i < maxPacketsPerRead; i++) {

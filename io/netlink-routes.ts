@@ -136,7 +136,8 @@ export function encodeInputRouteLookup(
   destinationIp: string,
   inputIndex: number,
 ): Uint8Array | undefined {
-  const [source, destination] = [parseAddressBytes(packetSourceIp), parseAddressBytes(destinationIp)]
+  const source = parseAddressBytes(packetSourceIp)
+  const destination = parseAddressBytes(destinationIp)
   if (source === undefined || source.length !== destination?.length) return undefined
   const body = Buffer.alloc(bodyLength)
   body.writeUInt8(source.length === 4 ? addressFamily.ipv4 : addressFamily.ipv6, 0)

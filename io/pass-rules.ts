@@ -77,8 +77,10 @@ export function buildPassRules(
   ]
   const begin = nft.setHeaderByte(header.ttl, firstTtl, header.checksum)
 
-  const [accept, drop] = [nft.decide("accept"), nft.decide("drop")]
-  const [pass, back] = [nft.decide("goto", "pass"), nft.decide("jump", "back")]
+  const accept = nft.decide("accept")
+  const drop = nft.decide("drop")
+  const pass = nft.decide("goto", "pass")
+  const back = nft.decide("jump", "back")
   const needsLease = [nft.loadMeta("iifname"), nft.isNotIn("lease"), accept]
 
   const isProbe = [

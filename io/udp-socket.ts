@@ -216,7 +216,9 @@ class ReceiveBuffer {
   }
 
   getMetadata(): DatagramMetadata {
-    let [to, ttl, interfaceIndex] = ["", 0, 0]
+    let to = ""
+    let ttl = 0
+    let interfaceIndex = 0
     const memory = this.#memory
     const end = controlAt + Number(this.#header.readBigUInt64LE(40))
     for (let offset = controlAt; offset + 16 <= end; ) {

@@ -14,7 +14,8 @@ export function listPrefixes({ family, first, last }: AddressRange): Prefix[] {
   for (let next = first; next <= last; ) {
     // The largest block is limited by the alignment of its start, and by the rest of the range.
     const hostBits = Math.min(next === 0n ? Infinity : log2(next & -next), log2(last - next + 1n))
-    const [address, length] = [ipFromNumber(next, family), getAddressBits(family) - hostBits]
+    const address = ipFromNumber(next, family)
+    const length = getAddressBits(family) - hostBits
     blocks.push({ address, length, family, text: `${address}/${length}` })
     next += 1n << BigInt(hostBits)
   }

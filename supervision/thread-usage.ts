@@ -37,7 +37,8 @@ export function readThreadUsage(threadId: string): ThreadUsage | undefined {
     const stat = fs.readFileSync(`/proc/self/task/${threadId}/stat`, "latin1")
     // See proc_pid_stat(5). The name in parentheses may contain spaces.
     const [state, ...fields] = stat.slice(stat.lastIndexOf(")") + 2).split(" ")
-    const [userTicks, systemTicks] = [Number(fields[10]), Number(fields[11])]
+    const userTicks = Number(fields[10])
+    const systemTicks = Number(fields[11])
     const name = stat.slice(stat.indexOf("(") + 1, stat.lastIndexOf(")"))
     return { name, isActive: state === "R" || state === "D", cpuMs: (userTicks + systemTicks) * tickMs }
   } catch {

@@ -174,7 +174,8 @@ function isConclusive({ interfaceError, leases, prefixProblem }: SourceReport): 
 function writeReports(state: AgentState, context: ActorContext<Message>): void {
   const nowMs = context.environment.clock.monotonicMs()
   const changed = state.own.flatMap(({ name }) => {
-    const [report, stored] = [state.reports.get(name), decodeReport(state.data, name)]
+    const report = state.reports.get(name)
+    const stored = decodeReport(state.data, name)
     if (report === undefined || isDeepStrictEqual(report, stored)) return []
     // A speaker that has only begun to ask must not erase what its predecessor has found.
     if (stored !== undefined && isConclusive(stored) && !isConclusive(report)) return []

@@ -210,7 +210,8 @@ export class SourceSession {
     const epochMs = clock.wallMs() - clock.monotonicMs()
     if (Math.abs(epochMs - this.#epochMs) > 5_000) this.#epochMs = epochMs
 
-    const [link, { current }] = [this.#link, this.#tracker]
+    const link = this.#link
+    const { current } = this.#tracker
     const leases = this.#client.slots
       .filter(({ phase }) => phase.kind !== "releasing")
       .map(({ mac, address, grant, problem }) =>
@@ -280,7 +281,8 @@ function toTrackerSettings(
   request: NonNullable<SourceRequest["routerPrefix"]>,
   within: TrackerSettings["within"],
 ): TrackerSettings {
-  const [prefix, router] = [parsePrefix(request.prefix ?? ""), parseIp(request.router ?? "")]
+  const prefix = parsePrefix(request.prefix ?? "")
+  const router = parseIp(request.router ?? "")
   const known = prefix && router && { prefix, router }
   return omitUndefined<TrackerSettings>({ length: request.length, within, known, isRouterGone: request.routerGone })
 }

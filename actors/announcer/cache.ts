@@ -97,7 +97,8 @@ export function updateCachedService(
   change: Partial<Pick<CachedService, "service" | "ips" | "decided">>,
 ): void {
   const listAddresses = () => [...record.ips, ...(record.decided?.ips ?? [])]
-  const [oldAddresses, oldPrefixes] = [listAddresses(), listAdvertisedPrefixes(record.decided)]
+  const oldAddresses = listAddresses()
+  const oldPrefixes = listAdvertisedPrefixes(record.decided)
   Object.assign(record, change)
   byAddress.update(key, oldAddresses, listAddresses())
   byPrefix.update(key, oldPrefixes, listAdvertisedPrefixes(record.decided))

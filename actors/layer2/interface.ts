@@ -359,7 +359,8 @@ function reconcile(
 
   const hasSameSockets = arp === state.responders.arp && ndp === state.responders.ndp
   const all = hasSameSockets ? [] : [...answers.keys(), ...diffOverrides(noOverrides, overrides)]
-  const [ended, started] = [new Set<Ip>(), new Set<Ip>()]
+  const ended = new Set<Ip>()
+  const started = new Set<Ip>()
   for (const ip of new Set([...changed, ...diffOverrides(state.overrides, overrides), ...all])) {
     const protocol = getProtocol(ip)
     const isAnswered = responders[protocol] !== undefined && effective.get(ip) === "on-this-interface"

@@ -168,7 +168,8 @@ class LivenessState implements SegmentEnvironment {
     const name = this.#current?.link.name
     if (name === undefined) return
     const { answering: overrides, reachability, heartbeats } = this.#segment
-    const [counts, dropped] = [this.#segment.takeCounts(), this.#dropped]
+    const counts = this.#segment.takeCounts()
+    const dropped = this.#dropped
     this.#dropped = new Map()
     this.#context.send(this.#config.reporter, {
       kind: "liveness-counted",
@@ -262,7 +263,8 @@ class LivenessState implements SegmentEnvironment {
   /** Returns the next hop of this interface's shortest IPv4 route, or that of its IPv6 default route. */
   #findGateway(): Ip | undefined {
     const { host } = this.#context.environment
-    const [routes, ipv6] = [host?.listRoutes(maxRoutes), host?.reach("2000::")]
+    const routes = host?.listRoutes(maxRoutes)
+    const ipv6 = host?.reach("2000::")
     const getLength = ({ prefix }: { prefix: string }) => Number(prefix.split("/")[1])
     const hops = [
       ...(routes?.ok === true ? routes.value.toSorted((a, b) => getLength(a) - getLength(b)) : []),
@@ -397,7 +399,8 @@ class LivenessState implements SegmentEnvironment {
 
   #log(event: LivenessEvent): void {
     if (this.#current === undefined) return
-    const [{ name }, { mac }] = [this.#current.link, this.#current.desired]
+    const { name } = this.#current.link
+    const { mac } = this.#current.desired
     logLivenessEvent(event, { interface: name, ownMAC: mac }, this.#context.log)
     if (event.kind === "paused") return
     const atMs = this.wallMs()

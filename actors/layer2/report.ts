@@ -94,7 +94,8 @@ export function buildLayer2Report(state: Layer2State, counterScope: "all" | "cha
   const { totals, livenessConfig, watchReports, livenessTotals } = state
   const collect = (kind: keyof ElectionOverrides) =>
     [...new Set(watchReports.values().flatMap(({ overrides }) => overrides[kind]?.keys() ?? []))].sort()
-  const [handingOver, standingIn] = [collect("handingOver"), collect("standIns")]
+  const handingOver = collect("handingOver")
+  const standingIn = collect("standIns")
   const silentLeaders = findUnreachableAddresses(watchReports)
   return {
     kind: "layer2-report",

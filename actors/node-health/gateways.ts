@@ -11,7 +11,8 @@ export function findGateways(
   host: HostNetworkConfigReader | undefined,
   nodeAddresses: ReadonlySet<string>,
 ): readonly Ip[] {
-  const [routes, ipv6] = [host?.listRoutes(maxRoutes), host?.reach(remoteIpv6)]
+  const routes = host?.listRoutes(maxRoutes)
+  const ipv6 = host?.reach(remoteIpv6)
   const getLength = ({ prefix }: { readonly prefix: string }) => Number(prefix.split("/")[1])
   const hops = [
     ...(ipv6?.ok ? [ipv6.value] : []),

@@ -80,7 +80,8 @@ async function handleRequest(
 ) {
   const { clock } = context.environment
   const { announcer, nodeName } = state.config
-  const [atMs, fromMs] = [clock.wallMs(), clock.monotonicMs()]
+  const atMs = clock.wallMs()
+  const fromMs = clock.monotonicMs()
   const buildRequest = (to: ActorRef<ServiceDetails>): AnnouncerCommand => ({
     kind: "get-service-details",
     key: service,

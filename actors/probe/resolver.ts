@@ -47,7 +47,8 @@ export class NeighborResolver {
    */
   async request(target: Ip, to?: string, hasSender = false): Promise<SentRequest> {
     const { mac } = this.#link
-    const [own, destination] = [findSourceAddress(this.#link, target), to === undefined ? undefined : parseMac(to)]
+    const own = findSourceAddress(this.#link, target)
+    const destination = to === undefined ? undefined : parseMac(to)
     const isIpv6 = getIpFamily(target) === "ipv6"
     // By default, an ARP request has the sender IP 0.0.0.0, which changes no host's ARP cache (RFC 5227 §2.1.1).
     const sender = isIpv6

@@ -62,7 +62,8 @@ class HandshakeLog {
     const { protocol, source, sourcePort, destination, destinationPort, syn = false, ack } = decoded.value
     const { links, subject } = this.#context
     const name = links.find(({ index }) => index === interfaceIndex)?.name ?? `interface ${interfaceIndex}`
-    const [from, to] = [`${source} ${sourcePort}`, `${destination} ${destinationPort}`]
+    const from = `${source} ${sourcePort}`
+    const to = `${destination} ${destinationPort}`
     const key = isOutgoing ? `${protocol} ${to} ${from}` : `${protocol} ${from} ${to}`
     const flow = this.#flows.get(key)
     if (protocol === "TCP" && (isOutgoing || !syn)) {

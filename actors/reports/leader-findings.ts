@@ -64,7 +64,8 @@ export function findLeaderProblems(
     const baseline = known !== undefined && known.requests <= now.requests ? known : now
     baselines.set(service, baseline)
     if (nowMs - baseline.atMs < minObservationMs + perServiceMs * unreachable.size) continue
-    const [requests, replies] = [now.requests - baseline.requests, now.replies - baseline.replies]
+    const requests = now.requests - baseline.requests
+    const replies = now.replies - baseline.replies
     const [reason, description] = classifyLoss(service, address, ownNodeName, requests, replies)
     findings.push({ service, uid, reason, message: formatSummaryLine(description) })
   }

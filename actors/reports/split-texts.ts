@@ -32,7 +32,8 @@ export const describeWitnessConflict = (
   conflict: WitnessConflict,
 ): string => {
   const { ip, node, macs, epoch, ownEpoch } = conflict
-  const [own, other] = [`node "${ownNodeName}" (${ownMacs.join(", ")})`, `node "${node}" (${macs.join(", ")})`]
+  const own = `node "${ownNodeName}" (${ownMacs.join(", ")})`
+  const other = `node "${node}" (${macs.join(", ")})`
   const summary = `split brain: Redis (--witness) shows that ${own} and ${other} both announce ${ip}, so traffic may reach either node`
   if (epoch === ownEpoch) return summary
   return `${summary}. Node "${epoch > ownEpoch ? node : ownNodeName}" started announcing the address more recently`

@@ -186,7 +186,8 @@ function applyBatch(state: KernelRoutesState, context: KernelContext): void {
     }
   }
   if (pending.length > 0) return context.timers.set("more", 0, { kind: "more" })
-  const [routes, rules] = [installed.routes.size, installed.rules.size]
+  const routes = installed.routes.size
+  const rules = installed.rules.size
   if (state.changed > 0) {
     context.log.info("imported routes", { op: "import", changed: state.changed, routes, rules, failed: state.failed })
   }

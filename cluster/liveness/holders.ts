@@ -66,7 +66,8 @@ export class Holders {
 
   /** Sends the requests that are due. Returns true if a holder was dropped. */
   tick(): boolean {
-    const [nowMs, { size }] = [this.#host.nowMs(), this.#byName]
+    const nowMs = this.#host.nowMs()
+    const { size } = this.#byName
     for (const [name, holder] of this.#byName) {
       if (nowMs < holder.dueMs) continue
       if (holder.triesLeft === 0) this.#byName.delete(name)

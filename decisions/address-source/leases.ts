@@ -124,7 +124,8 @@ export function planLeases(
 /** Puts the reported address into its slot, if a trusted server has granted it and the pool may have it. */
 function acceptLease(pass: LeasePass, slot: number, reported: ReportedLease): void {
   const { input, held, servers, within, taken, explain, reasons } = pass
-  const [address, server] = [parseIp(reported.address ?? ""), parseIp(reported.server ?? "")]
+  const address = parseIp(reported.address ?? "")
+  const server = parseIp(reported.server ?? "")
   if (address === undefined || server === undefined) return
   if (servers.length > 0 && !servers.includes(server)) return
 

@@ -45,7 +45,8 @@ export function choosePrefix(
     reasons.push({ kind: "router-silent", router: report.router, advertised, ...limits })
   else if (advertised.length > 0 && !isServed) reasons.push({ kind: "prefix-refused", advertised, ...limits })
 
-  const [offered, router] = [parsePrefix(report?.prefix ?? ""), parseIp(report?.router ?? "")]
+  const offered = parsePrefix(report?.prefix ?? "")
+  const router = parseIp(report?.router ?? "")
   if (offered !== undefined && router !== undefined) {
     const [first = 0n, last = 0n] = joinHosts(offered, hosts).map(ipToNumber)
     const taken = blocks.find((block) => {

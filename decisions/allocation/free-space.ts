@@ -70,7 +70,8 @@ class Heap {
     let at = 0
     for (;;) {
       const left = 2 * at + 1
-      const [a, b] = [items[left], items[left + 1]]
+      const a = items[left]
+      const b = items[left + 1]
       if (a === undefined) break
       const [child, value] = b !== undefined && b < a ? [left + 1, b] : [left, a]
       if (value >= moved) break

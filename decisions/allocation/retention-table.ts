@@ -98,7 +98,8 @@ export class RetentionTable {
    */
   merge(base: AddressRecords, stored: AddressRecords, nowMs: number): void {
     for (const key of new Set([...base.keys(), ...stored.keys()])) {
-      const [current, record] = [this.#records.get(key), stored.get(key)]
+      const current = this.#records.get(key)
+      const record = stored.get(key)
       const isHeld = current !== undefined && current.releasedAtMs === undefined
       // Import only the ConfigMap entries that differ from the ConfigMap's previous version.
       // Never overwrite the record of a Service that holds addresses now.

@@ -108,7 +108,8 @@ export function computeFailoverRank(
 }
 
 function listAhead(order: readonly string[], self: string, liveMembers: ReadonlySet<string>): readonly string[] {
-  let [alive, dead] = [0, 0]
+  let alive = 0
+  let dead = 0
   return (order.includes(self) ? order.slice(0, order.indexOf(self)) : order).filter((node) => {
     if (alive > maxLiveSpeakersAhead) return false
     if (!liveMembers.has(node)) return dead++ < maxDeadSpeakersAhead

@@ -77,7 +77,8 @@ export function isAffected(
 
 /** If only speakers have left or returned, the other nodes need no comparison. */
 function listNodesToCompare(before: ClusterView, after: ClusterView): ReadonlySet<string> {
-  const [{ speakers: old, ...oldRest }, { speakers: now, ...rest }] = [before, after]
+  const { speakers: old, ...oldRest } = before
+  const { speakers: now, ...rest } = after
   if (typeof old !== "string" && typeof now !== "string" && isDeepStrictEqual(oldRest, rest))
     return old.symmetricDifference(now)
   return new Set([after.nodeName, ...listNodes(before), ...listNodes(after)])

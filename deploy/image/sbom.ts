@@ -70,7 +70,8 @@ function describeLibrary({ name, version, license }: Library): Component {
 /** Describes a Debian package from its dpkg record. */
 function describePackage(record: string, debianVersion: string | undefined): Component {
   const readField = (name: string) => new RegExp(`^${name}: (.*)$`, "m").exec(record)?.[1]
-  const [name, version] = [readField("Package") ?? "", readField("Version") ?? ""]
+  const name = readField("Package") ?? ""
+  const version = readField("Version") ?? ""
   // Debian's advisories name the source package, such as glibc for libc6. The field reads `NAME` or `NAME (VERSION)`.
   const [source = name, sourceVersion = version] = readField("Source")?.split(/[ ()]+/) ?? []
   const qualifiers = `arch=${readField("Architecture")}&distro=debian-${debianVersion}&upstream=${source}`

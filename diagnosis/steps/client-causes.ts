@@ -39,7 +39,8 @@ export function explainLostRequest(
   { announcers }: ProbePlan,
   connection: ClientConnection,
 ): CauseExplanation {
-  const [{ address }, mac] = [connection, getNeighborMac(input, connection)]
+  const { address } = connection
+  const mac = getNeighborMac(input, connection)
   const machine = describeMachine(input)
   const owner = findMacOwner(input, mac)
   const entry = mac === "" ? "unresolved" : `${mac} (${owner ?? "no announcing node"})`

@@ -159,7 +159,8 @@ const describePath = ({ kind, name }: Path): string => `${kind === "router" ? "t
 
 function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: ServicePort): ServiceCheck {
   const subject = { ...path.subject, protocol, port }
-  const [name, place] = [formatPorts([subject]), describePath(path)]
+  const name = formatPorts([subject])
+  const place = describePath(path)
   if (protocol !== "TCP" && protocol !== "UDP")
     return buildUntestableCheck(subject, ["sctp", name], `${protocol} is not probed`)
 
@@ -192,7 +193,8 @@ function judgeProbes(
   probes: readonly Probe[],
 ): ServiceCheck {
   const { protocol } = subject
-  const [name, place] = [formatPorts([subject]), describePath(path)]
+  const name = formatPorts([subject])
+  const place = describePath(path)
 
   // This comes first, because chance then explains any difference between two single probes.
   for (const { sample, from } of probes)

@@ -25,7 +25,8 @@ export function explainUnanswered(
   address: string,
   attempts: readonly ResolutionAttempt[],
 ): DiagnosisFinding {
-  const [protocol, effect] = [getNeighborProtocol(address), describeUnreachable(input.service.key, [address])]
+  const protocol = getNeighborProtocol(address)
+  const effect = describeUnreachable(input.service.key, [address])
   const nodes = formatList(deduplicate(attempts.map(({ node }) => node)))
   const links = formatList(deduplicate(attempts.map((attempt) => attempt.interface)))
   const measured = `${nodes} got no reply to ${protocol} requests for ${address} on ${links}`

@@ -71,7 +71,8 @@ function readKeyPair(pems: CertificatePems, certFile: CertificateFile, keyFile: 
   const certificate = parse(certFile, (pem) => new X509Certificate(pem))
   const key = parse(keyFile, (pem): KeyObject => createPrivateKey(pem))
   if (certificate !== undefined) {
-    const [fromMs, untilMs] = [certificate.validFromDate.getTime(), certificate.validToDate.getTime()]
+    const fromMs = certificate.validFromDate.getTime()
+    const untilMs = certificate.validToDate.getTime()
     if (nowMs < fromMs) reasons.push({ kind: "not-yet-valid", file: certFile, atMs: fromMs })
     if (nowMs >= untilMs) reasons.push({ kind: "expired", file: certFile, atMs: untilMs })
     else if (nowMs >= untilMs - renewBeforeMs) reasons.push({ kind: "expires-soon", file: certFile, atMs: untilMs })

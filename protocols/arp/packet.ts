@@ -33,7 +33,8 @@ export function decodeArp(payload: Uint8Array): Result<ArpPacket, ArpError> {
     return err({ kind: "hardware-type", actual: hardwareType })
   const protocolType = view.getUint16(2)
   if (protocolType !== etherTypes.ipv4) return err({ kind: "protocol-type", actual: protocolType })
-  const [hardware, protocol] = [view.getUint8(4), view.getUint8(5)]
+  const hardware = view.getUint8(4)
+  const protocol = view.getUint8(5)
   if (hardware !== 6 || protocol !== 4) return err({ kind: "address-lengths", hardware, protocol })
   return ok({
     operation: view.getUint16(6),

@@ -25,7 +25,8 @@ export function selectBestPaths(candidates: readonly PathCandidate[]): readonly 
   )
   remaining = filterLowest(remaining, ({ isExternal }) => (isExternal ? 0 : 1))
   return remaining.toSorted((a, b) => {
-    const [first, second] = [ipToNumber(a.peerRouterId), ipToNumber(b.peerRouterId)]
+    const first = ipToNumber(a.peerRouterId)
+    const second = ipToNumber(b.peerRouterId)
     if (first !== second) return first < second ? -1 : 1
     return a.peer < b.peer ? -1 : 1
   })

@@ -21,7 +21,8 @@ export function parsePrefixFilter(text: string): Result<PrefixFilter, string> {
   const bits = getAddressBits(within.family)
   if (suffix === undefined) return ok({ within, from: within.length, to: within.length })
   if (suffix === "+") return ok({ within, from: within.length, to: bits })
-  const [from, to] = [Number(low), Number(high)]
+  const from = Number(low)
+  const to = Number(high)
   if (from < within.length || to < from || to > bits) {
     return err(
       `"${text}" has an invalid prefix length range: {min,max} must satisfy ${within.length} <= min <= max <= ${bits}`,

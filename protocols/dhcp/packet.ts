@@ -56,7 +56,8 @@ const codes = {
 
 const ports = { server: 67, client: 68 }
 const udpProtocol = 17
-const [ipHeaderLength, udpHeaderLength] = [20, 8]
+const ipHeaderLength = 20
+const udpHeaderLength = 8
 const offsets = { xid: 4, secs: 8, flags: 10, ciaddr: 12, yiaddr: 16, chaddr: 28, sname: 44, file: 108, cookie: 236 }
 const optionsOffset = 240
 const magicCookie = 0x63825363

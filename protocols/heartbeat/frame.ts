@@ -182,13 +182,16 @@ type Decoded = { -readonly [Key in keyof Heartbeat]: Heartbeat[Key] } & {
 }
 
 function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> {
-  const [mac, detectionMs] = [formatMac(body.subarray(7, 13)), body.readUInt16BE(13)]
+  const mac = formatMac(body.subarray(7, 13))
+  const detectionMs = body.readUInt16BE(13)
   const messages: Decoded[] = []
   let from = ""
   let address: Ip | undefined
 
   for (let at = fixedBytes; at < body.length; ) {
-    const [type, code, start] = [body[at], body[at + 1] ?? 0, at + fieldHeaderBytes]
+    const type = body[at]
+    const code = body[at + 1] ?? 0
+    const start = at + fieldHeaderBytes
     at = start + (body[at + 2] ?? 0)
     if (at > body.length) return err("malformed")
 
@@ -196,9 +199,11 @@ function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> 
     if (type === fields.from) from = body.toString("utf8", start, at)
     else if (type === fields.machine) address = ipFromBytes(body.subarray(start, at))
     else if (type === fields.message) {
-      const [kind, sentMs] = [heartbeatKinds[code], at - start < messageBytes ? NaN : body.readDoubleBE(start + 5)]
+      const kind = heartbeatKinds[code]
+      const sentMs = at - start < messageBytes ? NaN : body.readDoubleBE(start + 5)
       if (kind === undefined || !Number.isFinite(sentMs)) return err("malformed")
-      const [isReplaced, session] = [body.readUInt8(start) !== 0, body.readUInt32BE(start + 1)]
+      const isReplaced = body.readUInt8(start) !== 0
+      const session = body.readUInt32BE(start + 1)
       messages.push({
         kind,
         from,

@@ -27,7 +27,8 @@ function encodeAdvertisement(advertisement: NeighborAdvertisement): Uint8Array {
   view.setUint16(4, messageLength)
   view.setUint8(6, icmpv6NextHeader)
   view.setUint8(7, 255)
-  const [from, to] = [ipToBytes(source), ipToBytes(destination)]
+  const from = ipToBytes(source)
+  const to = ipToBytes(destination)
   packet.set(from, 8)
   packet.set(to, 24)
   const message = packet.subarray(ipv6HeaderLength)

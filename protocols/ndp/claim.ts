@@ -66,7 +66,8 @@ export function buildSolicitationFrame(request: {
   view.setUint16(4, messageLength)
   view.setUint8(6, icmpv6NextHeader)
   view.setUint8(7, 255)
-  const [from, to] = [ipToBytes(request.senderIp), ipToBytes(request.to === undefined ? group : request.target)]
+  const from = ipToBytes(request.senderIp)
+  const to = ipToBytes(request.to === undefined ? group : request.target)
   packet.set(from, 8)
   packet.set(to, 24)
 

@@ -57,7 +57,8 @@ export function decodeRouterFrame(bytes: Uint8Array): Result<RouterAdvertisement
 export function buildRouterSolicitation(mac: Uint8Array, source: Ip): Uint8Array {
   const option = source === "::" ? [] : [ndpOptionTypes.sourceLinkLayerAddress, 1, ...mac]
   const message = Uint8Array.of(ndpMessageTypes.routerSolicitation, 0, 0, 0, 0, 0, 0, 0, ...option)
-  const [from, to] = [ipToBytes(source), ipToBytes(allRouters)]
+  const from = ipToBytes(source)
+  const to = ipToBytes(allRouters)
   const payload = Uint8Array.of(6 << 4, 0, 0, 0, 0, message.length, icmpv6NextHeader, 255, ...from, ...to, ...message)
   new DataView(payload.buffer).setUint16(ipv6HeaderLength + 2, computeIcmpv6Checksum(from, to, message))
   return encodeFrame({ destination: toMulticastMac(allRouters), source: mac, etherType: etherTypes.ipv6, payload })

@@ -37,7 +37,8 @@ const unspecified = "::" as Ip
 export function decodeSolicitation(packet: Uint8Array): Result<Solicitation, SolicitationError> {
   const body = extractNdpMessage(packet, ndpMessageTypes.neighborSolicitation)
   if (!body.ok) return body
-  const [source, destination] = [packet.subarray(8, 24), packet.subarray(24, 40)]
+  const source = packet.subarray(8, 24)
+  const destination = packet.subarray(24, 40)
   const message = body.value
   const option = findLinkLayerOption(message.subarray(solicitationBaseLength), ndpOptionTypes.sourceLinkLayerAddress)
   if (!option.ok) return option
@@ -65,7 +66,8 @@ export function extractNdpMessage(
   const end = ipv6HeaderLength + view.getUint16(4)
   if (packet.length < end) return err({ kind: "truncated", need: end, actual: packet.length })
 
-  let [nextHeader, start] = [view.getUint8(6), ipv6HeaderLength]
+  let nextHeader = view.getUint8(6)
+  let start = ipv6HeaderLength
   // Extension headers can hide a forged Router Advertisement from a switch's RA Guard (RFC 7113 §2.1).
   while (
     expectedType !== ndpMessageTypes.routerAdvertisement &&

@@ -119,7 +119,8 @@ function decodePacket(bytes: Uint8Array): Result<Packet, ProbeResponseError> {
   const version = (bytes[0] ?? 0) >> 4
   if (version === 6) {
     if (bytes.length < 40) return err({ kind: "truncated", need: 40, actual: bytes.length })
-    const [source, destination] = [readIp(bytes, 8, 16), readIp(bytes, 24, 16)]
+    const source = readIp(bytes, 8, 16)
+    const destination = readIp(bytes, 24, 16)
     return ok({ source, destination, protocol: bytes[6] ?? 0, payload: bytes.subarray(40) })
   }
   if (version !== 4) return err({ kind: "ip-version", actual: version })
@@ -127,7 +128,8 @@ function decodePacket(bytes: Uint8Array): Result<Packet, ProbeResponseError> {
   const headerLength = ((bytes[0] ?? 0) & 15) * 4
   if (headerLength < 20 || headerLength > bytes.length) return err({ kind: "header-length", actual: headerLength })
   if ((((bytes[6] ?? 0) & 0x1f) | (bytes[7] ?? 0)) !== 0) return err({ kind: "fragment" })
-  const [source, destination] = [readIp(bytes, 12, 4), readIp(bytes, 16, 4)]
+  const source = readIp(bytes, 12, 4)
+  const destination = readIp(bytes, 16, 4)
   return ok({ source, destination, protocol: bytes[9] ?? 0, payload: bytes.subarray(headerLength) })
 }
 

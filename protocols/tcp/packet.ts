@@ -52,7 +52,8 @@ function buildIpFrame<Packet extends AddressesAndPorts>(
   encode: (packet: Packet, source: Uint8Array, destination: Uint8Array) => Uint8Array,
 ): Uint8Array {
   const isIpv6 = getIpFamily(packet.source) === "ipv6"
-  const [source, destination] = [ipToBytes(packet.source), ipToBytes(packet.destination)]
+  const source = ipToBytes(packet.source)
+  const destination = ipToBytes(packet.destination)
   const content = encode(packet, source, destination)
   const header = (isIpv6 ? encodeIpv6Header : encodeIpv4Header)(
     source,

@@ -54,7 +54,8 @@ export async function openTestClient({ kubeconfig }: ClusterSelection): Promise<
 
 /** A lab that runs without root has its network namespaces inside its own user and mount namespace. */
 async function enterLabClient(lab: string): Promise<TestClient | undefined> {
-  const [namespace, pid] = [getLabNamespace(lab, "client"), readLabProcessId(lab)]
+  const namespace = getLabNamespace(lab, "client")
+  const pid = readLabProcessId(lab)
   const client = await enterNamespace(namespace, "lab")
   if (client !== undefined || pid === undefined) return client
   return enterNamespace(namespace, "lab", ["nsenter", `--target=${pid}`, "--user", "--mount", "--preserve-credentials"])

@@ -109,7 +109,9 @@ export class SpeakerProber {
 
   /** Connects to the Service as a client, while the `watchers` watch. */
   async #connect(input: DiagnosisInput, watchers: readonly string[]): Promise<ClientTest> {
-    const [client, plan, targets] = [this.#client, planProbes(input), planConnections(input)]
+    const client = this.#client
+    const plan = planProbes(input)
+    const targets = planConnections(input)
     if (client === undefined || targets.length === 0 || !isAnnounced(plan)) return { watched: [], connections: [] }
     return this.#spared.test(targets, async (fresh) => {
       const started = await Promise.all(watchers.map((node) => this.#request(input, node, ["watch"], {})))

@@ -204,7 +204,8 @@ export function findSilentNodes(
   const hasClocks = writers.keys().some((node) => clocks.has(node))
 
   function isFresh({ nodeName, renewed }: ParsedSilentNodeReport): boolean {
-    const [nowMs, writer] = [clocks.get(nodeName), writers.get(nodeName)]
+    const nowMs = clocks.get(nodeName)
+    const writer = writers.get(nodeName)
     if (nowMs !== undefined) return nowMs - Date.parse(renewed) < freshMs
     // If no speaker could be asked, a report counts as long as the process that wrote it is ready.
     return !hasClocks && writer !== undefined && Date.parse(renewed) >= (writer.startedMs ?? 0)

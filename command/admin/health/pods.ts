@@ -85,7 +85,8 @@ export const isUnreadySpeaker = ({ component, isMetallb, isReady, isCrashing, st
 /** The kubelet shows CrashLoopBackOff only between two runs. During a run, the previous one tells. */
 function describeCrashLoop(container: ContainerStatus, isRecent: (endMs: number) => boolean): string | undefined {
   const { startedAt, finishedAt, exitCode, reason } = container.lastState?.terminated ?? {}
-  const [startMs, endMs] = [Date.parse(asString(startedAt)), Date.parse(asString(finishedAt))]
+  const startMs = Date.parse(asString(startedAt))
+  const endMs = Date.parse(asString(finishedAt))
   const restarts = asNumber(container.restartCount)
   const wasShort = endMs - startMs < (exitCode === 0 ? 20_000 : 300_000)
   const isWaiting = container.state?.waiting?.reason === "CrashLoopBackOff"

@@ -52,7 +52,8 @@ export function findServiceFaults({ getInput }: DiagnosisIndex, keys: readonly S
 function findUnused(input: DiagnosisInput): readonly ServiceFault[] {
   const leftover = findLeftover(input)
   if (leftover === undefined) return []
-  const [service, { message: reason, fix }] = [input.service.key, leftover]
+  const service = input.service.key
+  const { message: reason, fix } = leftover
   return [{ kind: "advertisement-unused", result: "warning", service, line: `${service}: ${reason}`, reason, fix }]
 }
 

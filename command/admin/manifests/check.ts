@@ -220,7 +220,8 @@ function isBgpExtras({ object }: ObjectWithSource, installNamespace: string): bo
 }
 
 function compareByLocation(a: ManifestFinding, b: ManifestFinding): number {
-  const [fileA = "", fileB = ""] = [a.file, b.file]
+  const fileA = a.file ?? ""
+  const fileB = b.file ?? ""
   if (fileA === fileB) return (a.line ?? 0) - (b.line ?? 0)
   return fileA < fileB ? -1 : 1
 }

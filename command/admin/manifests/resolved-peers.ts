@@ -29,7 +29,8 @@ export function expandPeers(objects: readonly JsonObject[]): { items: JsonObject
   const added = new Map<string, string[]>()
 
   const peers = listKind("BGPPeer").flatMap((peer) => {
-    const [name, spec] = [getName(peer), getObjectAt(peer, "spec")]
+    const name = getName(peer)
+    const spec = getObjectAt(peer, "spec")
     if (!variesByNode(peer)) return [toManifest(peer, name, spec)]
 
     const byNode = new Map(states.flatMap((state) => (state["peerName"] === name ? [[state["node"], state]] : [])))

@@ -36,7 +36,8 @@ export function createForeignFilter(objects: readonly JsonObject[]): (object: Js
   const secrets = new Set(specs.map((spec) => getObjectAt(spec, "passwordSecret")["name"]))
 
   function isOwn(object: JsonObject): boolean {
-    const [kind, name] = [asString(object["kind"]), getName(object)]
+    const kind = asString(object["kind"])
+    const name = getName(object)
     if (workloads.has(kind)) return isDaemon(object)
     if (kind === "ConfigMap") return ownConfigMaps.includes(name) || name.endsWith("frr-startup")
     if (kind === "Lease") return name === "troupe-controller"

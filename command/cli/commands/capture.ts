@@ -43,7 +43,8 @@ export async function runCaptureCommand(target: CommandTarget, options: CaptureO
     const file = new PcapngWriter(write)
     const problems = new Map<string, string>()
     const endMs = performance.now() + seconds * 1000
-    let [packets, dropped] = [0, 0]
+    let packets = 0
+    let dropped = 0
     let lastResponseMs = performance.now()
 
     while (!signal.aborted && packets < maxPackets) {

@@ -123,7 +123,8 @@ const listNodes: Listing = (model, couldRead) =>
       couldRead("Service", kind)
         ? model.services.filter((service) => service[protocol].includes(name)).length
         : undefined
-    const [layer2Services, bgpServices] = [count("layer2", "ServiceL2Status"), count("bgp", "ServiceBGPStatus")]
+    const layer2Services = count("layer2", "ServiceL2Status")
+    const bgpServices = count("bgp", "ServiceBGPStatus")
     return {
       item: { name, addresses, speaker, ineligibleReason, layer2Services, bgpServices, sessions },
       columns: {

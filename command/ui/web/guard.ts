@@ -23,6 +23,7 @@ export function authorizeRequest(
 }
 
 function isToken(authorization: string, token: string): boolean {
-  const [actual, wanted] = [Buffer.from(authorization), Buffer.from(`Bearer ${token}`)]
+  const actual = Buffer.from(authorization)
+  const wanted = Buffer.from(`Bearer ${token}`)
   return actual.length === wanted.length && timingSafeEqual(actual, wanted)
 }

@@ -73,7 +73,8 @@ export function findResolvedNode(input: DiagnosisInput, address: string): string
 /** Checks for each address that it resolves, and to the announcing node. */
 export function checkNeighbors(input: DiagnosisInput, plan: ProbePlan): readonly ServiceCheck[] {
   return listServiceAddresses(input).map((address) => {
-    const [entry, protocol] = [findNeighbor(input, address), getNeighborProtocol(address)]
+    const entry = findNeighbor(input, address)
+    const protocol = getNeighborProtocol(address)
     const leader = usesProtocol(input, address, "layer2") ? plan.leader : undefined
     if (entry?.mac === "") return checkUnresolved(input, leader, entry)
     const reportUnconfirmed = (why: string) => buildUntestableCheck({ address }, ["answerer", address], why)
@@ -121,7 +122,8 @@ const explainRoutedOnly = ({ pool }: DiagnosisInput): CauseExplanation => ({
 
 function explainSilence(input: DiagnosisInput, leader: string, entry: Neighbor): CauseExplanation {
   const { address, device } = entry
-  const [protocol, macs] = [getNeighborProtocol(address), listNodeMacs(input, leader, entry)]
+  const protocol = getNeighborProtocol(address)
+  const macs = listNodeMacs(input, leader, entry)
   const filter = address.includes(":") ? "icmp6" : ["arp", "host", address]
   const common = {
     certainty: "probable",

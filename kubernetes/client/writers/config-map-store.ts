@@ -10,7 +10,8 @@ import { systemTime } from "../connection/time.ts"
 import type { ObjectOf } from "../../objects.ts"
 import { type ObjectRequest, mergePatch, requestList, requestObject } from "../connection/requests.ts"
 
-const [labelName, labelValue] = ["app.kubernetes.io/managed-by", "troupe-controller"]
+const labelName = "app.kubernetes.io/managed-by"
+const labelValue = "troupe-controller"
 
 /** Returns the API collection of the ConfigMaps that are labeled `app.kubernetes.io/managed-by=troupe-controller`. */
 export const controllerConfigMaps = (namespace: string): Collection => ({

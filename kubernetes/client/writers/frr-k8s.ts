@@ -209,7 +209,8 @@ function parseNodeState(object: JsonObject): NodeState {
     const text = asString(result).trim()
     return text === "" || text === "success" ? undefined : text.slice(0, maxProblemLength)
   }
-  const [conversion, reload] = [readError(lastConversionResult), readError(lastReloadResult)]
+  const conversion = readError(lastConversionResult)
+  const reload = readError(lastReloadResult)
   const problem =
     conversion !== undefined
       ? `frr-k8s rejected the FRRConfigurations of this node, so FRR keeps its last valid configuration: ${conversion}`

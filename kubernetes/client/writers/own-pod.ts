@@ -90,7 +90,8 @@ export async function isInRollout(
   if (!own.ok) return isNotFound(own.error) ? false : undefined
 
   const { labels, ownerReferences, creationTimestamp = "" } = own.value.metadata ?? {}
-  const [revision, owner] = [labels?.[revisionLabel], ownerReferences?.[0]?.uid]
+  const revision = labels?.[revisionLabel]
+  const owner = ownerReferences?.[0]?.uid
   if (revision === undefined) return false
 
   const others = await requestList(cluster, { ...pods, labelSelector: `${revisionLabel}!=${revision}` })

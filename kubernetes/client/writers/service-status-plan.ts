@@ -100,7 +100,9 @@ export function buildStatusFields({ kind, nodeName, service, list = [] }: Desire
 /** Parses a ServiceL2Status or ServiceBGPStatus. Returns undefined if the label for the node or the Service is missing. */
 export function parseStatusObject(kind: ServiceStatusKind, object: ApiObject): StatusObject | undefined {
   const labels = object.metadata?.labels ?? {}
-  const [node, name, namespace] = [labels[statusLabels.node], labels[statusLabels.name], labels[statusLabels.namespace]]
+  const node = labels[statusLabels.node]
+  const name = labels[statusLabels.name]
+  const namespace = labels[statusLabels.namespace]
   if (!node || !name || !namespace) return undefined
   const status = getObjectAt(object, "status")
   const { serviceName, serviceNamespace } = status

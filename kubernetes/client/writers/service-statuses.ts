@@ -78,7 +78,8 @@ export class ServiceStatusWriter {
     this.#desired = { nodeName: next.nodeName, services }
     this.#informer ??= this.#startInformer(next.nodeName)
     for (const [service, unsorted] of next.services) {
-      const [old, list] = [services.get(service), [...new Set(unsorted)].sort()]
+      const old = services.get(service)
+      const list = [...new Set(unsorted)].sort()
       services.set(service, list)
       if (!isFirst && (old === undefined || !isSameList(old, list))) this.reconciler.enqueue(service)
     }

@@ -38,7 +38,9 @@ export function* checkScraping(
 
   const formatEndpoint = (all: JsonObject, defaultPort: string) =>
     `${asString(all["prometheus.io/scheme"]) || "http"} port ${asString(all["prometheus.io/port"]) || defaultPort}`
-  const [from, to, served] = [formatEndpoint(annotations, oldPort), formatEndpoint(next, port), `https port ${port}`]
+  const from = formatEndpoint(annotations, oldPort)
+  const to = formatEndpoint(next, port)
+  const served = `https port ${port}`
   const subject = `${component} scrape annotations`
 
   if (to !== served)

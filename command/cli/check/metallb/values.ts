@@ -57,7 +57,8 @@ export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFindin
 
   for (const component of metallbComponents) {
     const image = getObjectAt(values, component, "image")
-    const [repository, tag] = [asString(image["repository"]), asString(image["tag"])]
+    const repository = asString(image["repository"])
+    const tag = asString(image["tag"])
     const isUpstream = repository === `quay.io/metallb/${component}`
     if (isUpstream) yield reportIgnored(`${component}.image`, "Troupe's image is used instead of MetalLB's.")
     else if (/^v0\.1\d\./.test(tag))

@@ -39,7 +39,8 @@ export function diffViewModels(before: ViewModel, after: ViewModel): readonly Ti
   const { atMs } = after
   const changes: TimelineChange[] = []
   // An unchanged Service is the same object in both view models, so comparing references is enough.
-  const [known, now] = [new Set(before.services), new Set(after.services)]
+  const known = new Set(before.services)
+  const now = new Set(after.services)
   const services = new Map(before.services.flatMap((other) => (now.has(other) ? [] : [[other.key, other] as const])))
   for (const service of after.services) {
     if (known.has(service)) continue
@@ -69,7 +70,8 @@ function* diffService(
   if (freed.length > 0)
     yield { severity: "plain", group: "Services released addresses", text: `${key} released ${freed.join(", ")}` }
 
-  const [from, to] = [old?.layer2.join(", ") ?? "", layer2.join(", ")]
+  const from = old?.layer2.join(", ") ?? ""
+  const to = layer2.join(", ")
   const ips = addresses.join(", ")
   if (from === "" && to !== "")
     yield { severity: "good", group: "Services are now announced in layer 2 mode", text: `${to} announces ${ips}` }

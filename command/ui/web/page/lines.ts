@@ -17,12 +17,14 @@ export function ConnectionLines({ sessions, selected, isSideways }: LinesProps) 
     const map = svg.current?.parentElement
     if (!map) return undefined
     const draw = () => {
-      const [routers, nodes] = [measure(map, "router"), measure(map, "node")]
+      const routers = measure(map, "router")
+      const nodes = measure(map, "node")
       // Sessions that are down come last, so that the others do not cover them.
       const sorted = sessions.toSorted((a, b) => Number(b.up) - Number(a.up))
       setPaths(
         sorted.flatMap((session) => {
-          const [from, to] = [routers.get(session.router), nodes.get(session.node)]
+          const from = routers.get(session.router)
+          const to = nodes.get(session.node)
           return from && to ? [[session, isSideways ? curveSideways(from, to) : curveDown(from, to)] as const] : []
         }),
       )
@@ -50,12 +52,16 @@ function measure(map: HTMLElement, kind: "router" | "node"): ReadonlyMap<string 
 }
 
 function curveDown(from: DOMRect, to: DOMRect): string {
-  const [x1, x2, middle] = [from.x + from.width / 2, to.x + to.width / 2, (from.bottom + to.top) / 2]
+  const x1 = from.x + from.width / 2
+  const x2 = to.x + to.width / 2
+  const middle = (from.bottom + to.top) / 2
   return `M${x1} ${from.bottom}C${x1} ${middle} ${x2} ${middle} ${x2} ${to.top}`
 }
 
 function curveSideways(from: DOMRect, to: DOMRect): string {
   const [x1, x2] = to.x < from.x ? [from.left, to.right] : [from.right, to.left]
-  const [y1, y2, middle] = [from.y + from.height / 2, to.y + to.height / 2, (x1 + x2) / 2]
+  const y1 = from.y + from.height / 2
+  const y2 = to.y + to.height / 2
+  const middle = (x1 + x2) / 2
   return `M${x1} ${y1}C${middle} ${y1} ${middle} ${y2} ${x2} ${y2}`
 }

@@ -83,7 +83,8 @@ interface FlapsProps {
 function Flaps({ past: { changes }, nowMs, isUp }: FlapsProps) {
   const fromMs = nowMs - shownMs
   const parts = changes.flatMap(({ atMs, up }, i) => {
-    const [begin, end] = [Math.max(fromMs, atMs), changes[i + 1]?.atMs ?? nowMs]
+    const begin = Math.max(fromMs, atMs)
+    const end = changes[i + 1]?.atMs ?? nowMs
     return end <= fromMs ? [] : [{ x: (begin - fromMs) / shownMs, width: (end - begin) / shownMs, up }]
   })
   const losses = changes.filter(({ atMs, up }) => !up && atMs >= fromMs).length

@@ -101,7 +101,8 @@ function Slider({ events, fromMs, nowMs, atMs, setAtMs }: SliderProps) {
       </p>
       <svg viewBox=${`0 0 ${bars} 40`} preserveAspectRatio="none" aria-hidden="true">
         ${counts.map(({ all, bad }, i) => {
-          const [high, red] = [(36 * all) / maxCount, (36 * bad) / maxCount]
+          const high = (36 * all) / maxCount
+          const red = (36 * bad) / maxCount
           return html`
             <rect x=${i + 0.1} width="0.8" y=${40 - high} height=${high} class="plain" />
             <rect x=${i + 0.1} width="0.8" y=${40 - red} height=${red} class="bad" />
