@@ -1,9 +1,10 @@
 import { readFile } from "node:fs/promises"
-import { networkInterfaces } from "node:os"
 import { setTimeout as sleep } from "node:timers/promises"
 import { apiGroup } from "../../common/api-group.ts"
 import type { Log } from "../../common/log.ts"
 import type { FrrHost } from "../../config/frr-host.ts"
+import { listAddresses } from "../../io/interfaces.ts"
+import { getInterfaceIndex } from "../../io/system-calls.ts"
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
 import { frrK8sCollections } from "../../kubernetes/client/connection/collections.ts"
 import { asNumber, asObjectArray, asString, getObjectAt } from "../../common/json.ts"
@@ -56,8 +57,7 @@ export async function takeOverFromFrrK8s(
 
   const ports = neighbors.map(({ port }) => port)
   const before = await listConnections(ports)
-  const connected = listConnectedPeers([...before.values()])
-  const peers = neighbors.flatMap(({ at }) => (connected.has(at) ? [at] : []))
+  const peers = neighbors.map(({ at }) => at).filter((peer) => hasSession(peer, [...before.values()]))
 
   const body = { ...found.value, metadata: { ...metadata, annotations: { [peersAnnotation]: peers.join() } }, spec: {} }
   // An update needs the webhook of frr-k8s, and a deletion does not.
@@ -84,18 +84,24 @@ interface Connection {
 }
 
 /**
- * Returns the remote addresses of the connections, and the interfaces on which one may be an unnumbered session. FRR opens such a
- * session from a link-local address, or from an IPv4 /30 or /31. An address that several interfaces have counts for all of them.
+ * Returns true if one of the connections may be the session with a peer, which is an address or an interface. FRR opens an
+ * unnumbered session from a link-local address, or from an IPv4 /30 or /31. An address that several interfaces have counts for all
+ * of them.
  */
-function listConnectedPeers(connections: readonly Connection[]): ReadonlySet<string | undefined> {
-  const sources = new Set(connections.map(({ local }) => local))
-  const peers = new Set<string | undefined>(connections.map(({ remote }) => remote))
-  for (const [device, addresses = []] of Object.entries(networkInterfaces()))
-    for (const { address, family, cidr } of addresses) {
-      const isUnnumbered = family === "IPv4" ? /\/3[01]$/.test(cidr ?? "") : isIpv6LinkLocal(address)
-      if (isUnnumbered && sources.has(parseIp(address))) peers.add(device)
-    }
-  return peers
+function hasSession(peer: string, connections: readonly Connection[]): boolean {
+  if (parseIp(peer) !== undefined) return connections.some(({ remote }) => remote === peer)
+
+  // Node's own list of interfaces has an address under its label, such as `eth0:1`.
+  const index = getInterfaceIndex(peer)
+  if (index <= 0) return false
+  const own = listAddresses(index)
+  // If the addresses are unknown, halting the rollout is safer than going on without the session.
+  if (!own.ok) return true
+
+  return own.value.some(({ address, prefixLength }) => {
+    const isUnnumbered = address.includes(":") ? isIpv6LinkLocal(address) : prefixLength === 30 || prefixLength === 31
+    return isUnnumbered && connections.some(({ local }) => local === parseIp(address))
+  })
 }
 
 /**

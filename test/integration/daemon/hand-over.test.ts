@@ -13,6 +13,7 @@ const addresses = {
   local: "fe80::1/64 nodad",
   pair: "192.0.2.1/31",
   small: "192.0.2.5/30",
+  named: "192.0.2.9/31 label named:bgp",
   down: "fe80::2/64 nodad",
   lan: "198.51.100.1/24",
 }
@@ -33,6 +34,11 @@ test("a speaker awaits the unnumbered peers with which frr-k8s had a session", a
   // The connection on the LAN stands for that of a CNI.
   const endpoints = ["fe80::1%local", "192.0.2.1", "192.0.2.5", "198.51.100.1"].map((host) => `${host},1790`)
   t.is(await listAwaited(neighbors, ...endpoints), "local pair small")
+})
+
+test("a speaker awaits an unnumbered peer whose interface has an address with a label", async (t) => {
+  const neighbors = ["named", "absent"].map((name) => ({ interface: name, port: 1790 }))
+  t.is(await listAwaited(neighbors, "192.0.2.9,1790"), "named")
 })
 
 test("a speaker awaits a peer that has opened the connection itself", async (t) => {
