@@ -30,8 +30,6 @@ export interface PreparedTcp {
 export function prepareTcp(target: TcpDestination): SyscallResult<PreparedTcp> {
   const host = resolveHost(target)
   if (!host.ok) return host
-  const zoned = withZone(host.value, target.device)
-  if (!zoned.ok) return zoned
   const opened = openStream(host.value)
   if (!opened.ok) return opened
   const fd = opened.value
@@ -48,20 +46,15 @@ export function prepareTcp(target: TcpDestination): SyscallResult<PreparedTcp> {
     ok: true,
     value: {
       socket: new net.Socket({ fd, readable: true, writable: true, allowHalfOpen: true }),
-      host: zoned.value,
+      host: withZone(host.value, target.device),
       explain: () => explainConnectTimeout(securityOptions, before, readTcpCounters()),
     },
   }
 }
 
 /** Adds the zone to a link-local address. Without one, libuv would choose the first interface. */
-function withZone(host: string, device: string | undefined): SyscallResult<string> {
-  if (!isLinkLocal(host) || device === undefined) return { ok: true, value: host }
-  const zoned = `${host}%${device}`
-  if (net.isIPv6(zoned)) return { ok: true, value: zoned }
-  const message = `interface "${device}" cannot be used with a link-local address, because its name has characters other than letters, digits, ".", "-" and ":"`
-  return { ok: false, error: { code: "EINVAL", message } }
-}
+const withZone = (host: string, device: string | undefined): string =>
+  isLinkLocal(host) && device !== undefined ? `${host}%${device}` : host
 
 /** Returns the address to connect to. A link-local address requires a device. */
 function resolveHost({ address, device, unnumbered }: TcpDestination): SyscallResult<string> {

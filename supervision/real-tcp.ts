@@ -1,6 +1,6 @@
 import net from "node:net"
 import type { IpAndPort, NetworkError } from "../common/host-network.ts"
-import { toIpAndPort, toNetworkError, validateEndpoint } from "./real-udp.ts"
+import { toIpAndPort, toNetworkError, validateEndpoint, withoutZone } from "./real-udp.ts"
 import type {
   ListenHandlers,
   SocketApi,
@@ -31,8 +31,8 @@ export const createTcpConnector =
     if (!prepared.ok) return startConnection({ socket: new net.Socket() }, to, callbacks, () => fail(prepared.error))
     const { socket, host = to.address } = prepared.value
     // With BGP unnumbered, `host` is the discovered router's address. A link-local one has the suffix `%interface`.
-    const remote = { address: host.split("%")[0] ?? host, port: to.port }
-    return startConnection(prepared.value, to, callbacks, () => socket.connect({ host, port: to.port }), remote)
+    const remote = { address: withoutZone(host), port: to.port }
+    return startConnection(prepared.value, to, callbacks, () => connectSocket(socket, host, { port: to.port }), remote)
   }
 
 /** Connects with Node's own sockets. Any option except the source address fails with ENOTSUP. */
@@ -44,8 +44,29 @@ export const connectTcp: SocketApi["connectTcp"] = (to, callbacks) => {
       validateEndpoint(to) ??
       rejectOptions(to.md5Password, to.device, to.ttl, to.minimumTtl, to.userTimeoutMs, to.unnumbered)
     if (validationError !== undefined) fail(validationError)
-    socket.connect({ host: to.address, port: to.port, autoSelectFamily: false, ...source })
+    connectSocket(socket, to.address, { port: to.port, autoSelectFamily: false, ...source })
   })
+}
+
+/** The part of a socket's private handle that passes an IPv6 address to libuv. */
+interface TcpHandle {
+  connect6: (request: unknown, address: string, port: number) => number
+}
+
+/**
+ * Connects to an IP address, which may have a zone. Node takes `fe80::1%br_data` for a host name, because of the underscore,
+ * and has no other way to name the interface. Such a zone therefore goes to libuv directly.
+ * `test/integration/supervision/zones.test.ts` notices if Node's handle changes.
+ */
+function connectSocket(socket: net.Socket, host: string, options: net.TcpSocketConnectOpts): void {
+  if (net.isIP(host) !== 0) return void socket.connect({ ...options, host })
+
+  socket.once("connectionAttempt", () => {
+    const { _handle: handle } = socket as unknown as { readonly _handle: TcpHandle }
+    const connect6 = handle.connect6.bind(handle)
+    handle.connect6 = (request, _address, port) => connect6(request, host, port)
+  })
+  socket.connect({ ...options, host: withoutZone(host) })
 }
 
 /** Returns ENOTSUP if any of the given TCP socket options is set, because Node.js sockets cannot set them. */

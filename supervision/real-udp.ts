@@ -10,7 +10,7 @@ export const openUdp: SocketApi["openUdp"] = (bindAddress, callbacks) =>
     const validationError = validateEndpoint(bindAddress)
     if (validationError !== undefined) return resolve(err(validationError))
 
-    const version = isIPv6(bindAddress.address) ? 6 : 4
+    const version = isIPv6(withoutZone(bindAddress.address)) ? 6 : 4
     const socket = dgram.createSocket({ type: version === 6 ? "udp6" : "udp4", lookup: lookUpLiteral })
     let isOpen = false
     let isClosed = false
@@ -70,7 +70,7 @@ function lookUpLiteral(
   callback: (error: NodeJS.ErrnoException | null, address: string, family: number) => void,
 ): void {
   if (isIPv4(address)) return callback(null, address, 4)
-  if (isIPv6(address)) return callback(null, address, 6)
+  if (isIPv6(withoutZone(address))) return callback(null, address, 6)
   callback(Object.assign(new Error(`${address} is not an IP address`), { code: "EINVAL" }), "", 0)
 }
 
@@ -79,10 +79,14 @@ function lookUpLiteral(
  * silently change some out-of-range ports.
  */
 export function validateEndpoint({ address, port }: IpAndPort): NetworkError | undefined {
-  if (!isIPv4(address) && !isIPv6(address)) return { code: "EINVAL", message: `${address} is not an IP address` }
+  if (!isIPv4(address) && !isIPv6(withoutZone(address)))
+    return { code: "EINVAL", message: `${address} is not an IP address` }
   if (Number.isInteger(port) && port >= 0 && port <= 65_535) return undefined
   return { code: "EINVAL", message: `${port} is not a port` }
 }
+
+/** Removes the `%interface` of a link-local address. Node's `isIPv6` refuses names that Linux allows, such as `br_data`. */
+export const withoutZone = (address: string): string => address.split("%")[0] ?? address
 
 function unmapIpv4(address: string): string {
   return address.startsWith("::ffff:") && isIPv4(address.slice(7)) ? address.slice(7) : address

@@ -152,11 +152,6 @@ for (const [what, target, text] of [
   ["a password of 81 octets", { md5Password: "€".repeat(27) }, "a TCP MD5 password must have 1 to 80 octets"],
   ["link-local without a link", { address: "fe80::1" }, "the link-local address fe80::1 needs an interface"],
   [
-    "link-local on a link that cannot be named in it",
-    { address: "fe80::1", device: "a_b" },
-    'interface "a_b" cannot be used with a link-local address, because its name has characters other than letters, digits, ".", "-" and ":"',
-  ],
-  [
     "unnumbered on no interface",
     { unnumbered: true, device: "nosuch0" },
     `network device "nosuch0" doesn't exist on this host`,

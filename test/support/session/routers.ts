@@ -38,7 +38,8 @@ export function addLink({ ipv4 = true }: { readonly ipv4?: boolean } = {}): Link
     ours6: `fd64:${(pid & 0xffff).toString(16)}:${index + 1}::1`,
     theirs6: `fd64:${(pid & 0xffff).toString(16)}:${index + 1}::2`,
   }
-  const device = `tb${pid}x${index}`
+  // Node's own sockets refuse an underscore in the zone of a link-local address, and ours must not.
+  const device = `tb${pid}_${index}`
   addNamespace(link.namespace)
   links.push(link)
   run("ip", "link", "add", device, "type", "veth", "peer", "name", "up0", "netns", link.namespace)
