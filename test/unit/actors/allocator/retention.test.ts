@@ -215,3 +215,15 @@ test("a restored ConfigMap keeps the addresses of living Services before those o
   await restart()
   t.deepEqual([await create("new"), await create("web"), await create("dns")], ["10.0.0.3", "10.0.0.2", "10.0.0.1"])
 })
+
+test("a restore into a full pool shifts no address if all Services are created before the pool", async (t) => {
+  const { create, advance, pools, store, addressOf } = await start(t, {})
+  await advance(2_000)
+  store.replace({ assignments: "ns/dns 10.0.0.1\nns/git 10.0.0.2\nns/web 10.0.0.3\n" })
+  await advance(2_000)
+  const names = ["added", "dns", "git", "web"]
+  for (const name of names) await create(name)
+  pools(small)
+  await advance(6_000)
+  t.deepEqual(names.map(addressOf), ["", "10.0.0.1", "10.0.0.2", "10.0.0.3"])
+})
