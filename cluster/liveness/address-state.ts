@@ -49,6 +49,8 @@ export interface Yield {
   readonly holder: string
   /** The holders before this one, latest first, until it has proved to be the winner. */
   readonly earlier: readonly string[]
+  /** This node has finished `listening`, and only asks the holder before it announces. */
+  readonly hasListened?: boolean
   readonly sinceMs: number
   /** A yield does not renew the claim, or three nodes could displace each other for ever. */
   readonly claimedMs: number

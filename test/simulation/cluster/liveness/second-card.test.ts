@@ -167,6 +167,40 @@ for (const address of isNightly ? [web, ip("2001:db8::10")] : [web]) {
     t.deepEqual(it.moves, [it.standby, third, it.leader])
   })
 
+  for (const [hosts, who] of [
+    [2, "the standby"],
+    [3, "every node"],
+  ] as const)
+    test(`${address}, ${hosts} nodes: the router follows a drain although ${who} is unplugged`, async (t) => {
+      const it = await start({ hosts })
+      for (const host of who === "every node" ? it.hosts : [it.standby]) unplug(it, host)
+      await it.sim.runFor(calmMs)
+      it.drain(it.leader, true)
+      await it.sim.runFor(verdictMs)
+      t.is(it.moves.length, 1)
+      t.deepEqual(await it.resolve(address), it.moves)
+    })
+
+  test(`${address}: an unplugged node behind a drained one draws no client in a stall, but does after a death`, async (t) => {
+    const it = await start()
+    const third = rank(it, address)[2] ?? ""
+    it.drain(it.leader, true)
+    await it.sim.runFor(6000)
+    unplug(it, third)
+    await it.sim.runFor(calmMs)
+
+    it.sim.network.pause(it.standby, "process")
+    await it.sim.runFor(4000)
+    it.sim.network.resume(it.standby)
+    await it.sim.runFor(verdictMs)
+    t.deepEqual(it.moves, [it.standby])
+
+    it.sim.network.kill(it.standby)
+    it.blocked.set(it.standby, "all")
+    await it.sim.runFor(verdictMs)
+    t.deepEqual(it.moves, [it.standby, third])
+  })
+
   test(`${address}: an unplugged node does not take the address back when its layer 2 thread restarts`, async (t) => {
     const it = await start()
     unplug(it, it.leader)
