@@ -34,12 +34,19 @@ export async function runClusterDemo(cluster: DevCluster, report: (line: string)
 }
 
 /**
- * Sends HTTP requests to `ip` until the demo web server on each node has responded, and returns the node names.
+ * Waits until a new Service answers an HTTP request, and returns the response. Call it before a client that must not fail.
  * @throws {UserError} if a step takes more than 60 s.
  */
-export async function waitForAllBackends(cluster: DevCluster, ip: string): Promise<string> {
-  // A SYN that precedes kube-proxy's rule leaves a conntrack entry without DNAT. For two minutes, a connection from the same
-  // port then circles between node and router, and fails with EHOSTUNREACH.
+export async function waitForService(cluster: DevCluster, ip: string): Promise<string> {
+  await waitForProxy(cluster, ip)
+  return actions.waitForHttpResponse(cluster, ip, 60_000)
+}
+
+/**
+ * A SYN that precedes kube-proxy's rule leaves a conntrack entry without DNAT. For two minutes, a connection from the same port
+ * then reaches no Pod, and fails with EHOSTUNREACH.
+ */
+async function waitForProxy(cluster: DevCluster, ip: string): Promise<void> {
   const family = ip.includes(":") ? "ip6" : "ip"
   const [list, rule] =
     cluster.layout.proxyMode === "iptables"
@@ -49,6 +56,14 @@ export async function waitForAllBackends(cluster: DevCluster, ip: string): Promi
     await pollUntil(`waiting for kube-proxy on ${node.name} to forward ${ip}`, 60_000, async () =>
       (await runShellOnHost(node, `${list} || true`)).includes(rule),
     )
+}
+
+/**
+ * Sends HTTP requests to `ip` until the demo web server on each node has responded, and returns the node names.
+ * @throws {UserError} if a step takes more than 60 s.
+ */
+export async function waitForAllBackends(cluster: DevCluster, ip: string): Promise<string> {
+  await waitForProxy(cluster, ip)
   const nodes = cluster.layout.nodes.map(({ name }) => name)
   const responders = new Set<string>()
   return pollUntil(`waiting for the Pods on ${nodes.join(", ")} to answer HTTP requests to ${ip}`, 60_000, async () => {

@@ -1,9 +1,9 @@
 import { fork } from "node:child_process"
 import { once } from "node:events"
 import { fileURLToPath } from "node:url"
-import { waitForHttpResponse } from "../../command/lab/actions.ts"
 import type { LabObject } from "../../command/lab/kube.ts"
 import type { DevCluster } from "./cluster.ts"
+import { waitForService } from "./demo.ts"
 import type { DownloadCounts } from "./downloads.ts"
 import { addClusterService } from "./troupe.ts"
 
@@ -81,7 +81,7 @@ export async function addIngress(cluster: DevCluster, shape: Shape): Promise<rea
   const shop = await addClusterService(cluster, `${shape}-shop`, "routed", spec)
   await waitForPods(cluster, shape)
   const ips = [web.ipv4, web.ipv6, shop.ipv4]
-  for (const ip of ips) await waitForHttpResponse(cluster, ip, 60_000)
+  for (const ip of ips) await waitForService(cluster, ip)
   return ips
 }
 

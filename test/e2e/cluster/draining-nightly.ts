@@ -3,6 +3,7 @@
 import assert from "node:assert/strict"
 import { setTimeout } from "node:timers/promises"
 import { startCluster } from "../../dev-cluster/cluster.ts"
+import { waitForService } from "../../dev-cluster/demo.ts"
 import { listDenied } from "../../dev-cluster/firewall.ts"
 import { runShellOnHost } from "../../dev-cluster/stacked.ts"
 import {
@@ -12,7 +13,7 @@ import {
   installTroupe,
   restartSpeakers,
 } from "../../dev-cluster/troupe.ts"
-import { waitForArpReply, waitForEcmpRoute, waitForHttpResponse } from "../../../command/lab/actions.ts"
+import { waitForArpReply, waitForEcmpRoute } from "../../../command/lab/actions.ts"
 import { setNeighborTimers } from "../../../command/lab/network.ts"
 import { systemNamespace } from "../../../command/lab/objects.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
@@ -61,7 +62,7 @@ try {
       prefix,
       nodes.map((node) => node.name),
     )
-  for (const ip of ips) await waitForHttpResponse(cluster, ip, 60_000)
+  for (const ip of ips) await waitForService(cluster, ip)
   const leader = await waitForArpReply(cluster, web.ipv4)
   assert.equal(await countTables(), 0)
 

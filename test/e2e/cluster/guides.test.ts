@@ -8,6 +8,7 @@ import { waitForEcmpRoute, waitForHttpResponse, waitForRoute } from "../../../co
 import { runProgram } from "../../../command/lab/run.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { type DevCluster, startCluster } from "../../dev-cluster/cluster.ts"
+import { waitForService } from "../../dev-cluster/demo.ts"
 import { getProgramPath } from "../../dev-cluster/programs/build.ts"
 import { findMissingRequirements } from "../../dev-cluster/requirements.ts"
 import { buildDemoDeployment } from "../../dev-cluster/troupe.ts"
@@ -90,7 +91,7 @@ test("a wrong range is corrected with the one command that Helm prints", async (
   await sh(install)
   await cluster.apply([buildDemoDeployment(2, { name: "web" })])
   await sh("kubectl expose deployment web --type=LoadBalancer --port=80; troupe status --wait")
-  await waitForHttpResponse(cluster, "192.0.2.240", limitMs)
+  await waitForService(cluster, "192.0.2.240")
 
   let command = ""
   await expectUndisturbed(t, "another value", "192.0.2.240", async () => {

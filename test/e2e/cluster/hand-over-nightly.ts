@@ -5,6 +5,7 @@ import { nodeAsn, routerAsn } from "../../../command/lab/layout.ts"
 import { readRouterRoutes } from "../../../command/lab/router.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { startCluster } from "../../dev-cluster/cluster.ts"
+import { waitForService } from "../../dev-cluster/demo.ts"
 import { startPollingClient } from "../../dev-cluster/polling-client.ts"
 import { runShellOnHost } from "../../dev-cluster/stacked.ts"
 import {
@@ -15,7 +16,6 @@ import {
   speakerDaemonSet,
   waitForSpeakers,
 } from "../../dev-cluster/troupe.ts"
-import { waitForHttpResponse } from "../../../command/lab/actions.ts"
 import { frrK8sNamespace, installFrrK8s } from "./frr-k8s.ts"
 import { editRouter, listRouteLosses } from "./migration-watch.ts"
 
@@ -66,7 +66,7 @@ try {
   await patchPeer({ peerAddress: null, interface: "uplink", localASN: nodeAsn + 100 })
   const { ipv4 } = await addClusterService(cluster, "shop", "routed")
   await waitForRoutes(ipv4, 2)
-  await waitForHttpResponse(cluster, ipv4, 60_000)
+  await waitForService(cluster, ipv4)
   say(`frr-k8s serves ${ipv4} over unnumbered sessions`)
 
   const client = startPollingClient(layout.client.namespace, ipv4)

@@ -10,6 +10,7 @@ import { setNeighborTimers } from "../../../command/lab/network.ts"
 import { buildLabConfiguration, buildService, systemNamespace } from "../../../command/lab/objects.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { startCluster } from "../../dev-cluster/cluster.ts"
+import { waitForService } from "../../dev-cluster/demo.ts"
 import { listDenied } from "../../dev-cluster/firewall.ts"
 import { runShellOnHost } from "../../dev-cluster/stacked.ts"
 import { buildDemoDeployment, installTroupe, runTroupe } from "../../dev-cluster/troupe.ts"
@@ -57,7 +58,7 @@ try {
   const shop = await addService("shop", "routed")
   await waitForEcmpRoute(cluster, `${shop}/128`, names)
   await cluster.kubectl(["rollout", "status", "deployment/hello"])
-  for (const ip of [web, shop]) await waitForHttpResponse(cluster, ip, 60_000)
+  for (const ip of [web, shop]) await waitForService(cluster, ip)
   await checkMetricsPorts()
   await checkCommands()
   const logs = await cluster.kubectl([inSystem, "logs", "--selector=component", "--tail=-1"])

@@ -14,6 +14,7 @@ import { setFrrImage } from "../../dev-cluster/frr-image.ts"
 import { runProgram } from "../../../command/lab/run.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { startCluster } from "../../dev-cluster/cluster.ts"
+import { waitForService } from "../../dev-cluster/demo.ts"
 import {
   addClusterService,
   buildDemoDeployment,
@@ -108,7 +109,7 @@ try {
     leaders.set(await waitForArpReply(cluster, ipv4), ipv4)
   }
   const ips = [...leaders.values(), shop.ipv4]
-  for (const ip of ips) await waitForHttpResponse(cluster, ip, 60_000)
+  for (const ip of ips) await waitForService(cluster, ip)
 
   await makeMistake()
   const reports = await holdConnections(cluster, "an upgrade (layer 2, and last BGP)", ips, upgrade)

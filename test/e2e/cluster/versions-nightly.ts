@@ -14,6 +14,7 @@ import { runProgram } from "../../../command/lab/run.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { succeeds } from "../../dev-cluster/administrator.ts"
 import { startCluster } from "../../dev-cluster/cluster.ts"
+import { waitForService } from "../../dev-cluster/demo.ts"
 import { getHostPlatform } from "../../dev-cluster/images.ts"
 import { addClusterService, buildDemoDeployment, configureCluster, installTroupe } from "../../dev-cluster/troupe.ts"
 import { createTroupeRunner, holdConnections } from "./client.ts"
@@ -86,7 +87,7 @@ try {
   const ips = [web.ipv4, web.ipv6, shop.ipv4]
   await waitForEcmpRoute(cluster, `${shop.ipv4}/32`, names)
   await cluster.kubectl(["rollout", "status", "deployment/hello"])
-  for (const ip of ips) await waitForHttpResponse(cluster, ip, 60_000)
+  for (const ip of ips) await waitForService(cluster, ip)
   assert.equal((await run("status", "--wait")).code, 0)
   assert.equal((await run("diagnose", "web")).code, 0)
   assert.equal(await diff(1), "")
