@@ -3,7 +3,7 @@ import { SecretText } from "../../config/secret-text.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { ApiClient } from "../client/connection/api-client.ts"
 import { type ApiFailure, isNotFound } from "../client/connection/failure.ts"
-import { type Certificates, type CertificateFileName, secretFiles } from "./certificates.ts"
+import { type Certificates, type CertificateFileName, type KeyPair, secretFiles } from "./certificates.ts"
 import { spawnIssueCertificates, spawnIssueServer } from "./subprocess.ts"
 import { describeRenewalReason, checkCertificates, type CertificatePems } from "./verdict.ts"
 import type { Secret } from "../objects.ts"
@@ -28,7 +28,10 @@ export interface StoredCertificates {
 /** The query parameters for writing certificates. Troupe uses the same field manager name as MetalLB. */
 export const fieldManagerQuery = { fieldManager: "MetalLB" }
 
-/** Reads the certificates from the Secret, and renews them if necessary. Returns an error on a write conflict. */
+/**
+ * Reads the certificates from the Secret, and renews them if necessary. Returns an error on a write conflict.
+ * @throws {Error} if no valid certificates can be issued.
+ */
 export async function ensureCertificates(
   { cluster, namespace, name, dnsName, log }: CertificateSecret,
   nowMs: number,
@@ -45,15 +48,32 @@ export async function ensureCertificates(
 
   const reasons = verdict.reasons.map(describeRenewalReason)
   log.info("new webhook certificates", { op: "certRotation", secret: `${namespace}/${name}`, reasons })
-  const certificates =
-    verdict.decision === "renew-all"
-      ? await spawnIssueCertificates(dnsName, nowMs)
-      : { ca: present.ca, server: await spawnIssueServer(present.ca, dnsName, nowMs) }
+  const certificates = await renew(verdict.decision === "renew-server" ? present.ca : undefined, dnsName, nowMs, log)
   const body = withCertificates(secret, namespace, name, certificates)
   const target = secret === undefined ? { verb: "create" as const } : { verb: "update" as const, name }
   const written = await requestObject(cluster, collection, { ...target, query: fieldManagerQuery, body, signal })
   return written.ok ? ok({ certificates, hasWritten: true }) : err(written.error)
 }
+
+/** Issues certificates that pass our own check, from `ca` if that is possible. Any others would be renewed for ever. */
+async function renew(ca: KeyPair | undefined, dnsName: string, nowMs: number, log: Log): Promise<Certificates> {
+  const certificates = ca
+    ? { ca, server: await spawnIssueServer(ca, dnsName, nowMs) }
+    : await spawnIssueCertificates(dnsName, nowMs)
+  const reasons = checkCertificates(toPems(certificates), dnsName, nowMs).reasons.map(describeRenewalReason)
+  if (reasons.length === 0) return certificates
+  if (ca === undefined) throw new Error(`the new webhook certificates are not valid: ${reasons.join(", ")}`)
+
+  log.error("the webhook's CA cannot issue a valid certificate, so it is replaced", { op: "certRotation", reasons })
+  return renew(undefined, dnsName, nowMs, log)
+}
+
+const toPems = ({ ca, server }: Certificates): Readonly<Record<CertificateFileName, string>> => ({
+  "ca.crt": ca.cert,
+  "ca.key": ca.key.reveal(),
+  "tls.crt": server.cert,
+  "tls.key": server.key.reveal(),
+})
 
 function decodePems(secret: Secret | undefined): CertificatePems {
   const data = secret?.data ?? {}
@@ -76,16 +96,10 @@ function withCertificates(
   secret: Secret | undefined,
   namespace: string,
   name: string,
-  { ca, server }: Certificates,
+  certificates: Certificates,
 ): Secret {
-  const files: Readonly<Record<CertificateFileName, string>> = {
-    "ca.crt": ca.cert,
-    "ca.key": ca.key.reveal(),
-    "tls.crt": server.cert,
-    "tls.key": server.key.reveal(),
-  }
   const data = Object.fromEntries(
-    Object.entries(files).map(([file, pem]) => [file, Buffer.from(pem).toString("base64")]),
+    Object.entries(toPems(certificates)).map(([file, pem]) => [file, Buffer.from(pem).toString("base64")]),
   )
   return {
     type: "Opaque",

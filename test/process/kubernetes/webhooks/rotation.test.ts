@@ -1,4 +1,6 @@
-import { X509Certificate } from "node:crypto"
+import "reflect-metadata"
+import { KeyObject, webcrypto, X509Certificate } from "node:crypto"
+import * as x509 from "@peculiar/x509"
 import test, { type ExecutionContext } from "ava"
 import type { KeyPair } from "../../../../kubernetes/certificates/certificates.ts"
 import { issueCertificates } from "../../../../kubernetes/certificates/issue.ts"
@@ -29,7 +31,7 @@ async function start(t: ExecutionContext, { configured = true } = {}) {
   const started: { stop(): Promise<void> }[] = []
   t.teardown(() => Promise.all(started.map((rotation) => rotation.stop())))
 
-  const rotate = async (clock = time) => {
+  const rotate = async (clock = time, name = dnsName) => {
     const { cluster } = await client()
     const served: KeyPair[] = []
     const serve = (pair: KeyPair) => void served.push(pair)
@@ -37,7 +39,7 @@ async function start(t: ExecutionContext, { configured = true } = {}) {
       cluster,
       namespace: ours,
       secretName,
-      dnsName,
+      dnsName: name,
       serve,
       log,
       time: clock,
@@ -121,6 +123,53 @@ test("valid certificates are used without a write", async (t) => {
   await until(() => rotation.counts().active + rotation.counts().depth === 0, "at rest")
   t.is(getObjectAt(secret(), "metadata")["resourceVersion"], before)
   t.false(log.lines.some((line) => line.includes("new webhook certificates")))
+})
+
+/** Returns a Secret that has only a CA of another program. Its key ID is not the SHA-1 hash of its key, as with Go 1.25. */
+async function buildForeignSecret() {
+  const algorithm = { name: "RSASSA-PKCS1-v1_5", hash: "SHA-256", modulusLength: 2048 }
+  const generation = { ...algorithm, publicExponent: Uint8Array.of(1, 0, 1) }
+  const keys = await webcrypto.subtle.generateKey(generation, true, ["sign", "verify"])
+  const ca = await x509.X509CertificateGenerator.createSelfSigned({
+    name: "O=metallb, CN=cert",
+    notBefore: new Date("2020-01-01"),
+    notAfter: new Date("2120-01-01"),
+    keys,
+    extensions: [
+      new x509.BasicConstraintsExtension(true),
+      new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign),
+      new x509.SubjectKeyIdentifierExtension("ab".repeat(20)),
+    ],
+  })
+  const key = String(KeyObject.from(keys.privateKey).export({ type: "pkcs1", format: "pem" }))
+  const data = { "ca.crt": btoa(ca.toString("pem")), "ca.key": btoa(key) }
+  return { apiVersion: "v1", kind: "Secret", metadata: { name: secretName, namespace: ours }, data }
+}
+
+test("a certificate from MetalLB's CA is issued once", async (t) => {
+  const { server, rotate, data, log } = await start(t)
+  const foreign = await buildForeignSecret()
+  server.objects.create(foreign)
+  const { served } = await rotate()
+  await until(() => served.length > 0, "served")
+  t.is(data("ca.crt"), pem(foreign.data["ca.crt"]))
+
+  const second = await rotate()
+  await until(() => second.served.length > 0, "served by the next controller")
+  t.is(second.served[0]?.cert, served[0]?.cert)
+  t.is(log.lines.filter((line) => line.includes("new webhook certificates")).length, 1)
+})
+
+test("certificates that fail our own check are not stored, and the log says why", async (t) => {
+  const { server, rotate, secret, log } = await start(t)
+  const foreign = await buildForeignSecret()
+  server.objects.create(foreign)
+  // A certificate holds only names in ASCII, so no CA can issue one that matches.
+  const { served } = await rotate(undefined, "ü.svc")
+  await until(() => log.lines.some((line) => line.includes("writing the webhook certificates failed")), "an error")
+  t.regex(log.lines.join(), /CA cannot issue a valid certificate.*not valid for the DNS name/)
+  t.deepEqual(secret()?.["data"], foreign.data)
+  t.deepEqual(served, [])
 })
 
 test("an overwritten CA bundle, Secret or server certificate is repaired", async (t) => {
