@@ -1,5 +1,5 @@
 # Additional permissions while Troupe replaces a MetalLB that hands BGP to frr-k8s. MetalLB's remaining speakers watch the
-# FRRConfigurations of all namespaces, and exit without this right. Delete these objects when all speakers are replaced.
+# FRRConfigurations of all namespaces, and exit without this right. Delete the role and its binding when all speakers are replaced.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -25,3 +25,12 @@ subjects:
   - kind: ServiceAccount
     name: speaker
     namespace: metallb-system
+---
+# While this ConfigMap exists, the speakers share the ports of BFD with the bfdd of frr-k8s. Keep it for as long as frr-k8s runs.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: troupe-share-bfd-ports
+  namespace: metallb-system
+  labels:
+    app: metallb

@@ -173,7 +173,7 @@ rules:
   - apiGroups: [""]
     resources: [secrets]
     verbs: [get, list, watch]
-  # `bgpextras`, as MetalLB's speakers read it.
+  # `bgpextras`, as MetalLB's speakers read it, and `troupe-share-bfd-ports`.
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [list, watch]

@@ -207,6 +207,8 @@ export type NodeSession = {
   readonly nowMs?: number
   /** The state of BFD, such as `up`. Absent if the session has no BFD. */
   readonly bfd?: string
+  /** True if BFD is down because another program has its port. */
+  readonly bfdPortTaken?: true
   /** True if BFD runs without the router's Echo packets, because they did not return to it. */
   readonly refusesEcho?: true
   /** The state in MetalLB's words, such as `Active`. Absent for Troupe's sessions. */

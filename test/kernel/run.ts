@@ -13,6 +13,7 @@ const defaultRuns = [
   [
     "--match=*VRF*",
     "--match=*VLAN*",
+    "test/integration/actors/bfd/shared-ports.test.ts",
     "test/integration/actors/layer2/layer2.test.ts",
     "test/integration/actors/session/transport.test.ts",
     "test/integration/actors/speaker/bfd-peers.test.ts",

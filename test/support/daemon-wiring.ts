@@ -46,7 +46,9 @@ const system = {
     // Only the history answers, with an empty page.
     return request.kind === "read" ? ok({ lines: [] }) : err({ kind: "timeout" })
   },
-  send: ignore,
+  send(_: unknown, message: { kind: string }) {
+    settings[message.kind] = message
+  },
   kill: () => true,
   stop: ignore,
   /** A daemon watches for its end once it has started everything. */
@@ -120,6 +122,11 @@ const fakes: Readonly<Record<string, object>> = {
   "kubernetes/client/connection/load.ts": { loadApiClient: record("client", ok(cluster)) },
   "kubernetes/client/lease/election.ts": { startLeaderElection: record("lease", ok(election), 1) },
   "kubernetes/client/watch/informer.ts": { startInformer: record("informer", { ...stoppable, listen: ignore }) },
+  "kubernetes/client/writers/config-map-store.ts": {
+    openConfigMapStore: (_: unknown, namespace: string, name: string) => ({
+      watch: record(`${namespace}/${name}`, stoppable),
+    }),
+  },
   "kubernetes/client/writers/initial-pool.ts": {
     createInitialPoolWriter: record("initialPool", { ...stoppable, ensure: ignore, isCreating: () => false }),
   },

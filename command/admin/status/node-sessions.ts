@@ -39,7 +39,8 @@ function toNodeSession({ node, session, bfd: reports, nowMs }: SessionView): Nod
   const bfdStates = [...(session.bfd === undefined ? [] : [session.bfd]), ...reports.map((report) => report.state)]
   const bfd = bfdStates.find((one) => one !== "up") ?? bfdStates[0]
   const refusesEcho = reports.some((report) => report.refusesEcho) || undefined
-  return omitUndefined({ node, nowMs, peer, address, port, state, bfd, refusesEcho, ...details })
+  const bfdPortTaken = reports.some((report) => report.portTaken) || undefined
+  return omitUndefined({ node, nowMs, peer, address, port, state, bfd, bfdPortTaken, refusesEcho, ...details })
 }
 
 const states: Readonly<Record<string, NodeSession["state"]>> = {

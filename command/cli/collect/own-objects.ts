@@ -1,3 +1,4 @@
+import { sharePortsConfigMap } from "../../../actors/bfd/messages.ts"
 import { asString, isObject, type JsonObject, getObjectAt } from "../../../common/json.ts"
 import { retentionConfigMap } from "../../../config/address-records.ts"
 import { sourceConfigMap } from "../../../config/address-source/exchange.ts"
@@ -10,6 +11,7 @@ const ownConfigMaps = [
   "metallb-excludel2",
   "metallb-memberlist-config",
   retentionConfigMap,
+  sharePortsConfigMap,
   sourceConfigMap,
 ]
 const workloads = new Set(["Pod", "Deployment", "DaemonSet"])

@@ -2,7 +2,7 @@
 {{- if and .Values.rbac.create (include "troupe.replacesFrrK8s" .) }}
 ---
 # Additional permissions while Troupe replaces a MetalLB that hands BGP to frr-k8s. MetalLB's remaining speakers watch the
-# FRRConfigurations of all namespaces, and exit without this right. Delete these objects when all speakers are replaced.
+# FRRConfigurations of all namespaces, and exit without this right. Delete the role and its binding when all speakers are replaced.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

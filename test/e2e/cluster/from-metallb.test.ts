@@ -252,6 +252,7 @@ test("helm upgrade puts Troupe in its place: no request and no object is lost", 
     await waitForSpeakers(cluster)
   })
   t.is(await identifyFrrK8s(), frrK8s, "frr-k8s keeps running")
+  t.regex(await inSystem("get", "configmaps", "--output=name"), /troupe-share-bfd-ports/)
   await eventually(t, async (t) =>
     t.is(await inSystem("get", "frrconfigurations", "--output=jsonpath={..metadata.name}"), "own"),
   )

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { spawn } from "node:child_process"
+import { once } from "node:events"
 import { readFileSync, writeFileSync } from "node:fs"
 import { createInterface } from "node:readline"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
@@ -35,4 +36,22 @@ export function watchControllers({ kubeconfig }: DevCluster, namespace = systemN
     most = Math.max(most, running.size)
   })
   return { stop: () => killAndWait(kubectl).then(() => most) }
+}
+
+/** Returns how many BGP sessions and BFD sessions BIRD has up. */
+export async function countSessions({ layout }: DevCluster): Promise<{ readonly bgp: number; readonly bfd: number }> {
+  const count = async (pattern: RegExp, ...words: string[]) =>
+    (await runProgram("birdc", ["-s", getControlSocketPath(layout), "show", ...words])).out.match(pattern)?.length ?? 0
+  return { bgp: await count(/ Established/g, "protocols"), bfd: await count(/ Up /g, "bfd", "sessions") }
+}
+
+/** Starts to watch an object, such as `secret/a`. `stop` returns how often it was written since this function resolved. */
+export async function watchWrites({ kubeconfig }: DevCluster, object: string): Promise<{ stop(): Promise<number> }> {
+  const watch = ["get", object, "--watch", "--output=name"]
+  const kubectl = spawn("kubectl", [`--kubeconfig=${kubeconfig}`, "--namespace", systemNamespace, ...watch])
+  const lines = createInterface(kubectl.stdout)
+  await once(lines, "line")
+  let writes = 0
+  lines.on("line", () => writes++)
+  return { stop: () => killAndWait(kubectl).then(() => writes) }
 }

@@ -1,11 +1,13 @@
 // Replaces MetalLB while BGP runs, and goes back. It installs MetalLB's own chart and manifest, with this machine's FRR.
-// The router has no graceful restart. test/README.md explains the variables.
+// The peer has a password, and with 0.16 also BFD and IPv6 routes. The router has no graceful restart.
+// test/README.md explains the variables.
 //
 //     node bin/with-node.mjs test/e2e/cluster/real-metallb.ts [manifest] [chart]    # 0.16, with frr-k8s
 //     node bin/with-node.mjs test/e2e/cluster/real-metallb.ts sidecar               # 0.16, with the FRR sidecar, which stays
 //     node bin/with-node.mjs test/e2e/cluster/real-metallb.ts [printed]             # an older version
 
 import assert from "node:assert/strict"
+import { readFileSync, writeFileSync } from "node:fs"
 import path from "node:path"
 import { setTimeout } from "node:timers/promises"
 import { renderManifests } from "../../../deploy/release/files.ts"
@@ -16,11 +18,11 @@ import { startPollingClient } from "../../dev-cluster/polling-client.ts"
 import { runShellOnHost } from "../../dev-cluster/stacked.ts"
 import { buildDemoDeployment } from "../../dev-cluster/troupe.ts"
 import { buildLabConfiguration, buildService } from "../../../command/lab/objects.ts"
-import { readKernelNextHops } from "../../../command/lab/router.ts"
+import { getRouterLogPath, readKernelNextHops } from "../../../command/lab/router.ts"
 import { runProgram } from "../../../command/lab/run.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { importMetallbImages, setOwnFrr } from "./metallb-images.ts"
-import { editRouter, listRouteLosses, watchControllers } from "./migration-watch.ts"
+import { countSessions, editRouter, listRouteLosses, watchControllers, watchWrites } from "./migration-watch.ts"
 import { adapt, metallb, namespace, readManifest, releaseName } from "./metallb-source.ts"
 import { hasTrait } from "../../../command/admin/metallb/versions.ts"
 import { describeCheck } from "../../../command/cli/check/text.ts"
@@ -32,6 +34,10 @@ import { readChanging } from "../../support/changing-commands.ts"
 
 const project = path.resolve(import.meta.dirname, "../../..")
 const timeoutMs = 240_000
+/** The older charts are also run with MetalLB's native BGP, which has no BFD. */
+const usesBfd = !metallb.isOld
+/** At intervals of 300 ms, this outlasts the pauses of a machine that runs a whole cluster. */
+const bfdMultiplier = 20
 
 let cluster: DevCluster
 let manifest: string
@@ -47,6 +53,14 @@ const helm = (command: string, ...args: string[]) =>
 const upgrade = (...args: string[]) => helm("upgrade", `${project}/deploy/chart`, "--reset-then-reuse-values", ...args)
 const waitForRollouts = () => kubectl("rollout", "status", "daemonsets,deployments")
 const listFrrPods = () => kubectl("get", "pods", "--selector=app=frr-k8s", "--output=name")
+const listSpeakerPods = async () => (await kubectl("get", "pods", "--output=name")).match(/.*speaker.*/g)?.join()
+const waitForWebhook = () =>
+  pollUntil(
+    "waiting for the webhook",
+    90_000,
+    () => succeeds(kubectl("label", "bgppeers", "--all", "--overwrite", `at=${Date.now()}`)),
+    1_000,
+  )
 
 const waitForRoutes = (ip: string, count = 2) =>
   pollUntil(
@@ -69,10 +83,14 @@ async function expectCheck(exitCode: number): Promise<MigrationCheck> {
 async function paste(commands: string | undefined): Promise<void> {
   assert(commands)
   const program = process.env["TROUPE_TEST_HELM"] ?? (await getProgramPath("helm"))
-  const script = `helm() { command ${program} "$@"; }\n${commands.replace(release.chart, `${project}/deploy/chart`)}`
+  const script = `export KUBECONFIG=${cluster.kubeconfig}\nhelm() { command ${program} "$@"; }\n${commands.replace(release.chart, `${project}/deploy/chart`)}`
   const { code, out, error } = await runProgram("bash", ["-ec", script], { timeoutMs })
   assert.equal(code, 0, out + error)
 }
+
+/** Runs the guide's command that contains `words`. */
+const pasteFromGuide = (words: string) =>
+  paste(readChanging("docs/guides/from-metallb.md").find((one) => one.includes(words)))
 
 /** MetalLB's native BGP has no IPv6. */
 const usesFrr = () => /image: \S+\/frr:/.test(manifest)
@@ -87,8 +105,8 @@ async function addService(name: string, spec = {}): Promise<readonly [string, ..
   return [first, ...others]
 }
 
-/** The lab's configuration, as far as an old version accepts it. With FRR, the password ends as `echo` leaves it. */
-function buildOldConfiguration(): readonly object[] {
+/** The lab's configuration, as far as this version accepts it. With FRR, the password ends as `echo` leaves it. */
+function buildConfiguration(): readonly object[] {
   const secret = {
     apiVersion: "v1",
     kind: "Secret",
@@ -96,20 +114,26 @@ function buildOldConfiguration(): readonly object[] {
     metadata: { name: "bgp", namespace },
     stringData: { password: usesFrr() ? "word\n" : "word" },
   }
+  const profile = {
+    apiVersion: "metallb.io/v1beta1",
+    kind: "BFDProfile",
+    metadata: { name: "bfd", namespace },
+    spec: { detectMultiplier: bfdMultiplier },
+  }
   const objects = buildLabConfiguration(cluster.layout).map((object) => {
     const spec = { ...getObjectAt(object, "spec") }
     delete spec["enableGracefulRestart"]
     if (!usesFrr() || hasTrait(metallb, "sendsBothFamilies")) delete spec["dualStackAddressFamily"]
     if (object.kind === "BGPPeer") spec["passwordSecret"] = secret.metadata
+    if (object.kind === "BGPPeer" && usesBfd) spec["bfdProfile"] = profile.metadata.name
     if (object.kind === "IPAddressPool" && !usesFrr()) spec["addresses"] = asStringArray(spec["addresses"]).slice(0, 1)
     return { ...object, spec }
   })
-  return adapt([secret, ...objects])
+  return adapt([secret, ...(usesBfd ? [profile] : []), ...objects])
 }
 
-async function configure(
-  objects: readonly object[] = buildLabConfiguration(cluster.layout, true, false),
-): Promise<void> {
+async function configure(): Promise<void> {
+  const objects = buildConfiguration()
   // kubelet would take a minute to mount the new certificates, unless the Pods change.
   await kubectl("rollout", "status", "daemonsets")
   await kubectl("annotate", "pods", "--all", "sync=now")
@@ -119,7 +143,17 @@ async function configure(
   address = all[0]
   addresses = all
   await waitForRoutes(address)
-  await waitForAllBackends(cluster, address)
+  await expectHealthy()
+}
+
+/** Waits until the router has BGP and BFD with both nodes, and each address of the first Service answers. */
+async function expectHealthy(): Promise<void> {
+  const hasSessions = async () => {
+    const { bgp, bfd } = await countSessions(cluster)
+    return bgp === 2 && bfd === (usesBfd ? 2 : 0)
+  }
+  await pollUntil("waiting for BGP and BFD with both nodes", 60_000, hasSessions, 500)
+  for (const ip of addresses) await waitForAllBackends(cluster, ip)
 }
 
 /** MetalLB's speakers are ready before FRR has a session, so the guide slows their rollout. */
@@ -131,10 +165,9 @@ async function paceSpeakers(name: string, minReadySeconds = 30): Promise<void> {
 /** FRR offers graceful restart even if the BGPPeer does not ask for it, and stale routes would hide a gap. */
 const configureRouter = (cluster: DevCluster) =>
   editRouter(cluster, (text) =>
-    text.replaceAll(
-      "graceful restart aware;",
-      `graceful restart off; long lived graceful restart off; ${metallb.isOld ? 'password "word";' : ""}`,
-    ),
+    `${text}protocol bfd { interface "*" { interval 300 ms; multiplier ${bfdMultiplier}; }; }\n`
+      .replaceAll("graceful restart aware;", 'graceful restart off; long lived graceful restart off; password "word";')
+      .replaceAll("bfd off;", `bfd ${usesBfd ? "on" : "off"};`),
   )
 
 let stepCount = 0
@@ -148,6 +181,7 @@ async function step(name: string, work: () => Promise<unknown>, speakers = 2): P
     await work()
     if (speakers === 2) await waitForRollouts()
     await waitForRoutes((await addService(`new-${++stepCount}`))[0], speakers)
+    await expectHealthy()
   } finally {
     await client.stop()
     mostControllers = await controllers.stop()
@@ -161,13 +195,51 @@ async function step(name: string, work: () => Promise<unknown>, speakers = 2): P
   assert(mostControllers <= 1)
 }
 
+/** A step that starts or ends frr-k8s, and with it the sharing of BFD's ports. A restart would take a route that one node has. */
+async function toggleStep(name: string, isShared: boolean, work: () => Promise<unknown>): Promise<void> {
+  const speakers = await listSpeakerPods()
+  const readLog = () => readFileSync(getRouterLogPath(cluster.layout), "utf8")
+  const start = readLog().length
+  await step(name, async () => {
+    await work()
+    for (const node of cluster.layout.nodes) {
+      const listConnected = () => runProgram("ss", ["-N", node.namespace, "-Hun", "sport = :3784"])
+      const isDone = async () => ((await listConnected()).out !== "") === isShared
+      await pollUntil(`waiting for the BFD sockets of ${node.name}`, timeoutMs, isDone, 1_000)
+    }
+    if (!isShared) await pollUntil("waiting for frr-k8s to end", timeoutMs, async () => !(await listFrrPods()), 1_000)
+  })
+  assert.equal(await listSpeakerPods(), speakers)
+  assert.doesNotMatch(readLog().slice(start), /changed state from Up|State changed to (stop|down)/)
+}
+
+/** Makes the controller issue a server certificate from the CA that MetalLB has made, during `work`. */
+async function expectOneRenewal(work: () => Promise<unknown>): Promise<void> {
+  const secret = "secret/metallb-webhook-cert"
+  const readCa = () => kubectl("get", secret, "--output=jsonpath={.data.ca\\.crt}")
+  const ca = await readCa()
+  const watch = await watchWrites(cluster, secret)
+  let writes: number
+  try {
+    await kubectl("patch", secret, "--type=merge", '--patch={"data": {"tls.crt": null}}')
+    await work()
+    await waitForWebhook()
+  } finally {
+    // The patch is one of them.
+    writes = (await watch.stop()) - 1
+  }
+  say(`writes of the certificate: ${writes}`)
+  assert.equal(writes, 1)
+  assert.equal(await readCa(), ca)
+}
+
 const sidecarOptions = [setOwnFrr("frr"), "--set=speaker.frr.enabled=true,frrk8s.enabled=false"]
 
 const scenarios: Record<string, () => Promise<void>> = {
   async printed() {
     await helm("install", metallb.chart, "--create-namespace", setOwnFrr("frr"))
     await cluster.apply([buildDemoDeployment(1, { name: "single" })])
-    await configure(buildOldConfiguration())
+    await configure()
     const [sole] = await addService("sole", { externalTrafficPolicy: "Local", selector: { app: "single" } })
     await waitForRoutes(sole, 1)
     if (usesFrr() && hasTrait(metallb, "sendsBothFamilies")) {
@@ -185,18 +257,18 @@ const scenarios: Record<string, () => Promise<void>> = {
     assert.equal(await kubectl("get", "daemonsets", "--output=jsonpath={..minReadySeconds}"), "")
     await paste(`${process.execPath} ${project}/command/cli/main.ts cleanup --yes --kubeconfig=${cluster.kubeconfig}`)
     assert.doesNotMatch(await kubectl("get", "crds"), /troupe/)
-    await pollUntil(
-      "waiting for the webhook",
-      90_000,
-      () => succeeds(kubectl("label", "bgppeers", "--all", "a=b")),
-      1_000,
-    )
+    await waitForWebhook()
   },
 
   async manifest() {
-    await apply(manifest)
+    // This leaves no record for a later `kubectl apply`.
+    await apply(manifest, "--server-side")
     await configure()
-    assert.match((await expectCheck(0)).next, / apply -f \S+-from-frr-k8s\.yaml\n/)
+    const file = `${cluster.layout.directory}/metallb.yaml`
+    writeFileSync(file, manifest)
+    await paste((await expectCheck(2)).findings[0]?.command?.replace("MANIFEST", file))
+    const { next, findings } = await expectCheck(0)
+    assert.match(next, / apply -f \S+-from-frr-k8s\.yaml\n/)
     await cluster.kubectl(["apply", `--filename=${project}/deploy/from-frr-k8s.yaml`])
     await step("kubectl apply, which halts until the peer is mended", async () => {
       // MetalLB ignores the annotation, and no node has the label.
@@ -211,16 +283,17 @@ const scenarios: Record<string, () => Promise<void>> = {
     })
     assert.equal(await kubectl("get", "frrconfigurations", "--output=name"), "")
     const frrK8s = "--selector=app.kubernetes.io/part-of=frr-k8s"
-    await step("frr-k8s is removed", async () => {
-      const removal = readChanging("docs/guides/from-metallb.md").find((one) => one.includes("daemonset/frr-k8s"))
-      await paste(`KUBECONFIG=${cluster.kubeconfig} ${removal}`)
-      assert.equal(await kubectl("get", "daemonsets,deployments", frrK8s, "--output=name"), "")
-      await pollUntil("waiting for frr-k8s to end", timeoutMs, async () => (await listFrrPods()) === "", 1_000)
+    await expectOneRenewal(() => toggleStep("frr-k8s is removed", false, () => pasteFromGuide("daemonset/frr-k8s")))
+    assert.equal(await kubectl("get", "daemonsets,deployments", frrK8s, "--output=name"), "")
+    await pasteFromGuide("return-to-metallb-frr-k8s")
+    await toggleStep("frr-k8s is restored", true, async () => {
+      await paste(findings.find(({ subject }) => subject === "BFD ports")?.command)
+      await apply(manifest, frrK8s)
     })
-    await cluster.kubectl(["delete", "clusterrolebinding,clusterrole", "metallb-system:return-to-metallb-frr-k8s"])
-    await step("frr-k8s is restored", () => apply(manifest, frrK8s))
     await step("back to MetalLB", () => paceSpeakers("speaker").then(() => apply(manifest)))
     await paceSpeakers("speaker", 0)
+    await pasteFromGuide("delete --ignore-not-found configmap")
+    await waitForWebhook()
   },
 
   async sidecar() {
@@ -241,9 +314,8 @@ const scenarios: Record<string, () => Promise<void>> = {
     await step("back from there", () => helm("rollback", "1", "--wait"))
     await step("helm upgrade", () => upgrade("--wait").then(say))
     assert.equal(await listFrrPods(), frrPods)
-    await step("frr-k8s is removed", () => upgrade("--set=frrk8s.enabled=false", "--wait"))
-    await pollUntil("waiting for frr-k8s to go", 60_000, async () => (await listFrrPods()) === "", 500)
-    await step("frr-k8s is restored", () => helm("rollback", "4", "--wait"))
+    await toggleStep("frr-k8s is removed", false, () => upgrade("--set=frrk8s.enabled=false", "--wait"))
+    await toggleStep("frr-k8s is restored", true, () => helm("rollback", "4", "--wait"))
     await step("back to MetalLB", () => paste(rollback))
 
     const spec = { nodeSelectors: [{ matchLabels: { "kubernetes.io/hostname": "node-1" } }] }

@@ -32,6 +32,8 @@ const ip = (...args: readonly string[]): void => void execFileSync("ip", args, {
 
 const isReport = (line: unknown): line is BfdReport => (line as BfdReport).kind === "bfd-report"
 
+type Place = "host" | "client" | "far"
+
 /** Three namespaces: the host under test, a directly connected client, and a host behind the client. */
 export class Network {
   readonly wire: Wire
@@ -124,7 +126,7 @@ export class Network {
   }
 
   /** Starts FRR's zebra and bfdd, and bgpd if `bgp` gives its configuration. */
-  async frr(where: "client" | "far", configuration: readonly string[], bgp?: readonly string[]): Promise<Frr> {
+  async frr(where: Place, configuration: readonly string[], bgp?: readonly string[]): Promise<Frr> {
     const directory = mkdtempSync(path.join(this.#directory, "frr-"))
     const at = (name: string): string => path.join(directory, name)
     writeFileSync(at("frr.conf"), `${configuration.join("\n")}\n`)
@@ -164,8 +166,9 @@ export class Network {
     return { program, vtysh }
   }
 
-  #router(where: "client" | "far", ...command: readonly string[]): Program {
-    const inside = where === "far" ? ["nsenter", `--net=/run/netns/${this.far}`] : []
+  #router(where: Place, ...command: readonly string[]): Program {
+    const inside =
+      where === "client" ? [] : ["nsenter", `--net=/run/netns/${where === "far" ? this.far : this.wire.host}`]
     const program = this.wire.watch(...inside, ...preferred, ...command)
     this.#routers.push(program)
     return program

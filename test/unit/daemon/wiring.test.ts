@@ -283,3 +283,13 @@ for (const [who, role, args, everyMs] of [
     })
   })
 }
+
+test.serial("the speaker shares the BFD ports while their ConfigMap exists", async (t) => {
+  await runDaemon("speaker", required, (settings) => {
+    const onChange = settings["troupe/troupe-share-bfd-ports"] as (stored: object | undefined) => void
+    onChange({ data: {} })
+    t.like(settings["bfd-ports"], { sharesPorts: true })
+    onChange(undefined)
+    t.like(settings["bfd-ports"], { sharesPorts: false })
+  })
+})

@@ -7,7 +7,7 @@ import { selectServices } from "../../../command/admin/connect/select-services.t
 import { buildDiagnosisIndex } from "../../../command/admin/diagnose/diagnosis-index.ts"
 import { checkWebhook, readRefusedWrites } from "../../../command/admin/health/read.ts"
 import { findServiceFaults, groupServiceFaults } from "../../../command/admin/health/services.ts"
-import { checkSpeakers } from "../../../command/admin/health/speakers.ts"
+import { checkSessions, checkSpeakers } from "../../../command/admin/health/speakers.ts"
 import { listSessions } from "../../../command/admin/status/node-sessions.ts"
 import { describeFindings } from "../../../command/admin/health/text.ts"
 import { explainService } from "../../../command/admin/planning/explain.ts"
@@ -492,6 +492,18 @@ test("diagnose names the port if a node does not return the router's BFD Echo pa
   const sessions = listSessions([status as unknown as SpeakerStatus], [])
   const { warnings } = diagnose({ ...assess(healthy).input, sessions })
   t.regex(warnings.join(), /n2 did not return the Echo packets of tor.*UDP port 3785/)
+})
+
+test("status names frr-k8s and the remedy if BFD's port is taken, also if the router refuses BGP", (t) => {
+  for (const state of ["established", "active"]) {
+    const bgp = { name: "tor", address: "192.0.2.1", state, transport: {} }
+    const status = { node: "n2", sessions: [bgp], bfd: [{ peer: bgp.address, state: "down", portTaken: true }] }
+    const findings = checkSessions(listSessions([status as unknown as SpeakerStatus], []))
+    const [first, ...others] = findings.filter(({ kind }) => kind === "bfd-down")
+    t.is(first?.message, "the BFD session to tor is down on n2, because another program has the BFD port")
+    t.regex(first?.fix?.[0]?.text ?? "", /frr-k8s .* ConfigMap troupe-share-bfd-ports/)
+    t.deepEqual(others, [])
+  }
 })
 
 test("what has ended takes one line, and only what recurs is a warning, below the present faults", (t) => {

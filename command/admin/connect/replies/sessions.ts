@@ -90,6 +90,7 @@ const bfdSession = {
   state: oneOf(...bfdStates),
   sinceMs: "number",
   diagnostic: "string",
+  "portTaken?": "boolean",
   "lastDown?": { atMs: "number", diagnostic: "string" },
   localDiscriminator: "number",
   "sourcePort?": "number",

@@ -1,3 +1,4 @@
+import { sharePortsConfigMap } from "../../../../actors/bfd/messages.ts"
 import { asObjectArray, asStringArray, getObjectAt, type JsonObject } from "../../../../common/json.ts"
 import { getName } from "../../../../kubernetes/client/connection/metadata.ts"
 import { createMigrationFinding, type MigrationFinding } from "../finding.ts"
@@ -5,6 +6,7 @@ import type { DetectedInstallation } from "../installed.ts"
 import type { HelmRelease } from "./release.ts"
 import { describeSetOption, formatHelmSetOption } from "./values.ts"
 import { indexByKind } from "../../../../kubernetes/objects.ts"
+import { shell } from "../../../../common/plain-text.ts"
 import { linkPage } from "../../../../common/release.ts"
 
 /**
@@ -51,6 +53,25 @@ export function* checkFrrK8sHandover(
     `Route ${sole.slice(0, 3).join(", ")}${sole.length > 3 ? ` and ${sole.length - 3} more` : ""}`,
     `Only one node announces such a route, so it would be missing while that node's speaker takes over from frr-k8s. ${remedy}`,
     release && formatHelmSetOption(release, "frrk8s.external", "true"),
+  )
+}
+
+/** Says how the built-in BFD gets its packets beside the bfdd of frr-k8s, unless the chart sees to it. */
+export function* checkBfdPorts(
+  { by, namespace }: DetectedInstallation,
+  isFrrK8sKept: boolean,
+  objects: readonly JsonObject[],
+): Iterable<MigrationFinding> {
+  const usesBfd = indexByKind(objects)("BGPPeer").some((peer) => getObjectAt(peer, "spec")["bfdProfile"])
+  if (!usesBfd || !(isFrrK8sKept || by === "manifests" || by === "operator")) return
+  const step = isFrrK8sKept
+    ? "Create it before you change to the built-in BGP:"
+    : "The manifest from-frr-k8s.yaml has it. If you remove both, and then go back to MetalLB, first create it again:"
+  yield createMigrationFinding(
+    isFrrK8sKept ? "same" : "different",
+    "BFD ports",
+    `frr-k8s holds the ports of BFD, even without a session. While it runs, the built-in BFD needs the ConfigMap ${sharePortsConfigMap}. ${step}`,
+    shell`kubectl -n ${namespace} create configmap ${sharePortsConfigMap}`,
   )
 }
 

@@ -60,8 +60,9 @@ export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFindin
     const repository = asString(image["repository"])
     const tag = asString(image["tag"])
     const isUpstream = repository === `quay.io/metallb/${component}`
+    const isIgnoredTag = /^v0\.1\d\./.test(tag)
     if (isUpstream) yield reportIgnored(`${component}.image`, "Troupe's image is used instead of MetalLB's.")
-    else if (/^v0\.1\d\./.test(tag))
+    else if (isIgnoredTag)
       yield reportIgnored(
         `${component}.image.tag`,
         `Troupe's chart ignores the image tag ${tag}, because it is a MetalLB version.`,
@@ -72,6 +73,15 @@ export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFindin
         `The repository ${repository} holds MetalLB's image, not Troupe's. Copy Troupe's image to your registry.`,
         "REGISTRY/troupe",
       )
+
+    const kept = { tag: isUpstream || isIgnoredTag ? undefined : image["tag"], digest: image["digest"] }
+    for (const [field, value] of Object.entries(kept))
+      if (isValueSet(value))
+        yield reportRejected(
+          `${component}.image.${field}`,
+          `Troupe's chart would use this ${field} of MetalLB's image for Troupe's image. Do without it.`,
+          "null",
+        )
   }
 
   for (const key of findUnknownKeys(values, schema))

@@ -4,7 +4,9 @@ import { bfdActor } from "../../../../actors/bfd/bfd.ts"
 import { drainingActor } from "../../../../actors/draining/draining.ts"
 import { observerActor } from "../../../../actors/probe/observer.ts"
 import { bgpActor } from "../../../../actors/session/bgp.ts"
+import type { SpeakerMessage } from "../../../../actors/speaker.ts"
 import { drainTaint } from "../../../../decisions/announcement/node-eligibility.ts"
+import { createActorRef } from "../../../../supervision/system.ts"
 import { endpoints, ip, node } from "../../../support/announcer/objects.ts"
 import { peerNamed, poolNamed } from "../../../support/configuration.ts"
 import { cluster, web } from "../../../support/liveness/cluster.ts"
@@ -27,7 +29,11 @@ async function begin(): Promise<Story> {
     nodeWatch: true,
     keyOf: () => "0123456789abcdef",
     witness: (nowMs) => new MemoryWitness(nowMs).store(),
-    environmentOf: (_, environment) => withoutKernel(environment),
+    environmentOf(_, environment) {
+      // Another bfdd has the port.
+      environment.datagrams.open({ address: "0.0.0.0", port: 3784, ttl: 255 }, { datagram: () => {}, error: () => {} })
+      return withoutKernel(environment)
+    },
     threads: {
       bgp: { kind: "inline", actor: bgpActor, config: {} },
       bfd: { kind: "inline", actor: bfdActor, config: {} },
@@ -66,7 +72,7 @@ async function begin(): Promise<Story> {
       configuration: status?.configuration,
       services: status?.services.map(({ key, layer2, bgp }) => [key, layer2.leader, bgp.announced]),
       silentNodes: [...(silence?.silentForMs.keys() ?? [])],
-      bfdSessions: status?.bfd.length,
+      bfdPortsTaken: status?.bfd.map(({ portTaken = false }) => portTaken),
       statusObjects: Object.fromEntries(statusObjects),
       sessionStates: [...states].map(([name, { bgpStatus }]) => [name, bgpStatus === "Established"]),
       configurationState: api.configurationReports.get("speaker-charlie")?.condition,
@@ -74,8 +80,9 @@ async function begin(): Promise<Story> {
   }
 
   const steps: Story["steps"] = {
-    async "the key, a pool, a peer, the Nodes and the Services change"(crash) {
+    async "the key, BFD's ports, a pool, a peer, the Nodes and the Services change"(crash) {
       for (const host of it.hosts) it.rotateKey(host, "fedcba9876543210")
+      it.systemOf("charlie").send(createActorRef<SpeakerMessage>("/speaker"), { kind: "bfd-ports", sharesPorts: true })
       await sim.runFor(100)
       await crash()
       api.deleteService("default/web-1")
@@ -123,7 +130,7 @@ test("a crash of any actor of a speaker changes nothing that clients, routers or
   }
   const drained = { answers: { [web]: ["bravo"], [shop]: ["bravo"] }, ineligible: "drain-command" }
   t.like(Object.values(await compareCrashes(t, begin)), [
-    serving,
+    { ...serving, bfdPortsTaken: [false] },
     drained,
     serving,
     { ...serving, configuration: { stale: true } },

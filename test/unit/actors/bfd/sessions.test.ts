@@ -10,6 +10,8 @@ import { toBfdSessionKey, type DesiredBfdSession } from "../../../../actors/bfd/
 import { selectHopMode } from "../../../../actors/bfd/hops.ts"
 import { BfdReceiver } from "../../../../actors/bfd/receiver.ts"
 import { maxBfdSessions, resolveBfdSession, listSourcePorts } from "../../../../actors/bfd/settings.ts"
+import type { DatagramBindOptions, DatagramHandlers } from "../../../../common/host-network.ts"
+import { ok } from "../../../../common/result.ts"
 import type { BfdPacket } from "../../../../protocols/bfd/packet.ts"
 import { simulate } from "../../../../supervision/simulator/environment.ts"
 import type { Environment } from "../../../../supervision/environment.ts"
@@ -211,6 +213,43 @@ test("a recreated VRF gets a new socket", (t) => {
   t.deepEqual(listen([1, "eth0"], [2, "red"]), ["open any", "open red"])
   t.deepEqual(listen([3, "eth0"], [2, "red"]), [])
   t.deepEqual(listen([3, "eth0"], [4, "red"]), ["close red", "open red"])
+})
+
+/** A receiver with shared ports and one session. Its sockets record what it does. */
+function listenShared() {
+  const sockets: { readonly at: DatagramBindOptions; readonly on: DatagramHandlers }[] = []
+  const open: Environment["datagrams"]["open"] = (at, on) => {
+    sockets.push({ at, on })
+    return ok({ send: () => ok(undefined), close: () => {} })
+  }
+  const log = recordingLog()
+  const environment = simulate(1).environment("node")
+  const receiver = new BfdReceiver({ ...environment, datagrams: { open } }, log, () => {})
+  const wildcard = { family: "ipv6", multihop: false } as const
+  const listen = () => receiver.listen([wildcard, { ...wildcard, path: { peer: "2001:db8::1", local: "2001:db8::2" } }])
+  receiver.sharesPorts = true
+  listen()
+  return { sockets, log, listen }
+}
+
+test("forged ICMP errors on a connected socket are not logged", (t) => {
+  const { sockets, log } = listenShared()
+  const connected = sockets.filter(({ at }) => at.peer !== undefined)
+  t.is(connected.length, 1)
+  for (const { on } of connected) on.error({ code: "ECONNREFUSED", message: "connection refused" })
+  t.deepEqual(log.lines, [])
+})
+
+test("a shared port is bound again only after a stray packet, and only once for a flood of them", (t) => {
+  const { sockets, listen } = listenShared()
+  const listWildcards = () => sockets.filter(({ at }) => at.address === "::")
+  listen()
+  t.is(listWildcards().length, 1)
+
+  const arrival = { to: "2001:db8::2", ttl: 255, interfaceIndex: 1 }
+  for (let i = 0; i < 100; i++)
+    listWildcards().at(-1)?.on.datagram(Uint8Array.of(i), { address: "2001:db8::9", port: 49_152 }, arrival)
+  t.is(listWildcards().length, 2)
 })
 
 test("only Echo packets of a single-hop peer are returned", (t) => {
