@@ -1,8 +1,8 @@
 import { release } from "../../../common/release.ts"
 import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
-import { asString, asStringArray, asObjectArray } from "../../../common/json.ts"
+import { asString, asStringArray, asObjectArray, getObjectAt } from "../../../common/json.ts"
 import { readTail, withTruncationNote } from "./log-text.ts"
-import type { Container, ContainerStatus, Pod } from "../../../kubernetes/objects.ts"
+import type { ApiObject, Container, ContainerStatus, Pod } from "../../../kubernetes/objects.ts"
 import { getName } from "../../../kubernetes/client/connection/metadata.ts"
 
 /** A controller or speaker Pod. */
@@ -22,8 +22,21 @@ export interface DaemonPod {
 
 const components = ["controller", "speaker"] as const
 
-/** Selects controller and speaker Pods by their component label or container name. That of frr-k8s is "controller" too. */
-export function selectDaemonPods(pods: readonly Pod[], includesFrrK8s = false): readonly DaemonPod[] {
+/** Returns true for a Pod that will never run again. Kubernetes keeps such a Pod after an eviction or a node's shutdown. */
+export const hasEnded = ({ status }: ApiObject): boolean =>
+  ["Succeeded", "Failed"].includes(asString(getObjectAt(status)["phase"]))
+
+/** Selects the controller and speaker Pods that have not ended. */
+export const selectDaemonPods = (pods: readonly Pod[]): readonly DaemonPod[] =>
+  selectAllDaemonPods(
+    pods.filter((pod) => !hasEnded(pod) && pod.metadata?.labels?.["app.kubernetes.io/component"] !== "frr-k8s"),
+  )
+
+/**
+ * Selects controller and speaker Pods by their component label or container name. That of frr-k8s is "controller" too.
+ * It includes the Pods that have ended, whose logs may explain a fault.
+ */
+export function selectAllDaemonPods(pods: readonly Pod[]): readonly DaemonPod[] {
   return pods.flatMap((pod) => {
     const { metadata, spec, status } = pod
     const labels = metadata?.labels ?? {}
@@ -35,7 +48,7 @@ export function selectDaemonPods(pods: readonly Pod[], includesFrrK8s = false): 
         labels["app.kubernetes.io/component"] === candidate ||
         names.includes(candidate),
     )
-    if (component === undefined || (labels["app.kubernetes.io/component"] === "frr-k8s" && !includesFrrK8s)) return []
+    if (component === undefined) return []
 
     const container = main.find(({ name }) => name === component || name === `metallb-${component}`) ?? {}
     // In a shared namespace, other programs have controllers too.

@@ -43,12 +43,10 @@ export function readPodHealth(
 ): readonly PodHealth[] {
   return objects.flatMap((pod: Pod) => {
     const [daemon] = pod.kind === "Pod" ? selectDaemonPods([pod]) : []
-    const status = pod.status ?? {}
-    const hasEnded = status.phase === "Succeeded" || status.phase === "Failed"
-    if (daemon === undefined || hasEnded) return []
+    if (daemon === undefined) return []
 
     const ready = findCondition(pod, "Ready")
-    const isReady = ready === undefined ? asString(status.podIP) !== "" : ready.status === "True"
+    const isReady = ready === undefined ? asString(pod.status?.podIP) !== "" : ready.status === "True"
     if (!isReady && pod.metadata?.deletionTimestamp !== undefined) return []
 
     const containers = listContainerStatuses(pod)

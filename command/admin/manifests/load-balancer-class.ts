@@ -1,6 +1,6 @@
 import { asStringArray } from "../../../common/json.ts"
 import { defaultLastResortTaints, parseTaintKeys } from "../../../decisions/announcement/last-resort.ts"
-import { readPodFlag } from "../connect/pods.ts"
+import { hasEnded, readPodFlag } from "../connect/pods.ts"
 import { type ApiObject, type Container, listContainers } from "../../../kubernetes/objects.ts"
 
 /** Returns the controller's `--lb-class` from its Pod or Deployment, or an empty string if it has none or is not found. */
@@ -41,7 +41,7 @@ function listDaemonContainers(
   component: string,
 ): readonly Container[] {
   return [...objects]
-    .filter((object) => object.metadata?.namespace === installNamespace)
+    .filter((object) => object.metadata?.namespace === installNamespace && !hasEnded(object))
     .flatMap(listContainers)
     .filter(({ name }) => name === component || name === `metallb-${component}`)
 }

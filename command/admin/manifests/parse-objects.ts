@@ -19,6 +19,7 @@ import { createSecretParser } from "../../../kubernetes/client/watch/parse/secre
 import { parseService } from "../../../kubernetes/client/watch/parse/service.ts"
 import { type JsonObject, getObjectAt, asStringMap, asString } from "../../../common/json.ts"
 import { convertBGPPeer } from "../../../kubernetes/resources/convert.ts"
+import { hasEnded } from "../connect/pods.ts"
 import { findLastResortTaints, ignoresExcludeLabel } from "./load-balancer-class.ts"
 import { getObjectId, isMetalLBResource, type ObjectSet } from "./objects.ts"
 import { listAnnotationKeys, withAnnotations } from "../../../config/peer-sources.ts"
@@ -77,7 +78,7 @@ export function parseClusterObjects(
       nodes.set(name, withAnnotations(parseNode(object), annotations, keys))
     } else if (kind === "Namespace") namespaces.push(parseNamespace(object))
     else if (kind === "Secret" && namespace === installNamespace) secrets.push(readSecret(encodePassword(object)))
-    else if (kind === "Pod" && namespace === installNamespace && isSpeaker(object))
+    else if (kind === "Pod" && namespace === installNamespace && isSpeaker(object) && !hasEnded(object))
       speakers.add(asString(getObjectAt(object, "spec")["nodeName"]))
   }
 

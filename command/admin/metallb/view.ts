@@ -18,7 +18,7 @@ import { formatList } from "../../../diagnosis/text.ts"
 import { getName, getNamespace } from "../../../kubernetes/client/connection/metadata.ts"
 import { type KindLister, type Pod } from "../../../kubernetes/objects.ts"
 import { parseIp } from "../../../protocols/ip.ts"
-import { listContainerStatuses } from "../connect/pods.ts"
+import { hasEnded, listContainerStatuses } from "../connect/pods.ts"
 import { type BalancerView, troupeBalancer } from "../health/balancer-view.ts"
 import type { ClusterState } from "../health/cluster-state.ts"
 import { type ParsedCluster, parseClusterObjects } from "../manifests/parse-objects.ts"
@@ -102,7 +102,7 @@ function suggestErrorCheck({ listKind, installNamespace }: Sources): Advice | un
 const mapFrrPods = (pods: readonly Pod[]): MetallbDaemons["frrPods"] =>
   new Map(
     pods
-      .filter(runsFrr)
+      .filter((pod) => runsFrr(pod) && !hasEnded(pod))
       .map((pod) => [asString(pod.spec?.nodeName), { namespace: getNamespace(pod), name: getName(pod) }]),
   )
 

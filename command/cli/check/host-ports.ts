@@ -1,6 +1,7 @@
 import { asString, type JsonObject } from "../../../common/json.ts"
 import { getName, getNamespace } from "../../../kubernetes/client/connection/metadata.ts"
 import { indexByKind, listContainers, type Pod } from "../../../kubernetes/objects.ts"
+import { hasEnded } from "../../admin/connect/pods.ts"
 import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import type { DetectedInstallation } from "./installed.ts"
 import { findHelmRelease } from "./metallb/release.ts"
@@ -15,10 +16,7 @@ export function* checkHostPorts(
   installed: DetectedInstallation | undefined,
 ): Iterable<MigrationFinding> {
   const settings = predictSpeaker(objects, installed)
-  const pods = indexByKind(objects)("Pod").filter(
-    (pod) =>
-      getNamespace(pod) !== installed?.namespace && !["Succeeded", "Failed"].includes(asString(pod.status?.phase)),
-  )
+  const pods = indexByKind(objects)("Pod").filter((pod) => getNamespace(pod) !== installed?.namespace && !hasEnded(pod))
 
   for (const flag of [...(settings.get("--ml-labels") ? [gossipFlag] : []), "--port", "--health-probe-port"]) {
     const port = Number(getEffectiveValue("speaker", settings, flag))

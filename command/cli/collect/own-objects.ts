@@ -4,7 +4,7 @@ import { retentionConfigMap } from "../../../config/address-records.ts"
 import { sourceConfigMap } from "../../../config/address-source/exchange.ts"
 import { getName } from "../../../kubernetes/client/connection/metadata.ts"
 import { getPodTemplate, listContainers } from "../../../kubernetes/objects.ts"
-import { readPodFlag, selectDaemonPods } from "../../admin/connect/pods.ts"
+import { readPodFlag, selectAllDaemonPods } from "../../admin/connect/pods.ts"
 
 const ownConfigMaps = [
   "bgpextras",
@@ -61,7 +61,7 @@ export function createForeignFilter(objects: readonly JsonObject[]): (object: Js
  */
 function isDaemon(object: JsonObject): boolean {
   const pod = getPodTemplate(object)
-  if (selectDaemonPods([pod], true).length === 0) return false
+  if (selectAllDaemonPods([pod]).length === 0) return false
   const { app, "app.kubernetes.io/name": name } = pod.metadata?.labels ?? {}
   const containers = listContainers(object)
   const words = [app, name, ...containers.flatMap(({ image }) => asString(image).split(/[/:@]/))]

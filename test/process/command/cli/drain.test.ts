@@ -8,7 +8,7 @@ import { runProgram } from "../../../../command/lab/run.ts"
 import { podGateway } from "../../../support/cli/pod-gateway.ts"
 import { temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
 
-for (const phase of ["Running", "Pending"])
+for (const phase of ["Running", "Pending", "gone"])
   test(`drain and undrain say what they have done to a dead node whose speaker is ${phase}`, async (t) => {
     const pod = {
       apiVersion: "v1",
@@ -20,7 +20,7 @@ for (const phase of ["Running", "Pending"])
     const api = await startEmbeddedApi({ listen: [{}], definitions: [], seeds: [buildNamespace(systemNamespace)] })
     t.teardown(() => api.close())
     api.objects.put({ apiVersion: "v1", kind: "Node", metadata: { name: "dead" } })
-    api.objects.put(pod)
+    api.objects.put(phase === "gone" ? { ...pod, spec: { ...pod.spec, nodeName: "other" } } : pod)
     const gateway = await podGateway(api.url)
     t.teardown(gateway.close)
 
