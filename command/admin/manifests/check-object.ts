@@ -59,13 +59,22 @@ export function checkObject(object: JsonObject, isStored = false): ObjectCheck {
   return {
     errors: [
       ...checkName(object),
-      ...unknown.map((path) => ({ path, text: `unknown field "${path}"` })),
+      ...unknown.map((path) => describeUnknownField(path, getObjectAt(object, "spec"))),
       ...broken.map(({ field = "", message }) => ({ path: field, text: message })),
       ...(kind === "AddressSource" && broken.length === 0 ? checkSource(object) : []),
     ],
     isReadable: broken.length === 0,
     warnings: deprecation === undefined ? [] : [{ path: "apiVersion", text: deprecation }],
   }
+}
+
+/** YAML reads a password, or its end, as a key in `password: {a}`, `{password:a}` and `{password: a,b}`. */
+function describeUnknownField(path: string, spec: JsonObject): ObjectError {
+  const isInPassword = /^spec\.password[^\w-]/.test(path)
+  const mayBeItsEnd = "password" in spec && spec[path.slice("spec.".length)] === null
+  return isInPassword || mayBeItsEnd
+    ? { path: "spec.password", text: "unknown field, whose name may be part of the password. Quote the password" }
+    : { path, text: `unknown field "${path}"` }
 }
 
 function validateBody(schema: OpenApiSchema, body: JsonObject) {

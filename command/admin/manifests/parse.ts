@@ -1,5 +1,6 @@
 import {
   type Document,
+  type ErrorCode,
   isMap,
   isScalar,
   isSeq,
@@ -48,6 +49,35 @@ export const templateDocumentMessage =
   "This is a template. Render it, for example with `helm template`, and pass the output with `-f -`."
 
 const maxObjects = 100_000
+
+const quoteAdvice = "Quote a value that starts with a symbol"
+
+/** The library's own messages quote the text, which may be a password. So only the code of an error is used. */
+const syntaxErrors: Readonly<Record<ErrorCode, string>> = {
+  ALIAS_PROPS: "an alias has an anchor or a tag",
+  BAD_ALIAS: `an alias or an anchor is invalid. ${quoteAdvice}`,
+  BAD_COLLECTION_TYPE: "a tag does not fit its list or map",
+  BAD_DIRECTIVE: "a directive is invalid",
+  BAD_DQ_ESCAPE: "an escape sequence is invalid. Use single quotes around a backslash",
+  BAD_INDENT: "the indentation is wrong, or a bracket is not closed",
+  BAD_PROP_ORDER: "an anchor or a tag is in the wrong place",
+  BAD_SCALAR_START: `a value starts with a reserved character. ${quoteAdvice}`,
+  BLOCK_AS_IMPLICIT_KEY: "the indentation is wrong, or a value with a colon is not quoted",
+  BLOCK_IN_FLOW: "an indented list, map or text is inside brackets",
+  DUPLICATE_KEY: "a map has the same key twice",
+  IMPOSSIBLE: "the text cannot be parsed",
+  KEY_OVER_1024_CHARS: "a key has more than 1024 characters",
+  MISSING_CHAR: "a quote, bracket, comma, colon, dash or space is missing",
+  MULTILINE_IMPLICIT_KEY: "a key spans several lines. A colon or the space after it may be missing",
+  MULTIPLE_ANCHORS: "a value has several anchors",
+  MULTIPLE_DOCS: "the text has several documents",
+  MULTIPLE_TAGS: "a value has several tags",
+  NON_STRING_KEY: "a key is not a string",
+  RESOURCE_EXHAUSTION: "the document is nested too deeply",
+  TAB_AS_INDENT: "a line is indented with a tab",
+  TAG_RESOLVE_FAILED: `a tag is invalid. ${quoteAdvice}`,
+  UNEXPECTED_TOKEN: `some text is out of place. ${quoteAdvice}`,
+}
 
 /** Parses YAML or JSON documents and flattens Lists. Returns errors with their line. Never throws. */
 export function parseManifests(sources: readonly ManifestSource[]): ParsedManifests {
@@ -98,8 +128,9 @@ interface ParsedYaml {
 
 function parseYaml(text: string): ParsedYaml {
   const counter = new LineCounter()
-  // Omit source excerpts from errors, because they may contain a password.
-  const documents = parseAllDocuments(text, { lineCounter: counter, prettyErrors: false, merge: true, customTags })
+  // The library prints its warnings, which quote the text, unless the log level is "error".
+  const options = { lineCounter: counter, prettyErrors: false, logLevel: "error", merge: true, customTags } as const
+  const documents = parseAllDocuments(text, options)
   return { text, counter, documents }
 }
 
@@ -109,14 +140,14 @@ function readYamlDocument(document: Document.Parsed, { text, counter }: ParsedYa
   const templateAt = text.indexOf("{{", document.range[0])
   if (templateAt >= 0 && templateAt < document.range[2] && (syntaxError || hasMapAsKey(document)))
     return failAt(templateAt, templateDocumentMessage)
-  if (syntaxError) return failAt(syntaxError.pos[0], `not YAML: ${getFirstLine(syntaxError.message)}`)
+  if (syntaxError) return failAt(syntaxError.pos[0], `not YAML: ${syntaxErrors[syntaxError.code]}`)
 
   const findLine = createLineFinder(document, counter)
   try {
     const value: unknown = document.toJS({ maxAliasCount: 1000 })
     return value === null || value === undefined ? [] : [{ value, findLine }]
   } catch {
-    return [{ error: "too many YAML aliases", findLine }]
+    return [{ error: `a YAML alias is invalid, or there are too many. ${quoteAdvice}`, findLine }]
   }
 }
 
@@ -140,8 +171,6 @@ function hasMapAsKey(document: Document): boolean {
 
 const isJsonPatch = (value: unknown): boolean =>
   Array.isArray(value) && value.length > 0 && value.every((item) => isObject(item) && "op" in item && "path" in item)
-
-const getFirstLine = (message: string): string => message.split("\n")[0] ?? message
 
 /** Reads `yes`, `no`, `on` and `off` as booleans, as kubectl does (YAML 1.1). */
 const customTags = (tags: Tags): Tags => [

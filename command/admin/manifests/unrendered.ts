@@ -124,9 +124,9 @@ function findVariables(object: JsonObject): readonly { readonly field: string; r
   )
 
   function search(value: unknown, field: string): ReturnType<typeof findVariables> {
+    if (field === "spec.password") return []
     if (Array.isArray(value)) return value.flatMap((item, index) => search(item, `${field}[${index}]`))
     if (isObject(value)) return Object.entries(value).flatMap(([key, inner]) => search(inner, `${field}.${key}`))
-    if (field === "spec.password") return []
     const variable = variablePattern.exec(asString(value))?.[1]
     if (variable !== undefined) return [{ field, name: variable }]
     return asString(value).includes("{{") ? [{ field }] : []

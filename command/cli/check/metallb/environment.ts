@@ -68,7 +68,7 @@ const isKubeVipForServices = ({ image, env }: Container): boolean =>
 /** Returns an empty object for a text that is no YAML object. */
 export function parseYamlObject(text: string): JsonObject {
   try {
-    return getObjectAt(parse(text, { prettyErrors: false }))
+    return getObjectAt(parse(text, { prettyErrors: false, logLevel: "error" }))
   } catch {
     return {}
   }

@@ -63,7 +63,9 @@ const decode = (bytes: Buffer): string => bytes.toString(bytes[0] === 0xff ? "ut
 function readFile(file: string): Result<JsonObject, string> {
   try {
     const lineCounter = new LineCounter()
-    const [document] = parseAllDocuments(decode(readFileSync(file)), { ...goYaml, prettyErrors: false, lineCounter })
+    // The library prints its warnings, which quote the text, unless the log level is "error".
+    const options = { ...goYaml, prettyErrors: false, logLevel: "error", lineCounter } as const
+    const [document] = parseAllDocuments(decode(readFileSync(file)), options)
     const [syntaxError] = document?.errors ?? []
     if (syntaxError) return err(`is not YAML: line ${lineCounter.linePos(syntaxError.pos[0]).line}`)
     const value: unknown = document?.toJS() ?? {}

@@ -1,7 +1,14 @@
+import { writeFileSync } from "node:fs"
+import path from "node:path"
+import { mock } from "node:test"
 import test from "ava"
 import type { BgpMode } from "../../../../config/modes.ts"
 import { checkManifests } from "../../../../command/admin/manifests/check.ts"
 import { parseManifests } from "../../../../command/admin/manifests/parse.ts"
+import { classifyManifests } from "../../../../command/admin/manifests/unrendered.ts"
+import { parseYamlObject } from "../../../../command/cli/check/metallb/environment.ts"
+import { readKubeconfig } from "../../../../kubernetes/client/connection/kubeconfig/files.ts"
+import { temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
 
 const options = { mode: "native" as BgpMode, installNamespace: "metallb-system", isComplete: false }
 
@@ -186,6 +193,31 @@ password: [very-secret`
   t.notRegex(found, /very-secret(?!-too)/)
 })
 
+test("no finding quotes a password that YAML does not read as a text", (t) => {
+  const passwords = String.raw`|Hunter >Hunter "\UHunter00" "a"Hunter ]Hunter !a!Hunter !Hunter! *Hunter {Hunter} [$Hunter]`
+  const specs = [...passwords.split(" ").map((one) => `password: ${one}`), "{password:Hunter}", "{password: a,Hunter}"]
+  for (const spec of specs) {
+    const parsed = parseManifests([{ name: "f", text: resource("BGPPeer", "p", spec, "v1beta2") }])
+    const { manifests, errors, unrendered } = classifyManifests(parsed)
+    const report = checkManifests(manifests, errors, { ...options, unrendered })
+    t.false(report.valid, spec)
+    t.notRegex(JSON.stringify(report), /Hunter/, spec)
+  }
+})
+
+test.serial("the YAML library prints no warning, which would quote a password", (t) => {
+  const { mock: warnings } = mock.method(process, "emitWarning", () => {})
+  t.teardown(() => warnings.restore())
+  const text = "password: {[Hunter]}"
+  const file = path.join(temporaryDirectory(), "kubeconfig")
+  writeFileSync(file, text)
+
+  parseManifests([{ name: "f", text }])
+  readKubeconfig([file])
+  parseYamlObject("password: !Hunter")
+  t.is(warnings.callCount(), 0)
+})
+
 test("valid but suspicious settings give warnings", (t) => {
   t.deepEqual(
     check(
@@ -228,8 +260,8 @@ data:
 
 test("files that are not manifests are reported", (t) => {
   for (const [text, expected] of [
-    ["a: [\n", "2: not YAML: Flow sequence in block collection must be sufficiently indented and end with a ]"],
-    ["a: 1\na: 2\n", "2: not YAML: Map keys must be unique"],
+    ["a: [\n", "2: not YAML: the indentation is wrong, or a bracket is not closed"],
+    ["a: 1\na: 2\n", "2: not YAML: a map has the same key twice"],
     ["- 1\n", "1: the document is not a Kubernetes object"],
     ["\nkind: Service\n", "2: the Service has no apiVersion"],
     ["spec: {}\n", "1: the object has no kind"],
