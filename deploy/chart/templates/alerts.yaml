@@ -7,31 +7,36 @@
 {{- range $group := ($.Files.Get "files/alerts.yaml" | fromYaml).groups }}
 {{- $rules := list }}
 {{- range $rule := $group.rules }}
-{{- $expression := $rule.expr }}
-{{- with $values.clusterLabel }}
-{{- $expression = regexReplaceAll "\\b(by|on) \\(([^)]+)\\)" $expression (printf "${1} (${2}, %s)" .) }}
-{{- $expression = regexReplaceAll "\\b(by|on) \\(\\)" $expression (printf "${1} (%s)" .) }}
-{{- end }}
 {{- $key := index $keys $rule.alert }}
 {{- $settings := index $values (toString $key) | default dict }}
-{{- with $settings.excludePools }}
-{{- $in := "metallb_allocator_addresses_in_use_total" }}
-{{- $expression = replace $in (printf "%s{pool!~%q}" $in .) $expression }}
-{{- end }}
+{{- $variants := list }}
 {{- if not $key }}
 {{- /* The other thresholds of the file are replaced by those of the values. */}}
 {{- if not (or (hasPrefix "MetalLBAddressPoolUsage" $rule.alert) (index $isUnwanted $rule.alert)) }}
-{{- $rules = append $rules (merge (dict "expr" $expression) $rule) }}
+{{- $variants = list $rule }}
 {{- end }}
 {{- else if $settings.enabled }}
 {{- if eq $key "addressPoolUsage" }}
 {{- range $threshold := $settings.thresholds }}
-{{- $text := merge (dict "expr" $expression) (omit $rule "labels") | toJson | replace "75" (toString $threshold.percent) }}
-{{- $rules = append $rules (merge (dict "annotations" (pick ($rule.annotations | default dict) "runbook_url")) ($text | fromJson) (dict "labels" ($threshold.labels | default dict))) }}
+{{- $text := omit $rule "labels" | toJson | replace "75" (toString $threshold.percent) }}
+{{- $variants = append $variants (merge (dict "annotations" (pick ($rule.annotations | default dict) "runbook_url")) ($text | fromJson) (dict "labels" ($threshold.labels | default dict))) }}
 {{- end }}
 {{- else }}
-{{- $rules = append $rules (merge (dict "expr" $expression "labels" ($settings.labels | default dict)) $rule) }}
+{{- $variants = list (merge (dict "labels" ($settings.labels | default dict)) $rule) }}
 {{- end }}
+{{- end }}
+{{- /* Names from the values enter an expression after its threshold is set, because they may contain 75 too. */}}
+{{- range $variant := $variants }}
+{{- $expression := $variant.expr }}
+{{- with $values.clusterLabel }}
+{{- $expression = regexReplaceAll "\\b(by|on) \\(([^)]+)\\)" $expression (printf "${1} (${2}, %s)" .) }}
+{{- $expression = regexReplaceAll "\\b(by|on) \\(\\)" $expression (printf "${1} (%s)" .) }}
+{{- end }}
+{{- with $settings.excludePools }}
+{{- $in := "metallb_allocator_addresses_in_use_total" }}
+{{- $expression = replace $in (printf "%s{pool!~%q}" $in .) $expression }}
+{{- end }}
+{{- $rules = append $rules (merge (dict "expr" $expression) $variant) }}
 {{- end }}
 {{- end }}
 {{- $groups = append $groups (dict "name" $group.name "rules" $rules) }}

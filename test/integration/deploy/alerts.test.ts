@@ -66,6 +66,15 @@ test("each family of MetalLB's alerts has its settings", async (t) => {
   t.truthy(named("Ours"))
 })
 
+test("a threshold changes no 75 in the name of a pool or of the cluster's label", async (t) => {
+  const set = await rules({ clusterLabel: "site75", addressPoolUsage: { excludePools: "vlan175" } })
+  const usage = set.filter(({ alert }) => alert.startsWith("MetalLBAddressPoolUsage"))
+  t.deepEqual(
+    usage.map(({ expr }) => [...new Set(expr.match(/vlan\d+|> \d+|site\d+/g))]),
+    [75, 85, 95].map((percent) => ["vlan175", `> ${percent}`, "site75"]),
+  )
+})
+
 test("a daemon that is switched off is not missed", async (t) => {
   const values = { speaker: { enabled: false }, prometheus: { prometheusRule: { enabled: true } } }
   const text = JSON.stringify(await render({ values }))
