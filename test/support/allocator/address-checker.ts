@@ -42,6 +42,8 @@ export class AddressChecker {
   readonly #services = new Map<ServiceKey, ParsedService>()
   readonly #holdings = new Map<string, Map<ServiceKey, Holding>>()
   readonly #retained = new Map<string, ServiceKey>()
+  /** The addresses that the ConfigMap has retained for each Service, and that its record has listed ever since. */
+  #returnable = new Map<ServiceKey, readonly string[]>()
   readonly #requested = new Set<string>()
   readonly #readRecords: () => string
 
@@ -53,6 +55,7 @@ export class AddressChecker {
   /** `service` is undefined if it was deleted. */
   observe(key: ServiceKey, service: ParsedService | undefined): void {
     this.counts.revisions++
+    this.#readReturnable()
     const before = this.#services.get(key)
     if (service === undefined) this.#services.delete(key)
     else this.#services.set(key, service)
@@ -82,6 +85,20 @@ export class AddressChecker {
     }
   }
 
+  /**
+   * A record can be saved as held before a slow write shows the address in the Service's status. Such a record proves nothing
+   * alone, because the allocator also saves it for an address that it should not have given.
+   */
+  #readReturnable(): void {
+    const { records } = parseAddressRecords(this.#readRecords())
+    this.#returnable = new Map(
+      records.entries().map(([key, { addresses, releasedAtMs }]) => {
+        const before = this.#returnable.get(key) ?? []
+        return [key, addresses.filter((ip) => releasedAtMs !== undefined || before.includes(ip))]
+      }),
+    )
+  }
+
   #onAssigned(address: string, service: ParsedService): void {
     this.counts.assigned++
     const { key, resourceVersion } = service
@@ -97,8 +114,7 @@ export class AddressChecker {
     // The open pools always have addresses that were never used.
     const owner = this.#retained.get(address) ?? key
     // An address can be retained for Services of two namespaces, and either may get it back.
-    const own = parseAddressRecords(this.#readRecords()).records.get(key)
-    const isOwn = own?.releasedAtMs !== undefined && own.addresses.some((ip) => ip === address)
+    const isOwn = this.#returnable.get(key)?.includes(address) ?? false
     if (owner !== key && !isOwn && !this.#requested.has(address))
       this.violations.push(`revision ${resourceVersion}: ${key} got ${address}, which is retained for ${owner}`)
     this.#retained.delete(address)
