@@ -45,3 +45,13 @@ test("no webhook can keep its own namespace from being deleted", (t) => {
   t.true(asked.length > 0)
   for (const block of asked) t.regex(block, /^ +failurePolicy: Ignore$/m)
 })
+
+test("a CRD's conversion webhook gets the CA only from the installation that serves it", (t) => {
+  const target = caBundleTargets.find(({ collection }) => collection.kind === "CustomResourceDefinition")
+  const crd = (caBundle: string) => {
+    const clientConfig = { service: { namespace: "second", name: "metallb-webhook-service" }, caBundle }
+    return { spec: { conversion: { strategy: "Webhook", webhook: { clientConfig } } } }
+  }
+  t.is(target?.withBundle(crd("old"), "new", "first"), undefined)
+  t.deepEqual(target?.withBundle(crd("old"), "new", "second"), crd("new"))
+})
