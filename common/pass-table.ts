@@ -1,4 +1,6 @@
 // The API of the nftables table for connection draining. `io/pass-table.ts` implements it.
+// After an address has moved, a node gets packets of connections that only another node knows, and would reset them. So it
+// "passes" such a packet to other nodes in turn, its "hops", and sends "probes" to learn which nodes return a packet that they do not take.
 import { crc32 } from "node:zlib"
 import type { NetworkResult } from "./host-network.ts"
 

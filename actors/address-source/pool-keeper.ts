@@ -66,9 +66,21 @@ interface KeeperState extends Watched {
   /** By source: the timers of its last plan, and the pool that was last written. */
   memory: ReadonlyMap<string, SourceMemory>
   metrics: readonly SourceMetrics[]
-  phase: "idle" | "scheduled" | "running" | "outdated"
+  phase: Phase
+  /** How many passes in a row have failed. */
   failures: number
 }
+
+/** A pass brings all sources up to date. Only one runs at a time. */
+type Phase =
+  /** No pass is due soon, so a change schedules one. */
+  | "idle"
+  /** A pass is due soon, and will see any change until then. */
+  | "scheduled"
+  /** A pass runs, and nothing has changed since it began. */
+  | "running"
+  /** A pass runs, but has missed a change, so another one follows. */
+  | "outdated"
 
 interface SourceMemory {
   timers?: SourceTimers
@@ -80,6 +92,8 @@ const debounceMs = 100
 const resyncMs = 30_000
 const leaderPollMs = 1_000
 const movePollMs = 2_000
+/** From this many failures in a row, the backoff is long, so a change no longer waits for it. */
+const longBackoffFailures = 4
 
 /** Keeps the pool and the status of each AddressSource up to date, and tells the speakers what to ask for. */
 export const poolKeeperActor: Actor<PoolKeeperConfig, KeeperState, PoolKeeperMessage> = {
@@ -158,7 +172,7 @@ export const poolKeeperActor: Actor<PoolKeeperConfig, KeeperState, PoolKeeperMes
         state.failures = error === undefined ? 0 : state.failures + 1
 
         const isDirty = error !== undefined || state.phase === "outdated"
-        state.phase = isDirty && state.failures < 4 ? "scheduled" : "idle"
+        state.phase = isDirty && state.failures < longBackoffFailures ? "scheduled" : "idle"
         const restMs = state.memory.values().some(({ timers }) => timers?.move?.isDelayed) ? movePollMs : resyncMs
         schedule(isDirty ? computeBackoffMs({ minMs: debounceMs, maxMs: resyncMs }, state.failures) : restMs)
         break

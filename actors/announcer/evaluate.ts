@@ -1,3 +1,5 @@
+// Queues the Services that need a new decision, and stores the results. Both fill the collections of `state.pending`, which
+// `actors/announcer/pending.ts` explains.
 import { apiGroup } from "../../common/api-group.ts"
 import { isDeepStrictEqual } from "node:util"
 import { parseCurrentAddresses } from "../../decisions/allocation/request.ts"
@@ -169,7 +171,10 @@ function queue({ pending }: AnnouncerState, key: ServiceKey): void {
   pending.deciding.add(key)
 }
 
-/** Returns false if the watches have not synced or no configuration is valid. */
+/**
+ * Schedules `decideQueued`, unless it is due already, and returns true: the caller may queue Services for it. Until the watches
+ * have synced and the view is known, it schedules nothing and returns false. All Services are queued once that is the case.
+ */
 function scheduleEvaluation(
   { cache, view, pending }: AnnouncerState,
   context: ActorContext<AnnouncerMessage>,

@@ -27,6 +27,7 @@ export interface PendingDecisions {
   isFlushScheduled: boolean
   /** True while a `members-due` message is in the mailbox. */
   areMembersDue: boolean
+  /** Counts and times the queued and running decisions, for the metrics. */
   readonly deciding: WorkQueueMeter
 }
 

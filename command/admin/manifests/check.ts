@@ -74,7 +74,7 @@ export function checkManifests(
 
   const known = new Map<string, ObjectWithSource>()
   const add = (severity: ManifestFinding["severity"], manifest: ObjectWithSource, field: string, text: string) =>
-    findings.push(createFinding(severity, manifest, installNamespace, field, text))
+    findings.push(createFinding({ severity, manifest, path: field, text }, installNamespace))
   for (const manifest of manifests) {
     const key = toObjectKey(getObjectId(manifest.object, installNamespace))
     const { errors, warnings, isReadable } = checkObject(manifest.object, manifest.file === undefined)
@@ -135,7 +135,7 @@ function* checkConfiguration(
   const warnings = [...(isPartial ? [] : findConfigWarnings(resources, sources)), ...findModeWarnings(mode, withNodes)]
   for (const { object, field, text } of warnings) {
     const manifest = findManifest({ ...object, namespace: installNamespace })
-    yield createFinding("warning", manifest, installNamespace, field, text, object, toFieldPath(field))
+    yield createFinding({ severity: "warning", manifest, object, path: toFieldPath(field), text }, installNamespace)
   }
 }
 
@@ -152,18 +152,20 @@ function toConfigurationFinding(
     : ""
   // A missing Secret is only a warning, because users seldom keep Secrets in the same files as their manifests.
   const severity = isMissing && field === "passwordSecret" ? "warning" : "error"
-  const located = findManifest({ ...object, namespace: installNamespace })
+  const path = toFieldPath(field)
+  const manifest = findManifest({ ...object, namespace: installNamespace })
   if (other === undefined)
-    return createFinding(severity, located, installNamespace, field ?? "", `${text}${hint}`, object, toFieldPath(field))
+    return createFinding({ severity, manifest, object, path, text: `${text}${hint}` }, installNamespace)
 
   // If only one of two conflicting objects comes from a manifest file, report the error on that one, which the user can edit.
-  const second = findManifest({ kind: object.kind, namespace: installNamespace, name: other })
-  const [first, rest] =
-    located?.file === undefined && second?.file !== undefined ? [second, located] : [located, second]
-  const named = rest === undefined ? { ...object, name: other } : getObjectId(rest.object, installNamespace)
-  const location = rest?.file === undefined ? "in the cluster" : `${rest.file}:${rest.findLine(toFieldPath(field))}`
-  const both = `${text}\nit conflicts with ${formatObjectId({ ...named, namespace: installNamespace })}, ${location}`
-  return createFinding(severity, first, installNamespace, field ?? "", both, object, toFieldPath(field))
+  const otherManifest = findManifest({ kind: object.kind, namespace: installNamespace, name: other })
+  const isOnlyOtherEditable = manifest?.file === undefined && otherManifest?.file !== undefined
+  const [reported, rival] = isOnlyOtherEditable ? [otherManifest, manifest] : [manifest, otherManifest]
+
+  const rivalId = rival === undefined ? { ...object, name: other } : getObjectId(rival.object, installNamespace)
+  const rivalLocation = rival?.file === undefined ? "in the cluster" : `${rival.file}:${rival.findLine(path)}`
+  const conflict = `it conflicts with ${formatObjectId({ ...rivalId, namespace: installNamespace })}, ${rivalLocation}`
+  return createFinding({ severity, manifest: reported, object, path, text: `${text}\n${conflict}` }, installNamespace)
 }
 
 /** Compiles the MetalLB resources and returns their validation errors, without duplicates. */
@@ -184,25 +186,28 @@ function toFieldPath(field = ""): string {
   return field === "" || field.startsWith("metadata.") ? field : `spec.${field}`
 }
 
+interface FindingFields extends Pick<ManifestFinding, "severity" | "text"> {
+  readonly manifest: ObjectWithSource | undefined
+  /** Names the object if there is no manifest. */
+  readonly object?: Pick<ObjectId, "kind" | "name">
+  /** The field, such as `spec.addresses[0]`. Empty for the whole object. */
+  readonly path: string
+}
+
 function createFinding(
-  severity: ManifestFinding["severity"],
-  manifest: ObjectWithSource | undefined,
+  { severity, manifest, object, path, text }: FindingFields,
   installNamespace: string,
-  field: string,
-  text: string,
-  named?: { readonly kind: string; readonly name: string },
-  path = field,
 ): ManifestFinding {
   const id = manifest
     ? getObjectId(manifest.object, installNamespace)
-    : named && { ...named, namespace: installNamespace }
+    : object && { ...object, namespace: installNamespace }
   const file = manifest?.file
   return omitUndefined({
     severity,
     file,
     line: file === undefined ? undefined : (manifest?.findLine(path) ?? 1),
     object: id && formatObjectId(id),
-    field: field === "" ? undefined : path,
+    field: path === "" ? undefined : path,
     text,
   })
 }
