@@ -33,7 +33,7 @@ import { getProgramPath } from "../../dev-cluster/programs/build.ts"
 import { readChanging } from "../../support/changing-commands.ts"
 
 const project = path.resolve(import.meta.dirname, "../../..")
-const timeoutMs = 240_000
+const timeoutMs = 480_000
 /** The older charts are also run with MetalLB's native BGP, which has no BFD. */
 const usesBfd = !metallb.isOld
 /** At intervals of 300 ms, this outlasts the pauses of a machine that runs a whole cluster. */
@@ -125,7 +125,9 @@ function buildConfiguration(): readonly object[] {
     delete spec["enableGracefulRestart"]
     if (!usesFrr() || hasTrait(metallb, "sendsBothFamilies")) delete spec["dualStackAddressFamily"]
     if (object.kind === "BGPPeer") spec["passwordSecret"] = secret.metadata
-    if (object.kind === "BGPPeer" && usesBfd) spec["bfdProfile"] = profile.metadata.name
+    if (object.kind === "BGPPeer" && usesBfd)
+      // FRR restarts BFD when BGP comes up, so BIRD can refuse its first attempts. By default it would then wait for 120 s.
+      Object.assign(spec, { bfdProfile: profile.metadata.name, connectTime: "5s" })
     if (object.kind === "IPAddressPool" && !usesFrr()) spec["addresses"] = asStringArray(spec["addresses"]).slice(0, 1)
     return { ...object, spec }
   })
@@ -157,7 +159,7 @@ async function expectHealthy(): Promise<void> {
 }
 
 /** MetalLB's speakers are ready before FRR has a session, so the guide slows their rollout. */
-async function paceSpeakers(name: string, minReadySeconds = 30): Promise<void> {
+async function paceSpeakers(name: string, minReadySeconds: number): Promise<void> {
   await kubectl("patch", `daemonset/${name}`, `--patch=${JSON.stringify({ spec: { minReadySeconds } })}`)
   await setTimeout(minReadySeconds * 1000)
 }
@@ -264,6 +266,7 @@ const scenarios: Record<string, () => Promise<void>> = {
     // This leaves no record for a later `kubectl apply`.
     await apply(manifest, "--server-side")
     await configure()
+    await kubectl("patch", "bgppeer/router", "--type=merge", '--patch={"spec": {"connectTime": null}}')
     const file = `${cluster.layout.directory}/metallb.yaml`
     writeFileSync(file, manifest)
     await paste((await expectCheck(2)).findings[0]?.command?.replace("MANIFEST", file))
@@ -290,7 +293,7 @@ const scenarios: Record<string, () => Promise<void>> = {
       await paste(findings.find(({ subject }) => subject === "BFD ports")?.command)
       await apply(manifest, frrK8s)
     })
-    await step("back to MetalLB", () => paceSpeakers("speaker").then(() => apply(manifest)))
+    await step("back to MetalLB", () => paceSpeakers("speaker", 150).then(() => apply(manifest)))
     await paceSpeakers("speaker", 0)
     await pasteFromGuide("delete --ignore-not-found configmap")
     await waitForWebhook()
