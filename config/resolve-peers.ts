@@ -26,6 +26,15 @@ const familyNames = { ipv4: "IPv4", ipv6: "IPv6" }
 export const getPeerFamily = ({ session: { address, interface: device } }: Peer): IpFamily =>
   address.includes(":") || address === device ? "ipv6" : "ipv4"
 
+/** Returns true if a peer's session can carry routes of this family. The peer need not be resolved. */
+export function canCarry(peer: Peer, family: IpFamily): boolean {
+  const { session, frr, from } = peer
+  // FRR reaches a link-local gateway by unnumbered BGP, which carries both families.
+  const mayBeUnnumbered =
+    frr !== undefined && from?.peerAddress?.kind === "default-gateway" && getPeerFamily(peer) === "ipv6"
+  return mayBeUnnumbered || (session.families ?? [getPeerFamily(peer)]).includes(family)
+}
+
 /**
  * Replaces the fields that differ by node. `peers` are one node's, in name order. A peer that cannot have a session there
  * gets an empty address, and the reason in `session.unresolved`.

@@ -1,4 +1,5 @@
 import type { ServiceEndpoints, ParsedNode, ParsedService } from "../../config/objects.ts"
+import { canCarry } from "../../config/resolve-peers.ts"
 import { selectorsAllow } from "../../config/selector.ts"
 import type { BGPAdvertisement } from "../../config/snapshot.ts"
 import { coversIp, coversService, listBlocking } from "../../decisions/announcement/advertisement-scope.ts"
@@ -32,7 +33,7 @@ export function createBgpNodeCounter(clusterState: ClusterView): BgpNodeCounter 
   function sendsRoute({ name, labels }: ParsedNode, advertisements: readonly BGPAdvertisement[], ip: Ip): boolean {
     const covering = advertisements.filter((one) => one.nodes.has(name) && coversIp(one, ip))
     return snapshot.peers.some((peer) => {
-      if (!selectorsAllow(peer.nodeSelectors, labels)) return false
+      if (!selectorsAllow(peer.nodeSelectors, labels) || !canCarry(peer, getIpFamily(ip))) return false
       const own = covering.filter((one) => coversPeer(one, peer.name))
       return own.some((one) => listBlocking(one, ip, own).length === 0)
     })

@@ -1,6 +1,7 @@
 import { memoize } from "../../common/collections.ts"
 import { compileConfiguration } from "../../config/compile.ts"
 import type { ConfigResources, ServiceKey } from "../../config/objects.ts"
+import { canCarry } from "../../config/resolve-peers.ts"
 import { selectorsAllow } from "../../config/selector.ts"
 import type { ConfigSnapshot } from "../../config/snapshot.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
@@ -33,10 +34,12 @@ interface OutageInput {
 /** Lists what this node announces, with the reason if that reaches nobody. A session that is down has its own metric. */
 export function listAnnounced(state: OutageInput, { sessions }: PeersStatus): SpeakerMetrics["announced"] {
   const unresolved = new Set(sessions.flatMap(({ name, failure }) => (failure?.kind === "unresolved" ? name : [])))
-  const usable = state.configuration.snapshot?.peers.flatMap(({ name }) => (unresolved.has(name) ? [] : name)) ?? []
-  const hasPeer = ({ bgp }: Announcement, ip: string) =>
+  const usable = state.configuration.snapshot?.peers.filter(({ name }) => !unresolved.has(name)) ?? []
+  const hasPeer = ({ bgp }: Announcement, ip: Ip) =>
     bgp?.routes.some(
-      (route) => route.prefix.includes(":") === ip.includes(":") && usable.some((name) => coversPeer(route, name)),
+      (route) =>
+        route.prefix.includes(":") === ip.includes(":") &&
+        usable.some((peer) => coversPeer(route, peer.name) && canCarry(peer, getIpFamily(ip))),
     )
   const announced: SpeakerMetrics["announced"][number][] = []
   const add = (service: ServiceKey, protocol: AnnouncementProtocol, ip: Ip, blocker: Blocker | undefined) =>

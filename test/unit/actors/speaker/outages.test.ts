@@ -2,7 +2,7 @@ import test from "ava"
 import { sampleMembers } from "../../../../actors/announcer/outages.ts"
 import { initialMembers } from "../../../../actors/announcer/members.ts"
 import { endpoints, ip, node } from "../../../support/announcer/objects.ts"
-import { bgpNamed, l2Named, poolNamed } from "../../../support/configuration.ts"
+import { bgpNamed, l2Named, peerNamed, poolNamed } from "../../../support/configuration.ts"
 import { member, plain, pods, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
 
 // This node is charlie. The only endpoint of each Service is on alpha.
@@ -54,6 +54,34 @@ test("a route that no BGPPeer carries is still announced, as in MetalLB, but it 
   for (const fault of [{ peers: [] }, { peers: peerOn("nowhere") }, { bgpAdvertisements: dangling }]) {
     const harness = await withWeb({ l2Advertisements: [], ...fault })
     t.deepEqual([await blockers(harness), await unannounced(harness)], [["bgp no-peer"], ["default/web no-node"]])
+  }
+})
+
+test("an address whose family no BGPPeer carries is an outage", async (t) => {
+  const pools = [poolNamed("both", { addresses: ["192.0.2.0/24", "2001:db8::/64"] })]
+  const ingress = [{ ip: ip("192.0.2.12") }, { ip: ip("2001:db8::12") }]
+  const peerWith = (name: string, spec: object) => peerNamed(name, { myASN: 64_512, peerASN: 64_513, ...spec })
+  const [four, six] = [peerWith("four", { peerAddress: "10.0.0.1" }), peerWith("six", { peerAddress: "fd00::1" })]
+  const dualStack = peerWith("dual", { peerAddress: "10.0.0.1", dualStackAddressFamily: true })
+  const harness = await withWeb({ pools })
+  await harness.change((cluster) => put(cluster, "web", "192.0.2.12", { ingress }))
+
+  for (const [peers, lost] of [
+    [[four], ["2001:db8::12"]],
+    [[six], ["192.0.2.12"]],
+    [[four, six], []],
+    [[dualStack], []],
+    [[peerWith("unnumbered", { interface: "eth0" })], []],
+  ] as const) {
+    await harness.change((cluster) => cluster.configure({ ...plain, pools, l2Advertisements: [], peers }))
+    await harness.pass(10_000)
+    const metrics = await harness.metrics()
+    const blocked = metrics.announced.filter(({ blocker }) => blocker === "no-peer")
+    for (const reported of [blocked, metrics.unannounced ?? []])
+      t.deepEqual<unknown, unknown>(
+        reported.map(({ ip }) => ip),
+        lost,
+      )
   }
 })
 
