@@ -216,7 +216,7 @@ tests:
       - {series: 'metallb_speaker_announced{ip="192.0.2.3", node="b", protocol="bgp"}', values: "1x10"}
     promql_expr_test:
       - expr: ALERTS{alertname="TroupeAddressAnnouncedTwice", alertstate="firing"}
-        eval_time: 3m
+        eval_time: 5m
         exp_samples:
           - {labels: 'ALERTS{alertname="TroupeAddressAnnouncedTwice", alertstate="firing", ip="192.0.2.1", severity="critical"}', value: 1}
   - name: another host claims an address
@@ -259,11 +259,29 @@ tests:
     promql_expr_test:
       - {expr: 'ALERTS{alertname="TroupeControllerLeaders", alertstate="firing"}', eval_time: 9m}
       - expr: ALERTS{alertname="TroupeControllerLeaders", alertstate="firing"}
-        eval_time: 15m
+        eval_time: 16m
         exp_samples: [{labels: 'ALERTS{alertname="TroupeControllerLeaders", alertstate="firing", severity="critical"}', value: 1}]
       - expr: ALERTS{alertname="TroupeControllerLeaders", alertstate="firing"}
         eval_time: 27m
         exp_samples: [{labels: 'ALERTS{alertname="TroupeControllerLeaders", alertstate="firing", severity="critical"}', value: 1}]
+  # The old series end without a stale marker, as they do while Prometheus is down.
+  - name: a restart of Prometheus fires nothing, although the leader and an address moved, and a Service was deleted soon after
+    interval: 30s
+    input_series:
+      - {series: 'troupe_actors', values: "9x40"}
+      - {series: 'troupe_speaker_info{node="a"}', values: "1x40"}
+      - {series: 'troupe_speaker_info{node="b"}', values: "1x40"}
+      - {series: 'troupe_leader{instance="old"}', values: "1x9"}
+      - {series: 'troupe_leader{instance="new"}', values: "0x9 1x30"}
+      - {series: 'troupe_assigned_address{instance="old", service="default/web", ip="192.0.2.1"}', values: "1x9"}
+      - {series: 'troupe_assigned_address{instance="new", service="default/web", ip="192.0.2.1"}', values: "_x10 1x30"}
+      - {series: 'metallb_speaker_announced{service="default/web", ip="192.0.2.1", node="a", protocol="layer2"}', values: "1x9"}
+      - {series: 'metallb_speaker_announced{service="default/web", ip="192.0.2.1", node="b", protocol="layer2"}', values: "_x10 1x30"}
+      - {series: 'troupe_assigned_address{instance="old", service="default/gone", ip="192.0.2.2"}', values: "1x9"}
+      - {series: 'troupe_assigned_address{instance="new", service="default/gone", ip="192.0.2.2"}', values: "_x10 1 stale"}
+      - {series: 'metallb_speaker_announced{service="default/gone", ip="192.0.2.2", node="b", protocol="layer2"}', values: "1x10 stale"}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])', eval_time: 20m}
   - name: a lasting condition alerts, and a brief one does not
     interval: 1m
     input_series:
