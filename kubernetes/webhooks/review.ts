@@ -1,6 +1,6 @@
 import { validateConfiguration } from "../../config/compile.ts"
 import type { BGPAdvertisementSpec, BGPPeerSpec, ConfigResources, ParsedResource } from "../../config/objects.ts"
-import type { ConfigurationKind } from "../../config/validation-error.ts"
+import type { ConfigurationKind, ValidationError } from "../../config/validation-error.ts"
 import { type BgpMode, findModeWarnings } from "../../config/modes.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Operation } from "./rules.ts"
@@ -43,7 +43,7 @@ const listsByKind: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, Lis
  * the caller must list and pass to `reviewAdmission`.
  */
 export function prepareReview(
-  { kind, operation, namespace }: ReviewRequest,
+  { kind, operation, namespace }: Omit<ReviewRequest, "object">,
   installNamespace: string,
 ): { readonly review: ReviewResult } | { readonly needed: readonly NeededKind[] } {
   // Troupe ignores objects in other namespaces. Deny their creation, but still allow updating and deleting them.
@@ -68,7 +68,7 @@ export function reviewAdmission(
   const [own] = listsByKind[kind]
   const others = (existing[own] ?? []).filter(({ name }) => name !== object.name)
   const resources: ConfigResources = { ...emptyResources, ...existing, [own]: [...others, object] }
-  const errors = validateConfiguration(withoutForwardReferences(resources), { namespace: installNamespace, mode })
+  const errors = findAdmissionErrors(resources, installNamespace, mode)
   if (errors.length > 0) {
     const texts = errors.slice(0, maxErrorsShown).map(({ text }) => text)
     const more = errors.length - texts.length
@@ -80,6 +80,14 @@ export function reviewAdmission(
   )
   return { decision: "allowed", warnings: [...(isDeprecated ? [deprecated] : []), ...notes.map(({ text }) => text)] }
 }
+
+/** Returns the errors that deny a write. `resources` has the kinds that `prepareReview` names, as they would be after the write. */
+export const findAdmissionErrors = (
+  resources: Partial<ConfigResources>,
+  namespace: string,
+  mode: BgpMode,
+): readonly ValidationError[] =>
+  validateConfiguration(withoutForwardReferences({ ...emptyResources, ...resources }), { namespace, mode })
 
 const emptyResources: ConfigResources = {
   pools: [],

@@ -1,18 +1,21 @@
 import { isDeepStrictEqual } from "node:util"
-import { isObject, type JsonObject, getObjectAt, asString, parseJson } from "../../../common/json.ts"
+import { isObject, type JsonObject, getObjectAt } from "../../../common/json.ts"
+import { type FieldPath, findDroppedFields, lastApplied } from "./dropped-fields.ts"
 
-const lastApplied = "kubectl.kubernetes.io/last-applied-configuration"
-
-/** Simulates the three-way merge of `kubectl apply`. Lists are replaced, and the manifest's status is ignored. */
-export function applyManifest(present: JsonObject | undefined, manifest: JsonObject): JsonObject {
+/**
+ * Simulates applying a manifest. Lists are replaced, and the manifest's status is ignored.
+ * @param dropped The fields to remove. Default: those that are certain to go.
+ */
+export function applyManifest(
+  present: JsonObject | undefined,
+  manifest: JsonObject,
+  dropped: readonly FieldPath[] = findDroppedFields(present ?? {}, manifest).certain,
+): JsonObject {
   const { status: _, metadata, ...rest } = manifest
-  // Record the manifest for the next merge, as kubectl does.
+  // Record the manifest for the next merge, as kubectl does. That record replaces the field managers.
   const annotations = { ...getObjectAt(metadata, "annotations"), [lastApplied]: JSON.stringify(manifest) }
-  const wanted = { ...rest, metadata: { ...getObjectAt(metadata), annotations } }
-  if (present === undefined) return mergeThreeWay({}, wanted, {})
-  const { status, ...before } = present
-  const result = mergeThreeWay(before, wanted, readLastApplied(present))
-  return status === undefined ? result : { ...result, status }
+  const wanted = { ...rest, metadata: { ...getObjectAt(metadata), annotations, managedFields: null } }
+  return merge(dropped.reduce(removeField, present ?? {}), wanted)
 }
 
 /** Compares two objects, ignoring metadata other than labels and annotations. Also ignores `last-applied-configuration`. */
@@ -26,17 +29,18 @@ function selectComparableFields(object: JsonObject): JsonObject {
   return { ...rest, labels, annotations: content }
 }
 
-const readLastApplied = (present: JsonObject): JsonObject =>
-  getObjectAt(parseJson(asString(getObjectAt(present, "metadata", "annotations")[lastApplied])))
+/** Removes a field, and the maps that held nothing else. */
+function removeField(object: JsonObject, [key = "", ...below]: FieldPath): JsonObject {
+  const { [key]: value, ...rest } = object
+  const inner = below.length === 0 ? {} : removeField(getObjectAt(value), below)
+  return Object.keys(inner).length === 0 ? rest : { ...object, [key]: inner }
+}
 
-function mergeThreeWay(present: JsonObject, wanted: JsonObject, before: JsonObject): JsonObject {
+function merge(present: JsonObject, wanted: JsonObject): JsonObject {
   const result = new Map(Object.entries(present))
-  for (const field of Object.keys(before)) if (!Object.hasOwn(wanted, field)) result.delete(field)
   for (const [field, value] of Object.entries(wanted)) {
-    const existing = result.get(field)
     if (value === null) result.delete(field)
-    else if (isObject(value)) result.set(field, mergeThreeWay(getObjectAt(existing), value, getObjectAt(before, field)))
-    else result.set(field, value)
+    else result.set(field, isObject(value) ? merge(getObjectAt(result.get(field)), value) : value)
   }
   return Object.fromEntries(result)
 }

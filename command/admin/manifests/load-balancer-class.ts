@@ -1,4 +1,5 @@
 import { asStringArray } from "../../../common/json.ts"
+import type { BgpMode } from "../../../config/modes.ts"
 import { defaultLastResortTaints, parseTaintKeys } from "../../../decisions/announcement/last-resort.ts"
 import { hasEnded, readPodFlag } from "../connect/pods.ts"
 import { type ApiObject, type Container, listContainers } from "../../../kubernetes/objects.ts"
@@ -20,6 +21,18 @@ export const ignoresExcludeLabel = (objects: Iterable<ApiObject>, installNamespa
 export function areSourcesOff(objects: Iterable<ApiObject>, installNamespace: string): boolean {
   const containers = listDaemonContainers(objects, installNamespace, "controller")
   return containers.length > 0 && !containers.some((one) => isFlagOn(one, "address-sources"))
+}
+
+/** Returns the BGP backend whose rules the admission webhook applies, or undefined if the controllers have turned it off. */
+export function findWebhookBackend(objects: readonly ApiObject[], installNamespace: string): BgpMode | undefined {
+  const controllers = listDaemonContainers(objects, installNamespace, "controller")
+  // Another Pod may serve the webhook for the controllers.
+  const modes = objects.flatMap(listContainers).flatMap((container) => readPodFlag(container, "webhook-mode") ?? [])
+  const isOff = controllers.length > 0 && controllers.every((one) => readPodFlag(one, "webhook-mode") === "disabled")
+  if (isOff && !modes.includes("onlywebhook")) return undefined
+
+  const backend = controllers.flatMap(({ env }) => env ?? []).find(({ name }) => name === "METALLB_BGP_TYPE")?.value
+  return backend === "frr" || backend === "frr-k8s" ? backend : "native"
 }
 
 function isFlagOn({ command, args }: Container, flag: string): boolean {

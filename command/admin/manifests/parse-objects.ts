@@ -77,7 +77,7 @@ export function parseClusterObjects(
       const annotations = asStringMap(getObjectAt(object, "metadata")["annotations"])
       nodes.set(name, withAnnotations(parseNode(object), annotations, keys))
     } else if (kind === "Namespace") namespaces.push(parseNamespace(object))
-    else if (kind === "Secret" && namespace === installNamespace) secrets.push(readSecret(encodePassword(object)))
+    else if (kind === "Secret" && namespace === installNamespace) secrets.push(readSecret(encodeStringData(object)))
     else if (kind === "Pod" && namespace === installNamespace && isSpeaker(object) && !hasEnded(object))
       speakers.add(asString(getObjectAt(object, "spec")["nodeName"]))
   }
@@ -124,12 +124,11 @@ function isSpeaker(pod: JsonObject): boolean {
   return component === "speaker" && asString(getObjectAt(pod, "status")["podIP"]) !== ""
 }
 
-/** Moves a password from `stringData` to `data`, as the API server does. */
-function encodePassword(secret: JsonObject): JsonObject {
-  const { password } = getObjectAt(secret, "stringData")
-  if (typeof password !== "string" && password !== null) return secret
-  return {
-    ...secret,
-    data: { ...getObjectAt(secret, "data"), password: Buffer.from(password ?? "").toString("base64") },
-  }
+/** Moves a Secret's `stringData` to its `data`, as the API server does. */
+export function encodeStringData({ stringData, ...secret }: JsonObject): JsonObject {
+  const encoded = Object.entries(getObjectAt(stringData)).flatMap(([key, text]) =>
+    typeof text === "string" || text === null ? [[key, Buffer.from(text ?? "").toString("base64")]] : [],
+  )
+  if (encoded.length === 0) return secret
+  return { ...secret, data: { ...getObjectAt(secret, "data"), ...Object.fromEntries(encoded) } }
 }

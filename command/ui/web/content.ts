@@ -5,6 +5,7 @@ import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class
 import { parseManifests } from "../../admin/manifests/parse.ts"
 import { createExplainer } from "../../admin/planning/explain.ts"
 import { planChanges } from "../../admin/planning/plan.ts"
+import { readPlanObjects } from "../../admin/planning/read-objects.ts"
 import { type ClusterOptions, selectCluster } from "../../admin/connect/cluster.ts"
 import { describeSession, listSessionViews } from "../../admin/status/bgp.ts"
 import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
@@ -91,9 +92,12 @@ export async function startDashboardContent(
 
     session: (node, router) => fetchSession(followed, node, router),
 
-    plan(text) {
+    async plan(text) {
       const { manifests, errors } = parseManifests([{ name: "the page", text }])
-      return errors.length > 0 ? { errors } : planChanges(objects, manifests, getRules())
+      if (errors.length > 0) return { errors }
+      const { objects: present, warnings, hasSecrets } = await readPlanObjects(cluster, installNamespace, manifests)
+      const plan = planChanges(present, manifests, { ...getRules(), hasSecrets })
+      return { ...plan, notes: [...warnings, ...plan.notes] }
     },
 
     async experiment(wanted) {

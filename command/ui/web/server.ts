@@ -37,7 +37,7 @@ export interface DashboardContent {
   /** Injects or repairs a fault in the local test cluster (`troupe lab`), and describes the result. */
   readonly experiment: (wanted: InjectableFault) => Promise<string>
   /** Computes the effect of applying the manifests. */
-  readonly plan: (manifests: string) => Plan | { readonly errors: readonly FileError[] }
+  readonly plan: (manifests: string) => Promise<Plan | { readonly errors: readonly FileError[] }>
 }
 
 /** A running dashboard server. */
@@ -135,7 +135,7 @@ async function handleApiRequest(
       case "POST /api/experiment":
         return jsonResponse(await content.experiment(parseExperiment(body)))
       case "POST /api/plan":
-        return jsonResponse(content.plan(body))
+        return jsonResponse(await content.plan(body))
       default:
         return undefined
     }

@@ -1,6 +1,6 @@
 import { createObjectSet, type ObjectSet } from "../../../command/admin/manifests/objects.ts"
 import type { Manifest } from "../../../command/admin/manifests/parse.ts"
-import type { JsonObject } from "../../../common/json.ts"
+import { getObjectAt, type JsonObject } from "../../../common/json.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 
 /** API objects for tests of plan and explain. */
@@ -77,3 +77,10 @@ export const endpoints = (name: string, ...nodes: string[]): JsonObject => ({
 export const nodes = ["n1", "n2", "n3"]
 /** Three nodes with a speaker each. */
 export const machines = [...nodes.map((name) => node(name)), ...nodes.map(speaker)]
+
+/** Returns an object as `kubectl apply` leaves it, with its manifest in an annotation. */
+export function applied(object: JsonObject): JsonObject {
+  const metadata = getObjectAt(object, "metadata")
+  const record = { "kubectl.kubernetes.io/last-applied-configuration": JSON.stringify(object) }
+  return { ...object, metadata: { ...metadata, annotations: { ...getObjectAt(metadata, "annotations"), ...record } } }
+}

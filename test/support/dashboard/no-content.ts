@@ -5,7 +5,7 @@ export const noContent: DashboardContent = {
   model: async () => undefined,
   explanation: () => undefined,
   diagnosis: async () => undefined,
-  plan: () => ({ errors: [] }),
+  plan: async () => ({ errors: [] }),
   past: () => ({ events: [], count: 0, errors: [] }),
   modelAt: () => {
     throw new Error("there is none")

@@ -1,0 +1,34 @@
+import type { ValidationError } from "../../../config/validation-error.ts"
+import type { BgpMode } from "../../../config/modes.ts"
+import type { ConfigResources, ParsedResource } from "../../../config/objects.ts"
+import { findAdmissionErrors, prepareReview } from "../../../kubernetes/webhooks/review.ts"
+import { webhookRules } from "../../../kubernetes/webhooks/rules.ts"
+import type { JsonObject } from "../../../common/json.ts"
+import { getObjectId, isMetalLBResource, type ObjectSet, toObjectKey } from "../manifests/objects.ts"
+import { parseClusterObjects } from "../manifests/parse-objects.ts"
+
+/** Returns the errors for which the admission webhook would refuse to write `object` to a cluster with these `objects`. */
+export function predictDenial(
+  object: JsonObject,
+  objects: ObjectSet,
+  namespace: string,
+  mode: BgpMode,
+): readonly ValidationError[] {
+  const id = getObjectId(object, namespace)
+  const kind = webhookRules.find((rule) => rule.kind === id.kind)?.kind
+  if (kind === undefined || kind === "BFDProfile" || !isMetalLBResource(object)) return []
+
+  const key = toObjectKey(id)
+  const relevant = objects.entries().filter(([, one]) => isMetalLBResource(one) || one["kind"] === "Node")
+  const { configuration } = parseClusterObjects(new Map(relevant).set(key, object), namespace)
+  const operation = objects.has(key) ? "UPDATE" : "CREATE"
+  const prepared = prepareReview({ kind, operation, namespace }, namespace)
+  if ("review" in prepared) return []
+
+  // Like the webhook, read only the kinds that the review needs, and skip stored objects that violate the schema.
+  const lists = prepared.needed.map((name) => {
+    const all: readonly Pick<ParsedResource, "name" | "violations">[] = configuration[name]
+    return [name, all.filter(({ violations }) => violations === undefined)]
+  })
+  return findAdmissionErrors(Object.fromEntries(lists) as Partial<ConfigResources>, namespace, mode)
+}

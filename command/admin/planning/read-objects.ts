@@ -1,0 +1,43 @@
+import { getObjectAt } from "../../../common/json.ts"
+import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
+import { secretCollection } from "../../../kubernetes/client/connection/collections.ts"
+import { listClusterObjects, listCollection } from "../manifests/cluster.ts"
+import { createObjectSet, type ObjectSet } from "../manifests/objects.ts"
+import type { Manifest } from "../manifests/parse.ts"
+
+/** The objects that a plan starts from. `warnings` has an error message for each optional kind that could not be listed. */
+export interface PlanObjects {
+  readonly objects: ObjectSet
+  /** The default namespace for Services. */
+  readonly namespace: string
+  readonly warnings: readonly string[]
+  /** True if `objects` has the Secrets of Troupe's namespace. */
+  readonly hasSecrets: boolean
+}
+
+/**
+ * Lists the objects for a plan, with their `managedFields`, which a watch discards. Reads Secrets only if a BGPPeer names one.
+ * @throws {UserError} if an essential list fails.
+ */
+export async function readPlanObjects(
+  cluster: ApiClient,
+  installNamespace: string,
+  manifests: readonly Manifest[],
+): Promise<PlanObjects> {
+  const { objects, namespace, listErrors } = await listClusterObjects(cluster, installNamespace, "everything")
+  const needsSecrets = [...objects, ...manifests.map(({ object }) => object)].some(
+    (object) => object["kind"] === "BGPPeer" && getObjectAt(object, "spec", "passwordSecret")["name"],
+  )
+  const listed = needsSecrets ? await listCollection(cluster, secretCollection(installNamespace)) : undefined
+
+  const secrets = listed && "objects" in listed ? listed.objects : undefined
+  const warnings = [...listErrors.values()]
+  if (listed && "failure" in listed)
+    warnings.push(`no passwordSecret is checked, because \`troupe plan\` cannot list secrets: ${listed.failure}`)
+  return {
+    objects: createObjectSet([...objects, ...(secrets ?? [])], installNamespace),
+    namespace,
+    warnings,
+    hasSecrets: secrets !== undefined,
+  }
+}

@@ -1,0 +1,131 @@
+import test from "ava"
+import { planChanges } from "../../../../command/admin/planning/plan.ts"
+import { getObjectAt, type JsonObject } from "../../../../common/json.ts"
+import {
+  applied,
+  endpoints,
+  installNamespace,
+  machines,
+  manifest,
+  options,
+  peer,
+  pool,
+  resource,
+  service,
+  set,
+} from "../../../support/cli/small-cluster.ts"
+
+const web = service("web", { ip: "10.0.0.1", pool: "lan" })
+const lan = pool("lan", ["10.0.0.0/24"])
+const cluster = [...machines, lan, web, endpoints("web", "n1")]
+const plan = (present: readonly JsonObject[], manifests: readonly JsonObject[], hasSecrets = false) =>
+  planChanges(set(...cluster, ...present.map(applied)), manifests.map(manifest), { ...options, hasSecrets })
+const risks = (...args: Parameters<typeof plan>) => plan(...args).services.flatMap((change) => change.risks ?? "other")
+
+const layer2 = (spec: JsonObject, name = "l2") => resource("L2Advertisement", name, spec)
+const bgp = (spec: JsonObject = {}, name = "bgp") => resource("BGPAdvertisement", name, spec)
+
+test("a Service is at risk if a node stops answering on an interface, and not if it adds one", (t) => {
+  const on = (...interfaces: string[]) => [layer2({ interfaces })]
+  t.deepEqual(risks(on(), on("ens18")), ["only ens18 will answer, and `troupe plan` cannot see the nodes' interfaces"])
+  t.is(risks(on("eth0", "eth1"), on("eth1")).length, 1)
+  for (const wider of [on("eth1", "eth0"), on(), [layer2({ interfaces: ["eth1"] }, "second")]])
+    t.deepEqual(risks(on("eth0"), wider), [])
+})
+
+test("a changed BGPPeer puts only the Services at risk whose routes it carries, and its password is not shown", (t) => {
+  const present = [bgp({ peers: ["tor", "six"] }), peer("tor"), peer("idle"), peer("six", { peerAddress: "fd00::1" })]
+  const planned = plan(present, [peer("tor", { password: "hunter2" })])
+  t.regex(planned.services[0]?.risks?.join() ?? "", /^BGPPeer tor changes its password, /)
+  t.notRegex(JSON.stringify(planned), /hunter2/)
+  const others = [peer("idle", { password: "new" }), peer("six", { peerAddress: "fd00::1", password: "new" })]
+  t.deepEqual(risks(present, others), [])
+})
+
+test("a new label, a default that is spelled out, and another spelling are no risk", (t) => {
+  const tor = (more: JsonObject) => peer("tor", { bfdProfile: "fast", ...more })
+  const present = [lan, layer2({}), bgp(), tor({ holdTime: "90s" }), resource("BFDProfile", "fast")]
+  const labeled = [...present, web].map((object) => ({
+    ...object,
+    metadata: { ...getObjectAt(object, "metadata"), labels: { team: "network" } },
+  }))
+  const spelled = [
+    tor({ holdTime: "1m30s", peerPort: 179, disableMP: false }),
+    resource("BFDProfile", "fast", { receiveInterval: 300, echoMode: false }),
+    bgp({ aggregationLength: 32 }),
+    bgp({}, "second"),
+  ]
+  for (const manifests of [labeled, spelled]) t.like(plan(present, manifests), { valid: true, unchanged: 1 })
+})
+
+test("a Service with another selector is at risk", (t) => {
+  const selecting = service("web", { spec: { selector: { app: "typo" } } })
+  t.deepEqual(risks([layer2({})], [selecting]), ["the Service's selector changes, and may match no ready Pod"])
+})
+
+test("a passwordSecret must exist, and its new password is a risk", (t) => {
+  const secret = (password: string, more: JsonObject = {}) => ({
+    apiVersion: "v1",
+    kind: "Secret",
+    metadata: { name: "md5", namespace: installNamespace },
+    type: "kubernetes.io/basic-auth",
+    stringData: { password },
+    ...more,
+  })
+  const tor = peer("tor", { passwordSecret: { name: "md5" } })
+  t.like(plan([], [tor], true).errors, [{ object: "BGPPeer metallb-system/tor", field: "passwordSecret" }])
+  t.true(plan([], [tor, secret("old")], true).valid)
+  t.true(plan([], [tor]).valid, "the Secrets are unknown")
+
+  const present = [bgp(), tor, secret("", { stringData: undefined, data: { password: btoa("old") } })]
+  t.deepEqual(risks(present, [secret("old")], true), [])
+  t.deepEqual(risks(present, [secret("ENC[AES256_GCM,data:…]", { sops: {} })], true), [])
+  t.regex(risks(present, [secret("new")], true).join(), /changes its password/)
+  t.regex(risks([bgp(), tor], [secret("new")]).join(), /cannot read the present one/)
+})
+
+const [fixed, smaller] = [pool("fixed", ["10.0.0.0/25"]), pool("lan", ["10.0.0.128/25"])]
+
+test("the webhook refuses a pool that overlaps until a later manifest, and the plan names the order that it admits", (t) => {
+  const planned = plan([], [fixed, smaller])
+  t.like(planned, { valid: false, objects: [{ change: "refused" }, { change: "change" }] })
+  t.like(planned.services, [{ addresses: { after: ["10.0.0.128"] } }])
+  t.regex(planned.notes.join(), /order: IPAddressPool metallb-system\/lan, then IPAddressPool metallb-system\/fixed\./)
+  t.true(plan([], [smaller, fixed]).valid)
+  t.deepEqual(plan([], [fixed]).notes, [], "no order helps")
+})
+
+test("the webhook judges the other kinds too, with the rules of the controller's backend, unless it is off", (t) => {
+  const controller = (container: JsonObject) => ({
+    apiVersion: "v1",
+    kind: "Pod",
+    metadata: { name: "controller", namespace: installNamespace },
+    spec: { containers: [{ name: "controller", ...container }] },
+  })
+  const community = (name: string, alias: string) =>
+    resource("Community", name, { communities: [{ name: alias, value: "65000:1" }] })
+  t.false(plan([community("a", "tag")], [community("b", "tag"), community("a", "other")]).valid)
+
+  const second = [peer("spine", { peerAddress: "192.0.2.2", myASN: 64_600 })]
+  t.true(plan([peer("tor")], second).valid)
+  t.false(plan([peer("tor"), controller({ env: [{ name: "METALLB_BGP_TYPE", value: "frr" }] })], second).valid)
+  t.true(plan([controller({ args: ["--webhook-mode=disabled"] })], [fixed, smaller]).valid)
+})
+
+test("without a record of who wrote a field, a Service is at risk only if dropping the field would matter", (t) => {
+  const shop = { apiVersion: "v1", kind: "Namespace", metadata: { name: "shop", labels: { team: "shop" } } }
+  const unrecorded = (spec: JsonObject, wanted: JsonObject) =>
+    planChanges(
+      set(...cluster, shop, pool("lan", ["10.0.0.0/24"], spec)),
+      [manifest(pool("lan", ["10.0.0.0/24"], wanted))],
+      options,
+    )
+  const selecting = { serviceAllocation: { namespaceSelectors: [{ matchLabels: { team: "shop" } }] } }
+  const planned = unrecorded({ serviceAllocation: { namespaces: ["default"] } }, selecting)
+  t.regex(planned.services[0]?.risks?.join() ?? "", /depends on whether the fields/)
+  t.regex(planned.notes.join(), /omits spec\.serviceAllocation\.namespaces\./)
+
+  const indifferent = unrecorded({ avoidBuggyIPs: true }, {})
+  t.deepEqual([indifferent.services, indifferent.notes.length], [[], 1])
+  t.deepEqual(unrecorded({ autoAssign: true }, {}).notes, [])
+})
