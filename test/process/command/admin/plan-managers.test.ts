@@ -54,7 +54,7 @@ async function startCluster(t: ExecutionContext) {
       send("patch", `${getPath(object)}/lan`, object, manager, "merge-patch+json"),
     apply: (manager: string, object: JsonObject) =>
       send("patch", `${getPath(object)}/lan`, object, manager, "apply-patch+yaml"),
-    async plan(object: JsonObject) {
+    plan: async (object: JsonObject) => {
       const plan = await content.plan(JSON.stringify(object))
       if (!("valid" in plan)) throw new Error(JSON.stringify(plan))
       return plan
@@ -116,7 +116,10 @@ test("a manifest can drop its only field", async (t) => {
   const { apply, plan } = await startCluster(t)
   await apply("kustomize-controller", byName)
   await apply("kustomize-controller", resource("L2Advertisement", "lan", { ipAddressPools: ["other"] }))
-  t.like((await plan(resource("L2Advertisement", "lan"))).services, [{ announcements: { layer2: { after: "n1" } } }])
+  t.like(await plan(resource("L2Advertisement", "lan")), {
+    objects: [{ change: "change" }],
+    services: [{ announcements: { layer2: { after: "n1" } } }],
+  })
 })
 
 for (const [name, deploy] of Object.entries({

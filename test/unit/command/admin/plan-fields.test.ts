@@ -226,7 +226,9 @@ function plan(kind: string, apiVersion: string, field: string, [before, after]: 
   const stored = merge(base, before)
   const sourcePool = kind === "AddressSource" ? predictPool(stored, set(), options.installNamespace).pool : undefined
   const present = set(
-    ...[node("n1", tier), node("n2", { tier: "b" }), speaker("n1"), speaker("n2")],
+    node("n1", tier),
+    node("n2", { tier: "b" }),
+    ...["n1", "n2"].map(speaker),
     labeled({ apiVersion: "v1", kind: "Namespace", metadata: { name: "default" } }),
     ...resources,
     ...(sourcePool ? [sourcePool] : []),
