@@ -295,7 +295,8 @@ const scenarios: Record<string, () => Promise<void>> = {
     })
     await step("back to MetalLB", () => paceSpeakers("speaker", 150).then(() => apply(manifest)))
     await paceSpeakers("speaker", 0)
-    await pasteFromGuide("delete --ignore-not-found configmap")
+    await paste(`${process.execPath} ${project}/command/cli/main.ts cleanup --yes`)
+    assert.doesNotMatch(await kubectl("get", "configmaps"), /troupe/)
     await waitForWebhook()
   },
 

@@ -187,3 +187,8 @@ test("while DHCP finds no server, the notes claim no pool", async (t) => {
   t.notRegex(await read("dhcp"), /had a pool|kubectl apply/)
   t.regex(await read(ranges), /has no addresses yet[^]*"name": "first".*10\.1\.1\.240/)
 })
+
+test("the chart leaves a ConfigMap for BFD's ports alone that the user has created", async (t) => {
+  const seeds = [configMap("troupe-share-bfd-ports", namespace, {})]
+  t.true((await notes(await cluster(t, seeds), { frrk8s: { enabled: true } })).ok)
+})

@@ -155,6 +155,17 @@ live(
   },
 )
 
+live("a router's Echo packets for IPv6 return without the other bfdd, which may end at any time", async (t) => {
+  const net = await createNetwork("echo", true)
+  const session: BfdSessionId = { peer: address.client6, multihop: false }
+  const peer = toHost({ host: address.host6, client: address.client6 })
+  const router = await net.frr("client", configure(`${peer}\n  echo-mode`))
+  const bfdd = await net.frr("host", [])
+  process.kill(bfdd.program.pid, "SIGSTOP")
+  startSessions(net, [session])
+  await eventually(t, (t) => t.regex(router.vtysh("show bfd peers counters"), /Echo packet input: \d\d/))
+})
+
 requires(frrRouter, vrfDevices)(
   "with shared ports, a session in a VRF works beside bfdd, in both orders",
   async (t) => {
