@@ -189,6 +189,17 @@ test("while DHCP finds no server, the notes claim no pool", async (t) => {
 })
 
 test("the chart leaves a ConfigMap for BFD's ports alone that the user has created", async (t) => {
-  const seeds = [configMap("troupe-share-bfd-ports", namespace, {})]
-  t.true((await notes(await cluster(t, seeds), { frrk8s: { enabled: true } })).ok)
+  const metadata = {
+    name: "metallb-frr-k8s",
+    namespace,
+    labels: { "app.kubernetes.io/managed-by": "Helm" },
+    annotations: {
+      "meta.helm.sh/release-name": "metallb",
+      "meta.helm.sh/release-namespace": namespace,
+      "troupe.dev/kept-from": "metallb",
+    },
+  }
+  const frrK8s = { apiVersion: "apps/v1", kind: "DaemonSet", metadata }
+  const { text } = await notes(await cluster(t, [frrK8s, configMap("troupe-share-bfd-ports", namespace, {})]))
+  t.regex(text, /MetalLB's frr-k8s stays/)
 })
