@@ -139,7 +139,14 @@ export interface ObservedInterface {
   /** True if the speaker can answer ARP or NDP on the interface. */
   readonly canAnnounce: boolean
   /** Why the speaker cannot answer ARP or NDP on the interface. If several reasons apply, this is the first one checked. */
-  readonly restriction?: "excluded" | "down" | "has-master" | "no-arp" | "no-broadcast" | "no-link-local"
+  readonly restriction?:
+    | "excluded"
+    | "down"
+    | "has-master"
+    | "no-arp"
+    | "foreign-mac"
+    | "no-broadcast"
+    | "no-link-local"
   /** The bridge, bond or VRF that the interface is a port of. */
   readonly master?: string
   /** The interface's addresses with their prefix length, such as `192.0.2.12/24`. At most 32 are listed. */

@@ -88,7 +88,8 @@ export const netlinkType = {
   delRule: 33,
   getRule: 34,
 } as const
-export const linkAttribute = { address: 1, name: 3, mtu: 4, master: 10 } as const
+export const linkAttribute = { address: 1, name: 3, mtu: 4, master: 10, info: 18 } as const
+export const linkInfoAttribute = { kind: 1 } as const
 export const addressAttribute = { address: 1, local: 2, flags: 8 } as const
 export const routeAttribute = {
   destination: 1,

@@ -1,7 +1,15 @@
 import type { InterfaceAddress } from "../common/host-network.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { stringifyIp } from "ip-bigint"
-import { addressAttribute, addressFlag, linkAttribute, linkFlag, netlinkFlag, netlinkType } from "./linux.ts"
+import {
+  addressAttribute,
+  addressFlag,
+  linkAttribute,
+  linkFlag,
+  linkInfoAttribute,
+  netlinkFlag,
+  netlinkType,
+} from "./linux.ts"
 
 /** An rtnetlink message (RFC 3549 §3). All numbers are in host byte order. */
 export interface NetlinkMessage {
@@ -70,6 +78,7 @@ export interface NetlinkLink {
   readonly hasMaster: boolean
   readonly masterIndex?: number
   readonly mtu?: number
+  readonly kind?: string
 }
 
 /** Decodes an ifinfomsg. Returns undefined if it is truncated or has no name. */
@@ -82,9 +91,11 @@ export function decodeLink(body: DataView): NetlinkLink | undefined {
   const mac = attributes.get(linkAttribute.address)
   const master = attributes.get(linkAttribute.master)
   const mtu = attributes.get(linkAttribute.mtu)
+  const info = attributes.get(linkAttribute.info)
+  const kind = info && readNestedAttribute(info, linkInfoAttribute.kind)
   return omitUndefined({
     index: body.getInt32(4, true),
-    name: Buffer.from(name).toString("utf8").replace(/\0.*$/s, ""),
+    name: decodeText(name),
     mac: mac?.length === 6 ? mac.slice() : new Uint8Array(0),
     up: (flags & linkFlag.up) !== 0 && (flags & linkFlag.lowerUp) !== 0,
     broadcast: (flags & linkFlag.broadcast) !== 0,
@@ -93,8 +104,11 @@ export function decodeLink(body: DataView): NetlinkLink | undefined {
     hasMaster: master !== undefined,
     masterIndex: master?.length === 4 ? Buffer.from(master).readInt32LE() : undefined,
     mtu: mtu?.length === 4 ? Buffer.from(mtu).readUInt32LE() : undefined,
+    kind: kind && decodeText(kind),
   })
 }
+
+const decodeText = (bytes: Uint8Array): string => Buffer.from(bytes).toString("utf8").replace(/\0.*$/s, "")
 
 /** Returns the interface index of an RTM_DELLINK, or undefined if it only reports that a port left its bridge. */
 export function readDeletedLinkIndex(body: DataView): number | undefined {

@@ -47,8 +47,8 @@ export function collectLastResort(state: LastResortInput, snapshot: ConfigSnapsh
   })
 }
 
-const isAbsent = (name: string, { interfaces, masters }: Layer2Report): boolean =>
-  !interfaces.includes(name) || masters?.has(name) === true
+const isAbsent = (name: string, { interfaces, masters, foreign }: Layer2Report): boolean =>
+  !interfaces.includes(name) || masters?.has(name) === true || foreign?.includes(name) === true
 
 /** Returns true if the interface is missing, down, or a port of another. */
 export const isUnusable = (name: string, report: Layer2Report): boolean =>

@@ -8,6 +8,7 @@ import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix } from "../../protocols/prefix.ts"
 import { includesInterface } from "./answers.ts"
 import type { NodeHeartbeatReport, Layer2Address, Layer2Report } from "./messages.ts"
+import { hasForeignMac } from "./selection.ts"
 import type { ActiveInterface, Layer2State } from "./state.ts"
 import { collectSubnets, getLinkSubnets } from "./subnets.ts"
 import type { InterfaceNodesReport } from "./liveness.ts"
@@ -24,18 +25,27 @@ export function listAnsweringMacs(interfacesByName: ReadonlyMap<string, ActiveIn
 }
 
 /** The fields of the layer 2 thread's status report that describe this node's network interfaces. */
-type NetworkInterfacesSummary = Pick<Layer2Report, "interfaces" | "masters" | "macs" | "subnets" | "addresses" | "down">
+type NetworkInterfacesSummary = Pick<
+  Layer2Report,
+  "interfaces" | "masters" | "foreign" | "macs" | "subnets" | "addresses" | "down"
+>
 
 /** Returns the names, MACs and subnets of this node's network interfaces, for use in layer 2 elections. */
 export const summarizeLinks = (state: Layer2State): NetworkInterfacesSummary =>
   omitUndefined({
     interfaces: state.present,
     masters: state.masters.size > 0 ? state.masters : undefined,
+    foreign: listForeignLinks(state),
     macs: state.macs,
     down: describeDownLinks(state),
     subnets: collectSubnets(state.answering.values().map(({ link }) => link)),
     addresses: selectLinkAddresses(Array.from(state.answering.values(), ({ link }) => link)),
   })
+
+function listForeignLinks({ links }: Layer2State): Layer2Report["foreign"] {
+  const names = links.filter(hasForeignMac).map(({ name }) => name)
+  return names.length > 0 ? names : undefined
+}
 
 function describeDownLinks({ down, answering }: Layer2State): Layer2Report["down"] {
   const lost = [...collectSubnets(down).list]

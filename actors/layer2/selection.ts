@@ -1,6 +1,7 @@
 import { createRequire } from "node:module"
 import type { NetworkInterface } from "../../common/host-network.ts"
-import { isIpv6LinkLocal, parseIp } from "../../protocols/ip.ts"
+import { formatMac } from "../../protocols/ethernet/mac.ts"
+import { isIpv6LinkLocal, isLinkLocal, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { Verdict } from "../../decisions/verdict.ts"
 import type * as re2 from "./re2.ts"
@@ -20,14 +21,18 @@ export type InterfaceSkipReason =
   /** The interface is a port of a bridge, bond, team or VRF. That master device answers ARP and NDP instead, with its own MAC. */
   | { readonly rule: "has-master" }
   | { readonly rule: "no-arp" }
+  /** The MAC belongs to a virtual machine, or to a virtual router whose master is another host. */
+  | { readonly rule: "foreign-mac" }
   | { readonly rule: "no-broadcast" }
   | { readonly rule: "no-link-local" }
 
 const silent = { isPresent: true, arp: false, ndp: false }
+/** The MACs of virtual routers, for IPv4 and for IPv6 (RFC 9568 §7.3). */
+const vrrpMac = /^00:00:5e:00:0[12]:/
 
 /**
- * Decides whether an interface answers ARP and NDP. Applies the same checks as MetalLB, in the same order. ARP needs no IPv4
- * address, so VLAN interfaces without addresses work. NDP needs a usable IPv6 link-local address.
+ * Decides whether an interface answers ARP and NDP. Applies the same checks as MetalLB, in the same order, and then one for
+ * foreign MACs. ARP needs no IPv4 address, so VLAN interfaces without addresses work. NDP needs a usable IPv6 link-local address.
  */
 export function decideInterfaceUse(
   link: NetworkInterface,
@@ -39,12 +44,20 @@ export function decideInterfaceUse(
   if (!link.up) return { decision: silent, reasons: [{ rule: "down" }] }
   if (link.hasMaster) return { decision: silent, reasons: [{ rule: "has-master" }] }
   if (link.noArp) return { decision: silent, reasons: [{ rule: "no-arp" }] }
+  if (hasForeignMac(link)) return { decision: silent, reasons: [{ rule: "foreign-mac" }] }
+
   const arp = link.broadcast && link.mac.length === 6
   const ndp = link.mac.length === 6 && link.addresses.some(isUsableLinkLocal)
   const reasons: InterfaceSkipReason[] = []
   if (!arp) reasons.push({ rule: "no-broadcast" })
   if (!ndp) reasons.push({ rule: "no-link-local" })
   return { decision: { isPresent: true, arp, ndp }, reasons }
+}
+
+/** Returns true for a guest's macvtap and a VRRP backup's macvlan. A host that uses such a link itself has an address on it. */
+export function hasForeignMac({ kind, mac, addresses }: NetworkInterface): boolean {
+  const isForOthers = kind === "macvtap" || (kind === "macvlan" && vrrpMac.test(formatMac(mac)))
+  return isForOthers && addresses.flatMap(({ address }) => parseIp(address) ?? []).every(isLinkLocal)
 }
 
 /** Returns true for an address in fe80::/10 (RFC 4291 §2.5.6) that has passed duplicate address detection. */

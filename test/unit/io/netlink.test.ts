@@ -48,6 +48,11 @@ test("a bridge port has a master, NOARP is decoded, and a tunnel has no MAC", (t
   t.is(decodeLink(link(8, attribute(3, text("lo"))))?.loopback, true)
 })
 
+test("the kind of a virtual link is decoded", (t) => {
+  const info = attribute(18, [...attribute(1, text("macvtap")), ...attribute(2, little(0))])
+  t.is(decodeLink(link(1, attribute(3, text("guest")), info))?.kind, "macvtap")
+})
+
 test("a link without a name is ignored", (t) => t.is(decodeLink(link(1)), undefined))
 
 const address = (prefix: number, flags: number, ...attributes: readonly number[][]) =>

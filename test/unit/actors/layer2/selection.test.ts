@@ -43,11 +43,23 @@ function judge(change: Partial<NetworkInterface>, pattern?: string) {
   return { ...decision, reasons: reasons.map(({ rule }) => rule).join() }
 }
 
+const foreign = { isPresent: true, arp: false, ndp: false, reasons: "foreign-mac" }
+const used = { isPresent: true, arp: true, ndp: true, reasons: "" }
+const vrrpMac = (family: number) => Uint8Array.of(0, 0, 0x5e, 0, family, 51)
+const withAddress = (address: string) => [linkLocal, { address, prefixLength: 16, tentative: false }]
+
 const rules: readonly [name: string, change: Partial<NetworkInterface>, expected: ReturnType<typeof judge>][] = [
   ["an ordinary one", {}, { isPresent: true, arp: true, ndp: true, reasons: "" }],
   ["without carrier", { up: false }, { isPresent: true, arp: false, ndp: false, reasons: "down" }],
   ["a bridge port", { hasMaster: true }, { isPresent: true, arp: false, ndp: false, reasons: "has-master" }],
   ["without ARP", { noArp: true }, { isPresent: true, arp: false, ndp: false, reasons: "no-arp" }],
+  ["a guest's macvtap", { kind: "macvtap", addresses: [linkLocal] }, foreign],
+  ["a macvtap on which DHCP has failed", { kind: "macvtap", addresses: withAddress("169.254.7.7") }, foreign],
+  ["a macvtap that the host uses", { kind: "macvtap", addresses: withAddress("10.0.0.7") }, used],
+  ["a VRRP backup", { kind: "macvlan", mac: vrrpMac(1), addresses: [] }, foreign],
+  ["a VRRP backup for IPv6", { kind: "macvlan", mac: vrrpMac(2), addresses: [linkLocal] }, foreign],
+  ["a VRRP master", { kind: "macvlan", mac: vrrpMac(1), addresses: withAddress("10.0.0.7") }, used],
+  ["another macvlan", { kind: "macvlan", addresses: [linkLocal] }, used],
   ["a VLAN without addresses", { addresses: [] }, { isPresent: true, arp: true, ndp: false, reasons: "no-link-local" }],
   [
     "a tentative link-local address",

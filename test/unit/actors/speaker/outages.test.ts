@@ -120,6 +120,7 @@ test("a leader that cannot answer is an outage, unless BGP still announces the a
   const reports = [
     [{ interfaces: ["eth0"] }, "no-interface"],
     [{ interfaces: ["eth1", "br0"], masters: new Map([["eth1", "br0"]]) }, "no-interface"],
+    [{ interfaces: ["eth0", "eth1"], foreign: ["eth1"] }, "no-interface"],
     [{ interfaces: ["eth1"], isDenied: true }, "no-net-raw"],
   ] as const
   const [alone, both] = [
