@@ -25,6 +25,7 @@ import {
   takeDueAnnouncements,
 } from "./bursts.ts"
 import { type FrameCounts, FrameCounter, noFrameCounts } from "./counts.ts"
+import { type GossipCard, shouldHold } from "./held-bursts.ts"
 import type { Layer2Address, LivenessConfig } from "./messages.ts"
 import { LinkActivity } from "./link-activity.ts"
 import type { SharedLayer2Resources } from "./node-resources.ts"
@@ -41,6 +42,8 @@ export interface InterfaceConfig {
   /** This node's role in the layer 2 election for each Service address. The parent actor updates this map in place. */
   readonly table: ReadonlyMap<Ip, Layer2Address>
   readonly isOwnMac: (mac: string) => boolean
+  /** The addresses that the gossip card served when this link came up. */
+  readonly held: readonly Ip[]
 }
 
 export type InterfaceReport =
@@ -63,6 +66,7 @@ interface InterfaceDesiredState {
   readonly ndp: boolean
   /** The Service addresses whose layer 2 election result has changed since the previous message. */
   readonly changed: readonly Ip[]
+  readonly gossipCard: GossipCard | undefined
   /** False if the parent had no table when it sent this, and so no settings for `watch` either. */
   readonly hasTable: boolean
   /**
@@ -108,6 +112,8 @@ export interface InterfaceState {
   readonly responders: Readonly<Partial<Record<NeighborProtocol, Responder>>>
   /** The addresses that this interface announces. An address is listed only while its ARP or NDP socket is open. */
   readonly announced: Set<Ip>
+  /** The addresses whose first burst and reminders are held back (`held-bursts.ts`). The set only shrinks. */
+  readonly held: Set<Ip>
   readonly bursts: AnnouncementBursts
   /** When the timer for the next announcement should fire. */
   readonly burstDueMs: number
@@ -155,6 +161,7 @@ export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMes
     overrides: noOverrides,
     responders: {},
     announced: new Set(),
+    held: new Set(config.held),
     bursts: new Map(),
     burstDueMs: Infinity,
   }),
@@ -214,6 +221,7 @@ function applyDesired(before: InterfaceState, message: InterfaceDesiredState, co
     else watched.delete(ip)
   }
   if (changed.length === 0) before.responders.ndp?.retryGroups()
+  releaseHeld(before, message, context)
 
   const generation = before.generation + 1
   const waiting = [...before.waiting, { generation, answers: results }]
@@ -246,6 +254,22 @@ function applyDesired(before: InterfaceState, message: InterfaceDesiredState, co
   return state.watch === undefined && taken !== undefined
     ? reconcile(next, { ...state.overrides, taken: taken.intersection(watched) }, [], context)
     : next
+}
+
+/** Ends each hold that no longer applies, and sends its burst after all. */
+function releaseHeld({ config, held, desired }: InterfaceState, message: InterfaceDesiredState, context: Self): void {
+  const { link, gossipCard, changed } = message
+  const hasSameCards = link === desired?.link && gossipCard === desired.gossipCard
+
+  const ips: Ip[] = []
+  for (const ip of hasSameCards ? changed : held) {
+    const address = config.table.get(ip)
+    if (!held.has(ip) || shouldHold(link, gossipCard, address)) continue
+    held.delete(ip)
+    // An address that leaves this interface stays in `announced` until the watch has replied.
+    if (getAnnouncementLocation(link.name, address) === "on-this-interface") ips.push(ip)
+  }
+  if (ips.length > 0) context.send(context.self, { kind: "announce", ips, mode: "burst" })
 }
 
 /** Returns a string that changes when ARP, NDP, failure detection or gossip is turned on or off for an interface. */
@@ -325,7 +349,9 @@ function getInheritedOverrides(
 const schedulers = { burst: restartBursts, once: queueBursts, later: postponeBursts }
 
 function reannounce(state: InterfaceState, ips: readonly Ip[], mode: AnnounceMode, context: Self): InterfaceState {
-  const announced = ips.filter((ip) => state.announced.has(ip))
+  // A burst calls the clients back from another node, and this interface may be the only one that has heard of it.
+  if (mode === "burst") for (const ip of ips) state.held.delete(ip)
+  const announced = ips.filter((ip) => state.announced.has(ip) && !state.held.has(ip))
   const nowMs = context.environment.clock.monotonicMs()
   return announce({ ...state, bursts: schedulers[mode](state.bursts, announced, nowMs) }, context)
 }
@@ -344,7 +370,7 @@ function reconcile(
   changed: Iterable<Ip>,
   context: Self,
 ): InterfaceState {
-  const { desired, answers, announced } = state
+  const { desired, answers, announced, held } = state
   if (desired === undefined) return state
 
   const arp = ensureResponder("arp", state, desired, context)
@@ -366,11 +392,13 @@ function reconcile(
     const isAnswered = responders[protocol] !== undefined && effective.get(ip) === "on-this-interface"
     if (protocol === "ndp") ndp?.setListening(ip, isAnswered)
     const isQuiet = [overrides.handingOver, overrides.unannounced, overrides.standIns].some((ips) => ips?.has(ip))
+    // Another host has the clients now, so the next burst is that of a move.
+    if (overrides.yielded.has(ip)) held.delete(ip)
     if (!isAnswered || isQuiet) {
       if (announced.delete(ip)) ended.add(ip)
     } else if (!announced.has(ip) || responders[protocol] !== state.responders[protocol]) {
       announced.add(ip)
-      started.add(ip)
+      if (!held.has(ip)) started.add(ip)
     }
   }
 
