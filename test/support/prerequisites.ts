@@ -52,6 +52,7 @@ const linkType = (name: string, options: string): Prerequisite => [
   succeeds(isolated(`${addVeth}; ip link add name probe2 ${options}`), `this kernel has no ${name} devices`),
 ]
 export const vlanDevices = linkType("VLAN", "link probe0 type vlan id 100")
+export const macvtapDevices = linkType("macvtap", "link probe0 type macvtap")
 export const vrfDevices = linkType("VRF", "type vrf table 100")
 
 export const birdRouter: Prerequisite = [namespaces, "bird", "birdc"]
