@@ -270,16 +270,6 @@ export function reportedFaults({
         await s.announceByLayer2({ interfaces: [s.link] })
       },
     },
-    "vrrp-backup": {
-      verdict: "certain interface-unusable",
-      line: /vrrp\.51 on node-\d has the MAC address of a virtual machine or of a VRRP router/,
-      fix: /Replace vrrp\.51 with its parent interface/,
-      async build(s) {
-        await s.addSegment()
-        await sh(s.leader, `ip link add link ${s.link} name vrrp.51 address 00:00:5e:00:01:33 up type macvlan`)
-        await s.announceByLayer2({ interfaces: ["vrrp.51"] })
-      },
-    },
     "lost-unnumbered-segment": {
       verdict: "probable segment-split",
       async build(s) {
@@ -365,6 +355,16 @@ export function reportedFaults({
       async build(s) {
         for (const node of nodes) await sh(node, interceptWithTc("eth0", s.address))
         await s.announceByLayer2()
+      },
+    },
+    "vrrp-backup": {
+      verdict: "certain interface-unusable",
+      line: /vrrp\.51 on node-\d has the MAC address of a virtual machine or of a VRRP router/,
+      fix: /Replace vrrp\.51 with its parent interface/,
+      async build(s) {
+        await s.addSegment()
+        await sh(s.leader, `ip link add link ${s.link} name vrrp.51 address 00:00:5e:00:01:33 up type macvlan`)
+        await s.announceByLayer2({ interfaces: ["vrrp.51"] })
       },
     },
   }
