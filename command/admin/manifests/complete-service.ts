@@ -1,4 +1,13 @@
-import { isObject, type JsonObject, asArray, getObjectAt, asString, asStringArray } from "../../../common/json.ts"
+import {
+  isObject,
+  type JsonObject,
+  asArray,
+  asObjectArray,
+  getObjectAt,
+  asString,
+  asStringArray,
+} from "../../../common/json.ts"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { ObjectSet } from "./objects.ts"
 
 /** The IP families of a cluster, primary first. */
@@ -75,10 +84,16 @@ export function applyServiceDefaults(
       ipFamilies,
       clusterIP: ips[0],
       clusterIPs: ips,
-      ports: asArray(spec["ports"]).map((port) => (isObject(port) ? { protocol: "TCP", ...port } : port)),
+      ports: asArray(spec["ports"]).map((port) => (isObject(port) ? completePort(port, before) : port)),
     },
     status,
   }
+}
+
+/** A port that names no node port keeps the one that it had under its name. */
+function completePort(port: JsonObject, before: JsonObject | undefined): JsonObject {
+  const old = asObjectArray(getObjectAt(before, "spec")["ports"]).find(({ name }) => name === port["name"])
+  return omitUndefined({ protocol: "TCP", targetPort: port["port"], nodePort: old?.["nodePort"], ...port })
 }
 
 /** Returns a stand-in for a cluster IP that is not assigned yet. Only its family matters. */

@@ -141,12 +141,14 @@ const bfdDefaults = {
 }
 
 /** Groups a peer's settings under the words that a risk uses for them. The result holds the password, so never print it. */
-function groupSettings({ name, session: { password, ...session }, from, multihop, bfd }: Peer, side: ClusterSide) {
+function groupSettings(peer: Peer, side: ClusterSide) {
+  const { name, from, multihop, bfd, isPasswordUnread } = peer
+  const { password, ...session } = peer.session
   // Only the FRR backends read `myASN` beside `localASN`, and `disableMP`.
   const { myASN, disableMP = false, passwordSecret } = findSpec(name, side) ?? {}
   return {
     "session settings": [session, from, multihop, myASN, disableMP],
-    password: [typeof password === "object" ? password.reveal() : password, passwordSecret?.name || undefined],
+    password: [typeof password === "object" ? password.reveal() : password, isPasswordUnread && passwordSecret?.name],
     "BFD settings": bfd && { ...bfdDefaults, ...bfd },
   }
 }

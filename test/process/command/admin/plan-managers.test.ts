@@ -124,6 +124,13 @@ test("a manifest can drop its only field", async (t) => {
 
 for (const [name, deploy] of Object.entries({
   "a writer that may patch or replace": ({ create }: Cluster) => create("kubectl-create", byName),
+  "an editor that took the manifest's other fields from Flux": async ({ apply, patch }: Cluster) => {
+    await apply("kustomize-controller", {
+      ...byName,
+      spec: { ...getObjectAt(byName, "spec"), addresses: ["10.0.0.0/25"] },
+    })
+    await patch("editor", resource("IPAddressPool", "lan", { addresses: ["10.0.0.0/24"] }))
+  },
   "two tools": async ({ create, apply }: Cluster) => {
     await create("kubectl-client-side-apply", applied(lan({})))
     await apply("pipeline", byName)

@@ -63,16 +63,17 @@ test("a Service with another selector is at risk", (t) => {
   t.deepEqual(risks([layer2({})], [selecting]), ["the Service's selector changes, and may match no ready Pod"])
 })
 
+const secret = (password: string, more: JsonObject = {}) => ({
+  apiVersion: "v1",
+  kind: "Secret",
+  metadata: { name: "md5", namespace: installNamespace },
+  type: "kubernetes.io/basic-auth",
+  stringData: { password },
+  ...more,
+})
+const tor = peer("tor", { passwordSecret: { name: "md5" } })
+
 test("a passwordSecret must exist, and its new password is a risk", (t) => {
-  const secret = (password: string, more: JsonObject = {}) => ({
-    apiVersion: "v1",
-    kind: "Secret",
-    metadata: { name: "md5", namespace: installNamespace },
-    type: "kubernetes.io/basic-auth",
-    stringData: { password },
-    ...more,
-  })
-  const tor = peer("tor", { passwordSecret: { name: "md5" } })
   t.like(plan([], [tor], true).errors, [{ object: "BGPPeer metallb-system/tor", field: "passwordSecret" }])
   t.true(plan([], [tor, secret("old")], true).valid)
   t.true(plan([], [tor]).valid, "the Secrets are unknown")
@@ -82,6 +83,54 @@ test("a passwordSecret must exist, and its new password is a risk", (t) => {
   t.deepEqual(risks(present, [secret("ENC[AES256_GCM,data:…]", { sops: {} })], true), [])
   t.regex(risks(present, [secret("new")], true).join(), /changes its password/)
   t.regex(risks([bgp(), tor], [secret("new")]).join(), /cannot read the present one/)
+})
+
+test("a password that only moves into a Secret is no risk", (t) => {
+  const present = [bgp(), peer("tor", { password: "old" })]
+  t.deepEqual(risks(present, [secret("old"), tor], true), [])
+  t.regex(risks(present, [secret("new"), tor], true).join(), /changes its password/)
+})
+
+test("a Secret that is encrypted with SOPS is no risk for a user who may not read Secrets", (t) => {
+  const { services, notes } = plan([bgp(), tor], [secret("ENC[AES256_GCM,data:…]", { sops: {} })])
+  t.deepEqual(services, [])
+  t.regex(notes.join(), /SOPS/)
+})
+
+test("a Service that leaves Troupe's class with its type is listed", (t) => {
+  const loadBalancerClass = "example.com/troupe"
+  const classed = applied(service("web", { ip: "10.0.0.1", pool: "lan", spec: { loadBalancerClass } }))
+  const internal = manifest(service("web", { spec: { type: "ClusterIP" } }))
+  const { services } = planChanges(set(...cluster, classed), [internal], { ...options, loadBalancerClass })
+  t.like(services, [{ addresses: { before: ["10.0.0.1"], after: [] } }])
+  t.deepEqual(planChanges(set(...cluster, classed), [internal], options).services, [], "the class is another's")
+})
+
+test("the ports that the API server completes do not make a Service a changed one", (t) => {
+  const listening = (port: JsonObject) => service("web", { ip: "10.0.0.1", pool: "lan", spec: { ports: [port] } })
+  const stored = listening({ port: 80, protocol: "TCP", targetPort: 80, nodePort: 30_080 })
+  const change = (port: JsonObject) => plan([stored], [listening(port)]).objects[0]?.change
+  t.deepEqual([{ port: 80 }, { port: 80, targetPort: 81 }].map(change), ["none", "change"])
+})
+
+test("Helm may drop a field of an object that it took over from kubectl, but not if kubectl wrote last", (t) => {
+  const selecting = { namespaceSelectors: [{ matchLabels: { team: "shop" } }] }
+  const shop = { apiVersion: "v1", kind: "Namespace", metadata: { name: "shop", labels: { team: "shop" } } }
+  const wanted = pool("lan", ["10.0.0.0/24"], { serviceAllocation: selecting })
+  const planAfter = (helmTime: string) => {
+    const annotation = { "f:kubectl.kubernetes.io/last-applied-configuration": {} }
+    const managedFields = [
+      ["kubectl-client-side-apply", "2026-02-01T00:00:00Z", { "f:metadata": { "f:annotations": annotation } }],
+      ["helm", helmTime, { "f:spec": { "f:serviceAllocation": { "f:namespaces": {} } } }],
+    ].map(([manager, time, fieldsV1]) => ({ manager, operation: "Update", time, fieldsV1 }))
+    const stored = {
+      ...pool("lan", ["10.0.0.0/24"], { serviceAllocation: { ...selecting, namespaces: ["default"] } }),
+      metadata: { ...getObjectAt(applied(wanted), "metadata"), managedFields },
+    }
+    return planChanges(set(...cluster, shop, stored), [manifest(wanted)], options).services
+  }
+  t.regex(planAfter("2026-03-01T00:00:00Z")[0]?.risks?.join() ?? "", /depends on whether/)
+  t.deepEqual(planAfter("2026-01-01T00:00:00Z"), [])
 })
 
 const [fixed, smaller] = [pool("fixed", ["10.0.0.0/25"]), pool("lan", ["10.0.0.128/25"])]
