@@ -113,6 +113,10 @@ test("the ports that the API server completes do not make a Service a changed on
   t.deepEqual([{ port: 80 }, { port: 80, targetPort: 81 }].map(change), ["none", "change"])
 })
 
+test("an unchanged manifest with an empty key is valid, because kubectl has dropped the key", (t) => {
+  t.like(plan([layer2({})], [layer2({ interfaces: null })]), { valid: true, objects: [{ change: "none" }] })
+})
+
 test("Helm may drop a field of an object that it took over from kubectl, but not if kubectl wrote last", (t) => {
   const selecting = { namespaceSelectors: [{ matchLabels: { team: "shop" } }] }
   const shop = { apiVersion: "v1", kind: "Namespace", metadata: { name: "shop", labels: { team: "shop" } } }
