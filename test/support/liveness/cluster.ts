@@ -249,6 +249,9 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     leave,
     drain,
     drainStatus,
+    sharePorts(host: string) {
+      systems.get(host)?.send(createActorRef<SpeakerMessage>("/speaker"), { kind: "bfd-ports", sharesPorts: true })
+    },
     rotateKey(host: string, key: string) {
       const keyring = { active: [new TextEncoder().encode(key)], retired: [] }
       systems.get(host)?.send(createActorRef<SpeakerMessage>("/speaker"), { kind: "keyring", keyring })

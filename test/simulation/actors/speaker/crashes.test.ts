@@ -4,9 +4,7 @@ import { bfdActor } from "../../../../actors/bfd/bfd.ts"
 import { drainingActor } from "../../../../actors/draining/draining.ts"
 import { observerActor } from "../../../../actors/probe/observer.ts"
 import { bgpActor } from "../../../../actors/session/bgp.ts"
-import type { SpeakerMessage } from "../../../../actors/speaker.ts"
 import { drainTaint } from "../../../../decisions/announcement/node-eligibility.ts"
-import { createActorRef } from "../../../../supervision/system.ts"
 import { endpoints, ip, node } from "../../../support/announcer/objects.ts"
 import { peerNamed, poolNamed } from "../../../support/configuration.ts"
 import { cluster, web } from "../../../support/liveness/cluster.ts"
@@ -82,7 +80,7 @@ async function begin(): Promise<Story> {
   const steps: Story["steps"] = {
     async "the key, BFD's ports, a pool, a peer, the Nodes and the Services change"(crash) {
       for (const host of it.hosts) it.rotateKey(host, "fedcba9876543210")
-      it.systemOf("charlie").send(createActorRef<SpeakerMessage>("/speaker"), { kind: "bfd-ports", sharesPorts: true })
+      it.sharePorts("charlie")
       await sim.runFor(100)
       await crash()
       api.deleteService("default/web-1")

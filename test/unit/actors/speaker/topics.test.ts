@@ -40,13 +40,14 @@ test("ARCHITECTURE.md lists the topics of a speaker that uses every feature", as
   const router = peerNamed("router", { myASN: 64500, peerASN: 64501, peerAddress: "10.0.0.254", bfdProfile: "bfd" })
   it.api.configure({ ...plain, peers: [router], bfdProfiles: [{ name: "bfd", labels: {}, spec: {} }] })
   await it.settled()
-  // Three topics get a value only after a pause, a drain and a key rotation.
+  // Four topics get a value only after a pause, a drain, a key rotation and the sharing of BFD's ports.
   it.sim.network.pause("charlie")
   await it.sim.runFor(3_000)
   it.sim.network.resume("charlie")
   await it.sim.runFor(3_000)
   it.drain("charlie", true)
   it.rotateKey("charlie", "fedcba9876543210")
+  it.sharePorts("charlie")
   await it.sim.runFor(100)
 
   const read = async () => (await it.snapshot("charlie")?.then(listTopics)) ?? []
