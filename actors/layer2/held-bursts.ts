@@ -1,14 +1,18 @@
 // An interface that comes up leaves the clients on the card with the gossip address, because only that card is known to work.
 import type { NetworkInterface } from "../../common/host-network.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
+import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
+import { type Prefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Layer2Address, LivenessConfig } from "./messages.ts"
-import type { SharedLayer2Resources } from "./node-resources.ts"
+import { getLinkPrefixes } from "./subnets.ts"
 
 /** The interface that has the gossip address, or had it last. */
 export interface GossipCard {
   readonly name: string
   readonly mac: string
+  /** Its subnets when it last had the gossip address. */
+  readonly subnets: readonly Prefix[]
   /** Set once the card has stopped answering: the monotonic time until which it still counts. */
   readonly expiresMs?: number
 }
@@ -20,7 +24,6 @@ interface NodeView {
   readonly links: readonly NetworkInterface[]
   readonly answering: ReadonlyMap<string, { readonly link: NetworkInterface }>
   readonly table: { readonly entries: ReadonlyMap<Ip, Layer2Address> }
-  readonly resources: Pick<SharedLayer2Resources, "findLinks">
 }
 
 /** Another node serves the clients better than one that has lost its gossip card, and gets this long to take over. */
@@ -37,7 +40,8 @@ export function findGossipCard(
   // A network manager may remove the address for a moment, and the card works on.
   const name = owner?.name ?? before?.name
   const link = name === undefined ? undefined : answering.get(name)?.link
-  if (link !== undefined) return { name: link.name, mac: formatMac(link.mac) }
+  const subnets = owner === undefined ? (before?.subnets ?? []) : getLinkPrefixes(owner)
+  if (link !== undefined) return { name: link.name, mac: formatMac(link.mac), subnets }
 
   if (before === undefined) return undefined
   const { expiresMs = nowMs + takeoverMs } = before
@@ -45,20 +49,34 @@ export function findGossipCard(
 }
 
 /** Returns true while `link` may go on holding back its burst and its reminders for an address. */
-export const shouldHold = (
+export function shouldHold(
   link: NetworkInterface,
   gossipCard: GossipCard | undefined,
+  ip: Ip,
   address: Layer2Address | undefined,
-): boolean =>
-  gossipCard !== undefined &&
-  gossipCard.mac !== formatMac(link.mac) &&
-  address?.role === "own" &&
-  address.interfaces === "all"
+): boolean {
+  if (gossipCard === undefined || gossipCard.mac === formatMac(link.mac)) return false
+  if (address?.role !== "own" || address.interfaces !== "all") return false
+
+  // A narrower subnet shows that the clients are on this link. DHCP may supply it long after the link came up.
+  const length = findPrefixLength(gossipCard.subnets, ip) ?? Infinity
+  return (findPrefixLength(getLinkPrefixes(link), ip) ?? 0) <= length
+}
 
 /** Returns the addresses that a link holds back when it comes up. */
-export function listHeldAddresses({ gossipCard, table, resources }: NodeView, link: NetworkInterface): readonly Ip[] {
+export function listHeldAddresses({ gossipCard, table }: NodeView, link: NetworkInterface): readonly Ip[] {
+  if (gossipCard === undefined || gossipCard.expiresMs !== undefined) return []
   const isHeld = (ip: Ip) =>
-    shouldHold(link, gossipCard, table.entries.get(ip)) &&
-    resources.findLinks(ip).some((name) => name === gossipCard?.name)
+    findPrefixLength(gossipCard.subnets, ip) !== undefined && shouldHold(link, gossipCard, ip, table.entries.get(ip))
   return [...table.entries.keys()].filter(isHeld)
+}
+
+/** Returns the addresses that a heartbeat gives back to the node `self`. Their clients may still use the sender's MAC. */
+export const listReturnedAddresses = ({ to, addresses }: Heartbeat, self: string | undefined): readonly Ip[] =>
+  to === self ? addresses.filter(({ kind }) => kind === "hands-over" || kind === "stopped").map(({ ip }) => ip) : []
+
+/** Returns the prefix length of the narrowest subnet that contains the address, or undefined if none does. */
+function findPrefixLength(subnets: readonly Prefix[], ip: Ip): number | undefined {
+  const lengths = subnets.filter((subnet) => prefixContains(subnet, ip)).map(({ length }) => length)
+  return lengths.length > 0 ? Math.max(...lengths) : undefined
 }

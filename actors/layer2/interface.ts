@@ -264,7 +264,7 @@ function releaseHeld({ config, held, desired }: InterfaceState, message: Interfa
   const ips: Ip[] = []
   for (const ip of hasSameCards ? changed : held) {
     const address = config.table.get(ip)
-    if (!held.has(ip) || shouldHold(link, gossipCard, address)) continue
+    if (!held.has(ip) || shouldHold(link, gossipCard, ip, address)) continue
     held.delete(ip)
     // An address that leaves this interface stays in `announced` until the watch has replied.
     if (getAnnouncementLocation(link.name, address) === "on-this-interface") ips.push(ip)
@@ -295,14 +295,14 @@ function commit(
 }
 
 function spawnWatch(
-  { config: { parent, isOwnMac, resources }, activity }: InterfaceState,
+  { config: { parent, isOwnMac, resources }, activity, held }: InterfaceState,
   context: Self,
 ): ActorRef<LivenessMessage> {
   return context.spawn({
     id: "watch",
     actor: livenessActor,
     isUrgent: true,
-    config: { parent: context.self, reporter: parent, activity, resources, isOwnMac },
+    config: { parent: context.self, reporter: parent, activity, resources, isOwnMac, held },
     started: () => ({ kind: "liveness-started" }),
   })
 }

@@ -20,6 +20,7 @@ import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
 import { type Ip, isIpv6LinkLocal, parseIp } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
+import { listReturnedAddresses } from "./held-bursts.ts"
 import { logLivenessEvent } from "./log-event.ts"
 import type { Layer2Event } from "./messages.ts"
 import type { LinkActivity } from "./link-activity.ts"
@@ -33,6 +34,8 @@ export interface LivenessActorConfig {
   readonly resources: SharedLayer2Resources
   /** Returns true for the MAC of any interface of this node. */
   readonly isOwnMac: (mac: string) => boolean
+  /** The addresses whose burst the parent holds back. The parent updates this set in place. */
+  readonly held: ReadonlySet<Ip>
 }
 
 /** Messages from a failure detection actor to the root actor of the layer 2 thread. */
@@ -343,8 +346,15 @@ class LivenessState implements SegmentEnvironment {
   #onHeartbeat(frame: Uint8Array): void {
     const { keys } = this.#config.resources
     const decoded = decodeHeartbeats(frame, keys)
-    if (decoded.ok) for (const message of decoded.value) this.#segment.onHeartbeat(message)
+    if (decoded.ok) for (const message of decoded.value) this.#onMessage(message)
     else if (decoded.error !== "other-protocol" && keys.length > 0) this.countDrop(`${decoded.error}-heartbeat`)
+  }
+
+  #onMessage(message: Heartbeat): void {
+    this.#segment.onHeartbeat(message)
+    // The segment does not know that the first burst was held back, and counts on it to fetch these clients.
+    for (const ip of listReturnedAddresses(message, this.#current?.desired.self))
+      if (this.#config.held.has(ip)) this.announce(ip, "burst")
   }
 
   #schedule(): void {

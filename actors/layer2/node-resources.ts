@@ -4,9 +4,9 @@ import { RateWindow } from "../../common/rate-window.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import type { HeartbeatKeys } from "../../protocols/heartbeat/frame.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix.ts"
+import { type Prefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Environment } from "../../supervision/environment.ts"
-import { getLinkSubnets } from "./subnets.ts"
+import { getLinkPrefixes } from "./subnets.ts"
 
 /** The maximum number of non-gratuitous ARP or NDP requests that the layer 2 thread sends per second, summed over interfaces. */
 const maxRequestsPerSecond = 3
@@ -54,11 +54,7 @@ export class SharedLayer2Resources {
 
   /** Replaces the list of interfaces that answer ARP or NDP. */
   setLinks(links: readonly NetworkInterface[]): void {
-    this.#subnets = links.flatMap((link) =>
-      getLinkSubnets(link)
-        .flatMap(({ prefix }) => parsePrefix(prefix) ?? [])
-        .map((prefix) => ({ name: link.name, prefix })),
-    )
+    this.#subnets = links.flatMap((link) => getLinkPrefixes(link).map((prefix) => ({ name: link.name, prefix })))
     if (this.#ports.size <= links.length) return
     const macs = new Set(links.map(({ mac }) => formatMac(mac)))
     for (const mac of this.#ports.keys()) if (!macs.has(mac)) this.#ports.delete(mac)

@@ -2,7 +2,7 @@ import type { NetworkInterface } from "../../common/host-network.ts"
 import { hashInterfaceName, type NodeMetaSubnets } from "../../cluster/node-meta.ts"
 import { memoize } from "../../common/collections.ts"
 import { getIpFamily, type Ip, isIpv6LinkLocal, parseIp } from "../../protocols/ip.ts"
-import { getAddressBits, type Prefix, toEnclosingPrefix } from "../../protocols/prefix.ts"
+import { getAddressBits, parsePrefix, type Prefix, toEnclosingPrefix } from "../../protocols/prefix.ts"
 
 /** Returns the subnets of these interfaces, except link-local subnets and single addresses (/32, /128). */
 export function collectSubnets(links: Iterable<Pick<NetworkInterface, "name" | "addresses">>): NodeMetaSubnets {
@@ -14,6 +14,11 @@ export const getLinkSubnets = memoize(({ name, addresses }: Pick<NetworkInterfac
   const prefixes = new Set(addresses.flatMap((address) => toSubnet(address)?.text ?? []))
   return [...prefixes].sort().map((prefix) => ({ interface: hashInterfaceName(name), prefix }))
 })
+
+/** Returns the subnets of one interface, parsed. */
+export const getLinkPrefixes = memoize((link: NetworkInterface): readonly Prefix[] =>
+  getLinkSubnets(link).flatMap(({ prefix }) => parsePrefix(prefix) ?? []),
+)
 
 function toSubnet({ address, prefixLength }: NetworkInterface["addresses"][number]): Prefix | undefined {
   const ip = parseIp(address)

@@ -5,6 +5,7 @@ import type { LivenessConfig } from "../../../../actors/layer2/messages.ts"
 import { defaultDetectionMs } from "../../../../cluster/liveness/settings.ts"
 import type { NetworkInterface, PacketSocketApi } from "../../../../common/host-network.ts"
 import { buildGratuitousArpFrames } from "../../../../protocols/arp/gratuitous.ts"
+import { formatMac } from "../../../../protocols/ethernet/mac.ts"
 import { simulate } from "../../../../supervision/simulator/environment.ts"
 import { createActorRef, startActorSystem } from "../../../../supervision/system.ts"
 import { ip } from "../../../support/arp/frames.ts"
@@ -13,6 +14,14 @@ import { recordingLog } from "../../../support/supervision/harness.ts"
 
 const vip = "10.0.0.100"
 const gossipAddress = "10.0.0.1"
+const clientMac = Uint8Array.of(2, 9, 9, 9, 9, 9)
+const settings = {
+  liveness: true,
+  conflictPolicy: "cease",
+  detectionMs: defaultDetectionMs,
+  restartMs: 0,
+  gossip: true,
+} as const
 const toAddresses = (...list: readonly string[]) =>
   list.map((address) => ({ address, prefixLength: address.includes(":") ? 64 : 24, tentative: false }))
 
@@ -69,7 +78,6 @@ async function setUp(second: Partial<NetworkInterface> = {}, entry: Partial<Laye
   const client = sim.environment("client", { interfaces: [{ name: "eth0", segment: "lan", addresses: ["10.0.0.9"] }] })
   const socket = client.packets.open({ interfaceIndex: 2, frames: "arp" }, { frame: () => {}, error: () => {} })
   if (!socket.ok) throw new Error(socket.error.message)
-  const clientMac = Uint8Array.of(2, 9, 9, 9, 9, 9)
   const [request = new Uint8Array()] = buildGratuitousArpFrames(clientMac, ip(vip)).map((frame) => frame.slice())
   request.set([10, 0, 0, 9], 28)
 
@@ -82,19 +90,12 @@ async function setUp(second: Partial<NetworkInterface> = {}, entry: Partial<Laye
       node.setLink(card, true)
     },
     setTable(change: Partial<Layer2Entry>, config: Partial<LivenessConfig> = {}) {
-      const settings = {
-        liveness: true,
-        conflictPolicy: "cease",
-        detectionMs: defaultDetectionMs,
-        restartMs: 0,
-      } as const
       system.send(
         layer2,
         fullTable([{ ip: vip, interfaces: "all", ...entry, ...change }], {
           ...settings,
           self: "a",
           members: [],
-          gossip: true,
           gossipAddress,
           ...config,
         }),
@@ -189,6 +190,26 @@ test("the gossip card announces when it comes up, even before it has its address
   t.true(await node.announcesWithin(2000))
 })
 
+test("an interface that comes up during a gap in the gossip card's address is held back too", async (t) => {
+  const node = await setUp()
+  node.change("eth0", { addresses: [] })
+  await node.watch(500)
+  node.setLink("wlan0", true)
+  t.false(await node.announcesWithin(2000))
+  node.change("eth0", {})
+  t.false(await node.announcesWithin(20_000))
+})
+
+test("the hold ends when DHCP gives the interface a narrower subnet than the gossip card's", async (t) => {
+  const node = await setUp({ addresses: [] })
+  node.change("eth0", { addresses: [{ address: gossipAddress, prefixLength: 16, tentative: false }] })
+  await node.watch(500)
+  node.setLink("wlan0", true)
+  t.false(await node.announcesWithin(2000))
+  node.change("wlan0", {})
+  t.true(await node.announcesWithin(2000))
+})
+
 test("the hold ends 3 s after the gossip card counts as down", async (t) => {
   const node = await setUpHeld()
   node.setLink("eth0", false)
@@ -245,8 +266,62 @@ test("the hold ends when the node gives way to another host, so that it can take
   t.true(await node.announcesWithin(60_000))
 })
 
+test("an interface that returns fetches the clients from the node that took over on its segment", async (t) => {
+  const sim = simulate(1)
+  const nodes = ["a", "b"].map((name, i) => {
+    const address = ip(`10.0.0.${i + 1}`)
+    const host = sim.environment(name, {
+      interfaces: [
+        { name: "eth0", segment: "lan", addresses: [address] },
+        { name: "eth1", segment: "clients", addresses: [] },
+      ],
+    })
+    const links = host.packets.interfaces()
+    const macs = (links.ok ? links.value : []).map(({ mac }) => formatMac(mac))
+    return { host, member: { name, address, port: 7946, state: "alive", macs } as const }
+  })
+
+  for (const { host, member } of nodes) {
+    const system = startActorSystem({ name: "layer2", environment: host, log: recordingLog() })
+    system.spawn({ id: "layer2", actor: layer2Actor, config: {} })
+    const layer2 = createActorRef<Layer2Message>("/layer2")
+    system.send(layer2, { kind: "keys", keys: [new Uint8Array(16)] })
+    const rank = member.name === "a" ? {} : ({ role: "standby", ahead: ["a"] } as const)
+    const members = nodes.map((node) => node.member).filter((other) => other !== member)
+    const config = { ...settings, self: member.name, members, gossipAddress: member.address }
+    system.send(layer2, fullTable([{ ip: vip, interfaces: "all", ...rank }], config))
+  }
+
+  let announcer: string | undefined
+  const onFrame = (frame: Uint8Array) => {
+    const source = formatMac(frame.subarray(6, 12))
+    if (classify(frame) === "announcement")
+      announcer = nodes.find(({ member }) => member.macs.includes(source))?.member.name
+  }
+  const client = sim.environment("client", { interfaces: [{ name: "eth0", segment: "clients", addresses: [] }] })
+  const socket = client.packets.open({ interfaceIndex: 2, frames: "arp" }, { frame: onFrame, error: () => {} })
+  if (!socket.ok) throw new Error(socket.error.message)
+  // The last node on a segment takes over only if it hears another host.
+  const runFor = async (ms: number) => {
+    for (let passedMs = 0; passedMs < ms; passedMs += 500) {
+      for (const frame of buildGratuitousArpFrames(clientMac, ip("10.0.0.9"))) socket.value.send(frame)
+      await sim.runFor(500)
+    }
+  }
+
+  await runFor(10_000)
+  sim.network.setLink("a", "eth1", false)
+  await runFor(10_000)
+  t.is(announcer, "b")
+  sim.network.setLink("a", "eth1", true)
+  await runFor(2000)
+  t.is(announcer, "a")
+})
+
 const noWaysOut: Readonly<Record<string, (node: Node) => unknown>> = {
   "the gossip card loses its address, but not its link": (node) => node.change("eth0", { addresses: [] }),
+  "the gossip card loses the subnet, but keeps the gossip address": (node) =>
+    node.change("eth0", { addresses: [{ address: gossipAddress, prefixLength: 32, tentative: false }] }),
   async "the cable is back within the 3 s"(node) {
     node.setLink("eth0", false)
     await node.watch(defaultDetectionMs + 2000)
