@@ -136,11 +136,13 @@ function buildConfiguration(): readonly object[] {
 
 async function configure(): Promise<void> {
   const objects = buildConfiguration()
-  // kubelet would take a minute to mount the new certificates, unless the Pods change.
+  // kubelet would take a minute to mount the certificates, unless the Pods change after MetalLB has written them.
+  const syncPods = () => kubectl("annotate", "pods", "--all", "--overwrite", `sync=${Date.now()}`)
   await kubectl("rollout", "status", "daemonsets")
-  await kubectl("annotate", "pods", "--all", "sync=now")
+  await syncPods()
   await waitForRollouts()
-  await pollUntil("waiting for the webhook", 90_000, () => succeeds(cluster.apply(objects)), 1_000)
+  const tryApply = () => succeeds(syncPods().then(() => cluster.apply(objects)))
+  await pollUntil("waiting for the webhook", 90_000, tryApply, 3_000)
   const all = await addService("web")
   address = all[0]
   addresses = all
