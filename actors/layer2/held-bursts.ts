@@ -58,9 +58,12 @@ export function shouldHold(
   if (gossipCard === undefined || gossipCard.mac === formatMac(link.mac)) return false
   if (address?.role !== "own" || address.interfaces !== "all") return false
 
+  // A hold begins only within a subnet of the gossip card. If the card loses that subnet later, the hold goes on.
+  const gossipLength = findPrefixLength(gossipCard.subnets, ip) ?? Infinity
+  // A link without a subnet for the address shows no sign of clients, so it holds back too.
+  const linkLength = findPrefixLength(getLinkPrefixes(link), ip) ?? 0
   // A narrower subnet shows that the clients are on this link. DHCP may supply it long after the link came up.
-  const length = findPrefixLength(gossipCard.subnets, ip) ?? Infinity
-  return (findPrefixLength(getLinkPrefixes(link), ip) ?? 0) <= length
+  return linkLength <= gossipLength
 }
 
 /** Returns the addresses that a link holds back when it comes up. */

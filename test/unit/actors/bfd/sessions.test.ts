@@ -227,7 +227,7 @@ function listenShared() {
   const receiver = new BfdReceiver({ ...environment, datagrams: { open } }, log, () => {})
   const wildcard = { family: "ipv6", multihop: false } as const
   const listen = () => receiver.listen([wildcard, { ...wildcard, path: { peer: "2001:db8::1", local: "2001:db8::2" } }])
-  receiver.sharesPorts = true
+  receiver.wantsSharing = true
   listen()
   return { sockets, log, listen }
 }
