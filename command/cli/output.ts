@@ -24,5 +24,5 @@ export function printStreamItem(format: "json" | "yaml", value: unknown): void {
 const toYaml = (value: unknown): string =>
   escapeControlCharacters(stringify(JSON.parse(JSON.stringify(value)), { lineWidth: 0, version: "1.1" }))
 
-/** Returns the number of columns at which to wrap prose. */
-export const getTextWidth = (): number => Math.min(process.stdout.columns ?? 100, 120)
+/** Returns the number of columns at which to wrap prose. `pipeWidth` applies if the output is not a terminal. */
+export const getTextWidth = (pipeWidth = 100): number => Math.min(process.stdout.columns ?? pipeWidth, 120)

@@ -1,4 +1,5 @@
 import { describeBgpReason } from "../../../decisions/announcement/bgp.ts"
+import { describeLastResort } from "../../../decisions/announcement/last-resort-reason.ts"
 import { describeLayer2Reason, type Layer2Reason } from "../../../decisions/announcement/layer2-reasons.ts"
 import { describeServiceReason } from "../../../decisions/announcement/service.ts"
 import type { ServiceAnnouncers } from "../../../diagnosis/input.ts"
@@ -85,14 +86,22 @@ const groupRoutes = (routes: Routes): readonly PlannedRoute[] =>
 /** Explains the layer 2 election: why the winner announces the address or, without a winner, why no node does. */
 function describeLayer2Reasons(after: ServiceAnnouncers): readonly string[] {
   const leader = after.layer2?.node
-  if (leader !== undefined) return listLayer2Reasons(after.verdicts.get(leader)).map(describeLayer2Reason)
-  const describeKnown = (reason: Layer2Reason) =>
-    reason.rule === "members-unknown" ? [] : [describeLayer2Reason(reason)]
+  if (leader !== undefined) return listLayer2Reasons(after.verdicts.get(leader)).map(describeBriefly)
+  const describeKnown = (reason: Layer2Reason) => (reason.rule === "members-unknown" ? [] : [describeBriefly(reason)])
   return deduplicate(
     [...after.verdicts.keys()].flatMap(
       (node) => describeRejection(after, node) ?? listLayer2Reasons(after.verdicts.get(node)).flatMap(describeKnown),
     ),
   )
+}
+
+/** Leaves the election's scores and digests to `troupe explain`. */
+function describeBriefly(reason: Layer2Reason): string {
+  if (reason.rule !== "election") return describeLayer2Reason(reason)
+  const nodes = reason.candidates.map(({ node, lastResort }) =>
+    lastResort === undefined ? node : `${node} (last resort because ${describeLastResort(lastResort)})`,
+  )
+  return `candidates for ${reason.ip} in election order: ${nodes.join(", ")}`
 }
 
 /** Returns the protocol-independent reasons why a node does not announce the Service, or undefined if there are none. */

@@ -13,14 +13,14 @@ import { deduplicate, formatList } from "../../../diagnosis/text.ts"
 import { parseIp } from "../../../protocols/ip.ts"
 import type { SourceObject } from "../../../config/address-source/source.ts"
 import type { ParsedCluster } from "../manifests/parse-objects.ts"
-import type { ActiveConfiguration } from "./announcements.ts"
+import type { omitUnresolvedPeers } from "./announcements.ts"
 
 // The changes whose outcome only the nodes, the routers or the DHCP server know.
 
 /** The cluster before or after the manifests are applied. */
 export interface ClusterSide {
   readonly cluster: ParsedCluster
-  readonly active: ActiveConfiguration
+  readonly active: ReturnType<typeof omitUnresolvedPeers>
   readonly sources: readonly SourceObject[]
   /** The names of the Secrets that the manifests write, and whose present content is unknown. */
   readonly unreadSecrets?: readonly string[]
@@ -40,26 +40,28 @@ export function createRiskFinder(
   const changedPeers = new Map(
     before.active.snapshots.keys().map((node) => [node, listChangedPeers(node, before, after)]),
   )
-  const changedSources = listChangedSources(before, after)
+  const sourceRisks = findSourceRisks(before, after)
 
   return (old, next) => {
-    const [oldPool, newPool] = [findPool(old.service, before), findPool(next.service, after)]
+    const oldPool = findPool(old.service, before)
+    const newPool = findPool(next.service, after)
     const risks: string[] = []
     if (old.announcers.layer2 !== undefined && next.announcers.layer2 !== undefined)
       risks.push(...compareLayer2(oldPool?.layer2 ?? [], newPool?.layer2 ?? []))
 
+    // The plan lists the routes that stop. Only those that stay can be at risk.
     const kept = new Set(next.announcers.bgp.flatMap(({ node, peers }) => peers.map((peer) => `${node} ${peer}`)))
     for (const { node, prefix, peers } of old.announcers.bgp)
       for (const name of peers.filter((peer) => kept.has(`${node} ${peer}`))) {
         const changed = changedPeers.get(node)?.get(name)
         if (changed && canCarry(changed.peer, prefix.includes(":") ? "ipv6" : "ipv4")) risks.push(changed.risk)
-        const [was, is] = [old, next].map(({ announcers }) => mergeAttributes(announcers, node, prefix, name))
+        const was = mergeAttributes(old.announcers, node, prefix, name)
+        const is = mergeAttributes(next.announcers, node, prefix, name)
         if (was && is && !isDeepStrictEqual(was, is))
           risks.push(`the route ${prefix} gets other attributes, for which a router may filter it or prefer another`)
       }
 
-    for (const name of changedSources.filter((source) => oldPool?.names.includes(source)))
-      risks.push(`AddressSource ${name} asks the network in another way, and may get other addresses or none`)
+    risks.push(...(oldPool?.names.flatMap((name) => sourceRisks.get(name) ?? []) ?? []))
     const isAnnounced = old.announcers.layer2 !== undefined || old.announcers.bgp.length > 0
     if (isAnnounced && !isDeepStrictEqual(old.service.selector, next.service.selector))
       risks.push("the Service's selector changes, and may match no ready Pod")
@@ -75,7 +77,7 @@ function findPool(service: ParsedService, { active: { clusterWide } }: ClusterSi
   return pool && { names: pool.name.split(","), layer2 }
 }
 
-/** Checks each node that may announce, because a standby with the wrong interfaces fails only when it is needed. */
+/** Returns the risks of fewer interfaces and of another election policy. A standby counts too, because it fails when needed. */
 function compareLayer2(before: readonly L2Advertisement[], after: readonly L2Advertisement[]): readonly string[] {
   const listInterfaces = (advertisements: readonly L2Advertisement[], node: string): "all" | readonly string[] => {
     const lists = advertisements.filter(({ nodes }) => nodes.has(node)).map(({ interfaces }) => interfaces)
@@ -88,8 +90,8 @@ function compareLayer2(before: readonly L2Advertisement[], after: readonly L2Adv
     return `only ${formatList(is)} will answer, and \`troupe plan\` cannot see the nodes' interfaces`
   })
 
-  const [was, is] = [before, after].map((all) => new Set(all.flatMap(({ election = [] }) => election)))
-  if (isDeepStrictEqual(was, is)) return risks
+  const listPolicies = (all: readonly L2Advertisement[]) => new Set(all.flatMap(({ election = [] }) => election))
+  if (isDeepStrictEqual(listPolicies(before), listPolicies(after))) return risks
   return [...risks, "the election policy changes, and only the speakers know which node then wins"]
 }
 
@@ -100,9 +102,8 @@ function mergeAttributes({ verdicts }: ServiceAnnouncers, node: string, prefix: 
   const all = bgp?.kind === "announce" ? bgp.routes : []
   const routes = all.filter((route) => route.prefix === prefix && coversPeer(route, peer))
   if (routes.length === 0 || routes.some(isLastResortRoute)) return undefined
-  return (["localPref", "communities", "med", "prepend"] as const).map(
-    (field) => new Set(routes.flatMap<string | number>((route) => route[field] ?? [])),
-  )
+  const fields = ["localPref", "communities", "med", "prepend"] as const
+  return new Map(fields.map((field) => [field, new Set(routes.flatMap<string | number>((one) => one[field] ?? []))]))
 }
 
 /** Returns, by name, the BGPPeers whose session on this node gets other settings. */
@@ -146,26 +147,32 @@ function groupSettings(peer: Peer, side: ClusterSide) {
   const { password, ...session } = peer.session
   // Only the FRR backends read `myASN` beside `localASN`, and `disableMP`.
   const { myASN, disableMP = false, passwordSecret } = findSpec(name, side) ?? {}
+  const text = typeof password === "object" ? password.reveal() : password
   return {
-    "session settings": [session, from, multihop, myASN, disableMP],
-    password: [typeof password === "object" ? password.reveal() : password, isPasswordUnread && passwordSecret?.name],
+    "session settings": { session, from, multihop, myASN, disableMP },
+    password: { text, unreadSecret: isPasswordUnread && passwordSecret?.name },
     "BFD settings": bfd && { ...bfdDefaults, ...bfd },
   }
 }
 
-/** Returns the names of the AddressSources that ask differently. The plan predicts what the rest of a spec does to the pool. */
-function listChangedSources(before: ClusterSide, after: ClusterSide): readonly string[] {
-  const selectRequest = ({ spec }: SourceObject) => {
-    const { pool: _pool, routerPrefix, dhcp, ...rest } = getObjectAt(spec)
-    const { spare: _spare, maximum: _maximum, ...request } = getObjectAt(dhcp)
-    return [
-      rest,
-      { sendFromSlotMac: false, ...request },
-      getObjectAt(routerPrefix)["prefixLength"] ?? sourceDefaults.prefixLength,
-    ]
+/** Returns, by name, the risk of each AddressSource that is deleted or that asks the network differently. */
+function findSourceRisks(before: ClusterSide, after: ClusterSide): ReadonlyMap<string, string> {
+  const risks = new Map<string, string>()
+  for (const source of before.sources) {
+    const { name } = source
+    const next = after.sources.find((other) => other.name === name)
+    if (next === undefined)
+      risks.set(name, `AddressSource ${name} is deleted. Its pool stays, but nothing renews the addresses any more`)
+    else if (!isDeepStrictEqual(selectRequest(source), selectRequest(next)))
+      risks.set(name, `AddressSource ${name} asks the network in another way, and may get other addresses or none`)
   }
-  return before.sources.flatMap((source) => {
-    const next = after.sources.find(({ name }) => name === source.name)
-    return next && !isDeepStrictEqual(selectRequest(source), selectRequest(next)) ? source.name : []
-  })
+  return risks
+}
+
+/** Returns what a source asks of the network, with its defaults. The plan predicts what the other fields do to the pool. */
+function selectRequest({ spec }: SourceObject) {
+  const { pool: _pool, routerPrefix, dhcp, ...common } = getObjectAt(spec)
+  const { spare: _spare, maximum: _maximum, ...request } = getObjectAt(dhcp)
+  const prefixLength = getObjectAt(routerPrefix)["prefixLength"] ?? sourceDefaults.prefixLength
+  return { common, dhcp: { sendFromSlotMac: false, ...request }, prefixLength }
 }

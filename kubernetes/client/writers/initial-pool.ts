@@ -32,7 +32,8 @@ interface InitialPoolWriter {
   stop(): Promise<void>
 }
 
-const name = "initial"
+/** The name of the first pool or AddressSource, and of its L2Advertisement. */
+export const initialName = "initial"
 /** This ConfigMap exists once there has been a pool. Helm does not own it, so no rollback or reinstallation resets it. */
 export const initialPoolConfigMap = "troupe-initial-pool"
 /** A new pool waits for the webhook, and so for kube-proxy. */
@@ -70,7 +71,7 @@ export function createInitialPoolWriter(options: InitialPoolOptions): InitialPoo
     // The webhook may be turned off, and an invalid pool would use up the one creation.
     const spec = { addresses: addresses.split(",") }
     const errors: ValidationError[] = []
-    if (addresses !== "dhcp") parsePools([{ name, labels: {}, spec }], [], errors)
+    if (addresses !== "dhcp") parsePools([{ name: initialName, labels: {}, spec }], [], errors)
     if (errors[0] !== undefined) {
       settled.resolve()
       return fail(errors[0].text)
@@ -78,15 +79,20 @@ export function createInitialPoolWriter(options: InitialPoolOptions): InitialPoo
 
     // The pool comes last, so that a crash in between leaves only an advertisement, and the next leader goes on.
     const resources: readonly (readonly [Collection, JsonObject])[] = [
-      [l2Advertisements, { ipAddressPools: [name] }],
+      [l2Advertisements, { ipAddressPools: [initialName] }],
       addresses === "dhcp" ? [sources, { dhcp: {} }] : [pools, spec],
     ]
     isCreating = true
     for (const [collection, fields] of resources) {
       if (!(await mayWrite())) return retry("this controller is not the leader")
-      const body = { apiVersion: collection.apiVersion, kind: collection.kind, metadata: { name }, spec: fields }
+      const body = {
+        apiVersion: collection.apiVersion,
+        kind: collection.kind,
+        metadata: { name: initialName },
+        spec: fields,
+      }
       const created = await requestObject(cluster, collection, { verb: "create", body, signal })
-      if (created.ok) log.info(`created ${collection.kind} ${name}`)
+      if (created.ok) log.info(`created ${collection.kind} ${initialName}`)
       else if (created.error.kind !== "refused" || created.error.status !== 409) return fail(created.error.message)
     }
     return finish()
@@ -108,7 +114,7 @@ export function createInitialPoolWriter(options: InitialPoolOptions): InitialPoo
 
   return {
     async ensure() {
-      reconciler.enqueue(name)
+      reconciler.enqueue(initialName)
       await waitWithTimeout(time, poolWithinMs, settled.promise)
     },
     isCreating: () => isCreating,

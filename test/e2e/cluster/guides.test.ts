@@ -100,6 +100,8 @@ test("a wrong range is corrected with the one command that Helm prints", async (
 
   await sh(`KUBE_EDITOR='sed -i s/192.0.2.240-192.0.2.250/192.0.2.200-192.0.2.209/' ${command}; troupe status --wait`)
   await waitForHttpResponse(cluster, "192.0.2.200", limitMs)
+  // No file has the pool and the advertisement that the controller has made.
+  t.notRegex(await sh("kubectl get service web -o yaml | troupe plan --exit-code --prune -f -"), /initial/)
   await sh("kubectl delete service web; kubectl -n metallb-system delete ipaddresspool,l2advertisement initial")
 })
 

@@ -76,7 +76,7 @@ async function restoreAddresses(t: ExecutionContext, cluster: ScenarioCluster): 
   const controller = await restart(() => ok(`delete configmap troupe-address-retention -n ${installNamespace}`))
   t.like(await troupe("addresses", "import", "-f", backup), { code: 0, out: "Imported 50 of 50 assignments.\n" })
   const planned = await troupe("plan", "-f", cluster.file("s7.json", service("s7")))
-  t.regex(planned.out, new RegExp(`${expected["s7"]}\\b.*gets its previous address back`))
+  t.regex(planned.out.replaceAll(/\s+/g, " "), new RegExp(`${expected["s7"]}\\b.*gets its previous address back`))
   // The ConfigMap has its own watch, so the Services could reach the controller first.
   await pollUntil("waiting for the controller to load the import", timeoutMs, async () =>
     /^troupe_retained_addresses 50$/m.test((await controller.debugGet("/metrics")) ?? ""),

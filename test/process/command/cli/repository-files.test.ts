@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs"
 import path from "node:path"
 import test from "ava"
-import { node, pool, service } from "../../../support/cli/small-cluster.ts"
+import { endpoints, machines, node, pool, resource, service } from "../../../support/cli/small-cluster.ts"
 import { temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
 import { troupe } from "../../../support/lab/support.ts"
 
@@ -16,10 +16,9 @@ function directoryWith(files: Readonly<Record<string, string>>): string {
 const poolYaml = (spec: string, metadata = "name: a") =>
   `apiVersion: metallb.io/v1beta1\nkind: IPAddressPool\nmetadata: {${metadata}}\nspec: {${spec}}\n`
 const check = (file: string) => troupe(["config", "check", "-f", file]).ended
-function plan(file: string, ...items: readonly object[]) {
-  const state = directoryWith({ "state.json": JSON.stringify({ apiVersion: "v1", kind: "List", items }) })
-  return troupe(["plan", "-f", file, "--state", state]).ended
-}
+const save = (items: readonly object[]) =>
+  directoryWith({ "list.json": JSON.stringify({ apiVersion: "v1", kind: "List", items }) })
+const plan = (file: string, ...items: readonly object[]) => troupe(["plan", "-f", file, "--state", save(items)]).ended
 
 test("the namespace comes from the files, unless the installation has another one", async (t) => {
   const files = directoryWith({ "pool.yaml": poolYaml("addresses: [192.0.2.8/30]", "name: a, namespace: networking") })
@@ -70,4 +69,36 @@ test("kustomize patches are not taken for whole objects", async (t) => {
   t.is(code, 0, out)
   t.is(out.match(/This is a kustomize patch/g)?.length, 2)
   t.like(await check(`${files}/manual.yaml`), { code: 0 })
+})
+
+const lan = pool("lan", ["10.0.0.0/24"])
+const web = (spec = {}) => service("web", { ip: "10.0.0.1", pool: "lan", spec })
+const cluster = [...machines, lan, resource("L2Advertisement", "all"), web(), endpoints("web", "n1")]
+
+test("--prune deletes what the files of several folders lack, and a note names the option", async (t) => {
+  const run = (folders: readonly object[], ...flags: string[]) => {
+    const files = folders.flatMap((object) => ["-f", save([object])])
+    return troupe(["plan", "--exit-code", "--state", save(cluster), ...files, ...flags]).ended
+  }
+  const [pruned, kept, whole] = await Promise.all([
+    run([lan], "--prune"),
+    run([lan]),
+    run([lan, resource("L2Advertisement", "all")]),
+  ])
+  t.deepEqual([pruned.code, kept.code, whole.code], [2, 0, 0])
+  t.regex(pruned.out, /^- L2Advertisement metallb-system\/all$/m)
+  t.regex(kept.out, /^note: .*--prune$/m)
+  t.notRegex(pruned.out + whole.out, /--prune/)
+})
+
+test("plan fits 80 columns in a pipe, and says what it has checked", async (t) => {
+  const requesting = (name: string) =>
+    service(name, { annotations: { "metallb.io/address-pool": "unknown".repeat(8) } })
+  const files = [pool("fixed", ["10.0.0.0/25"]), pool("lan", ["10.0.0.128/25"]), requesting("shop"), service("new")]
+  const { out } = await plan(save(files), ...cluster)
+  t.regex(out, /These objects are invalid[^]*election order[^]*^note: /m)
+  t.notRegex(out, /^.{81}|score|digest/m)
+
+  const port = await plan(save([web({ ports: [{ port: 81 }] })]), ...cluster)
+  t.regex(port.out, /^~ Service default\/web\n\nno address or announcement changes \(1 Service checked\)$/m)
 })

@@ -69,7 +69,10 @@ test("a new advertisement predicts the leader that the speakers elect", (t) => {
   t.deepEqual(found.addresses.before, found.addresses.after)
   t.like(found.announcements.layer2, { after: leader("10.0.0.1") })
   t.false("before" in found.announcements.layer2)
-  t.regex(found.announcements.layer2.reasons.join("\n"), /candidates for 10\.0\.0\.1 in election order/)
+  t.regex(
+    found.announcements.layer2.reasons.join("\n"),
+    /candidates for 10\.0\.0\.1 in election order: n\d, n\d, n\d$/m,
+  )
 })
 
 test("a pool that shrinks moves the address, and with it the leader", (t) => {

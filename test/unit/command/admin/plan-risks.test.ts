@@ -117,7 +117,7 @@ test("an unchanged manifest with an empty key is valid, because kubectl has drop
   t.like(plan([layer2({})], [layer2({ interfaces: null })]), { valid: true, objects: [{ change: "none" }] })
 })
 
-test("Helm may drop a field of an object that it took over from kubectl, but not if kubectl wrote last", (t) => {
+test("Helm may drop a field of an object that it took over from kubectl, whichever wrote last", (t) => {
   const selecting = { namespaceSelectors: [{ matchLabels: { team: "shop" } }] }
   const shop = { apiVersion: "v1", kind: "Namespace", metadata: { name: "shop", labels: { team: "shop" } } }
   const wanted = pool("lan", ["10.0.0.0/24"], { serviceAllocation: selecting })
@@ -133,8 +133,8 @@ test("Helm may drop a field of an object that it took over from kubectl, but not
     }
     return planChanges(set(...cluster, shop, stored), [manifest(wanted)], options).services
   }
-  t.regex(planAfter("2026-03-01T00:00:00Z")[0]?.risks?.join() ?? "", /depends on whether/)
-  t.deepEqual(planAfter("2026-01-01T00:00:00Z"), [])
+  for (const helmTime of ["2026-01-01T00:00:00Z", "2026-03-01T00:00:00Z"])
+    t.regex(planAfter(helmTime)[0]?.risks?.join() ?? "", /depends on whether/)
 })
 
 const [fixed, smaller] = [pool("fixed", ["10.0.0.0/25"]), pool("lan", ["10.0.0.128/25"])]
@@ -146,6 +146,36 @@ test("the webhook refuses a pool that overlaps until a later manifest, and the p
   t.regex(planned.notes.join(), /order: IPAddressPool metallb-system\/lan, then IPAddressPool metallb-system\/fixed\./)
   t.true(plan([], [smaller, fixed]).valid)
   t.deepEqual(plan([], [fixed]).notes, [], "no order helps")
+})
+
+test("a Service is at risk if it loses its address between two manifests", (t) => {
+  const pinned = (spec: JsonObject) => service("web", { ip: "10.0.0.1", pool: "lan", spec })
+  const requesting = pinned({ loadBalancerIP: "10.0.0.1" })
+  const lost = ["one manifest takes 10.0.0.1 away, and the Service gets it back only if a later one is admitted"]
+  t.deepEqual(risks([requesting], [smaller, fixed]), lost, "it waits")
+  t.deepEqual(risks([], [smaller, requesting, fixed]), lost, "it has another address meanwhile")
+  t.deepEqual(risks([requesting], [smaller, lan]), lost, "the files have the pool twice")
+
+  const others = [pool("lan", ["10.0.0.0/25"]), pool("upper", ["10.0.0.128/25"])]
+  t.deepEqual(risks([requesting], others), [], "only unused addresses are split off")
+})
+
+test("one note names the kinds that are not judged, and their objects are not called new", (t) => {
+  const object = (apiVersion: string, kind: string, name = "web") => ({ apiVersion, kind, metadata: { name } })
+  const unread = [
+    object("apps/v1", "Deployment"),
+    object("apps/v1", "Deployment", "second"),
+    object("helm.toolkit.fluxcd.io/v2", "HelmRelease"),
+    object("longhorn.io/v1beta2", "Node", "n1"),
+    { ...secret("x", { sops: {} }), metadata: { name: "md5", namespace: "shop" } },
+  ]
+  for (const present of [[], unread.slice(0, 1)]) {
+    const { objects, notes } = plan(present, [...unread, lan], true)
+    t.deepEqual(objects, [{ object: "IPAddressPool metallb-system/lan", change: "none" }])
+    t.deepEqual(notes, ["this plan does not judge these kinds: Deployment, HelmRelease, Node, Secret"])
+  }
+  t.deepEqual(plan([], [secret("new")]).objects, [], "the Secrets are unknown")
+  t.like(plan([], [secret("new")], true).objects, [{ change: "create" }])
 })
 
 test("the webhook judges the other kinds too, with the rules of the controller's backend, unless it is off", (t) => {
