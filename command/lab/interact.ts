@@ -5,6 +5,7 @@ import { type KeyboardShortcut, type LabScreenExtension, runTop } from "../ui/te
 import * as actions from "./actions.ts"
 import { moveWithConnections } from "./draining.ts"
 import type { TestLab } from "./lab.ts"
+import type { Host } from "./layout.ts"
 import { getDebugSocketPath } from "../admin/connect/local-labs.ts"
 import { buildService, systemNamespace } from "./objects.ts"
 import { type LabState, readLabState } from "./observe.ts"
@@ -30,7 +31,7 @@ export async function runInteractiveLab(
     const isUp = async () => stopped.aborted || (await readLabState(lab)).services.every(({ ok }) => ok)
     await pollUntil("waiting for the Services", 20_000, isUp, 200).catch(() => undefined)
     const options = { lab: lab.layout.name, troupeNamespace: systemNamespace }
-    const observeLab = async () => toScreenContent(lab, await readLabState(lab))
+    const observeLab = async () => toScreenContent(lab.layout.nodes, await readLabState(lab))
     await runTop(options, stopped, {
       observe: observeLab,
       keys: defineKeys(lab, []),
@@ -43,18 +44,19 @@ export async function runInteractiveLab(
 }
 
 /** Converts the lab client's HTTP results and the router's BGP routes to the form that the terminal UI shows. */
-function toScreenContent(lab: TestLab, { services, routes }: LabState) {
+export function toScreenContent(nodes: readonly Host[], { services, routes }: LabState) {
+  // The response ends with the address, which the row has already.
   const answers = services.flatMap(({ ip, answer = "no answer", ok }) =>
-    ip === undefined ? [] : [[ip, { text: answer, ok }] as const],
+    ip === undefined ? [] : [[ip, { text: answer.replace(` at ${ip}`, ""), ok }] as const],
   )
   const table = routes.map(
-    ({ prefix, nextHops }) => [prefix, nextHops.map((hop) => getNodeName(lab, hop)).join(", ")] as const,
+    ({ prefix, nextHops }) => [prefix, nextHops.map((hop) => getNodeName(nodes, hop)).join(", ")] as const,
   )
   return { client: new Map(answers), routes: table }
 }
 
-const getNodeName = (lab: TestLab, address: string): string =>
-  lab.layout.nodes.find((node) => node.address === address || node.address6 === address)?.name ?? address
+const getNodeName = (nodes: readonly Host[], address: string): string =>
+  nodes.find((node) => node.address === address || node.address6 === address)?.name ?? address
 
 /** Returns a line for each address and route that is new, changed or gone. Which backend answered is no change. */
 export function describeChanges(before: LabState, after: LabState): readonly string[] {
@@ -141,9 +143,10 @@ function defineKeys(lab: TestLab, added: string[]): Readonly<Record<string, Keyb
       async act() {
         const down = lab.layout.nodes.filter(({ name }) => !lab.processes.isRunning(name))
         for (const { name } of down) await actions.powerOn(lab, name)
-        return down.length > 0
-          ? `started the speaker on ${down.map(({ name }) => name).join(", ")}`
-          : "no speaker is down"
+        return describeRestart(
+          down.map(({ name }) => name),
+          lab.layout.nodes.length,
+        )
       },
     },
     a: {
@@ -177,6 +180,14 @@ function defineKeys(lab: TestLab, added: string[]): Readonly<Record<string, Keyb
       },
     },
   }
+}
+
+/** Says why nothing happens for a while. A node is held down only if another one has replaced it. */
+export function describeRestart(started: readonly string[], nodeCount: number): string {
+  if (started.length === 0) return "No node is down."
+  if (started.length === nodeCount) return "Started all nodes."
+  const subject = started.length === 1 ? started.join() : `${started.length} nodes`
+  return `Started ${subject}. Addresses return after a hold-down of 30 s or more.`
 }
 
 /** Calls `act` with the node that has the clients of Service web. */

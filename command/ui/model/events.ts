@@ -40,6 +40,8 @@ export function toTimelineEvents(entries: readonly SourcedHistoryEntry[]): reado
       "from" in entry && entry.from,
       "peer" in entry && entry.peer,
       "protocol" in entry && entry.protocol,
+      // Two nodes in one line would read like a split brain, although one announced after the other.
+      "protocol" in entry && entry.protocol === "layer2" && formatEntrySource(entry),
     ].join()
     const group = open.get(key)
     if (group !== undefined && entry.atMs - group[0].atMs <= groupWithinMs) group.push(entry)
