@@ -32,7 +32,7 @@ interface ServiceSide {
   readonly announcers: ServiceAnnouncers
 }
 
-/** Returns a function that lists, as sentences, why a Service may stop answering although its announcements stay. */
+/** Returns a function that lists, as sentences, why a Service may stop answering. */
 export function createRiskFinder(
   before: ClusterSide,
   after: ClusterSide,
@@ -49,7 +49,7 @@ export function createRiskFinder(
     if (old.announcers.layer2 !== undefined && next.announcers.layer2 !== undefined)
       risks.push(...compareLayer2(oldPool?.layer2 ?? [], newPool?.layer2 ?? []))
 
-    // The plan lists the routes that stop. Only those that stay can be at risk.
+    // The plan itself lists a node that stops sending to a peer, so only the pairs that stay can be at risk.
     const kept = new Set(next.announcers.bgp.flatMap(({ node, peers }) => peers.map((peer) => `${node} ${peer}`)))
     for (const { node, prefix, peers } of old.announcers.bgp)
       for (const name of peers.filter((peer) => kept.has(`${node} ${peer}`))) {
@@ -69,7 +69,7 @@ export function createRiskFinder(
   }
 }
 
-/** Returns the names of a Service's pools, and the L2Advertisements that select the Service. */
+/** Returns the L2Advertisements of a Service, and its pools' names. If it has one pool for each family, a comma joins them. */
 function findPool(service: ParsedService, { active: { clusterWide } }: ClusterSide) {
   const ips = service.ingress.flatMap(({ ip }) => parseIp(ip) ?? [])
   const pool = clusterWide && findServicePool(ips, clusterWide, service)
@@ -77,7 +77,7 @@ function findPool(service: ParsedService, { active: { clusterWide } }: ClusterSi
   return pool && { names: pool.name.split(","), layer2 }
 }
 
-/** Returns the risks of fewer interfaces and of another election policy. A standby counts too, because it fails when needed. */
+/** Returns the risks of fewer interfaces and of another election policy. It checks each node that may become the leader. */
 function compareLayer2(before: readonly L2Advertisement[], after: readonly L2Advertisement[]): readonly string[] {
   const listInterfaces = (advertisements: readonly L2Advertisement[], node: string): "all" | readonly string[] => {
     const lists = advertisements.filter(({ nodes }) => nodes.has(node)).map(({ interfaces }) => interfaces)
@@ -95,7 +95,7 @@ function compareLayer2(before: readonly L2Advertisement[], after: readonly L2Adv
   return [...risks, "the election policy changes, and only the speakers know which node then wins"]
 }
 
-/** Returns the attributes that a peer gets with a prefix. A last resort has none here, because the plan predicts that change. */
+/** Returns the attributes that a peer gets with a prefix. Undefined for a last resort, which the plan lists itself. */
 function mergeAttributes({ verdicts }: ServiceAnnouncers, node: string, prefix: string, peer: string) {
   const decision = verdicts.get(node)?.decision
   const bgp = decision?.kind === "considered" ? decision.bgp.decision : undefined
@@ -145,7 +145,7 @@ const bfdDefaults = {
 function groupSettings(peer: Peer, side: ClusterSide) {
   const { name, from, multihop, bfd, isPasswordUnread } = peer
   const { password, ...session } = peer.session
-  // Only the FRR backends read `myASN` beside `localASN`, and `disableMP`.
+  // `peer.session` lacks `myASN` and `disableMP`, which only the FRR backends may need.
   const { myASN, disableMP = false, passwordSecret } = findSpec(name, side) ?? {}
   const text = typeof password === "object" ? password.reveal() : password
   return {
@@ -155,7 +155,7 @@ function groupSettings(peer: Peer, side: ClusterSide) {
   }
 }
 
-/** Returns, by name, the risk of each AddressSource that is deleted or that asks the network differently. */
+/** Returns the risk of each AddressSource that is deleted or asks differently, by its name, which is also that of its pool. */
 function findSourceRisks(before: ClusterSide, after: ClusterSide): ReadonlyMap<string, string> {
   const risks = new Map<string, string>()
   for (const source of before.sources) {

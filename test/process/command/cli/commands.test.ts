@@ -142,7 +142,8 @@ test("a cluster gives the same results as files", async (t) => {
 
   const shrunk = yaml(pool("a", ["10.0.0.8/30"]))
   const plan = JSON.parse((await troupe(["plan", "-f", "-", ...at, "-o", "json"], shrunk)).out) as JsonObject
-  t.like(plan, { valid: true, unchanged: 0, notes: [] })
+  t.like(plan, { valid: true, unchanged: 0 })
+  t.deepEqual(plan["notes"], ["resources that the files lack stay. To plan their deletion, add --prune"])
   const [change] = plan["services"] as JsonObject[]
   t.like(change, { service: "default/web", addresses: { before: ["10.0.0.1"], after: ["10.0.0.8"] } })
 
