@@ -40,11 +40,10 @@ export function toTimelineEvents(entries: readonly SourcedHistoryEntry[]): reado
       "from" in entry && entry.from,
       "peer" in entry && entry.peer,
       "protocol" in entry && entry.protocol,
-      // Two nodes in one line would read like a split brain, although one announced after the other.
-      "protocol" in entry && entry.protocol === "layer2" && formatEntrySource(entry),
     ].join()
     const group = open.get(key)
-    if (group !== undefined && entry.atMs - group[0].atMs <= groupWithinMs) group.push(entry)
+    const isRecent = group !== undefined && entry.atMs - group[0].atMs <= groupWithinMs
+    if (isRecent && !group.some((other) => isRival(entry, other))) group.push(entry)
     else {
       const next: Group = [entry]
       groups.push(next)
@@ -53,6 +52,14 @@ export function toTimelineEvents(entries: readonly SourcedHistoryEntry[]): reado
   }
   return groups.map(toEvent).sort((a, b) => a.atMs - b.atMs)
 }
+
+/** Two nodes that announce one Service by layer 2 do so in turn. In one line, they would read like a split brain. */
+const isRival = (entry: SourcedHistoryEntry, other: SourcedHistoryEntry): boolean =>
+  "protocol" in entry &&
+  "protocol" in other &&
+  entry.protocol === "layer2" &&
+  entry.service === other.service &&
+  entry.by !== other.by
 
 function toEvent(group: Group): TimelineEvent {
   const [first] = group

@@ -170,14 +170,23 @@ test("a stand-in that wins the election is not said to announce, until it has ta
   t.regex(tell(stood, { ...common, type: "taken-over", from: "node-1" }, won), /node-2 announces/)
 })
 
-test("two nodes share a line for their BGP announcements, but not for layer 2", (t) => {
-  const tell = (protocol: "layer2" | "bgp", ...announcers: string[]) => {
-    const common = { atMs: 0, component: "speaker", type: "announcement-started", service: "default/web" } as const
-    return toTimelineEvents(announcers.map((by) => ({ ...common, by, protocol, ips: ["192.0.2.200"] })))
+test("two nodes share a line for their announcements, unless these are of one Service by layer 2", (t) => {
+  const tell = (protocol: "layer2" | "bgp", service: string) => {
+    const common = {
+      atMs: 0,
+      component: "speaker",
+      type: "announcement-started",
+      protocol,
+      ips: ["192.0.2.200"],
+    } as const
+    return toTimelineEvents([
+      { ...common, by: "node-2", service: "default/web" },
+      { ...common, by: "node-3", service },
+    ])
   }
-  t.like(tell("bgp", "node-2", "node-3"), [{ text: "node-2 and node-3 began to announce default/web by BGP" }])
-  t.is(tell("layer2", "node-2", "node-3").length, 2)
-  t.is(tell("layer2", "node-2", "node-2").length, 1)
+  t.like(tell("bgp", "default/web"), [{ text: "node-2 and node-3 began to announce default/web by BGP" }])
+  t.is(tell("layer2", "default/dns").length, 1)
+  t.is(tell("layer2", "default/web").length, 2)
 })
 
 test("a Service is announced while a speaker says that it stands in", (t) => {
