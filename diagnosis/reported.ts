@@ -1,4 +1,5 @@
 import type { DiagnosisCause, DiagnosisFinding } from "./diagnosis.ts"
+import { suggestDrain } from "./drain-advice.ts"
 import { selectPathFindings } from "./findings.ts"
 import type { HealthFinding } from "./health-finding.ts"
 import type { DiagnosisInput } from "./input.ts"
@@ -93,7 +94,7 @@ export function preferReported(
         evidence: [message],
         report,
         candidates: [],
-        fix,
+        fix: kind === "node-down" ? [...suggestDrain(input, node), ...fix] : fix,
         commands: [],
       }
     }

@@ -1,6 +1,7 @@
 import { shell } from "../../common/plain-text.ts"
 import { icmpReasons } from "../../protocols/tcp/answer.ts"
 import type { CauseExplanation, DiagnosisFinding, ServiceCheck, CheckSubject } from "../diagnosis.ts"
+import { suggestDrain } from "../drain-advice.ts"
 import type { ClientTarget, DiagnosisInput } from "../input.ts"
 import type { PortProbeResult, ServicePort } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
@@ -292,11 +293,8 @@ function explainNotReady(input: DiagnosisInput, path: Path): CauseExplanation | 
     certainty: "probable",
     reason: `${path.name} is NotReady${notReady === "" ? "" : ` (${notReady})`}`,
     fix: [
+      ...suggestDrain(input, path.name),
       { text: "Find out why the node is not Ready", run: shell`kubectl describe node ${path.name}` },
-      {
-        text: "A drain can move its addresses meanwhile. To see where to",
-        run: shell`troupe drain ${path.name} --status`,
-      },
     ],
   }
 }

@@ -1,6 +1,7 @@
 // Follows the advice that needs kubelets or kube-proxy, as it is printed. Arguments select checks by name.
 import assert from "node:assert/strict"
 import fs from "node:fs"
+import { waitForArpReply } from "../../../command/lab/actions.ts"
 import { pollUntil } from "../../../command/lab/wait.ts"
 import { release } from "../../../common/release.ts"
 import { buildLayerTar } from "../../../deploy/image/layer.ts"
@@ -73,6 +74,45 @@ async function checkMaintenance({ follow, type, checkOthers }: Reader): Promise<
   await follow("guides/dead-nodes.md", /^troupe drain node-2/)
   await follow("guides/drain.md", /node-2/, checkOthers)
   assert.equal(await type("kubectl get node node-2 -o 'jsonpath={.spec.taints}'"), "")
+}
+
+/** As when k3s stops: the node's kubelet and kube-proxy end, and its containers go on running. */
+async function checkStoppedKubelet({ cluster, type, succeeds, checkOthers }: Reader): Promise<void> {
+  const { client, nodes } = cluster.layout
+  const { ipv4 } = await addClusterService(cluster, "solo", undefined, { selector: { app: "solo" } })
+  const waitFor = (what: string, script: string) =>
+    pollUntil(`waiting for ${what}`, 90_000, () => succeeds(client, script), 500)
+  await cluster.apply([buildDemoDeployment(1, { name: "solo" })])
+  await waitFor("the Service", `curl -f -m 3 ${ipv4}`)
+
+  const leader = await waitForArpReply(cluster, ipv4)
+  const other = nodes.find(({ name }) => name !== leader)?.name
+  const replacePod = async () => {
+    await type(`kubectl patch deployment solo -p '{"spec": {"template": {"spec": {"nodeName": "${other}"}}}}'`)
+    await type("kubectl rollout restart deployment solo && kubectl rollout status deployment solo")
+    // Without its kubelet, an old Pod on the leader would never end, and go on answering.
+    const countPods = async () =>
+      (await cluster.kubectl(["get", "pods", "-l", "app=solo", "-o", "name"])).match(/solo/g)?.length
+    await pollUntil("waiting for the old Pods to end", 60_000, async () => (await countPods()) === 1, 500)
+  }
+  await replacePod()
+  await cluster.inNode(leader, "pkill", ["-KILL", "-x", "kubelet|kube-proxy"])
+  await type(`kubectl wait node ${leader} --for=condition=Ready=Unknown --timeout=120s`)
+  await replacePod()
+  await waitFor("the outage", `! curl -f -m 3 ${ipv4}`)
+
+  const commands = findChanging(await type("troupe diagnose solo || true"))
+  assert.deepEqual(commands, [`troupe drain ${leader} --force`])
+  for (const command of commands) await type(command)
+  await waitFor("the Service to return", `curl -f -m 3 ${ipv4}`)
+  await checkOthers()
+
+  await cluster.powerOff(leader)
+  await cluster.powerOn(leader)
+  await type(`kubectl wait node ${leader} --for=condition=Ready --timeout=120s`)
+  await waitForSpeakers(cluster)
+  await type(`troupe undrain ${leader} && kubectl delete service,deployment solo`)
+  await checkOthers()
 }
 
 async function checkUpgrades({ cluster, follow, type, succeeds, checkOthers }: Reader): Promise<void> {
@@ -148,6 +188,7 @@ const checks = [
   checkMaintenance,
   checkUpgrades,
   checkKeyRotation,
+  checkStoppedKubelet,
   checkReinstall,
 ]
 const selected = process.argv.slice(2)

@@ -1071,6 +1071,21 @@ test("a port that fails on a NotReady node is put down to the node's condition",
   })
 })
 
+test("a drain is advised for a NotReady node only if it announces the Service, and a Ready node can take over", (t) => {
+  const listDrains = (down: readonly string[], network: NetworkEvidence) => {
+    const objects = down.reduce((all: readonly JsonObject[], node) => withReady(all, node, "Kubelet stopped"), layer2)
+    const { cause, fix } = verdictOf(objects, network)
+    t.is(cause, "node-not-ready")
+    return fix?.flatMap(({ run }) => (run?.startsWith("troupe drain") ? run : []))
+  }
+  const silentOn = (down: string) => segment({ pods: nodes.map((node) => (node === down ? silent : accepted)) })
+  for (const network of [segment({ ingress: silent }), silentOn(leader)]) {
+    t.deepEqual(listDrains([leader], network), [`troupe drain ${leader} --force`])
+    t.deepEqual(listDrains(nodes, network), [])
+  }
+  t.deepEqual(listDrains([one], silentOn(one)), [])
+})
+
 test("a last-resort node is named, and is not probed as a next hop while the router has others", (t) => {
   const input = knownOf(withReady(routed, "n2", "node is shutting down"))
   t.deepEqual(planProbes(input).announcers, ["n1", "n3"])
