@@ -215,10 +215,14 @@ export function applyProbeResults(
   const silentSinceMs = new Map(silent.map((node) => [node, previous.silentSinceMs.get(node) ?? requestedAtMs]))
   // The silence is proven up to the round's last probe.
   const limitMs = requestedAtMs + probeRetryMs - previous.detectionMs
+  // A stalled node that does not answer may be cut off. Without it, a report could make a partition look like one dead node.
+  const isConclusive = nodes.every((node) => answered.has(node) || !stalled.has(node))
   const silentForMs = new Map(
     [...silentSinceMs].flatMap(([node, sinceMs]) =>
       // A node that answers heartbeats is alive, even if a firewall has closed its gossip port.
-      sinceMs <= limitMs && !previous.responsive.has(node) ? [[node, nowMs - sinceMs - previous.detectionMs]] : [],
+      isConclusive && sinceMs <= limitMs && !previous.responsive.has(node)
+        ? [[node, nowMs - sinceMs - previous.detectionMs]]
+        : [],
     ),
   )
 

@@ -99,6 +99,15 @@ test("a node keeps its clients while only its speaker hangs", (t) => {
   t.deepEqual(watch.run(10_000).reports, [])
 })
 
+test("a silent node is not reported while a hanging one is silent too, because both may be cut off", (t) => {
+  const watch = start()
+  watch.stalled.add("b")
+  watch.down.add("b").add("c")
+  t.deepEqual(watch.run(10_000).reports, [])
+  watch.down.delete("b")
+  t.deepEqual(watch.run(3_000).silent, ["c"], "the kernel of the hanging node answers")
+})
+
 test("a node keeps its clients while it answers heartbeats", (t) => {
   const watch = start()
   watch.hearHeartbeats(["b"])
