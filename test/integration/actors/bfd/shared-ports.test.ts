@@ -119,7 +119,8 @@ for (const first of ["bfdd", "the speaker"])
 live("a taken port names the remedy, which works at once and ends only when the other bfdd has gone", async (t) => {
   const net = await createNetwork("toggle", false)
   await net.frr("client", configure(toHost(address)))
-  const bfdd = await net.frr("host", [])
+  // The bfdd of FRR 10.7 leaves the ports free while it has no peer.
+  const bfdd = await net.frr("host", configure(toClient(others[0])))
   startSessions(net, [direct], { echoMode: true })
   const { diagnostic } = await net.reached(direct, ({ portTaken }) => portTaken === true)
   t.regex(diagnostic, /port 3784.* frr-k8s .* ConfigMap troupe-share-bfd-ports/)
