@@ -30,6 +30,8 @@ export async function readManifestSources(paths: readonly string[], isRecursive:
 export interface LoadedManifests extends ClassifiedManifests {
   /** The files of a directory that are no manifests, such as Helm values. A file that is named itself is never skipped. */
   readonly skipped: readonly string[]
+  /** The outermost folder whose kustomization is among the files, if there is one. */
+  readonly kustomizeRoot: string | undefined
 }
 
 /** Returns the sentence about the skipped files, if there are any. */
@@ -57,12 +59,17 @@ export async function loadManifests(paths: readonly string[], isRecursive: boole
     false,
   )
   const classified = classifyManifests(parseManifests(sources), parseManifests(nearby).manifests)
-  return { ...classified, skipped: skipped.map(({ name }) => name) }
+  const [kustomizeRoot] = sources
+    .flatMap(({ name }) => (isKustomizationFile(name) ? path.dirname(name) : []))
+    .sort((a, b) => path.resolve(a).length - path.resolve(b).length)
+  return { ...classified, skipped: skipped.map(({ name }) => name), kustomizeRoot }
 }
+
+const isKustomizationFile = (name: string): boolean => /^kustomization\.ya?ml$/.test(path.basename(name))
 
 /** Goes by the text, so that a manifest with a syntax error, a missing field or a template expression still counts. */
 function isManifest({ name, text }: ManifestSource): boolean {
-  if (/^kustomization\.ya?ml$/.test(path.basename(name))) return true
+  if (isKustomizationFile(name)) return true
   if (path.basename(name) === "Chart.yaml") return false
   if (/^(?:apiVersion|kind|spec):|metallb\.io\/v1/m.test(text)) return true
   // Under another key, an object is one of Helm's values.

@@ -1,6 +1,7 @@
 import type { ValidationError } from "../../../config/validation-error.ts"
 import type { BgpMode } from "../../../config/modes.ts"
 import type { ConfigResources, ParsedResource } from "../../../config/objects.ts"
+import { parsePools } from "../../../config/pools.ts"
 import { findAdmissionErrors, prepareReview } from "../../../kubernetes/webhooks/review.ts"
 import { webhookRules } from "../../../kubernetes/webhooks/rules.ts"
 import type { JsonObject } from "../../../common/json.ts"
@@ -30,5 +31,15 @@ export function predictDenial(
     const all: readonly Pick<ParsedResource, "name" | "violations">[] = configuration[name]
     return [name, all.filter(({ violations }) => violations === undefined)]
   })
-  return findAdmissionErrors(Object.fromEntries(lists) as Partial<ConfigResources>, namespace, mode)
+  const resources = Object.fromEntries(lists) as Partial<ConfigResources>
+  const errors = findAdmissionErrors(resources, namespace, mode)
+  if (kind !== "IPAddressPool" || !errors.some(({ other }) => other === id.name)) return errors
+
+  // Of two pools that overlap, the later one gets the error. The webhook sorts by name, so read the refused pool last instead.
+  const { others = [], own = [] } = Object.groupBy(resources.pools ?? [], ({ name }) =>
+    name === id.name ? "own" : "others",
+  )
+  const reordered: ValidationError[] = []
+  parsePools([...others, ...own], [], reordered)
+  return reordered
 }

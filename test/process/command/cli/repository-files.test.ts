@@ -1,4 +1,4 @@
-import { writeFileSync } from "node:fs"
+import { mkdirSync, writeFileSync } from "node:fs"
 import path from "node:path"
 import test from "ava"
 import { endpoints, machines, node, pool, resource, service } from "../../../support/cli/small-cluster.ts"
@@ -9,7 +9,10 @@ import { troupe } from "../../../support/lab/support.ts"
 
 function directoryWith(files: Readonly<Record<string, string>>): string {
   const directory = temporaryDirectory()
-  for (const [name, text] of Object.entries(files)) writeFileSync(path.join(directory, name), text)
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(path.join(directory, path.dirname(name)), { recursive: true })
+    writeFileSync(path.join(directory, name), text)
+  }
   return directory
 }
 
@@ -87,8 +90,36 @@ test("--prune deletes what the files of several folders lack, and a note names t
   ])
   t.deepEqual([pruned.code, kept.code, whole.code], [2, 0, 0])
   t.regex(pruned.out, /^- L2Advertisement metallb-system\/all$/m)
+  t.regex(pruned.out, /^1 Service would change or be at risk, 0 other Services unchanged$/m)
   t.regex(kept.out, /^note: .*--prune$/m)
   t.notRegex(pruned.out + whole.out, /--prune/)
+})
+
+const kustomization = (fields: string) =>
+  `apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\n${fields}\n`
+
+test("--prune refuses a kustomization, and prints the pipe for the outermost one", async (t) => {
+  const files = directoryWith({
+    "my config/kustomization.yml": kustomization("resources: [base]"),
+    "my config/base/kustomization.yaml": kustomization("resources: []"),
+    "my config/base/pool.yaml": JSON.stringify(lan),
+  })
+  const run = (...flags: string[]) => troupe(["plan", "--exit-code", "-R", "-f", files, ...flags]).ended
+  const [pruned, kept] = await Promise.all([run("--prune", "--context", "edge"), run("--state", save(cluster))])
+  t.deepEqual([pruned.code, kept.code], [1, 0])
+  t.is(
+    /^.*kubectl.*$/m.exec(pruned.out)?.[0],
+    `  kubectl kustomize '${files}/my config' | troupe plan --prune -f - --exit-code --context edge`,
+  )
+})
+
+test("--prune prints the pipe also for a kustomization that has patches, no header or no other file", async (t) => {
+  for (const text of [kustomization("patches: [{patch: '[]'}]"), "resources: [../base]\n", ""]) {
+    const files = directoryWith({ "kustomization.yaml": text })
+    const { code, out } = await troupe(["plan", "--prune", "-f", `${files}/kustomization.yaml`]).ended
+    t.is(code, 1)
+    t.true(out.includes(`kubectl kustomize ${files} | troupe plan --prune -f -\n`), out)
+  }
 })
 
 test("plan fits 80 columns in a pipe, and says what it has checked", async (t) => {

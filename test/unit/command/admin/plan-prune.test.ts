@@ -57,6 +57,33 @@ test("a manifest keeps its resource if it is refused, or if it names no namespac
   t.deepEqual(listDeleted([lan], [{ ...lan, metadata: { name: "lan" } }]), [])
 })
 
+test("after a refusal nothing is pruned, and one note says what Flux and Argo CD do", (t) => {
+  const renamed = pool("home", ["10.0.0.0/24"])
+  for (const refused of [renamed, pool("home", ["nonsense"]), resource("IPAddressPool", "home", { addresses: 7 })]) {
+    const planned = plan([lan, all], [refused, all])
+    t.like(planned, { valid: false, unchanged: 1 })
+    t.deepEqual(listDeleted([lan, all], [refused, all]), [])
+    t.is(planned.notes.length, 1)
+    t.regex(planned.notes.join(), /Flux stops.*PruneLast.*Argo CD first deletes IPAddressPool metallb-system\/lan$/)
+  }
+  t.deepEqual(plan([lan, all], [lan, renamed, all]).notes, [], "the files lack nothing")
+  t.deepEqual(plan([lan, all], [renamed, all], false).notes, [])
+})
+
+test("an overlap is blamed on the refused pool, however the names sort", (t) => {
+  const wan = pool("wan", ["10.0.1.0/24"])
+  for (const name of ["home", "merged", "zone"])
+    for (const prune of [true, false]) {
+      const { errors } = plan([lan, wan], [pool(name, ["10.0.0.0/25", "10.0.1.0/25"])], prune)
+      const expected = ["lan", "wan"].map((other, i) => ({
+        object: `IPAddressPool metallb-system/${name}`,
+        field: "addresses",
+        text: `CIDR "10.0.${i}.0/25" in pool "${name}" overlaps with already defined CIDR "10.0.${i}.0/24" of IPAddressPool metallb-system/${other}`,
+      }))
+      t.deepEqual(errors, expected)
+    }
+})
+
 test("a pruned BFDProfile that a BGPPeer needs makes the plan invalid", (t) => {
   const files = [lan, peer("tor", { bfdProfile: "fast" })]
   t.false(plan([...files, resource("BFDProfile", "fast")], files).valid)
