@@ -4,16 +4,21 @@ import type { DiagnosisInput } from "./input.ts"
 import { listCandidates } from "./steps/unannounced/reasons.ts"
 
 /**
- * Advises a drain of a NotReady node that still announces the Service, if a Ready node can take over. Nobody can ask a speaker
- * whose kubelet has stopped, so the drain needs `--force`. MetalLB's speakers ignore drains.
+ * Advises a drain of a node that still announces the Service although it is NotReady or its kube-proxy is down, if a node
+ * without these faults can take over. MetalLB's speakers ignore drains.
  */
-export function suggestDrain({ announced, nodes, metallb }: DiagnosisInput, node: string): readonly Advice[] {
+export function suggestDrain({ announced, nodes, findings, metallb }: DiagnosisInput, node: string): readonly Advice[] {
   const routed = announced.bgp.map((route) => route.node)
   const standbys = announced.layer2?.node === node ? listCandidates(announced.verdicts.get(node)) : []
   const successors = [...standbys, ...(routed.includes(node) ? routed : [])]
-  const hasSuccessor = successors.some((other) => other !== node && nodes.get(other)?.notReady === undefined)
+  const isReady = (name: string) => nodes.get(name)?.notReady === undefined
+  const withoutProxy = findings.find(({ kind }) => kind === "kube-proxy-down")?.nodes ?? []
+  const hasSuccessor = successors.some((other) => other !== node && isReady(other) && !withoutProxy.includes(other))
   if (!hasSuccessor || metallb?.speakers.has(node)) return []
 
+  if (isReady(node))
+    return [{ text: "Drain the node until its kube-proxy works again", run: shell`troupe drain ${node}` }]
+  // Nobody can ask a speaker whose kubelet has stopped, so the drain needs `--force`.
   const text = "Drain the node until it is Ready again. An address that no other node can announce becomes unreachable"
   return [{ text, run: shell`troupe drain ${node} --force` }]
 }

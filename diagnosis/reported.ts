@@ -94,7 +94,7 @@ export function preferReported(
         evidence: [message],
         report,
         candidates: [],
-        fix: kind === "node-down" ? [...suggestDrain(input, node), ...fix] : fix,
+        fix: kind === "node-down" || kind === "kube-proxy-down" ? [...suggestDrain(input, node), ...fix] : fix,
         commands: [],
       }
     }

@@ -71,6 +71,7 @@ export function toIdleFault(service: ServiceKey): ServiceFault {
   const reason = "not announced, because there are no endpoints"
   const fix = [
     { text: "Unless the workload is scaled to zero on purpose, check that spec.selector matches running Pods" },
+    { text: "If the Service has no selector, check the program that should write its EndpointSlices" },
   ]
   return { kind: "service-idle", result: "warning", service, line: `${service}: ${reason}`, reason, fix }
 }

@@ -77,7 +77,27 @@ async function checkMaintenance({ follow, type, checkOthers }: Reader): Promise<
 }
 
 /** As when k3s stops: the node's kubelet and kube-proxy end, and its containers go on running. */
-async function checkStoppedKubelet({ cluster, type, succeeds, checkOthers }: Reader): Promise<void> {
+const checkStoppedKubelet = (reader: Reader) =>
+  checkDrainAdvice(reader, async (node) => {
+    await reader.cluster.inNode(node, "pkill", ["-KILL", "-x", "kubelet|kube-proxy"])
+    await reader.type(`kubectl wait node ${node} --for=condition=Ready=Unknown --timeout=120s`)
+    return `troupe drain ${node} --force`
+  })
+
+/** Only kube-proxy ends, so the node stays Ready. */
+const checkStoppedProxy = (reader: Reader) =>
+  checkDrainAdvice(reader, async (node) => {
+    await reader.cluster.inNode(node, "pkill", ["-KILL", "-x", "kube-proxy"])
+    const isReported = async () => (await reader.type("troupe status || true")).includes(`${node}: kube-proxy`)
+    await pollUntil("waiting for the speaker to miss kube-proxy", 120_000, isReported, 10_000)
+    return `troupe drain ${node}`
+  })
+
+/** Replaces a Service's Pod while its leader's rules are stale. `breakNode` returns the command that `diagnose` must advise. */
+async function checkDrainAdvice(
+  { cluster, type, succeeds, checkOthers }: Reader,
+  breakNode: (node: string) => Promise<string>,
+): Promise<void> {
   const { client, nodes } = cluster.layout
   const { ipv4 } = await addClusterService(cluster, "solo", undefined, { selector: { app: "solo" } })
   const waitFor = (what: string, script: string) =>
@@ -96,13 +116,12 @@ async function checkStoppedKubelet({ cluster, type, succeeds, checkOthers }: Rea
     await pollUntil("waiting for the old Pods to end", 60_000, async () => (await countPods()) === 1, 500)
   }
   await replacePod()
-  await cluster.inNode(leader, "pkill", ["-KILL", "-x", "kubelet|kube-proxy"])
-  await type(`kubectl wait node ${leader} --for=condition=Ready=Unknown --timeout=120s`)
+  const advice = await breakNode(leader)
   await replacePod()
   await waitFor("the outage", `! curl -f -m 3 ${ipv4}`)
 
   const commands = findChanging(await type("troupe diagnose solo || true"))
-  assert.deepEqual(commands, [`troupe drain ${leader} --force`])
+  assert.deepEqual(commands, [advice])
   for (const command of commands) await type(command)
   await waitFor("the Service to return", `curl -f -m 3 ${ipv4}`)
   await checkOthers()
@@ -188,6 +207,7 @@ const checks = [
   checkMaintenance,
   checkUpgrades,
   checkKeyRotation,
+  checkStoppedProxy,
   checkStoppedKubelet,
   checkReinstall,
 ]

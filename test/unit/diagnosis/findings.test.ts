@@ -267,6 +267,11 @@ test("a workload that is scaled to zero is a warning, Pods that are not ready ar
   ])
 })
 
+test("the warning about a Service without endpoints also has advice for one without a selector", (t) => {
+  const { findings } = assess([...healthy, endpoints("web")])
+  t.regex(findings[0]?.fix?.at(-1)?.text ?? "", /no selector.*EndpointSlices/)
+})
+
 test("the page gives the same warning for more idle Services than it can diagnose", (t) => {
   const many = Array.from({ length: 100 }, (_, i) => [
     node(`more-${i}`),

@@ -1086,6 +1086,18 @@ test("a drain is advised for a NotReady node only if it announces the Service, a
   t.deepEqual(listDrains([one], silentOn(one)), [])
 })
 
+test("a drain is advised for a leader whose kube-proxy is down, if a node with a working one can take over", (t) => {
+  const listDrains = (down: readonly string[]) => {
+    const findings = [{ kind: "kube-proxy-down", result: "warning", nodes: down, message: "reported" }] as const
+    const { cause, fix } = diagnose({ ...knownOf(layer2), network: segment({ ingress: silent }), findings })
+    t.is(cause, "kube-proxy-down")
+    return fix.flatMap(({ run }) => (run?.startsWith("troupe drain") ? run : []))
+  }
+  t.deepEqual(listDrains([leader]), [`troupe drain ${leader}`])
+  t.deepEqual(listDrains([one, leader]), [`troupe drain ${leader}`])
+  t.deepEqual(listDrains(nodes), [])
+})
+
 test("a last-resort node is named, and is not probed as a next hop while the router has others", (t) => {
   const input = knownOf(withReady(routed, "n2", "node is shutting down"))
   t.deepEqual(planProbes(input).announcers, ["n1", "n3"])

@@ -537,6 +537,14 @@ test("an annotation cannot add lines to the output", (t) => {
   }
 })
 
+test("the fix for a Service without endpoints names its selector, or else the writer of its EndpointSlices", (t) => {
+  const getFix = (spec: JsonObject) =>
+    verdictOf([...machines, segment, layer2, service("web", { ip: "192.0.2.200", spec })]).fix
+  t.like(getFix({ selector: { app: "web" } }), [{ run: "kubectl -n default get pods -l app=web" }])
+  t.like(getFix({}), [{ run: "kubectl -n default get endpointslices -l kubernetes.io/service-name=web" }])
+  t.regex(getFix({})[0]?.text ?? "", /^Check the program that should write the Service's EndpointSlices/)
+})
+
 test("a cause that breaks many Services is reported once", (t) => {
   const found = verdictOf([...machines, segment, pods, web])
   const many = Array.from({ length: 40 }, (_, i) => ({ ...found, service: `a/s${i}` }))
