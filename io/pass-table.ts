@@ -1,3 +1,5 @@
+// Writes and reads, over netlink, the nftables table with which a node passes packets of connections that it does not know to
+// other nodes. `common/pass-table.ts` explains that table and its terms, and `io/pass-rules.ts` has its rules.
 import { randomBytes } from "node:crypto"
 import { setOrDelete } from "../common/collections.ts"
 import {
@@ -94,7 +96,16 @@ export function createPassTableApi(
   }
 }
 
-/** Attribute 1 of each message is the table's name. */
+/**
+ * Encodes a message about the table. Attribute 1 is always the table's name. The other numbers depend on the message:
+ * - A chain (NFTA_CHAIN_*): 3 is its name, 7 its type, and 4 its hook. There, 1 is the hook's number (0: prerouting), and 2 the priority.
+ * - A rule (NFTA_RULE_*): 2 is its chain, and 4 its expressions.
+ * - A counter (NFTA_OBJ_*): 2 is its name, 3 the type of object, and 4 its data, in which 2 is the number of packets.
+ * - A set (NFTA_SET_*): 2 is its name, and 10 its number in the transaction. `defineSets` has the others.
+ * - Elements (NFTA_SET_ELEM_LIST_*): 2 is their set, and 3 their list. Without a list, a deletion empties the set.
+ * - One element of that list (NFTA_SET_ELEM_*): 1 is its key, 2 its value in a map, and 5 the milliseconds until it expires.
+ *   A key or a value has its bytes in a further attribute 1, as in `{ 1: { 1: key } }`.
+ */
 const encode = ({ name, family }: TableId, type: number, attributes: Attributes = {}, flags = 0) =>
   encodeNetfilterMessage(type, addressFamily[family], { 1: name, ...attributes }, flags)
 

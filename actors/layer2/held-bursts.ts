@@ -1,4 +1,6 @@
-// An interface that comes up leaves the clients on the card with the gossip address, because only that card is known to work.
+// A "burst" is the series of gratuitous ARP or NDP packets that draws the clients of an address to an interface (`bursts.ts`).
+// An interface that comes up, such as Wi-Fi beside a cable, "holds" its burst back, because the burst would take the clients
+// from the card with the gossip address, which is known to work, to a card that may be slower or may not forward at all.
 import type { NetworkInterface } from "../../common/host-network.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
