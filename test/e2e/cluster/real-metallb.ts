@@ -54,13 +54,22 @@ const upgrade = (...args: string[]) => helm("upgrade", `${project}/deploy/chart`
 const waitForRollouts = () => kubectl("rollout", "status", "daemonsets,deployments")
 const listFrrPods = () => kubectl("get", "pods", "--selector=app=frr-k8s", "--output=name")
 const listSpeakerPods = async () => (await kubectl("get", "pods", "--output=name")).match(/.*speaker.*/g)?.join()
-const waitForWebhook = () =>
-  pollUntil(
-    "waiting for the webhook",
-    90_000,
-    () => succeeds(kubectl("label", "bgppeers", "--all", "--overwrite", `at=${Date.now()}`)),
-    1_000,
-  )
+
+const labelPeers = () => kubectl("label", "bgppeers", "--all", "--overwrite", `at=${Date.now()}`)
+
+/** Repeats a write until it is admitted. A timeout names the last refusal, which need not come from the webhook. */
+async function waitForWebhook(write: () => Promise<unknown> = labelPeers, everyMs = 1_000): Promise<void> {
+  let refusal = ""
+  const keepRefusal = (error: Error) => {
+    refusal = error.message
+    throw error
+  }
+  try {
+    await pollUntil("waiting for the webhook", 90_000, () => succeeds(write().catch(keepRefusal)), everyMs)
+  } catch (error) {
+    throw new Error(`No write was admitted. The last refusal: ${refusal}`, { cause: error })
+  }
+}
 
 const waitForRoutes = (ip: string, count = 2) =>
   pollUntil(
@@ -141,8 +150,7 @@ async function configure(): Promise<void> {
   await kubectl("rollout", "status", "daemonsets")
   await syncPods()
   await waitForRollouts()
-  const tryApply = () => succeeds(syncPods().then(() => cluster.apply(objects)))
-  await pollUntil("waiting for the webhook", 90_000, tryApply, 3_000)
+  await waitForWebhook(() => syncPods().then(() => cluster.apply(objects)), 3_000)
   const all = await addService("web")
   address = all[0]
   addresses = all
