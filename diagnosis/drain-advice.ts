@@ -1,5 +1,6 @@
 import { shell } from "../common/plain-text.ts"
 import type { Advice } from "./advice.ts"
+import type { HealthFinding } from "./health-finding.ts"
 import type { DiagnosisInput } from "./input.ts"
 import { listCandidates } from "./steps/unannounced/reasons.ts"
 
@@ -11,9 +12,11 @@ export function suggestDrain({ announced, nodes, findings, metallb }: DiagnosisI
   const routed = announced.bgp.map((route) => route.node)
   const standbys = announced.layer2?.node === node ? listCandidates(announced.verdicts.get(node)) : []
   const successors = [...standbys, ...(routed.includes(node) ? routed : [])]
-  const isReady = (name: string) => nodes.get(name)?.notReady === undefined
-  const withoutProxy = findings.find(({ kind }) => kind === "kube-proxy-down")?.nodes ?? []
-  const hasSuccessor = successors.some((other) => other !== node && isReady(other) && !withoutProxy.includes(other))
+  const has = (name: string, kind: HealthFinding["kind"]) =>
+    findings.some((one) => one.kind === kind && one.nodes?.includes(name))
+  // `notReady` misses a stopped kubelet, whose Node is Unknown.
+  const isReady = (name: string) => nodes.get(name)?.notReady === undefined && !has(name, "node-down")
+  const hasSuccessor = successors.some((other) => other !== node && isReady(other) && !has(other, "kube-proxy-down"))
   if (!hasSuccessor || metallb?.speakers.has(node)) return []
 
   if (isReady(node))

@@ -1086,6 +1086,17 @@ test("a drain is advised for a NotReady node only if it announces the Service, a
   t.deepEqual(listDrains([one], silentOn(one)), [])
 })
 
+test("a node whose kubelet has stopped is drained by force, and takes nothing over", (t) => {
+  // Its Node is not NotReady but Unknown, which only the finding tells.
+  const listDrains = (down: readonly string[]) => {
+    const findings = [{ kind: "node-down", result: "failed", nodes: down, message: "reported" }] as const
+    const { fix } = diagnose({ ...knownOf(layer2), network: segment({ ingress: silent }), findings })
+    return fix.flatMap(({ run }) => run ?? [])
+  }
+  t.deepEqual(listDrains([leader]), [`troupe drain ${leader} --force`])
+  t.deepEqual(listDrains(nodes), [])
+})
+
 test("a drain is advised for a leader whose kube-proxy is down, if a node with a working one can take over", (t) => {
   const listDrains = (down: readonly string[]) => {
     const findings = [{ kind: "kube-proxy-down", result: "warning", nodes: down, message: "reported" }] as const
