@@ -1,5 +1,5 @@
-// Writes and reads, over netlink, the nftables table with which a node passes packets of connections that it does not know to
-// other nodes. `common/pass-table.ts` explains that table and its terms, and `io/pass-rules.ts` has its rules.
+// Writes and reads, over netlink, the nftables table with which a node passes packets of unknown connections to other nodes.
+// `common/pass-table.ts` explains that table and its terms, and `io/pass-rules.ts` has its rules.
 import { randomBytes } from "node:crypto"
 import { setOrDelete } from "../common/collections.ts"
 import {
@@ -97,7 +97,7 @@ export function createPassTableApi(
 }
 
 /**
- * Encodes a message about the table. Attribute 1 is always the table's name. The other numbers depend on the message:
+ * Encodes a message about the table. Its attribute 1 is the table's name. The other numbers depend on the message:
  * - A chain (NFTA_CHAIN_*): 3 is its name, 7 its type, and 4 its hook. There, 1 is the hook's number (0: prerouting), and 2 the priority.
  * - A rule (NFTA_RULE_*): 2 is its chain, and 4 its expressions.
  * - A counter (NFTA_OBJ_*): 2 is its name, 3 the type of object, and 4 its data, in which 2 is the number of packets.

@@ -1,6 +1,6 @@
 // A "burst" is the series of gratuitous ARP or NDP packets that draws the clients of an address to an interface (`bursts.ts`).
-// An interface that comes up, such as Wi-Fi beside a cable, "holds" its burst back, because the burst would take the clients
-// from the card with the gossip address, which is known to work, to a card that may be slower or may not forward at all.
+// A second card that comes up in the same network, such as Wi-Fi beside a cable, "holds" its burst back. The burst would take the
+// clients from the card with the gossip address, which is known to work, to one that may be slower or may not forward at all.
 import type { NetworkInterface } from "../../common/host-network.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import type { Heartbeat } from "../../protocols/heartbeat/message.ts"

@@ -64,7 +64,7 @@ test("after a refusal nothing is pruned, and one note says what Flux and Argo CD
     t.like(planned, { valid: false, unchanged: 1 })
     t.deepEqual(listDeleted([lan, all], [refused, all]), [])
     t.is(planned.notes.length, 1)
-    t.regex(planned.notes.join(), /Flux stops.*PruneLast.*Argo CD first deletes IPAddressPool metallb-system\/lan$/)
+    t.regex(planned.notes.join(), /Flux stops.*PruneLast.*Argo CD first deletes IPAddressPool metallb-system\/lan,/)
   }
   t.deepEqual(plan([lan, all], [lan, renamed, all]).notes, [], "the files lack nothing")
   t.deepEqual(plan([lan, all], [renamed, all], false).notes, [])
