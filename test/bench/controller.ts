@@ -16,7 +16,7 @@ import type { AllocatorMessage, AllocatorMetrics } from "../../actors/allocator/
 import { controllerActor } from "../../actors/controller.ts"
 import { createClusterApi } from "../../kubernetes/client/cluster-api.ts"
 import { loadApiClient } from "../../kubernetes/client/connection/load.ts"
-import { type EmbeddedApi, startEmbeddedApi } from "../../command/lab/api-server/index.ts"
+import { type EmbeddedApi, startEmbeddedApi } from "../../lab/api-server/index.ts"
 import { crds } from "../../kubernetes/resources/definitions.ts"
 import { createRealEnvironment } from "../../supervision/real-environment.ts"
 import { createActorRef, startActorSystem } from "../../supervision/system.ts"

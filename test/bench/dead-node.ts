@@ -9,7 +9,7 @@
 // To save time, several clusters share the runs. `--nodes-at-once` limits their total number of nodes, but at least one
 // cluster runs. No node boots during a measurement. Each run prints a line. The table is printed at the end, also after an
 // interrupt or a failure.
-import * as actions from "../../command/lab/actions.ts"
+import * as actions from "../../lab/actions.ts"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
 import { installTroupe } from "../dev-cluster/troupe.ts"
 import { lose, restore } from "./dead-node/loss.ts"

@@ -1,5 +1,5 @@
 import { UserError } from "../../common/user-error.ts"
-import { runProgram } from "../../command/lab/run.ts"
+import { runProgram } from "../../lab/run.ts"
 import { withParentDeathSignal } from "./process.ts"
 import { getProgramPath } from "./programs/build.ts"
 

@@ -1,4 +1,4 @@
-import type { Host } from "../../command/lab/layout.ts"
+import type { Host } from "../../lab/layout.ts"
 import type { ClusterLayout } from "./layout.ts"
 import { vxlanPort } from "./network.ts"
 import { apiPort, runShellOnHost } from "./stacked.ts"

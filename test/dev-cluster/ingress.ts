@@ -1,7 +1,7 @@
 import { fork } from "node:child_process"
 import { once } from "node:events"
 import { fileURLToPath } from "node:url"
-import type { LabObject } from "../../command/lab/kube.ts"
+import type { LabObject } from "../../lab/kube.ts"
 import type { DevCluster } from "./cluster.ts"
 import { waitForService } from "./demo.ts"
 import type { DownloadCounts } from "./downloads.ts"

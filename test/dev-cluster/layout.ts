@@ -1,4 +1,4 @@
-import { type Host, listLabHosts, type LabLayout, createLabLayout } from "../../command/lab/layout.ts"
+import { type Host, listLabHosts, type LabLayout, createLabLayout } from "../../lab/layout.ts"
 
 export const proxyModes = ["iptables", "nftables"] as const
 export const firewalls = ["drop", "reject", "none"] as const

@@ -1,5 +1,5 @@
-import { connectHosts, setSysctls } from "../../command/lab/network.ts"
-import { runIpBatch } from "../../command/lab/run.ts"
+import { connectHosts, setSysctls } from "../../lab/network.ts"
+import { runIpBatch } from "../../lab/run.ts"
 import { type ClusterLayout, listAddresses, listClusterHosts, type NodeHost } from "./layout.ts"
 import { runShellOnHost } from "./stacked.ts"
 

@@ -1,8 +1,8 @@
 import fs from "node:fs"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
-import type { Program } from "../../command/lab/processes.ts"
-import { pollUntil } from "../../command/lab/wait.ts"
+import type { Program } from "../../lab/processes.ts"
+import { pollUntil } from "../../lab/wait.ts"
 import { type ClusterLayout, listAddresses, type NodeHost, selectFamilies } from "./layout.ts"
 import { withParentDeathSignal } from "./process.ts"
 

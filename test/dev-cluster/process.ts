@@ -1,6 +1,6 @@
 import { type ChildProcess, fork } from "node:child_process"
 import fs from "node:fs"
-import type { Program } from "../../command/lab/processes.ts"
+import type { Program } from "../../lab/processes.ts"
 
 /** Wraps a command so that the kernel kills it when this process ends. Needs `setpriv` of util-linux. */
 export const withParentDeathSignal = (command: string, args: readonly string[]): Pick<Program, "command" | "args"> => ({

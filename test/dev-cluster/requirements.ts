@@ -1,5 +1,5 @@
 import fs from "node:fs"
-import { isInstalled } from "../../command/lab/run.ts"
+import { isInstalled } from "../../lab/run.ts"
 import { findMissingPrerequisite } from "./programs/build.ts"
 
 /** The programs and files that the development cluster needs, with the Debian package that provides each. */

@@ -1,8 +1,8 @@
 // Helpers for a stacked control plane, in which etcd and the API server run on several nodes. They set up the etcd cluster
 // and a load balancer for the API servers.
 import { UserError } from "../../common/user-error.ts"
-import type { Host } from "../../command/lab/layout.ts"
-import { runProgram } from "../../command/lab/run.ts"
+import type { Host } from "../../lab/layout.ts"
+import { runProgram } from "../../lab/run.ts"
 import type { ClusterLayout } from "./layout.ts"
 
 export const apiPort = 6443

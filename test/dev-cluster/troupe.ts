@@ -1,12 +1,12 @@
 import { fileURLToPath } from "node:url"
 import { getImageName } from "../../deploy/image/image.ts"
-import { buildLabConfiguration, buildService, systemNamespace } from "../../command/lab/objects.ts"
-import { getServiceIps } from "../../command/lab/observe.ts"
-import { pollUntil } from "../../command/lab/wait.ts"
-import type { LabObject } from "../../command/lab/kube.ts"
+import { buildLabConfiguration, buildService, systemNamespace } from "../../lab/objects.ts"
+import { getServiceIps } from "../../lab/observe.ts"
+import { pollUntil } from "../../lab/wait.ts"
+import type { LabObject } from "../../lab/kube.ts"
 import type { AdminClient } from "./administrator.ts"
 import type { DevCluster } from "./cluster.ts"
-import type { DualStackAddresses } from "../../command/lab/actions.ts"
+import type { DualStackAddresses } from "../../lab/actions.ts"
 import type { ObjectOf, Service } from "../../kubernetes/objects.ts"
 
 const chart = fileURLToPath(new URL("../../deploy/chart", import.meta.url))

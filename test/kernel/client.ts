@@ -1,8 +1,8 @@
 import { spawn } from "node:child_process"
 import { createInterface } from "node:readline"
-import { curlFromClient } from "../../command/lab/client.ts"
-import type { LabLayout } from "../../command/lab/layout.ts"
-import { pollUntil } from "../../command/lab/wait.ts"
+import { curlFromClient } from "../../lab/client.ts"
+import type { LabLayout } from "../../lab/layout.ts"
+import { pollUntil } from "../../lab/wait.ts"
 
 /** Returns the node that serves each address with the client's current neighbor cache, or "none". */
 export function servingNodes(layout: LabLayout, ips: readonly string[]): Promise<string[]> {

@@ -1,5 +1,5 @@
-import type { Host, LabLayout } from "../../command/lab/layout.ts"
-import { runIpBatch, runProgram } from "../../command/lab/run.ts"
+import type { Host, LabLayout } from "../../lab/layout.ts"
+import { runIpBatch, runProgram } from "../../lab/run.ts"
 
 /** Runs a shell script in the network namespace of `host` and returns its output. @throws if a command fails. */
 export async function shell(host: Host, script: string): Promise<string> {

@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process"
-import { namespaceSysctls } from "../../command/lab/sysctls.ts"
+import { namespaceSysctls } from "../../lab/sysctls.ts"
 
 /** Creates a network namespace that is the same on every machine. */
 export function addNamespace(name: string): void {

@@ -12,7 +12,7 @@ import { parseDurationMs } from "../../../common/duration.ts"
 import { print, printError } from "../../../common/output.ts"
 import { UserError } from "../../../common/user-error.ts"
 import { chaosAccount } from "../../../kubernetes/client/connection/debug-token.ts"
-import { createLabLayout } from "../../lab/layout.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printStructured } from "../output.ts"
 
@@ -78,7 +78,7 @@ async function selectClient(lab: string | undefined): Promise<TrafficStarter> {
     throw new UserError(
       "Only root can send requests into a lab, and only if root started it. Use: troupe lab --script chaos",
     )
-  return (await import("../../lab/traffic.ts")).trafficInNamespace(namespace)
+  return (await import("../../../lab/traffic.ts")).trafficInNamespace(namespace)
 }
 
 function parseDuration(flag: string, text: string): number {

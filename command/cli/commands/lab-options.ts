@@ -28,5 +28,5 @@ The test lab runs only in a checkout of Troupe's sources.
 
 Exit code: 0 the test lab was stopped, or every step of the --script scenario passed; 2 the verdict of --script chaos
 is FAILED; 1 otherwise.`)
-    .action(async (options) => exit(await (await import("../../lab/command.ts")).runLabCommand(options)))
+    .action(async (options) => exit(await (await import("../../../lab/command.ts")).runLabCommand(options)))
 }

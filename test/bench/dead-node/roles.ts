@@ -1,8 +1,8 @@
 // Finds and moves the roles of a stacked cluster, so that a run decides what fails together with the node.
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { apiPort, runShellOnHost } from "../../dev-cluster/stacked.ts"
-import type { Host } from "../../../command/lab/layout.ts"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import type { Host } from "../../../lab/layout.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 
 const managerLease = ["--namespace=kube-system", "lease", "kube-controller-manager"]
 const apiService = "10.96.0.1"

@@ -1,4 +1,4 @@
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
 
 interface NodeEvent {

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process"
 import fs from "node:fs"
 import { nodeAsn, routerAsn, startProgram } from "../../support/bundled/router.ts"
 import { listBfddFlags } from "../../support/frr/flags.ts"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { apiAddress, serviceAddress } from "../../support/bundled/network.ts"
 import { createCgroup, readCpuMs } from "../scale/daemon.ts"
 

@@ -4,9 +4,9 @@ import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { freezeNode } from "../../dev-cluster/node.ts"
 import { deleteProxyRules, runShellOnHost } from "../../dev-cluster/stacked.ts"
 import { waitForSpeakers } from "../../dev-cluster/troupe.ts"
-import { systemNamespace } from "../../../command/lab/objects.ts"
-import { readRouterRoutes } from "../../../command/lab/router.ts"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { systemNamespace } from "../../../lab/objects.ts"
+import { readRouterRoutes } from "../../../lab/router.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import type { Balancer } from "./programs.ts"
 
 /** Where an event happens. `node` announces the layer 2 addresses, and is one of the router's three next hops. */

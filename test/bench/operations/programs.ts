@@ -5,9 +5,9 @@ import { buildLayerTar } from "../../../deploy/image/layer.ts"
 import { writeArchive } from "../../../deploy/image/oci.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { installTroupe, waitForSpeakers } from "../../dev-cluster/troupe.ts"
-import { buildNamespace, systemNamespace } from "../../../command/lab/objects.ts"
-import { buildTroupeCommand } from "../../../command/lab/processes.ts"
-import { runProgram } from "../../../command/lab/run.ts"
+import { buildNamespace, systemNamespace } from "../../../lab/objects.ts"
+import { buildTroupeCommand } from "../../../lab/processes.ts"
+import { runProgram } from "../../../lab/run.ts"
 import { frrK8sNamespace, installFrrK8s } from "../../e2e/cluster/frr-k8s.ts"
 
 /** A load balancer under test. Its speakers are the DaemonSet `metallb-speaker`. */

@@ -5,9 +5,9 @@ import { findApiServerBinaries, startKubeApiServer } from "../../dev-cluster/pro
 import type { ApiRequest } from "../../../kubernetes/client/connection/api-client.ts"
 import { loadApiClient } from "../../../kubernetes/client/connection/load.ts"
 import { crds } from "../../../kubernetes/resources/definitions.ts"
-import { getCollectionPath, type LabObject } from "../../../command/lab/kube.ts"
-import { buildLayer2Pool, buildNamespace, buildService, systemNamespace } from "../../../command/lab/objects.ts"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { getCollectionPath, type LabObject } from "../../../lab/kube.ts"
+import { buildLayer2Pool, buildNamespace, buildService, systemNamespace } from "../../../lab/objects.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { nodeAddress, serviceAddress } from "../../support/bundled/network.ts"
 import { putObjects } from "./etcd.ts"
 

@@ -1,4 +1,4 @@
-import { abortable } from "../../../command/lab/wait.ts"
+import { abortable } from "../../../lab/wait.ts"
 import { type DevCluster, startCluster } from "../../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../../dev-cluster/demo.ts"
 import { findMissingRequirements } from "../../dev-cluster/requirements.ts"

@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs"
 import path from "node:path"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { getObjectAt, asString } from "../../../common/json.ts"
-import { systemNamespace } from "../../../command/lab/objects.ts"
+import { systemNamespace } from "../../../lab/objects.ts"
 import type { ApiCall } from "../roles.ts"
 
 const policyFile = "audit-policy.json"

@@ -2,12 +2,12 @@
 // minutes and more are simulated in test/simulation/actors/address-source/changes.test.ts.
 import assert from "node:assert/strict"
 import fs from "node:fs"
-import { defineDhcpProgram } from "../../../command/lab/dhcp.ts"
-import { getTestLabNode, startTestLab } from "../../../command/lab/lab.ts"
-import { createLabLayout, type Host } from "../../../command/lab/layout.ts"
-import { buildService } from "../../../command/lab/objects.ts"
-import { isInstalled } from "../../../command/lab/run.ts"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { defineDhcpProgram } from "../../../lab/dhcp.ts"
+import { getTestLabNode, startTestLab } from "../../../lab/lab.ts"
+import { createLabLayout, type Host } from "../../../lab/layout.ts"
+import { buildService } from "../../../lab/objects.ts"
+import { isInstalled } from "../../../lab/run.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { buildSource, readAddresses, startRadvd, waitForStatus } from "./support.ts"
 
 for (const name of ["dnsmasq", "radvd", "busybox"]) assert(await isInstalled(name), `${name} is not installed`)

@@ -1,11 +1,11 @@
 import fs from "node:fs"
 import type { SourceStatus } from "../../../config/address-source/source.ts"
-import type { LabObject } from "../../../command/lab/kube.ts"
-import type { TestLab } from "../../../command/lab/lab.ts"
-import type { Host } from "../../../command/lab/layout.ts"
-import { systemNamespace as namespace } from "../../../command/lab/objects.ts"
-import { getServiceIps } from "../../../command/lab/observe.ts"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import type { LabObject } from "../../../lab/kube.ts"
+import type { TestLab } from "../../../lab/lab.ts"
+import type { Host } from "../../../lab/layout.ts"
+import { systemNamespace as namespace } from "../../../lab/objects.ts"
+import { getServiceIps } from "../../../lab/observe.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 
 export const buildSource = (name: string, spec: object): LabObject => ({
   apiVersion: "troupe.dev/v1beta1",

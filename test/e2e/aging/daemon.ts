@@ -4,7 +4,7 @@ import http from "node:http"
 import net from "node:net"
 import { json, text } from "node:stream/consumers"
 import { ip, nodeAddress } from "../../support/bundled/network.ts"
-import { systemNamespace } from "../../../command/lab/objects.ts"
+import { systemNamespace } from "../../../lab/objects.ts"
 import { addNamespace } from "../../support/add-namespace.ts"
 
 /** The monotonic clock passes 2³² ms, or 49.7 days, this long after the start. */

@@ -1,9 +1,9 @@
 import { spawnSync } from "node:child_process"
 import fs from "node:fs"
-import { addService, applyConfiguration, waitForArpReply, waitForConvergence } from "../../../command/lab/actions.ts"
-import { startTestLab } from "../../../command/lab/lab.ts"
-import { createLabLayout } from "../../../command/lab/layout.ts"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { addService, applyConfiguration, waitForArpReply, waitForConvergence } from "../../../lab/actions.ts"
+import { startTestLab } from "../../../lab/lab.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { labTest, troupe } from "../../support/lab/support.ts"
 
 const live = labTest("tcpdump", "tshark")

@@ -1,8 +1,8 @@
 // Follows the advice that needs kubelets or kube-proxy, as it is printed. Arguments select checks by name.
 import assert from "node:assert/strict"
 import fs from "node:fs"
-import { waitForArpReply } from "../../../command/lab/actions.ts"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { waitForArpReply } from "../../../lab/actions.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { release } from "../../../common/release.ts"
 import { buildLayerTar } from "../../../deploy/image/layer.ts"
 import { renderManifests } from "../../../deploy/release/files.ts"

@@ -2,7 +2,7 @@ import fs from "node:fs"
 import type { ExecutionContext } from "ava"
 import { succeeds } from "../../dev-cluster/administrator.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
-import { systemNamespace } from "../../../command/lab/objects.ts"
+import { systemNamespace } from "../../../lab/objects.ts"
 import { troupe } from "../../support/lab/support.ts"
 import { until } from "../../support/until.ts"
 

@@ -2,9 +2,9 @@
 import fs from "node:fs"
 import { setTimeout } from "node:timers/promises"
 import type { TrafficReport } from "../../../command/admin/chaos/traffic.ts"
-import { buildTroupeCommand } from "../../../command/lab/processes.ts"
-import { type RunResult, runProgram } from "../../../command/lab/run.ts"
-import { trafficInNamespace } from "../../../command/lab/traffic.ts"
+import { buildTroupeCommand } from "../../../lab/processes.ts"
+import { type RunResult, runProgram } from "../../../lab/run.ts"
+import { trafficInNamespace } from "../../../lab/traffic.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
 
 /** Returns a function that runs `troupe` on the client, and prints its output. */

@@ -13,10 +13,10 @@ import {
   installTroupe,
   restartSpeakers,
 } from "../../dev-cluster/troupe.ts"
-import { waitForArpReply, waitForEcmpRoute } from "../../../command/lab/actions.ts"
-import { setNeighborTimers } from "../../../command/lab/network.ts"
-import { systemNamespace } from "../../../command/lab/objects.ts"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { waitForArpReply, waitForEcmpRoute } from "../../../lab/actions.ts"
+import { setNeighborTimers } from "../../../lab/network.ts"
+import { systemNamespace } from "../../../lab/objects.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { createTroupeRunner, holdConnections } from "./client.ts"
 
 const stopped = new AbortController()

@@ -7,9 +7,9 @@ import { fileURLToPath } from "node:url"
 import { startCluster } from "../../dev-cluster/cluster.ts"
 import { installTroupe } from "../../dev-cluster/troupe.ts"
 import { computeReviewLimits } from "../../../kubernetes/webhooks/review-queue.ts"
-import { buildService, systemNamespace } from "../../../command/lab/objects.ts"
-import { runProgram } from "../../../command/lab/run.ts"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { buildService, systemNamespace } from "../../../lab/objects.ts"
+import { runProgram } from "../../../lab/run.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 
 const limitMib = 192
 const seconds = 15

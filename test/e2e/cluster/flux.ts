@@ -2,7 +2,7 @@
 import assert from "node:assert/strict"
 import { createHash } from "node:crypto"
 import fs from "node:fs"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { succeeds } from "../../dev-cluster/administrator.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { createServer } from "node:http"

@@ -1,9 +1,9 @@
 // A change from frr-k8s to the built-in BGP must stop at the first node if that node loses an unnumbered session.
 import assert from "node:assert/strict"
-import { systemNamespace } from "../../../command/lab/objects.ts"
-import { nodeAsn, routerAsn } from "../../../command/lab/layout.ts"
-import { readRouterRoutes } from "../../../command/lab/router.ts"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { systemNamespace } from "../../../lab/objects.ts"
+import { nodeAsn, routerAsn } from "../../../lab/layout.ts"
+import { readRouterRoutes } from "../../../lab/router.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { startCluster } from "../../dev-cluster/cluster.ts"
 import { waitForService } from "../../dev-cluster/demo.ts"
 import { startPollingClient } from "../../dev-cluster/polling-client.ts"

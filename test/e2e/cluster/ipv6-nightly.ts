@@ -1,14 +1,9 @@
 // An install, an upgrade and a failover in a cluster without IPv4, whose CA is an intermediate.
 import assert from "node:assert/strict"
-import {
-  waitForArpReply,
-  waitForEcmpRoute,
-  waitForHttpResponse,
-  waitForNodeReply,
-} from "../../../command/lab/actions.ts"
-import { setNeighborTimers } from "../../../command/lab/network.ts"
-import { buildLabConfiguration, buildService, systemNamespace } from "../../../command/lab/objects.ts"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { waitForArpReply, waitForEcmpRoute, waitForHttpResponse, waitForNodeReply } from "../../../lab/actions.ts"
+import { setNeighborTimers } from "../../../lab/network.ts"
+import { buildLabConfiguration, buildService, systemNamespace } from "../../../lab/objects.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { startCluster } from "../../dev-cluster/cluster.ts"
 import { waitForService } from "../../dev-cluster/demo.ts"
 import { listDenied } from "../../dev-cluster/firewall.ts"

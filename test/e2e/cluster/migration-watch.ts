@@ -5,9 +5,9 @@ import { readFileSync, writeFileSync } from "node:fs"
 import { createInterface } from "node:readline"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { killAndWait } from "../../dev-cluster/process.ts"
-import { systemNamespace } from "../../../command/lab/objects.ts"
-import { getControlSocketPath, getRouterLogPath } from "../../../command/lab/router.ts"
-import { runProgram } from "../../../command/lab/run.ts"
+import { systemNamespace } from "../../../lab/objects.ts"
+import { getControlSocketPath, getRouterLogPath } from "../../../lab/router.ts"
+import { runProgram } from "../../../lab/run.ts"
 
 /** Changes BIRD's configuration file, and has BIRD load it. */
 export async function editRouter({ layout }: DevCluster, edit: (text: string) => string): Promise<void> {

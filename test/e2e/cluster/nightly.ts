@@ -7,12 +7,12 @@ import { waitForAllBackends } from "../../dev-cluster/demo.ts"
 import { setPodRoutes } from "../../dev-cluster/network.ts"
 import { startPollingClient } from "../../dev-cluster/polling-client.ts"
 import { addClusterService, buildDemoDeployment, installTroupe, restartSpeakers } from "../../dev-cluster/troupe.ts"
-import { waitForArpReply, waitForEcmpRoute, waitForNodeReply, waitForRoute } from "../../../command/lab/actions.ts"
-import type { Host } from "../../../command/lab/layout.ts"
-import { buildLabConfiguration } from "../../../command/lab/objects.ts"
-import { readKernelNextHops } from "../../../command/lab/router.ts"
-import { runProgram } from "../../../command/lab/run.ts"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { waitForArpReply, waitForEcmpRoute, waitForNodeReply, waitForRoute } from "../../../lab/actions.ts"
+import type { Host } from "../../../lab/layout.ts"
+import { buildLabConfiguration } from "../../../lab/objects.ts"
+import { readKernelNextHops } from "../../../lab/router.ts"
+import { runProgram } from "../../../lab/run.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 
 const log = (line: string) => console.log(`${(performance.now() / 1000).toFixed(0).padStart(4)} s  ${line}`)
 const cluster = await startCluster({ name: `late${process.pid}`, onProgress: log })

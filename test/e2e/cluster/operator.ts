@@ -3,9 +3,9 @@ import { writeFileSync } from "node:fs"
 import type { ExecutionContext } from "ava"
 import { succeeds } from "../../dev-cluster/administrator.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
-import { systemNamespace } from "../../../command/lab/objects.ts"
-import { runProgram } from "../../../command/lab/run.ts"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { systemNamespace } from "../../../lab/objects.ts"
+import { runProgram } from "../../../lab/run.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { troupe } from "../../support/lab/support.ts"
 
 /** Helm options that bind the roles for people to the ServiceAccounts of `checkUserRoles`. */

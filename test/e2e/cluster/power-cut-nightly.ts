@@ -2,17 +2,12 @@
 // The optional argument is a BGP backend: frr or frr-k8s. It needs root and takes about five minutes.
 import assert from "node:assert/strict"
 import { setTimeout as sleep } from "node:timers/promises"
-import {
-  waitForArpReply,
-  waitForEcmpRoute,
-  waitForHttpResponse,
-  waitForNodeReply,
-} from "../../../command/lab/actions.ts"
-import { setNeighborTimers } from "../../../command/lab/network.ts"
-import { systemNamespace } from "../../../command/lab/objects.ts"
+import { waitForArpReply, waitForEcmpRoute, waitForHttpResponse, waitForNodeReply } from "../../../lab/actions.ts"
+import { setNeighborTimers } from "../../../lab/network.ts"
+import { systemNamespace } from "../../../lab/objects.ts"
 import { setFrrImage } from "../../dev-cluster/frr-image.ts"
-import { runProgram } from "../../../command/lab/run.ts"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { runProgram } from "../../../lab/run.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { startCluster } from "../../dev-cluster/cluster.ts"
 import { waitForService } from "../../dev-cluster/demo.ts"
 import {

@@ -5,12 +5,12 @@
 // With TROUPE_TEST_METALLB (test/README.md), MetalLB's speaker runs on the second node, and meets the same outage of the router.
 import assert from "node:assert/strict"
 import { setTimeout as sleep } from "node:timers/promises"
-import { waitForHttpResponse } from "../../../command/lab/actions.ts"
-import { nodeAsn, routerAsn } from "../../../command/lab/layout.ts"
-import { systemNamespace } from "../../../command/lab/objects.ts"
-import { defineRouterProgram } from "../../../command/lab/router.ts"
-import { runProgram } from "../../../command/lab/run.ts"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { waitForHttpResponse } from "../../../lab/actions.ts"
+import { nodeAsn, routerAsn } from "../../../lab/layout.ts"
+import { systemNamespace } from "../../../lab/objects.ts"
+import { defineRouterProgram } from "../../../lab/router.ts"
+import { runProgram } from "../../../lab/run.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { type DevCluster, startCluster } from "../../dev-cluster/cluster.ts"
 import {
   addClusterService,

@@ -1,7 +1,7 @@
 // Follows docs/guides/second-network.md on a cluster of two nodes, behind a router that drops replies from the wrong network.
 import assert from "node:assert/strict"
 import fs from "node:fs"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { runShellOnHost } from "../../dev-cluster/stacked.ts"
 import { buildDemoDeployment } from "../../dev-cluster/troupe.ts"
 import { readBlocks } from "../../support/docs.ts"

@@ -1,6 +1,6 @@
 import fs from "node:fs"
 import { findMissingRequirements } from "../../dev-cluster/requirements.ts"
-import { runProgram } from "../../../command/lab/run.ts"
+import { runProgram } from "../../../lab/run.ts"
 import { readBlocks } from "../../support/docs.ts"
 import { kubernetesBuild } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"

@@ -2,16 +2,11 @@
 // Helm applies on the server, as in Flux. To upgrade from an earlier build, pass the archive of its image.
 import assert from "node:assert/strict"
 import { buildImage } from "../../../deploy/image/image.ts"
-import {
-  waitForArpReply,
-  waitForEcmpRoute,
-  waitForHttpResponse,
-  waitForNodeReply,
-} from "../../../command/lab/actions.ts"
-import { setNeighborTimers } from "../../../command/lab/network.ts"
-import { systemNamespace } from "../../../command/lab/objects.ts"
-import { runProgram } from "../../../command/lab/run.ts"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { waitForArpReply, waitForEcmpRoute, waitForHttpResponse, waitForNodeReply } from "../../../lab/actions.ts"
+import { setNeighborTimers } from "../../../lab/network.ts"
+import { systemNamespace } from "../../../lab/objects.ts"
+import { runProgram } from "../../../lab/run.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { succeeds } from "../../dev-cluster/administrator.ts"
 import { startCluster } from "../../dev-cluster/cluster.ts"
 import { waitForService } from "../../dev-cluster/demo.ts"

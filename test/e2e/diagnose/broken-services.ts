@@ -1,7 +1,7 @@
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
-import type { LabObject } from "../../../command/lab/kube.ts"
-import type { LabLayout } from "../../../command/lab/layout.ts"
-import { systemNamespace } from "../../../command/lab/objects.ts"
+import type { LabObject } from "../../../lab/kube.ts"
+import type { LabLayout } from "../../../lab/layout.ts"
+import { systemNamespace } from "../../../lab/objects.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 
 /** A Service that is broken by its configuration. Services that must get an address first have names that sort first. */

@@ -1,4 +1,4 @@
-import type { LabLayout } from "../../../command/lab/layout.ts"
+import type { LabLayout } from "../../../lab/layout.ts"
 import { slice } from "./broken-services.ts"
 import { type Fixture, listen, startDnsmasq } from "./fixture.ts"
 import { rule, sh } from "./injected-faults.ts"

@@ -1,5 +1,5 @@
 import { spawn } from "node:child_process"
-import type { Host, LabLayout } from "../../../command/lab/layout.ts"
+import type { Host, LabLayout } from "../../../lab/layout.ts"
 import { slice } from "./broken-services.ts"
 import { type Fixture, listen } from "./fixture.ts"
 import { rule, sh } from "./injected-faults.ts"

@@ -6,9 +6,9 @@ import { describeDiagnosis } from "../../../command/admin/diagnose/text.ts"
 import { findServiceFaults, groupServiceFaults } from "../../../command/admin/health/services.ts"
 import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
 import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
-import type { TestLab } from "../../../command/lab/lab.ts"
-import { systemNamespace } from "../../../command/lab/objects.ts"
-import { runProgram } from "../../../command/lab/run.ts"
+import type { TestLab } from "../../../lab/lab.ts"
+import { systemNamespace } from "../../../lab/objects.ts"
+import { runProgram } from "../../../lab/run.ts"
 import { countRows } from "../../support/cli/rows.ts"
 
 /** Diagnoses one Service of a lab, or all. `from` is a client's address. */

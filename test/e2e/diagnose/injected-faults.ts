@@ -1,10 +1,10 @@
 import fs from "node:fs"
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
-import type { TestLab } from "../../../command/lab/lab.ts"
-import type { Host } from "../../../command/lab/layout.ts"
-import { routerAsn } from "../../../command/lab/layout.ts"
-import { buildService, systemNamespace } from "../../../command/lab/objects.ts"
-import { runProgram } from "../../../command/lab/run.ts"
+import type { TestLab } from "../../../lab/lab.ts"
+import type { Host } from "../../../lab/layout.ts"
+import { routerAsn } from "../../../lab/layout.ts"
+import { buildService, systemNamespace } from "../../../lab/objects.ts"
+import { runProgram } from "../../../lab/run.ts"
 
 /** A fault that affects the whole lab. Each one is repaired before the next is injected. */
 export interface InjectedFault {

@@ -1,5 +1,5 @@
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
-import type { LabLayout } from "../../../command/lab/layout.ts"
+import type { LabLayout } from "../../../lab/layout.ts"
 import { bgp, peer, pool, service, slice } from "./broken-services.ts"
 import { rule, sh } from "./injected-faults.ts"
 import { interceptWithTc, listen, type Fixture } from "./fixture.ts"

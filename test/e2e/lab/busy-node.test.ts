@@ -2,15 +2,10 @@ import { type ChildProcess, execFileSync, spawn } from "node:child_process"
 import { once } from "node:events"
 import fs from "node:fs"
 import { setTimeout } from "node:timers/promises"
-import {
-  addService,
-  waitForHttpResponse,
-  applyConfiguration,
-  waitForConvergence,
-} from "../../../command/lab/actions.ts"
-import { startTestLab } from "../../../command/lab/lab.ts"
-import { createLabLayout } from "../../../command/lab/layout.ts"
-import { buildService } from "../../../command/lab/objects.ts"
+import { addService, waitForHttpResponse, applyConfiguration, waitForConvergence } from "../../../lab/actions.ts"
+import { startTestLab } from "../../../lab/lab.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
+import { buildService } from "../../../lab/objects.ts"
 import { labTest } from "../../support/lab/support.ts"
 
 const test = labTest("taskset")

@@ -1,7 +1,7 @@
-import { readKernelNextHops } from "../../../command/lab/router.ts"
-import { createLabLayout } from "../../../command/lab/layout.ts"
-import { runProgram } from "../../../command/lab/run.ts"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { readKernelNextHops } from "../../../lab/router.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
+import { runProgram } from "../../../lab/run.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { labTest, leftovers, troupe } from "../../support/lab/support.ts"
 
 const name = `demo${process.pid}`

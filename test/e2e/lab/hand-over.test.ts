@@ -7,13 +7,13 @@ import {
   waitForArpReply,
   waitForRoute,
   waitForConvergence,
-} from "../../../command/lab/actions.ts"
-import { setNeighborTimers } from "../../../command/lab/network.ts"
-import { buildSpeakerPod } from "../../../command/lab/objects.ts"
-import { getTestLabNode, startTestLab } from "../../../command/lab/lab.ts"
+} from "../../../lab/actions.ts"
+import { setNeighborTimers } from "../../../lab/network.ts"
+import { buildSpeakerPod } from "../../../lab/objects.ts"
+import { getTestLabNode, startTestLab } from "../../../lab/lab.ts"
 import { getDebugSocketPath } from "../../../command/admin/connect/local-labs.ts"
-import { createLabLayout } from "../../../command/lab/layout.ts"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
 const test = labTest()

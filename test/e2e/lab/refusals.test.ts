@@ -2,7 +2,7 @@ import fs from "node:fs"
 import { setTimeout } from "node:timers/promises"
 import type { ExecutionContext } from "ava"
 import { labTest, leftovers, troupe } from "../../support/lab/support.ts"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 
 const name = `refuse${process.pid}`
 const test = labTest("setpriv")
@@ -47,7 +47,7 @@ test("the next lab cleans up after a killed one", async (t) => {
   const group = first.child.pid
   t.truthy(group)
   // Kill the lab process. Its children exit when their standard input ends.
-  const { runProgram } = await import("../../../command/lab/run.ts")
+  const { runProgram } = await import("../../../lab/run.ts")
   const { out } = await runProgram("sh", ["-c", `cut -d" " -f1 /run/troupe-${name}/pid`])
   process.kill(Number(out), "SIGKILL")
   await first.ended

@@ -1,8 +1,8 @@
-import * as actions from "../../../command/lab/actions.ts"
-import type { LabObject } from "../../../command/lab/kube.ts"
-import { type TestLab, startTestLab } from "../../../command/lab/lab.ts"
-import { createLabLayout } from "../../../command/lab/layout.ts"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import * as actions from "../../../lab/actions.ts"
+import type { LabObject } from "../../../lab/kube.ts"
+import { type TestLab, startTestLab } from "../../../lab/lab.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { labTest, withoutStandIn } from "../../support/lab/support.ts"
 
 const test = labTest("bird", "birdc")

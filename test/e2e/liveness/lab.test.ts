@@ -11,12 +11,12 @@ import {
   type DualStackAddresses,
   powerOff,
   powerOn,
-} from "../../../command/lab/actions.ts"
-import { getTestLabNode, type TestLab, startTestLab } from "../../../command/lab/lab.ts"
-import { createLabLayout, listLabHosts } from "../../../command/lab/layout.ts"
-import { setNeighborTimers } from "../../../command/lab/network.ts"
-import { runProgram } from "../../../command/lab/run.ts"
-import { pollUntil } from "../../../command/lab/wait.ts"
+} from "../../../lab/actions.ts"
+import { getTestLabNode, type TestLab, startTestLab } from "../../../lab/lab.ts"
+import { createLabLayout, listLabHosts } from "../../../lab/layout.ts"
+import { setNeighborTimers } from "../../../lab/network.ts"
+import { runProgram } from "../../../lab/run.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
 /** Use the full path, because an npm package shadows `nft` on the PATH. */

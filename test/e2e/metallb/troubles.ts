@@ -1,6 +1,6 @@
 // Causes the troubles of `docs/guides/troubleshooting.md` on a real cluster of two nodes that runs MetalLB.
-import { buildLayer2Pool, buildService } from "../../../command/lab/objects.ts"
-import type { Host } from "../../../command/lab/layout.ts"
+import { buildLayer2Pool, buildService } from "../../../lab/objects.ts"
+import type { Host } from "../../../lab/layout.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { runShellOnHost } from "../../dev-cluster/stacked.ts"
 import { buildDemoDeployment } from "../../dev-cluster/troupe.ts"

@@ -3,7 +3,7 @@
 //
 //   unshare --net node test/e2e/operator/clumsy.ts FIRST-LAST
 import assert from "node:assert/strict"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { asStringArray, getObjectAt } from "../../../common/json.ts"
 import { serviceCollection } from "../../../kubernetes/client/connection/collections.ts"
 import { getName } from "../../../kubernetes/client/connection/metadata.ts"

@@ -3,7 +3,7 @@
 //   unshare --net node test/e2e/operator/initial-pool.ts
 import assert from "node:assert/strict"
 import path from "node:path"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { kubernetesVersion } from "../../dev-cluster/programs/build.ts"
 import { limitMs, namespace, startChartCluster } from "./cluster.ts"
 import { findCommands, install, uninstall } from "./commands.ts"

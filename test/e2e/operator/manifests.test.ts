@@ -1,4 +1,4 @@
-import { runProgram } from "../../../command/lab/run.ts"
+import { runProgram } from "../../../lab/run.ts"
 import { helmProgram, kubeApiServerProgram, kubectlProgram, namespaces } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict"
 import fs from "node:fs"
 import { parseAllDocuments } from "yaml"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { readBlocks } from "../../support/docs.ts"
 import { limitMs, namespace, startChartCluster } from "./cluster.ts"
 

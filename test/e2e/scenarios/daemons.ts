@@ -1,4 +1,4 @@
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import type { Program } from "../../support/bundled/program.ts"
 import { type Daemon, startDaemon } from "../../support/controller/daemon.ts"
 import { installNamespace } from "./objects.ts"

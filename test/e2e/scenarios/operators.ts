@@ -1,6 +1,6 @@
 import https from "node:https"
 import { type JsonObject, asArray, getObjectAt, asString } from "../../../common/json.ts"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { timeoutMs } from "./daemons.ts"
 import { apps, installNamespace, pool, service } from "./objects.ts"
 import type { Scenario } from "./scenario.ts"

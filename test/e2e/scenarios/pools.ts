@@ -1,5 +1,5 @@
 import { getObjectAt } from "../../../common/json.ts"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { dualStack, installNamespace, pool, service } from "./objects.ts"
 import type { Scenario } from "./scenario.ts"
 import { timeoutMs } from "./daemons.ts"

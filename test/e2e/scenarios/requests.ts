@@ -1,7 +1,7 @@
 import type { JsonObject } from "../../../common/json.ts"
 import type { RawRequest } from "./raw-client.ts"
 
-// The requests that both API servers get. Known differences are omitted: see command/lab/api-server/README.md.
+// The requests that both API servers get. Known differences are omitted: see lab/api-server/README.md.
 
 const merge = "application/merge-patch+json"
 const strategic = "application/strategic-merge-patch+json"

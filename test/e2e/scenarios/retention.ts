@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs"
 import path from "node:path"
 import type { ExecutionContext } from "ava"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { timeoutMs } from "./daemons.ts"
 import { apps, installNamespace, pool, service } from "./objects.ts"
 import type { Scenario } from "./scenario.ts"

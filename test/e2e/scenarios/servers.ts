@@ -1,4 +1,4 @@
-import { startEmbeddedApi } from "../../../command/lab/api-server/index.ts"
+import { startEmbeddedApi } from "../../../lab/api-server/index.ts"
 import { convertersByCrdName } from "../../../kubernetes/resources/convert.ts"
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"

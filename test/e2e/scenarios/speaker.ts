@@ -3,7 +3,7 @@ import net from "node:net"
 import path from "node:path"
 import type { ExecutionContext } from "ava"
 import { type JsonObject, asArray, getObjectAt, asString } from "../../../common/json.ts"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import type { Daemon } from "../../support/controller/daemon.ts"
 import { Wire } from "../../support/io/namespaces.ts"
 import { apps, bgpAdvertisement, bgpPeer, installNamespace, layer2Advertisement, pool, service } from "./objects.ts"
@@ -48,7 +48,7 @@ async function relayInto(
   })
   await new Promise<void>((resolve) => relay.listen(socket, resolve))
   chmodSync(socket, 0o600)
-  const agent = new URL("../../../command/lab/node-agent.ts", import.meta.url)
+  const agent = new URL("../../../lab/node-agent.ts", import.meta.url)
   wire.start(agent, "--name", nodeName, "--api-socket", socket, "--api-port", "6443")
   return { url: `${protocol}//127.0.0.1:6443`, stop: () => void relay.close() }
 }

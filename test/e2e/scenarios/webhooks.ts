@@ -1,7 +1,7 @@
 import path from "node:path"
 import { parseAllDocuments } from "yaml"
 import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../../common/json.ts"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { bundledTroupe } from "../../support/bundled/program.ts"
 import type { Daemon } from "../../support/controller/daemon.ts"
 import { buildJsonBomb, buildPoolReview, flood } from "../../support/kubernetes/hostile-reviews.ts"

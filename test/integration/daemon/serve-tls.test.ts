@@ -9,7 +9,7 @@ import { watchCertificateFiles, readCertificateFiles } from "../../../daemon/htt
 import type { ServerTls } from "../../../daemon/http/http-server.ts"
 import { type HttpHandler, type HttpServer, serveHttp, textResponse } from "../../../daemon/http/serve.ts"
 import { parseTlsSettings } from "../../../daemon/flags/tls.ts"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import type { KeyPair } from "../../../kubernetes/certificates/certificates.ts"
 import { issueSelfSigned } from "../../../kubernetes/certificates/issue.ts"
 import { memoryLog } from "../../support/kubernetes/client/fake-api.ts"

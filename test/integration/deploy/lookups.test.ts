@@ -1,7 +1,7 @@
 import { execFile } from "node:child_process"
 import { promisify } from "node:util"
 import type { ExecutionContext } from "ava"
-import { startEmbeddedApi } from "../../../command/lab/api-server/index.ts"
+import { startEmbeddedApi } from "../../../lab/api-server/index.ts"
 import { crds } from "../../../kubernetes/resources/definitions.ts"
 import type { JsonObject } from "../../../common/json.ts"
 import { temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"

@@ -5,7 +5,7 @@ import http from "node:http"
 import type { AddressInfo } from "node:net"
 import os from "node:os"
 import { parse } from "yaml"
-import { pollUntil } from "../../../command/lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { readBlocks } from "../../support/docs.ts"
 import { requires } from "../../support/requires.ts"
 

@@ -1,5 +1,5 @@
 import { readFileSync, writeFileSync } from "node:fs"
-import { startEmbeddedApi } from "../../../command/lab/api-server/index.ts"
+import { startEmbeddedApi } from "../../../lab/api-server/index.ts"
 import { crds } from "../../../kubernetes/resources/definitions.ts"
 import { node } from "../../support/cli/small-cluster.ts"
 import { kubeconfig } from "../../support/kubernetes/client/fake-api.ts"

@@ -1,7 +1,7 @@
 // Starts and stops a small lab, so that the guest has read every file that a lab needs before a test's timeouts apply.
-import { waitForConvergence } from "../../../command/lab/actions.ts"
-import { startTestLab } from "../../../command/lab/lab.ts"
-import { createLabLayout } from "../../../command/lab/layout.ts"
+import { waitForConvergence } from "../../../lab/actions.ts"
+import { startTestLab } from "../../../lab/lab.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
 
 const maxAttempts = 5
 

@@ -40,6 +40,6 @@ test("every Node process that the program starts has the flag", (t) => {
   t.deepEqual(
     starters.filter((file) => !fs.readFileSync(file, "utf8").includes("noDebugSignalFlag")).sort(),
     // These two start the command, which protects itself.
-    ["command/lab/privileges.ts", "command/lab/processes.ts"],
+    ["lab/privileges.ts", "lab/processes.ts"],
   )
 })

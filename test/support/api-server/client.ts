@@ -1,9 +1,4 @@
-import {
-  type EmbeddedApi,
-  type EmbeddedApiOptions,
-  type Crd,
-  startEmbeddedApi,
-} from "../../../command/lab/api-server/index.ts"
+import { type EmbeddedApi, type EmbeddedApiOptions, type Crd, startEmbeddedApi } from "../../../lab/api-server/index.ts"
 
 export type Json = Record<string, unknown>
 

@@ -1,6 +1,6 @@
 import { fileURLToPath } from "node:url"
 import { type Browser, chromium, type Page } from "playwright-core"
-import { runProgram } from "../../../command/lab/run.ts"
+import { runProgram } from "../../../lab/run.ts"
 import { writing } from "../interop/document.ts"
 import axe from "axe-core"
 

@@ -1,7 +1,7 @@
 import { type ChildProcessWithoutNullStreams, execFileSync, spawn } from "node:child_process"
 import fs from "node:fs"
-import type { LabObject } from "../../../command/lab/kube.ts"
-import { systemNamespace } from "../../../command/lab/objects.ts"
+import type { LabObject } from "../../../lab/kube.ts"
+import { systemNamespace } from "../../../lab/objects.ts"
 import { apiAddress, nodeAddress } from "./network.ts"
 
 export const [nodeAsn, routerAsn] = [64_512, 64_600]

@@ -3,7 +3,7 @@ import type { AllocatorMessage, AllocatorMetrics, LatestAllocation } from "../..
 import { createObjectSet, type ObjectSet } from "../../../command/admin/manifests/objects.ts"
 import { createClusterApi } from "../../../kubernetes/client/cluster-api.ts"
 import { type JsonObject, getObjectAt, asString } from "../../../common/json.ts"
-import { type EmbeddedApi, startEmbeddedApi } from "../../../command/lab/api-server/index.ts"
+import { type EmbeddedApi, startEmbeddedApi } from "../../../lab/api-server/index.ts"
 import { convertersByCrdName } from "../../../kubernetes/resources/convert.ts"
 import { crds } from "../../../kubernetes/resources/definitions.ts"
 import { createRealEnvironment } from "../../../supervision/real-environment.ts"

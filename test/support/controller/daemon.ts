@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process"
 import path from "node:path"
-import { troupeMain } from "../../../command/lab/processes.ts"
+import { troupeMain } from "../../../lab/processes.ts"
 import { childEnvironment } from "../child-environment.ts"
 import { get } from "../cli/get.ts"
 

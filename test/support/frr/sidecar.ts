@@ -4,7 +4,7 @@ import { type FrrSidecarClient, createFrrSidecarClient } from "../../../daemon/f
 import { type FrrReloaderPaths, getFrrReloaderPaths } from "../../../daemon/frr/reloader-files.ts"
 import { queryFrr } from "../../../daemon/frr/vty.ts"
 import { systemTime } from "../../../kubernetes/client/connection/time.ts"
-import { defineFrrReloader } from "../../../command/lab/frr.ts"
+import { defineFrrReloader } from "../../../lab/frr.ts"
 import { memoryLog } from "../kubernetes/client/fake-api.ts"
 import { until } from "../until.ts"
 import type { Site } from "./network.ts"

@@ -2,7 +2,7 @@ import { spawn } from "node:child_process"
 import { createInterface } from "node:readline"
 import { setTimeout } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
-import type { TestLab } from "../../../command/lab/lab.ts"
+import type { TestLab } from "../../../lab/lab.ts"
 
 /** Returns CLOCK_MONOTONIC in milliseconds, as the prober uses it. */
 export const monotonicMs = (): number => Number(process.hrtime.bigint()) / 1e6

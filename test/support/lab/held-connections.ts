@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process"
 import { createInterface } from "node:readline"
-import type { TestLab } from "../../../command/lab/lab.ts"
+import type { TestLab } from "../../../lab/lab.ts"
 
 /** Sends ten requests a second on each connection. For each line of input, it prints who answers the next ones. */
 const program = `

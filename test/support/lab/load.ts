@@ -1,7 +1,7 @@
 import { execFileSync, spawn } from "node:child_process"
 import { once } from "node:events"
 import { fileURLToPath } from "node:url"
-import type { TestLab } from "../../../command/lab/lab.ts"
+import type { TestLab } from "../../../lab/lab.ts"
 import type { Outcome } from "./requests.ts"
 
 export interface Load {

@@ -1,7 +1,7 @@
-import type { TestLab } from "../../../command/lab/lab.ts"
-import type { Host } from "../../../command/lab/layout.ts"
-import { speakerSelector, systemNamespace } from "../../../command/lab/objects.ts"
-import type { Program } from "../../../command/lab/processes.ts"
+import type { TestLab } from "../../../lab/lab.ts"
+import type { Host } from "../../../lab/layout.ts"
+import { speakerSelector, systemNamespace } from "../../../lab/objects.ts"
+import type { Program } from "../../../lab/processes.ts"
 
 /** Runs MetalLB's own speaker on a node of the lab. `program` is its path. */
 export function defineMetallbSpeaker(

@@ -1,6 +1,6 @@
 import http from "node:http"
 import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
-import type { TestLab } from "../../../command/lab/lab.ts"
+import type { TestLab } from "../../../lab/lab.ts"
 import { getDebugSocketPath } from "../../../command/admin/connect/local-labs.ts"
 
 /** Returns undefined if the speaker does not respond. */

@@ -1,5 +1,5 @@
 import type { ExecutionContext } from "ava"
-import { listActorPaths } from "../../../command/lab/interact.ts"
+import { listActorPaths } from "../../../lab/interact.ts"
 import type { ActorSystem } from "../../../supervision/system.ts"
 
 /** Returns the paths of all actors that exist now, with the root. */

@@ -1,4 +1,4 @@
-// Prints the fields of Kubernetes' messages in protobuf, for the lab's API server: command/lab/api-server/protobuf-messages.txt.
+// Prints the fields of Kubernetes' messages in protobuf, for the lab's API server: lab/api-server/protobuf-messages.txt.
 package main
 
 import (

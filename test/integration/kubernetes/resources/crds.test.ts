@@ -1,7 +1,7 @@
 import { execFile } from "node:child_process"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
-import { startEmbeddedApi } from "../../../../command/lab/api-server/index.ts"
+import { startEmbeddedApi } from "../../../../lab/api-server/index.ts"
 import { crds } from "../../../../kubernetes/resources/definitions.ts"
 import { temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
 import { requires } from "../../../support/requires.ts"

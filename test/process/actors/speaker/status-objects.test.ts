@@ -1,6 +1,6 @@
 import test from "ava"
 import { asArray, getObjectAt } from "../../../../common/json.ts"
-import type { EmbeddedApi } from "../../../../command/lab/api-server/index.ts"
+import type { EmbeddedApi } from "../../../../lab/api-server/index.ts"
 import { custom, embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { member, speaker } from "../../../support/speaker/harness.ts"
 import { until } from "../../../support/until.ts"

@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from "ava"
-import { startEmbeddedApi } from "../../../../command/lab/api-server/index.ts"
+import { startEmbeddedApi } from "../../../../lab/api-server/index.ts"
 import { startDashboardContent } from "../../../../command/ui/web/content.ts"
 import { getObjectAt, type JsonObject } from "../../../../common/json.ts"
 import { crds } from "../../../../kubernetes/resources/definitions.ts"

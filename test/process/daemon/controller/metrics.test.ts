@@ -1,5 +1,5 @@
 import test from "ava"
-import { pollUntil } from "../../../../command/lab/wait.ts"
+import { pollUntil } from "../../../../lab/wait.ts"
 import { until } from "../../../support/until.ts"
 import type { Daemon } from "../../../support/controller/daemon.ts"
 import { addresses, namespace, pool, service, stage } from "../../../support/controller/processes.ts"

@@ -2,7 +2,7 @@ import test from "ava"
 import type { ConfigurationCondition } from "../../../../config/cluster-api.ts"
 import { summarizeConditions } from "../../../../kubernetes/client/writers/configuration-state.ts"
 import { asArray, getObjectAt, asString } from "../../../../common/json.ts"
-import type { EmbeddedApi } from "../../../../command/lab/api-server/index.ts"
+import type { EmbeddedApi } from "../../../../lab/api-server/index.ts"
 import { custom, customPath, embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { until } from "../../../support/until.ts"
 

@@ -6,7 +6,7 @@ import type { ConfigResources, ParsedService } from "../../../../config/objects.
 import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { getObjectAt, asString } from "../../../../common/json.ts"
 import { loadApiClient } from "../../../../kubernetes/client/connection/load.ts"
-import { type EmbeddedApiOptions, startEmbeddedApi } from "../../../../command/lab/api-server/index.ts"
+import { type EmbeddedApiOptions, startEmbeddedApi } from "../../../../lab/api-server/index.ts"
 import { convertersByCrdName } from "../../../../kubernetes/resources/convert.ts"
 import { crds } from "../../../../kubernetes/resources/definitions.ts"
 import { accelerated, kubeconfig, memoryLog, temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"

@@ -2,7 +2,7 @@ import test from "ava"
 import type { DesiredServiceStatuses } from "../../../../config/cluster-api.ts"
 import type { ServiceKey } from "../../../../config/objects.ts"
 import { asArray, getObjectAt } from "../../../../common/json.ts"
-import type { EmbeddedApi, KubeObject } from "../../../../command/lab/api-server/index.ts"
+import type { EmbeddedApi, KubeObject } from "../../../../lab/api-server/index.ts"
 import { custom, customPath, embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { until } from "../../../support/until.ts"
 

@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from "ava"
-import { type EmbeddedApi, startEmbeddedApi } from "../../../../command/lab/api-server/index.ts"
+import { type EmbeddedApi, startEmbeddedApi } from "../../../../lab/api-server/index.ts"
 import { convertersByCrdName } from "../../../../kubernetes/resources/convert.ts"
 import { crds } from "../../../../kubernetes/resources/definitions.ts"
 
