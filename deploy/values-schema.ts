@@ -13,7 +13,7 @@ export function buildValuesSchema(valuesYaml: string): Schema {
   if (!isMap(root)) throw new Error("values.yaml is not a map")
   const { properties } = buildObjectSchema(root, [], { global: anything })
   return {
-    // As in MetalLB's chart, the schema allows unknown keys. The chart's `NOTES.txt` shows them to the user.
+    // As in MetalLB's chart, the schema allows unknown keys. The templates refuse misspelled ones, and name the others.
     $schema: "http://json-schema.org/draft-07/schema#",
     title: "Configuration values of Troupe's Helm chart",
     type: "object",
@@ -184,7 +184,8 @@ function buildObjectSchema(
       ...inferSchema(pair.value, [...path, name]),
     })
   }
-  return { type: "object", properties: { ...properties, ...metallbOnlyKeys[path.join(".")], ...extraProperties } }
+  const all = { ...properties, ...metallbOnlyKeys[path.join(".")], ...extraProperties }
+  return { ...nullable("object"), properties: all }
 }
 
 function inferSchema(value: unknown, path: readonly string[]): Schema {

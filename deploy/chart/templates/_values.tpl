@@ -19,13 +19,50 @@ true
 {{- if or (regexMatch "^v0\\.1[0-9]\\." $tag) (hasPrefix "quay.io/metallb/" (toString .repository)) }}{{ $tag }}{{ end -}}
 {{- end }}
 
-{{/* Prints the paths of the non-empty `values` that the tree `known` lacks, each after a space. `prefix` is the path so far. */}}
+{{/* Gives each missing section of `values` its `defaults`. Helm drops a section whose lines are all commented out. */}}
+{{- define "troupe.restoreSections" -}}
+{{- range $key, $defaults := .defaults -}}
+{{- $known := index $.known $key -}}
+{{- if kindIs "map" $known -}}
+{{- if kindIs "map" (index $.values $key) -}}
+{{- include "troupe.restoreSections" (dict "values" (index $.values $key) "known" $known "defaults" $defaults) -}}
+{{- else }}{{ $_ := set $.values $key $defaults }}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end }}
+
+{{/*
+Prints the paths of the non-empty `values` that the tree `known` lacks, each after a space, and fails for a misspelled one.
+`prefix` is the path so far.
+*/}}
 {{- define "troupe.unknownKeys" -}}
 {{- range $key, $value := .values -}}
 {{- $known := index $.known $key -}}
 {{- if and (kindIs "map" $known) (kindIs "map" $value) -}}
 {{- include "troupe.unknownKeys" (dict "values" $value "known" $known "prefix" (printf "%s%s." $.prefix $key)) -}}
-{{- else if and (not $known) (or $value (kindIs "bool" $value)) (not (hasPrefix "x-" $key)) }} {{ $.prefix }}{{ $key }}
+{{- else if not (or $known (has (toJson $value) (list "null" "\"\"" "[]" "{}")) (hasPrefix "x-" $key)) -}}
+{{- include "troupe.checkSpelling" (dict "key" $key "known" $.known "prefix" $.prefix) }} {{ $.prefix }}{{ $key }}
+{{- end -}}
+{{- end -}}
+{{- end }}
+
+{{/*
+Fails if `key` is one slip from a key of `known`: a letter too many, too few or wrong, or two that are swapped. Case and
+punctuation do not count. MetalLB's chart has the subchart frr-k8s, which is no misspelling of frrk8s.
+*/}}
+{{- define "troupe.checkSpelling" -}}
+{{- $word := regexReplaceAll "[^a-z0-9]" (lower .key) "" -}}
+{{- $slips := list (printf "%s." $word) -}}
+{{- range $at := until (len $word) -}}
+{{- $head := substr 0 $at $word -}}
+{{- $tail := trimPrefix $head $word -}}
+{{- $slips = append $slips (printf "%s(.%s|.?%s|%s)" $head $tail (substr 1 -1 $tail) (regexReplaceAll "^(.)(.)" $tail "${2}${1}")) -}}
+{{- end -}}
+{{- $pattern := printf "^(?i)(%s)$" (join "|" $slips) -}}
+{{- range $name, $_ := .known -}}
+{{- if and (ne $.key "frr-k8s") (regexMatch $pattern $name) -}}
+{{- fail (printf "%s%s: this chart has no such value. Did you mean %s%s? Correct the key, or add --set %s%s=null." $.prefix $.key $.prefix $name $.prefix $.key) -}}
 {{- end -}}
 {{- end -}}
 {{- end }}

@@ -214,8 +214,6 @@ const refused: readonly (readonly [object, string])[] = [
     'initialAddresses[1]: "192.168.1.240-250" must be a range such as 192.0.2.240-192.0.2.250, or a CIDR such as 192.0.2.240/32 for one address.',
   ],
   [{ initialAddresses: "192.0.2.0/28" }, 'initialAddresses: "192.0.2.0/28" must be dhcp or a list, as in --set'],
-  [{ addresses: ["192.0.2.0/28"] }, "addresses: this chart has no such value. Set initialAddresses"],
-  [{ bgpPeers: [{ name: "a" }] }, "bgpPeers: this chart has no such value."],
   [{ speaker: { frr: { image: { digest: "abc" } } } }, 'speaker.frr.image.digest: "abc" must be sha256:'],
   // Each version of Helm has its own words for what the schema rejects. Only the key is ours.
   [{ speaker: { logLevel: "verbose" } }, "logLevel"],

@@ -73,12 +73,12 @@ test("keys without effect are accepted, and the notes name them", async (t) => {
     enabled: true,
     controller: { tlsMinVersion: "VersionTLS12", tlsCipherSuites: "" },
     prometheus: { rbacProxy: { pullPolicy: "Never" } },
-    speaker: { tolerateMastr: false, image: { tag: "v0.14.9" }, readinessProbe: { port: 1 } },
+    speaker: { hostNetwork: false, image: { tag: "v0.14.9" }, readinessProbe: { port: 1 } },
   })
   t.deepEqual(text.match(/^Ignored.*/gm)?.slice(), [
     "Ignored: speaker.image.tag. v0.14.9 is a tag of MetalLB's image.",
     "Ignored: speaker.readinessProbe.port. All probes use speaker.livenessProbe.port.",
-    "Ignored: controller.tlsMinVersion, prometheus.rbacProxy, speaker.tolerateMastr. This chart has no such values.",
+    "Ignored: controller.tlsMinVersion, prometheus.rbacProxy, speaker.hostNetwork. This chart has no such values.",
   ])
 })
 

@@ -1,9 +1,9 @@
 import { describeViolation } from "../../../../config/resources/check.ts"
 import { findViolations } from "../../../../config/resources/violations.ts"
 import patterns from "../../../../deploy/chart/files/patterns.json" with { type: "json" }
-import refusedKeys from "../../../../deploy/chart/files/refused-keys.json" with { type: "json" }
 import schema from "../../../../deploy/chart/values.schema.json" with { type: "json" }
 import { isObject, type JsonObject, getObjectAt, asString } from "../../../../common/json.ts"
+import { findNearMiss } from "../../../../common/near-miss.ts"
 import { createMigrationFinding, type MigrationFinding } from "../finding.ts"
 import { metallbComponents } from "../installed.ts"
 import type { HelmRelease } from "./release.ts"
@@ -84,9 +84,9 @@ export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFindin
         )
   }
 
-  for (const key of findUnknownKeys(values, schema))
-    if (refusedKeys.includes(key) && release.subchartPath.length === 0)
-      yield reportRejected(key, "Neither chart creates resources from this value.", "null")
+  for (const { key, meant } of findUnknownKeys(values, schema))
+    if (meant !== undefined && key !== "frr-k8s")
+      yield reportRejected(key, `Troupe's chart refuses this key. If you meant ${meant}, set that too.`, "null")
     else yield reportIgnored(key, "This Helm value has no effect, because Troupe's chart does not define it.")
 
   for (const violation of findViolations(schema, values, ""))
@@ -103,11 +103,16 @@ export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFindin
 export const isValueSet = (value: unknown): boolean =>
   typeof value === "object" ? Object.keys(value ?? {}).length > 0 : value !== undefined && value !== ""
 
-function findUnknownKeys(values: unknown, { properties }: JsonObject): readonly string[] {
+/** `meant` is the known key that `key` misspells. */
+function findUnknownKeys(
+  values: unknown,
+  { properties }: JsonObject,
+  prefix = "",
+): readonly { readonly key: string; readonly meant: string | undefined }[] {
   if (!isObject(values) || !isObject(properties)) return []
   return Object.entries(values).flatMap(([key, value]) => {
-    if (Object.hasOwn(properties, key))
-      return findUnknownKeys(value, getObjectAt(properties, key)).map((inner) => `${key}.${inner}`)
-    return isValueSet(value) && !key.startsWith("x-") ? [key] : []
+    if (Object.hasOwn(properties, key)) return findUnknownKeys(value, getObjectAt(properties, key), `${prefix}${key}.`)
+    const meant = findNearMiss(key, Object.keys(properties))
+    return isValueSet(value) && !key.startsWith("x-") ? [{ key: prefix + key, meant: meant && prefix + meant }] : []
   })
 }

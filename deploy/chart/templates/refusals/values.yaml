@@ -1,12 +1,16 @@
 {{- /*
 Values that cannot work, each with a sentence that says what to do. Nothing is rendered here. Helm renders the templates of
-deeper folders first, and of those the last by name. So these sentences come before any error of the other templates.
+deeper folders first, and of those the last by name. So these sentences come before any error of the other templates,
+and those get the sections that are restored here.
 */}}
-{{- /* Only our values.yaml has this key. Without it the defaults are those of MetalLB's chart. */}}
-{{- if not (hasKey .Values "dashboards") }}
+{{- /* Only our values.yaml has these keys. Without both, the defaults are those of MetalLB's chart. */}}
+{{- if and (not (hasKey .Values "dashboards")) .Values.speaker (not (hasKey .Values.speaker "detectionTime")) }}
 {{- fail "the defaults of this chart are missing, because --reuse-values takes those of the chart that was installed before. Use --reset-then-reuse-values: it keeps the values that you set." }}
 {{- end }}
 
+{{- $known := .Files.Get "files/known-keys.json" | fromJson }}
+{{- include "troupe.restoreSections" (dict "values" .Values "known" $known "defaults" (.Files.Get "files/defaults.json" | fromJson)) }}
+{{- $_ := include "troupe.unknownKeys" (dict "values" .Values "known" $known "prefix" "") }}
 {{- include "troupe.checkPatterns" (dict "value" .Values "schema" (.Files.Get "files/patterns.json" | fromJson) "path" "") }}
 
 {{- if .Values.configInline }}
@@ -18,16 +22,6 @@ deeper folders first, and of those the last by name. So these sentences come bef
 {{- $repository := $own.image.repository | default "" }}
 {{- if and (regexMatch (printf "metallb[/-]%s$" $of) $repository) (ne $repository (printf "quay.io/metallb/%s" $of)) }}
 {{- fail (printf "%s.image.repository: %s is a mirror of MetalLB's image. Copy Troupe's image to your registry, and add --set %s.image.repository=REGISTRY/troupe." $of $repository $of) }}
-{{- end }}
-{{- end }}
-
-{{- /*
-The notes name other unknown keys. But `helm template` prints no notes, and these keys look like a working configuration.
-A parent chart may have templates of its own that read them.
-*/}}
-{{- range .Files.Get "files/refused-keys.json" | fromJsonArray }}
-{{- if and $.Chart.IsRoot (index $.Values .) }}
-{{- fail (printf "%s: this chart has no such value. Set initialAddresses for the first pool, and create other resources with kubectl. Remove the value, or add --set %s=null." . .) }}
 {{- end }}
 {{- end }}
 
