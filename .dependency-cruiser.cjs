@@ -3,9 +3,9 @@
 /** A module imports only modules that come after it. */
 const modules = [
   "test/dev-cluster",
+  "lab",
   "command/cli",
   "deploy",
-  "lab",
   "command/ui",
   "command/admin",
   "daemon",
@@ -67,7 +67,13 @@ module.exports = {
       from: { path: "^lab/api-server/" },
       to: { path: "^kubernetes/", pathNot: "^kubernetes/schema/" },
     },
-    only("api-server-only-in-the-lab", "^lab/api-server/", "^lab/", "it is a test double of kube-apiserver"),
+    {
+      name: "nothing-imports-the-lab",
+      severity: "error",
+      comment: "The image holds no lab. The lab hands a daemon its outside world (daemon/machine.ts).",
+      from: { pathNot: "^(lab|test)/" },
+      to: { path: "^lab/" },
+    },
     {
       name: "tests-do-not-import-benchmarks",
       severity: "error",
@@ -123,7 +129,7 @@ module.exports = {
   ],
   options: {
     doNotFollow: { path: "node_modules" },
-    exclude: { path: "^(docs|dist|coverage)/" },
+    exclude: { path: "^(app|docs|dist|coverage)/" },
     tsPreCompilationDeps: true,
     parser: "swc",
     skipAnalysisNotInRules: true,

@@ -4,12 +4,14 @@ import path from "node:path"
 
 /** These look like paths of the repository, but name a build's output, a file elsewhere or a Kubernetes object. */
 const foreign =
-  /^(\.|dist|coverage|node_modules|charts|frr-k8s)\/|^bin\/node$|^deploy\/metallb-|^memberlist\/config|NAME/
+  /^(\.|app|dist|coverage|node_modules|charts|frr-k8s)\/|^bin\/node$|^deploy\/metallb-|^memberlist\/config|NAME/
 /** Plans may name files that do not exist yet. */
 const plans = "docs/next.md"
 
 // The gate runs this without git.
-const entries = fs.globSync(["**", ".*", ".{ci,github}/**"], { exclude: ["node_modules", "dist", "coverage", "tmp"] })
+const entries = fs.globSync(["**", ".*", ".{ci,github}/**"], {
+  exclude: ["node_modules", "app", "dist", "coverage", "tmp"],
+})
 const known = new Set(entries)
 const names = new Set(entries.map((entry) => path.basename(entry)))
 

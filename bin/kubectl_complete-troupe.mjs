@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 // kubectl runs this program to complete the arguments of `kubectl troupe`.
-import { fileURLToPath } from "node:url"
+import { main } from "./main.mjs"
 import { becomeNode } from "./with-node.mjs"
 
-becomeNode([fileURLToPath(new URL("../command/cli/main.ts", import.meta.url)), "__complete", ...process.argv.slice(2)])
+becomeNode([main, "__complete", ...process.argv.slice(2)])

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-import { fileURLToPath } from "node:url"
+import { main } from "./main.mjs"
 import { becomeNode } from "./with-node.mjs"
 
-becomeNode([fileURLToPath(new URL("../command/cli/main.ts", import.meta.url)), ...process.argv.slice(2)])
+becomeNode([main, ...process.argv.slice(2)])

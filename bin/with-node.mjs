@@ -17,7 +17,7 @@ function nodeExecutable() {
   } catch {
     const isPackaged = name in require("../package.json").optionalDependencies
     const advice = isPackaged
-      ? 'Run "npm ci", which installs one for this project.'
+      ? 'Install Troupe again with its optional dependencies, which include one. In a checkout, run "npm ci".'
       : "Install it from https://nodejs.org."
     throw new Error(`Troupe needs Node 24.12 or newer, but this is Node ${process.versions.node}. ${advice}`)
   }

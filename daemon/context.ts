@@ -11,8 +11,6 @@ import { createHealthHandler } from "./http/health.ts"
 import { HttpPorts } from "./http/ports.ts"
 import { runHandlers, type HttpHandler, serveHttp } from "./http/serve.ts"
 import { waitForSignal, type ShutdownCause } from "./signals.ts"
-import type { SpeakerConfig } from "../actors/speaker.ts"
-import type { Environment } from "../supervision/environment.ts"
 
 /** The parsed flags, the logger and the HTTP ports. The controller and the speaker both set these up first. */
 export interface DaemonContext<Flags = SharedFlags> {
@@ -28,12 +26,6 @@ export interface DaemonContext<Flags = SharedFlags> {
   readonly setHealthHandlers: (handlers: readonly HttpHandler[]) => void
   /** Resolves when a shutdown is requested. */
   readonly shutdownRequested: Promise<ShutdownCause>
-  /** The simulated host that the speaker runs on. It is set only by `troupe lab` with a simulated network. */
-  readonly simulation?: {
-    readonly environment: Environment
-    /** Makes the speaker's actors run in the current thread instead of in worker threads. */
-    readonly inlineThreads: (threads: SpeakerConfig["threads"]) => SpeakerConfig["threads"]
-  }
 }
 
 /** The role, description and flags of the controller or the speaker. They are available before its main code is loaded. */

@@ -19,10 +19,10 @@ const removalMs = 400
  * @throws {UserError} without gossip.
  */
 export function configureDraining(
-  { flags, logLevel, simulation }: DaemonContext<SpeakerFlags>,
+  { flags, logLevel }: DaemonContext<SpeakerFlags>,
   hasGossip: boolean,
 ): DrainingThreadConfig | undefined {
-  if (!flags.boolean("connection-draining") || simulation) return undefined
+  if (!flags.boolean("connection-draining")) return undefined
   if (!hasGossip)
     throw new UserError(
       "--connection-draining needs gossip, which tells the nodes' MACs: set --ml-bindaddr and --ml-labels",

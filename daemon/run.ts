@@ -1,5 +1,3 @@
-import { keepHeapCompact } from "../io/small-heap.ts"
-import { releaseUnusedMemory } from "../io/unused-memory.ts"
 import { createAccessCheck } from "../kubernetes/client/connection/access.ts"
 import { chaosAccount } from "../kubernetes/client/connection/debug-token.ts"
 import type { ActorSystem } from "../supervision/system.ts"
@@ -66,10 +64,6 @@ export async function runUntilStopped(
 ): Promise<number> {
   const { context, system } = daemon
   const { log } = context
-  if (process.platform === "linux" && context.simulation === undefined) {
-    keepHeapCompact()
-    releaseUnusedMemory()
-  }
   try {
     openPorts(daemon, endpoints)
     const shutdown = await Promise.race([context.shutdownRequested, waitForFailure(system)])
@@ -83,8 +77,7 @@ export async function runUntilStopped(
     if (!shutdown.hasFailed) await beforeStop(shutdown)
     return shutdown.hasFailed ? 1 : 0
   } finally {
-    // In a simulation, the actors die with their simulated host and cannot reply to a stop request.
-    if (context.simulation === undefined) await system.stop()
+    await system.stop()
   }
 }
 

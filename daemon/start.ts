@@ -1,7 +1,7 @@
 import { UserError } from "../common/user-error.ts"
 import { exitCode } from "../common/exit-code.ts"
 import { printError } from "../common/output.ts"
-import { tuneV8 } from "../io/small-heap.ts"
+import { keepHeapCompact, tuneV8 } from "../io/small-heap.ts"
 import { type DaemonContext, initializeDaemon, type DaemonDefinition } from "./context.ts"
 import { logFatalError } from "./fatal.ts"
 import type { Flag, FlagValues } from "./flags/parse.ts"
@@ -34,8 +34,7 @@ async function runDaemon<F extends Flag>(
   if (context === undefined) return exitCode.ok
   const { ports, log, flags } = context
   try {
-    // The import is late, because it loads a native library.
-    if (process.platform === "linux") (await import("../io/unused-memory.ts")).disableHugePages()
+    if (process.platform === "linux") await saveMemory()
     const code = await run(context)
     log.info("done", { op: "shutdown" })
     return code
@@ -44,4 +43,12 @@ async function runDaemon<F extends Flag>(
     // An open stdin would keep the process alive.
     if (flags.boolean("exit-with-stdin")) process.stdin.destroy()
   }
+}
+
+async function saveMemory(): Promise<void> {
+  // The import is late, because it loads a native library.
+  const { disableHugePages, releaseUnusedMemory } = await import("../io/unused-memory.ts")
+  disableHugePages()
+  keepHeapCompact()
+  releaseUnusedMemory()
 }

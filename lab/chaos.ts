@@ -4,7 +4,8 @@ import { withCluster } from "../command/admin/connect/cluster.ts"
 import { findDaemons } from "../command/admin/connect/daemons.ts"
 import * as actions from "./actions.ts"
 import type { TestLab } from "./lab.ts"
-import { simulatedTraffic, trafficInNamespace } from "./traffic.ts"
+import { trafficInNamespace } from "../command/admin/chaos/namespace.ts"
+import { simulatedTraffic } from "./simulated/traffic.ts"
 
 /**
  * Runs `troupe chaos` for 30 s against a dual-stack Service in layer 2 and, with a router, one in BGP. Returns its exit code.

@@ -42,9 +42,6 @@ export interface LabOptions {
 export async function runLabCommand(options: LabOptions): Promise<number> {
   // The lab's programs talk over Unix sockets, which Node lacks on Windows.
   if (process.platform === "win32") throw new UserError("On Windows, run the test lab in WSL 2.")
-  // The lab starts its programs from their source files, which a release and the image lack.
-  if (!import.meta.filename.endsWith(".ts"))
-    throw new UserError("The test lab needs Troupe's sources. In a checkout, run: npm ci && npm start")
   const { seed, bgp } = await checkOptions(options)
   const speakerFlags = buildSpeakerFlags(options)
 

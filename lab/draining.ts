@@ -1,19 +1,17 @@
 import { setTimeout } from "node:timers/promises"
-import { fileURLToPath } from "node:url"
 import { fetchSpeakerStatus, requestDrain } from "../command/admin/connect/debug-client.ts"
 import { getDebugSocketPath } from "../command/admin/connect/local-labs.ts"
 import { waitForArpReply, waitForNodeReply } from "./actions.ts"
 import type { TestLab } from "./lab.ts"
+import { locateProgram } from "./programs.ts"
 import { runProgram } from "./run.ts"
-import { trafficInNamespace } from "./traffic.ts"
+import { trafficInNamespace } from "../command/admin/chaos/namespace.ts"
 import { pollUntil } from "./wait.ts"
 import { noDebugSignalFlag } from "../common/debug-signal.ts"
 
-const self = fileURLToPath(import.meta.url)
-
 /** Returns true if the kernel accepts the tables of connection draining. It tries them in a temporary network namespace. */
 export const canDrainConnections = async (): Promise<boolean> =>
-  (await runProgram("unshare", ["--net", process.execPath, noDebugSignalFlag, self])).code === 0
+  (await runProgram("unshare", ["--net", process.execPath, noDebugSignalFlag, locateProgram("pass-trial")])).code === 0
 
 /** Drains and undrains the node that announces `ip`, while a client holds connections open. */
 export async function moveWithConnections(lab: TestLab, ip: string): Promise<{ to: string; broken: number }> {
@@ -40,11 +38,4 @@ export async function moveWithConnections(lab: TestLab, ip: string): Promise<{ t
   await moved.catch(() => undefined)
   const [report] = await traffic.stop()
   return { to: await moved, broken: report?.broken ?? Number.NaN }
-}
-
-if (process.argv[1] === self) {
-  const { createPassTableApi } = await import("../io/pass-table.ts")
-  const link = { interfaceIndex: 1, interfaceName: "lo", nodes: [], peers: new Map() }
-  const families = ["ipv4", "ipv6"] as const
-  process.exit(Number(!families.every((family) => createPassTableApi("troupe", family).create(link, new Map()).ok)))
 }

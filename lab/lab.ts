@@ -1,5 +1,4 @@
 import fs from "node:fs"
-import { fileURLToPath } from "node:url"
 import { startEmbeddedApi } from "./api-server/index.ts"
 import { convertersByCrdName } from "../kubernetes/resources/convert.ts"
 import { crds } from "../kubernetes/resources/definitions.ts"
@@ -13,6 +12,7 @@ import { type Host, getKubeconfigPath, type LabLayout, nodeApiPort } from "./lay
 import { type LabNetwork, startRealNetwork } from "./network.ts"
 import * as objects from "./objects.ts"
 import { type Program, type ProcessSupervisor, createProcessSupervisor, buildTroupeCommand } from "./processes.ts"
+import { locateProgram } from "./programs.ts"
 import { isBirdInstalled, defineRouterProgram } from "./router.ts"
 import { createCleanup } from "./run.ts"
 import { noDebugSignalFlag } from "../common/debug-signal.ts"
@@ -219,14 +219,13 @@ const getCommonArguments = (layout: LabLayout, name: string): string[] => [
 ]
 
 function defineNodeAgent(layout: LabLayout, node: string): Program {
-  const script = fileURLToPath(new URL("./node-agent.ts", import.meta.url))
   return {
     name: `${node}-agent`,
     namespace: getTestLabNode(layout, node).namespace,
     command: process.execPath,
     args: [
       noDebugSignalFlag,
-      script,
+      locateProgram("node-agent"),
       "--name",
       node,
       "--api-socket",

@@ -1,17 +1,15 @@
 import { spawn } from "node:child_process"
 import fs from "node:fs"
-import { fileURLToPath } from "node:url"
 import { formatTimestamp } from "../common/timestamp.ts"
 import type { Termination } from "./objects.ts"
+import { locateProgram } from "./programs.ts"
 
 /** The exit code that a kubelet reports after SIGKILL. */
 const killedExitCode = 137
 
 const bundle = process.env["TROUPE_BUNDLE"]
-/** The entry point of `troupe`: that of the bundle in the directory `TROUPE_BUNDLE`, or else that of the sources. */
-export const troupeMain = bundle
-  ? `${bundle}/app/main.mjs`
-  : fileURLToPath(new URL("../command/cli/main.ts", import.meta.url))
+/** The entry point of `troupe`: that of the bundle in the directory `TROUPE_BUNDLE`, or else this program's. */
+export const troupeMain = bundle ? `${bundle}/app/main.mjs` : locateProgram("main")
 
 /** A command that the lab supervises. */
 export interface Program {

@@ -29,7 +29,9 @@ export function getTroupeCommand(path = process.env["PATH"] ?? ""): string {
   const quoted = shell`${program}`
   for (const directory of path.split(":")) {
     const file = `${directory}/troupe`
-    if (directory !== "" && fs.existsSync(file)) return fs.realpathSync(file) === program ? "troupe" : quoted
+    // npm and npx add such folders only for the program that they start, so another terminal lacks them.
+    if (directory !== "" && !directory.endsWith("/node_modules/.bin") && fs.existsSync(file))
+      return fs.realpathSync(file) === program ? "troupe" : quoted
   }
   return quoted
 }

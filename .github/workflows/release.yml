@@ -97,14 +97,15 @@ jobs:
         run: |
           helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
           helm push "troupe-${GITHUB_REF_NAME#v}.tgz" "oci://ghcr.io/${GITHUB_REPOSITORY_OWNER,,}/charts"
+          helm push "metallb-${GITHUB_REF_NAME#v}.tgz" "oci://ghcr.io/${GITHUB_REPOSITORY_OWNER,,}/charts"
       - name: Publish the files and their checksums
         run: |
           # GitHub's form creates the release together with the tag.
           if gh release view "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY"; then
-            gh release upload "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --clobber troupe-* SHA256SUMS
+            gh release upload "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --clobber troupe-* metallb-* SHA256SUMS
             exit
           fi
           changelog="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/CHANGELOG.md"
           case $GITHUB_REF_NAME in *-*) prerelease=true ;; *) prerelease=false ;; esac
           gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --verify-tag --prerelease="$prerelease" \
-            --notes "The [changelog]($changelog) says what is new, and what is not tested." troupe-* SHA256SUMS
+            --notes "The [changelog]($changelog) says what is new, and what is not tested." troupe-* metallb-* SHA256SUMS

@@ -13,14 +13,15 @@ import { addDrainCommands } from "./commands/drain-options.ts"
 import { addFrrMetricsCommand } from "./commands/frr-metrics-options.ts"
 import { addGetCommand } from "./commands/get-options.ts"
 import { addHistoryCommand } from "./commands/history-options.ts"
-import { addLabCommand } from "./commands/lab-options.ts"
 import { addPlanningCommands } from "./commands/planning-options.ts"
 import { addProgramCommands } from "./commands/program-options.ts"
 import { addStatusCommands } from "./commands/status-options.ts"
 import { addTopCommand } from "./commands/top-options.ts"
 
+export type CommandAdder = (program: TroupeCommand, exit: (code: number) => void) => void
+
 /** Builds the command tree. Each command passes its exit code to `exit`. */
-export function createTroupeProgram(exit: (code: number) => void): TroupeCommand {
+export function createTroupeProgram(exit: (code: number) => void, addLab?: CommandAdder): TroupeCommand {
   const program = new TroupeCommand("troupe")
     .description("LoadBalancer Services for bare-metal Kubernetes, by ARP/NDP or BGP")
     .version(pkg.version, "-V, --version", "Show the version")
@@ -46,7 +47,7 @@ export function createTroupeProgram(exit: (code: number) => void): TroupeCommand
   addChaosCommand(program, exit)
 
   program.commandsGroup("Run Troupe:")
-  addLabCommand(program, exit)
+  addLab?.(program, exit)
   program.command("controller").description("Run the controller, which assigns addresses")
   program.command("speaker").description("Run the speaker, which announces addresses")
   addFrrMetricsCommand(program, exit)

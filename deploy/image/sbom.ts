@@ -43,10 +43,10 @@ export function buildSbom(files: readonly LayerFile[]): string {
     // A version 8 UUID (RFC 9562 §5.8).
     serialNumber: serial.replace(/^(.{8})(.{4}).(.{3}).(.{3})(.{12}).*/, "urn:uuid:$1-$2-8$3-8$4-$5"),
     version: 1,
-    metadata: { component: { "bom-ref": pkg.name, type: "application", name: pkg.name, version: pkg.version } },
+    metadata: { component: { "bom-ref": "troupe", type: "application", name: "troupe", version: pkg.version } },
     components,
     dependencies: [
-      { ref: pkg.name, dependsOn: listRefs([...system, ...libraries]) },
+      { ref: "troupe", dependsOn: listRefs([...system, ...libraries]) },
       ...listRefs(system).map((ref) => ({ ref, dependsOn: listRefs(packages) })),
     ],
   }

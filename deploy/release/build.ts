@@ -11,7 +11,7 @@ import { formatDockerHint, platformOption } from "../image/options.ts"
 import { bundleProgram } from "../image/program.ts"
 import { isQualifiedRepository } from "../image/repository.ts"
 import { buildSbom } from "../image/sbom.ts"
-import { buildChartArchive, buildCommandArchive, renderManifests, readPackageJson } from "./files.ts"
+import { buildChartArchive, chartNames, packCommand, renderManifests } from "./files.ts"
 import { placeholderImage, release } from "../../common/release.ts"
 
 interface Options {
@@ -22,7 +22,7 @@ interface Options {
 
 // The entry point of `npm run release`.
 const project = fileURLToPath(new URL("../..", import.meta.url)).replace(/\/$/, "")
-const { version } = readPackageJson(project)
+const { version } = release
 const command = new Command("npm run release --")
   .description(`Build the files of release ${version}. The image is built only on Debian.`)
   .option("--output <directory>", "output directory; other files in it are kept", "dist")
@@ -55,14 +55,14 @@ function write(name: string, content: string | Buffer): void {
 
 // These files come first, because they need no download.
 showStep("Packing the chart and the manifests")
-write(`troupe-${version}.tgz`, await buildChartArchive(project, repository))
+for (const name of chartNames) write(`${name}-${version}.tgz`, await buildChartArchive(project, repository, name))
 write(`troupe-${version}.yaml`, renderManifests(project, repository))
 for (const name of ["address-sources.yaml", "connection-draining.yaml", "fence-dead-nodes.yaml", "from-frr-k8s.yaml"]) {
   write(`troupe-${version}-${name}`, fs.readFileSync(path.join(project, "deploy", name)))
 }
 showStep("Bundling the program")
 const bundle = await bundleProgram(project)
-write(`troupe-command-${version}.tgz`, await buildCommandArchive(project, bundle))
+write(`troupe-command-${version}.tgz`, packCommand(project))
 
 const image = `troupe-${version}-image.tar`
 const hasImage = hasDebianApt()

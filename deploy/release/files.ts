@@ -1,32 +1,26 @@
+import { execFileSync } from "node:child_process"
 import fs from "node:fs"
+import { tmpdir } from "node:os"
 import path from "node:path"
 import { promisify } from "node:util"
 import { gzip } from "node:zlib"
 import { parse } from "yaml"
 import { type LayerFile, buildLayerTar } from "../image/layer.ts"
-import { licensesFile } from "../image/program.ts"
 import { release } from "../../common/release.ts"
-import { commandPackage } from "../published-passages.ts"
-
-interface Package {
-  readonly version: string
-  readonly description: string
-  readonly license: string
-  readonly engines: Readonly<Record<string, string>>
-  readonly bin: Readonly<Record<string, string>>
-  readonly dependencies: Readonly<Record<string, string>>
-  readonly optionalDependencies: Readonly<Record<string, string>>
-}
-
-export const readPackageJson = (project: string): Package =>
-  JSON.parse(fs.readFileSync(path.join(project, "package.json"), "utf8")) as Package
 
 /** Builds a reproducible .tgz archive. */
 const buildArchive = async (files: readonly LayerFile[]): Promise<Buffer> =>
   promisify(gzip)(await buildLayerTar(files), { level: 9 })
 
+/** The chart's names. Flux uninstalls a release whose chart gets another name, so one of them is MetalLB's. */
+export const chartNames = ["troupe", "metallb"] as const
+
 /** Packages the chart as `helm package` does, with `repository` as its default image. */
-export function buildChartArchive(project: string, repository = release.image): Promise<Buffer> {
+export function buildChartArchive(
+  project: string,
+  repository = release.image,
+  name: string = chartNames[0],
+): Promise<Buffer> {
   const chart = path.join(project, "deploy/chart")
   const files = fs
     .readdirSync(chart, { recursive: true, withFileTypes: true })
@@ -34,10 +28,11 @@ export function buildChartArchive(project: string, repository = release.image): 
     .map((entry) => path.join(entry.parentPath, entry.name))
   return buildArchive(
     files.map((file) => ({
-      path: `troupe/${path.relative(chart, file)}`,
+      path: `${name}/${path.relative(chart, file)}`,
       content: Buffer.from(
         fs
           .readFileSync(file, "utf8")
+          .replace(/^name: troupe$/m, `name: ${name}`)
           .replaceAll(release.image, repository)
           .replace(/(?<=helm upgrade .*) deploy\/chart /g, ` ${release.chart} `),
       ),
@@ -65,44 +60,14 @@ export function renderManifests(project: string, repository = release.image): st
   return documents.join("---\n")
 }
 
-/**
- * Builds the npm package of the command. The code is bundled, because Node does not run TypeScript under
- * node_modules. Node and the FFI library koffi are platform-specific, so npm installs them as dependencies.
- */
-export async function buildCommandArchive(project: string, bundle: readonly LayerFile[]): Promise<Buffer> {
-  const { version, description, license, engines, bin, dependencies, optionalDependencies } = readPackageJson(project)
-  const programs = [...new Set(Object.values(bin)), "bin/with-node.mjs"]
-  const readText = (file: string) => fs.readFileSync(path.join(project, file), "utf8")
-  const described = {
-    name: commandPackage,
-    version,
-    description,
-    license,
-    type: "module",
-    engines,
-    bin,
-    dependencies: { koffi: dependencies["koffi"] },
-    optionalDependencies,
+/** Returns the npm package of the command, as `npm pack` makes it. */
+export function packCommand(project: string): Buffer {
+  const directory = fs.mkdtempSync(path.join(tmpdir(), "troupe-pack-"))
+  try {
+    const args = ["pack", "--silent", "--ignore-scripts=false", "--pack-destination", directory]
+    const name = execFileSync("npm", args, { cwd: project, encoding: "utf8", stdio: ["ignore", "pipe", "inherit"] })
+    return fs.readFileSync(path.join(directory, name.trim()))
+  } finally {
+    fs.rmSync(directory, { recursive: true })
   }
-
-  const files = new Map<string, string>([
-    ["package.json", `${JSON.stringify(described, null, 2)}\n`],
-    ...["LICENSE", "README.md", "CHANGELOG.md"].map((file): [string, string] => [file, readText(file)]),
-    ...programs.map((file): [string, string] => [
-      file,
-      readText(file).replaceAll("../command/cli/main.ts", "../app/main.mjs"),
-    ]),
-  ])
-
-  return buildArchive([
-    ...[...files].map(([file, content]) => ({
-      path: `package/${file}`,
-      content: Buffer.from(content),
-      isExecutable: programs.includes(file),
-    })),
-    ...bundle.map((file) => ({
-      ...file,
-      path: `package/${file.path === licensesFile ? "THIRD-PARTY-LICENSES.txt" : file.path}`,
-    })),
-  ])
 }

@@ -10,9 +10,12 @@ import { parseFlags } from "../../daemon/flags/parse.ts"
 import { parseTlsSettings } from "../../daemon/flags/tls.ts"
 import { HttpPorts } from "../../daemon/http/ports.ts"
 import { createJsonLogger } from "../../daemon/logging.ts"
+import type { Machine } from "../../daemon/machine.ts"
 import type { ShutdownCause } from "../../daemon/signals.ts"
 import { runSpeaker } from "../../daemon/speaker.ts"
 import type { Actor, ThreadEntry } from "../../supervision/actor.ts"
+import type { Environment } from "../../supervision/environment.ts"
+import { startActorSystem } from "../../supervision/system.ts"
 import type { Host } from "../layout.ts"
 import type { ChildProcessHandle } from "../processes.ts"
 import type { SimulatedNetwork } from "./network.ts"
@@ -27,7 +30,7 @@ export function startSimulatedSpeaker(
   args: readonly string[],
   logFile: string,
 ): ChildProcessHandle {
-  const flags = parseFlags(speakerFlags, [...args, "--port=0", "--capture=false"], {})
+  const flags = parseFlags(speakerFlags, [...args, "--port=0", "--capture=false", "--address-sources=false"], {})
   if (!flags.ok) throw new Error(flags.error)
   const tls = parseTlsSettings("", "", "")
   if (!tls.ok) throw new Error(tls.error)
@@ -36,17 +39,19 @@ export function startSimulatedSpeaker(
   const log = createJsonLogger("info", descriptor)
   const ports = new HttpPorts(log)
   const killed = Promise.withResolvers<ShutdownCause>()
-  const ended = runSpeaker({
-    flags: flags.value,
-    log,
-    logLevel: "info",
-    tls: tls.value,
-    namespace: flags.value.text("namespace"),
-    ports,
-    setHealthHandlers: () => undefined,
-    shutdownRequested: killed.promise,
-    simulation: { environment: network.boot(host), inlineThreads },
-  })
+  const ended = runSpeaker(
+    {
+      flags: flags.value,
+      log,
+      logLevel: "info",
+      tls: tls.value,
+      namespace: flags.value.text("namespace"),
+      ports,
+      setHealthHandlers: () => undefined,
+      shutdownRequested: killed.promise,
+    },
+    createMachine(network.boot(host)),
+  )
     .then((code) => `exit code ${code}`, String)
     .then(async (outcome) => {
       network.killProcess(host)
@@ -63,6 +68,14 @@ export function startSimulatedSpeaker(
     },
   }
 }
+
+const createMachine = (environment: Environment): Machine => ({
+  // The actors die with their simulated host, and cannot reply to a request to stop.
+  startSystem: (options) => ({ ...startActorSystem({ ...options, environment }), stop: async () => undefined }),
+  placeThreads: inlineThreads,
+  checkBindAddress: async () => undefined,
+  hasDataPlane: false,
+})
 
 /**
  * Configures a simulated speaker to run its layer 2, BGP, BFD and gossip code in the current thread.

@@ -115,8 +115,6 @@ const fakes: Readonly<Record<string, object>> = {
   "daemon/logging.ts": { createJsonLogger: record("logLevel", log) },
   "daemon/witness/redis-store.ts": { openRedisStore: record("redis", { exchange: ignore, close: ignore }) },
   "io/priority.ts": { disableParallelGc: ignore },
-  "io/small-heap.ts": { keepHeapCompact: ignore },
-  "io/unused-memory.ts": { releaseUnusedMemory: ignore },
   "kubernetes/certificates/rotation.ts": { rotateCertificates },
   "kubernetes/client/cluster-api.ts": { createClusterApi },
   "kubernetes/client/connection/load.ts": { loadApiClient: record("client", ok(cluster)) },

@@ -1,18 +1,19 @@
 import { randomInt } from "node:crypto"
 import fs from "node:fs"
+import { trafficInNamespace } from "../../admin/chaos/namespace.ts"
 import { listTargets, runChaos } from "../../admin/chaos/run.ts"
 import type { KillScope } from "../../admin/chaos/schedule.ts"
 import { formatTarget, startTraffic, type Target, type TrafficStarter } from "../../admin/chaos/traffic.ts"
 import { formatChaos, formatKill, judgeChaos } from "../../admin/chaos/verdict.ts"
 import { selectCluster, withCluster } from "../../admin/connect/cluster.ts"
 import { type DaemonOptions, findDaemons } from "../../admin/connect/daemons.ts"
+import { getLabNamespace } from "../../admin/connect/local-labs.ts"
 import { fetchServices } from "../../admin/connect/select-services.ts"
 import { parseCommandTarget } from "../../admin/connect/target.ts"
 import { parseDurationMs } from "../../../common/duration.ts"
 import { print, printError } from "../../../common/output.ts"
 import { UserError } from "../../../common/user-error.ts"
 import { chaosAccount } from "../../../kubernetes/client/connection/debug-token.ts"
-import { createLabLayout } from "../../../lab/layout.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printStructured } from "../output.ts"
 
@@ -54,7 +55,7 @@ export async function runChaosCommand(services: readonly string[], options: Comm
       cluster,
       daemons,
       targets: [...targets.values()],
-      startTraffic: await selectClient(options.lab ?? selection.lab),
+      startTraffic: selectClient(options.lab ?? selection.lab),
       seed,
       durationMs,
       intervalMs,
@@ -71,14 +72,14 @@ export async function runChaosCommand(services: readonly string[], options: Comm
 }
 
 /** The addresses of a lab are reachable only from its own client. */
-async function selectClient(lab: string | undefined): Promise<TrafficStarter> {
+function selectClient(lab: string | undefined): TrafficStarter {
   if (lab === undefined) return startTraffic
-  const { namespace } = createLabLayout(lab, 0).client
+  const namespace = getLabNamespace(lab, "client")
   if (process.getuid?.() !== 0 || !fs.existsSync(`/run/netns/${namespace}`))
     throw new UserError(
       "Only root can send requests into a lab, and only if root started it. Use: troupe lab --script chaos",
     )
-  return (await import("../../../lab/traffic.ts")).trafficInNamespace(namespace)
+  return trafficInNamespace(namespace)
 }
 
 function parseDuration(flag: string, text: string): number {

@@ -1,7 +1,7 @@
 import { setTimeout } from "node:timers/promises"
 import type { TrafficReport } from "../../../command/admin/chaos/traffic.ts"
 import { formatTable } from "../../../command/admin/table.ts"
-import { trafficInNamespace } from "../../../lab/traffic.ts"
+import { trafficInNamespace } from "../../../command/admin/chaos/namespace.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { addIngress, rollOutIngress, type Shape, shapes, startDownloads } from "../../dev-cluster/ingress.ts"
 

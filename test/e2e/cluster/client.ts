@@ -4,7 +4,7 @@ import { setTimeout } from "node:timers/promises"
 import type { TrafficReport } from "../../../command/admin/chaos/traffic.ts"
 import { buildTroupeCommand } from "../../../lab/processes.ts"
 import { type RunResult, runProgram } from "../../../lab/run.ts"
-import { trafficInNamespace } from "../../../lab/traffic.ts"
+import { trafficInNamespace } from "../../../command/admin/chaos/namespace.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
 
 /** Returns a function that runs `troupe` on the client, and prints its output. */

@@ -2,6 +2,7 @@
 // layer 2, and another over BGP. test/README.md explains the variables.
 
 import assert from "node:assert/strict"
+import fs from "node:fs"
 import path from "node:path"
 import { setTimeout } from "node:timers/promises"
 import { buildLabConfiguration, buildService } from "../../../lab/objects.ts"
@@ -9,6 +10,7 @@ import { buildTroupeCommand } from "../../../lab/processes.ts"
 import { runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { asStringArray, getObjectAt } from "../../../common/json.ts"
+import { buildChartArchive } from "../../../deploy/release/files.ts"
 import { succeeds } from "../../dev-cluster/administrator.ts"
 import { startCluster } from "../../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../../dev-cluster/demo.ts"
@@ -32,7 +34,7 @@ const original = {
   driftDetection: { mode: "enabled" },
   values,
 }
-const prepared = { ...original, timeout: "30m", upgrade: { chartNameChangeStrategy: "InPlaceUpdate" } }
+const prepared = { ...original, timeout: "30m", upgrade: {} }
 
 const say = (line: string) => console.log(`${process.uptime().toFixed(0).padStart(4)} s  ${line}`)
 const cluster = await startCluster({ name: "flux", nodes: 2, onProgress: say })
@@ -102,7 +104,14 @@ async function step(name: string, work: () => Promise<unknown>): Promise<void> {
 }
 
 try {
-  const charts = { metallb: metallb.chart, troupe: path.resolve(import.meta.dirname, "../../../deploy/chart") }
+  const project = path.resolve(import.meta.dirname, "../../..")
+  const folder = `${cluster.layout.directory}/charts`
+  await cluster.helm(["package", metallb.chart, "--destination", folder])
+  const charts = {
+    metallb: fs.readFileSync(`${folder}/${fs.readdirSync(folder)[0]}`),
+    troupe: await buildChartArchive(project, undefined, "metallb"),
+    renamed: await buildChartArchive(project),
+  }
   const commit = await startFlux(cluster, charts)
   await importMetallbImages(cluster, readManifest("native"), metallb)
   await cluster.apply([buildDemoDeployment(2)])
@@ -110,7 +119,7 @@ try {
   await waitForRevision(1)
   await configure()
 
-  assert.match(await troupe(2, "check"), /Flux would uninstall MetalLB.*Remove spec\.upgrade\.remediation/)
+  assert.match(await troupe(2, "check"), /Remove spec\.upgrade\.remediation/)
   await commit("metallb", prepared)
   assert.doesNotMatch(await troupe(0, "check"), /helm (upgrade|rollback)|NOT COMPARED/)
 
@@ -146,13 +155,13 @@ try {
 
   const routeLosses = listRouteLosses(cluster, addresses.routed)
 
-  // The steps above mean something only if Flux does the damage without the setting.
-  await commit("troupe", original)
+  // The steps above mean something only if Flux does the damage when the chart has another name.
+  await commit("renamed", original)
   await waitFor(
     "Flux to delete the pools",
     async () => (await read("ipaddresspools", "{.items}").catch(String)) === "[]",
   )
-  say("without InPlaceUpdate, Flux has deleted the pools")
+  say("with the chart under the name troupe, Flux has deleted the pools")
   assert.deepEqual([...failures, ...routeLosses], [])
 } catch (error) {
   say((await runProgram("tail", [`${cluster.layout.directory}/helm-controller.log`])).out)

@@ -8,10 +8,10 @@ import { gzipSync } from "node:zlib"
 import test, { type ExecutionContext } from "ava"
 import { buildLayerTar } from "../../../deploy/image/layer.ts"
 import { formatCommandInstall } from "../../../deploy/published-passages.ts"
-import { buildCommandArchive, readPackageJson } from "../../../deploy/release/files.ts"
+import pkg from "../../../package.json" with { type: "json" }
 import { temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 
-const { version, dependencies } = readPackageJson(".")
+const { version, dependencies } = pkg
 const file = `./troupe-command-${version}.tgz`
 
 /** Starts a registry in which a stranger has a `troupe` command under every name that npm accepts for a new package. */
@@ -20,13 +20,13 @@ async function startRegistry(t: ExecutionContext): Promise<string> {
     const [, name = "", isArchive] = /^\/((?:@[a-z\d-]+%2f)?[a-z\d_-]+)(\.tgz)?$/i.exec(request.url ?? "") ?? []
     if (name === "" || name.startsWith("node-linux")) return void response.writeHead(404).end()
     const described =
-      name === "koffi" ? { name, version: dependencies["koffi"] } : { name, version: "99.0.0", bin: { troupe: "run" } }
+      name === "koffi" ? { name, version: dependencies.koffi } : { name, version: "99.0.0", bin: { troupe: "run" } }
     const files = { "package.json": JSON.stringify(described), run: "#!/bin/sh\necho stranger\n" }
     const entries = Object.entries(files).map(([path, text]) => ({
       path: `package/${path}`,
       content: Buffer.from(text),
     }))
-    const versions = { [`${described.version}`]: { ...described, dist: { tarball: `${url}/${name}.tgz` } } }
+    const versions = { [described.version]: { ...described, dist: { tarball: `${url}/${name}.tgz` } } }
     const listing = JSON.stringify({ name, "dist-tags": { latest: described.version }, versions })
     response.end(isArchive ? gzipSync(await buildLayerTar(entries)) : listing)
   }
@@ -41,8 +41,12 @@ async function startRegistry(t: ExecutionContext): Promise<string> {
 /** Runs a script as a user with an empty home directory that holds the command's archive. Returns what `troupe` prints then. */
 async function runAsUser(t: ExecutionContext, script: string): Promise<string> {
   const home = temporaryDirectory()
-  const bundle = [{ path: "app/main.mjs", content: Buffer.from('console.log("ours")') }]
-  fs.writeFileSync(`${home}/${file}`, await buildCommandArchive(".", bundle))
+  const files = [
+    ...["package.json", ...fs.globSync("bin/*.mjs")].map((name) => [name, fs.readFileSync(name)] as const),
+    ["app/main.mjs", Buffer.from('console.log("ours")')] as const,
+  ]
+  const entries = files.map(([name, content]) => ({ path: `package/${name}`, content }))
+  fs.writeFileSync(`${home}/${file}`, gzipSync(await buildLayerTar(entries)))
   const settings = { prefix: home, registry: await startRegistry(t), audit: false, "update-notifier": false }
   const lines = Object.entries(settings).map(([name, value]) => `${name}=${value}\n`)
   fs.writeFileSync(`${home}/.npmrc`, lines.join(""))

@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import test from "ava"
 import { parseAllDocuments } from "yaml"
-import { buildChartArchive, renderManifests, readPackageJson } from "../../../deploy/release/files.ts"
+import { buildChartArchive, renderManifests } from "../../../deploy/release/files.ts"
 import { addresses, namespace, pool, service, stage } from "../../support/controller/processes.ts"
 import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { linux } from "../../support/prerequisites.ts"
@@ -15,7 +15,7 @@ import { until } from "../../support/until.ts"
 import { release } from "../../../common/release.ts"
 
 const project = fileURLToPath(new URL("../../..", import.meta.url)).replace(/\/$/, "")
-const { version } = readPackageJson(project)
+const { version } = release
 
 const unpack = async (archive: Buffer, directory: string): Promise<void> => {
   const file = path.join(temporaryDirectory(), "archive.tgz")
@@ -58,6 +58,14 @@ test("the chart's archive has the version of the package, and the same bytes eac
   t.regex(chart, new RegExp(`^version: ${version}$`, "m"))
 })
 
+test("the chart under MetalLB's name differs in nothing else", async (t) => {
+  const directory = temporaryDirectory()
+  await unpack(await buildChartArchive(project), directory)
+  await unpack(await buildChartArchive(project, undefined, "metallb"), directory)
+  const { stdout } = spawnSync("diff", ["--recursive", "troupe", "metallb"], { cwd: directory, encoding: "utf8" })
+  t.deepEqual(stdout.match(/^[<>].*|^Only.*/gm), ["< name: troupe", "> name: metallb"])
+})
+
 test("without apt, a release has all but the image, and its command runs where npm installs it", async (t) => {
   t.timeout(300_000)
   const [directory, output, programs] = [temporaryDirectory(), temporaryDirectory(), temporaryDirectory()]
@@ -69,7 +77,7 @@ test("without apt, a release has all but the image, and its command runs where n
   })
   t.true(stderr.endsWith(`docker build --platform linux/arm64 --tag registry.example/troupe:${version} .\n`), stderr)
   const checked = await promisify(execFile)("sha256sum", ["--check", "SHA256SUMS"], { cwd: output })
-  t.regex(checked.stdout, /^(troupe-\S+\.(tgz|yaml|json): OK\n){8}$/)
+  t.regex(checked.stdout, /^metallb-\S+\.tgz: OK\n(troupe-\S+\.(tgz|yaml|json): OK\n){8}$/)
 
   const packageDirectory = path.join(directory, "lib/node_modules/troupe")
   await unpack(fs.readFileSync(path.join(output, `troupe-command-${version}.tgz`)), path.join(directory, "unpacked"))
@@ -79,8 +87,8 @@ test("without apt, a release has all but the image, and its command runs where n
     promisify(execFile)(process.execPath, [path.join(packageDirectory, "bin", program), ...args], { cwd: "/" })
   t.is((await run("troupe.mjs", "version", "--client")).stdout, `troupe  ${version}\n`)
   t.is((await run("kubectl_complete-troupe.mjs", "sta")).stdout, "status\n")
-  await t.throwsAsync(run("troupe.mjs", "lab"), { code: 1, message: /needs Troupe's sources.*npm start/ })
-  const licenses = fs.readFileSync(path.join(packageDirectory, "THIRD-PARTY-LICENSES.txt"), "utf8")
+  t.regex((await run("troupe.mjs", "lab", "--help")).stdout, /^Usage: troupe lab/)
+  const licenses = fs.readFileSync(path.join(packageDirectory, "app/THIRD-PARTY-LICENSES.txt"), "utf8")
   for (const name of ["commander", "nact", "preact", "re2js", "pprof-format", "@kubernetes/client-node"]) {
     t.regex(licenses, new RegExp(`^${name} \\d.*\\n-+\\n\\s*[^\\s-]`, "m"))
   }
@@ -89,6 +97,11 @@ test("without apt, a release has all but the image, and its command runs where n
 requires(linux)("the bundled controller assigns an address, and its log names the source of each line", async (t) => {
   const root = path.join(temporaryDirectory(), "root")
   await promisify(execFile)(process.execPath, ["test/support/bundled/write.ts", root])
+  const scripts = fs.globSync(`${root}/app/*.mjs`).map((file) => fs.readFileSync(file, "utf8"))
+  t.false(
+    scripts.some((text) => /startTestLab|startEmbeddedApi/.test(text)),
+    "the image holds no lab",
+  )
   const { api, close } = await stage()
   t.teardown(close)
   api.objects.put(pool("p", "10.0.0.0/24"))

@@ -16,4 +16,9 @@ test("the printed command runs this program from any directory", (t) => {
   const readFirstWord = (command: string) => execSync(`set -- ${command}; printf %s "$1"`, { encoding: "utf8" })
   t.is(readFirstWord(getTroupeCommand(`${other}:${own}`)), program, "another program has the name")
   t.is(readFirstWord(getTroupeCommand("/nowhere")), program)
+
+  const ofNpx = path.join(other, "node_modules/.bin")
+  fs.mkdirSync(ofNpx, { recursive: true })
+  fs.symlinkSync(program, path.join(ofNpx, "troupe"))
+  t.is(readFirstWord(getTroupeCommand(ofNpx)), program, "only npx has the name on its PATH")
 })

@@ -8,9 +8,6 @@ import type { DetectedInstallation } from "../installed.ts"
 
 const group = "helm.toolkit.fluxcd.io"
 
-/** Without this setting, Flux uninstalls a release whose chart gets another name. */
-export const inPlaceSetting = "spec.upgrade.chartNameChangeStrategy: InPlaceUpdate"
-
 function findStoredVersion(objects: readonly JsonObject[]): JsonObject | undefined {
   const crd = indexByKind(objects)("CustomResourceDefinition").find((one) => getName(one) === `helmreleases.${group}`)
   return asObjectArray(crd?.spec?.versions).find(({ storage }) => storage)
@@ -36,7 +33,7 @@ export const findStorageNamespace = (objects: readonly JsonObject[], installed: 
 export function* checkFlux(
   objects: readonly JsonObject[],
   installed: DetectedInstallation,
-  { isSubchart, hasFrrSessions }: { readonly isSubchart: boolean; readonly hasFrrSessions: boolean },
+  hasFrrSessions: boolean,
 ): Iterable<MigrationFinding> {
   const id = installed.tool?.helmRelease
   if (id === undefined) return
@@ -45,18 +42,12 @@ export function* checkFlux(
   const found = findFluxRelease(objects, installed)
   const upgrade = getObjectAt(found, "spec", "upgrade")
 
-  // A parent chart keeps its name.
-  if (!isSubchart && upgrade["chartNameChangeStrategy"] !== "InPlaceUpdate") {
-    const danger = "would uninstall MetalLB when the chart changes, which deletes all your pools."
-    const remedy = `set ${inPlaceSetting} in a commit of its own`
-    if (isFluxTooOld(objects))
-      yield demand(`Your version of Flux ${danger} Upgrade Flux to helm-controller 1.6 or newer. Then ${remedy}.`)
-    else if (found === undefined)
-      yield demand(
-        `The check cannot read this object, so examine it yourself. By default, Flux ${danger} With helm-controller 1.6 or newer, ${remedy}.`,
-      )
-    else yield demand(`Flux ${danger} To prevent that, ${remedy}.`)
-  }
+  if (found === undefined)
+    yield createMigrationFinding(
+      "unknown",
+      subject,
+      "The check cannot read this object. Remove spec.upgrade.remediation and spec.upgrade.preserveValues from it, if it has them.",
+    )
 
   const { strategy, retries, remediateLastFailure } = getObjectAt(upgrade, "remediation")
   const onlyRetries = getObjectAt(upgrade, "strategy")["name"] === "RetryOnFailure"
@@ -76,10 +67,4 @@ export function* checkFlux(
     yield demand("Flux would render Troupe's chart with the defaults of MetalLB's. Remove spec.upgrade.preserveValues.")
   if (asObjectArray(getObjectAt(found, "spec")["postRenderers"]).length > 0)
     yield createMigrationFinding("unknown", subject, "Check that the patches in spec.postRenderers fit Troupe's chart.")
-}
-
-/** The CRD tells, also if the controller's image has no version tag. */
-function isFluxTooOld(objects: readonly JsonObject[]): boolean {
-  const spec = getObjectAt(findStoredVersion(objects), "schema", "openAPIV3Schema", "properties", "spec", "properties")
-  return "upgrade" in spec && !("chartNameChangeStrategy" in getObjectAt(spec, "upgrade", "properties"))
 }

@@ -1,5 +1,5 @@
 import { Option } from "commander"
-import type { TroupeCommand } from "../command.ts"
+import type { TroupeCommand } from "../command/cli/command.ts"
 
 /** Adds `troupe lab`. */
 export function addLabCommand(program: TroupeCommand, exit: (code: number) => void): void {
@@ -24,9 +24,8 @@ The test lab runs Troupe on several virtual nodes. On Linux with iproute2 and cu
 and sends real packets. You do not need root if user namespaces are allowed. To test BGP, install BIRD.
 
 On other systems, the nodes use a simulated network that carries ARP, NDP and gossip. On Windows, use WSL 2.
-The test lab runs only in a checkout of Troupe's sources.
 
 Exit code: 0 the test lab was stopped, or every step of the --script scenario passed; 2 the verdict of --script chaos
 is FAILED; 1 otherwise.`)
-    .action(async (options) => exit(await (await import("../../../lab/command.ts")).runLabCommand(options)))
+    .action(async (options) => exit(await (await import("./command.ts")).runLabCommand(options)))
 }
