@@ -1,9 +1,20 @@
-/** Checks JSON from another process against a TypeScript type. The compiler keeps the two in step. */
+/**
+ * Checks JSON from another process against a TypeScript type. The compiler keeps the two in step. That process may be of a newer
+ * version, with words that the type lacks.
+ */
 import { isObject, type JsonObject } from "./json.ts"
 import { quoteName } from "./plain-text.ts"
 
 /** Returns the path within the value and what is wrong there, such as `.port is not a number`. */
-type Check = (value: unknown, depth: number) => string | undefined
+type Check = (value: unknown, walk: Walk) => string | undefined
+
+interface Walk {
+  readonly depth: number
+  /** If present, an optional field or a list's item that holds an unknown word is removed, and its name is added here. */
+  readonly skipped?: Set<string> | undefined
+}
+
+const unknownWord = " has an unknown value"
 
 /** The shape of a type: `"string"`, `["number"]`, `{ name: "string", "port?": "number" }`, or a check from this file. */
 export type Shape<T> =
@@ -37,64 +48,91 @@ const maxItems = 100_000
 const maxNumber = 1e15
 
 /** Returns the first difference between a value and a shape. Fields that the shape lacks are allowed. */
-export function findMismatch(shape: AnyShape, value: unknown, depth = 0): string | undefined {
-  if (depth > maxDepth) return " is nested too deeply"
+export function findMismatch(shape: AnyShape, value: unknown, walk: Walk = { depth: 0 }): string | undefined {
+  if (walk.depth > maxDepth) return " is nested too deeply"
   if (value === undefined) return " is missing"
-  if (typeof shape === "function") return shape(value, depth)
+  if (typeof shape === "function") return shape(value, walk)
   if (typeof shape === "string") {
     if (typeof value !== shape) return ` is not a ${shape}`
     return typeof value === "number" && Math.abs(value) > maxNumber ? " is out of range" : undefined
   }
   if (Array.isArray(shape))
-    return Array.isArray(value) ? checkMembers((shape as [AnyShape])[0], value, depth) : " is not a list"
+    return Array.isArray(value) ? checkMembers((shape as [AnyShape])[0], value, walk) : " is not a list"
   if (!isObject(value)) return " is not an object"
+  const inner = { ...walk, depth: walk.depth + 1 }
   for (const [key, field] of Object.entries(shape)) {
     const name = key.replace("?", "")
-    const mismatch = name !== key && value[name] === undefined ? undefined : findMismatch(field, value[name], depth + 1)
-    if (mismatch !== undefined) return `.${name}${mismatch}`
+    const mismatch = name !== key && value[name] === undefined ? undefined : findMismatch(field, value[name], inner)
+    if (mismatch === undefined) continue
+    if (name === key || !skip(name + mismatch, walk)) return `.${name}${mismatch}`
+    Reflect.deleteProperty(value, name)
   }
   const others = Object.entries(value).filter(([name]) => !Object.hasOwn(shape, name) && !(`${name}?` in shape))
-  return checkMembers(anything, Object.fromEntries(others), depth)
+  return checkMembers(anything, Object.fromEntries(others), walk)
 }
 
-function checkMembers(shape: AnyShape, members: JsonObject | readonly unknown[], depth: number): string | undefined {
+function checkMembers(shape: AnyShape, members: JsonObject | unknown[], walk: Walk): string | undefined {
   const isList = Array.isArray(members)
   if ((isList ? members : Object.keys(members)).length > maxItems) return ` has more than ${maxItems} items`
+  const inner = { ...walk, depth: walk.depth + 1 }
+  let kept = 0
   for (const [key, member] of Object.entries(members)) {
-    const mismatch = findMismatch(shape, member, depth + 1)
-    if (mismatch !== undefined) return `${isList ? `[${key}]` : `.${quoteName(key)}`}${mismatch}`
+    const mismatch = findMismatch(shape, member, inner)
+    if (mismatch === undefined) {
+      if (isList) members[kept++] = member
+    } else if (!isList || !skip(mismatch, walk)) return `${isList ? `[${key}]` : `.${quoteName(key)}`}${mismatch}`
   }
+  if (isList) members.length = kept
   return undefined
 }
 
+/** Returns true if the mismatch is only an unknown word, and what holds it may be removed. */
+function skip(mismatch: string, { skipped }: Walk): boolean {
+  if (skipped === undefined || !mismatch.endsWith(unknownWord)) return false
+  skipped.add(mismatch.slice(0, -unknownWord.length).replace(/^\./, "") || "an item")
+  return true
+}
+
 /** Any JSON within the limits on depth and length. */
-const anything: Check = (value, depth) =>
-  isObject(value) || Array.isArray(value) ? checkMembers(anything, value, depth) : undefined
+const anything: Check = (value, walk) =>
+  isObject(value) || Array.isArray(value) ? checkMembers(anything, value, walk) : undefined
 
 /** An object with arbitrary keys. */
 export const mapOf =
   (shape: AnyShape): Check =>
-  (value, depth) =>
-    isObject(value) ? checkMembers(shape, value, depth) : " is not an object"
+  (value, walk) =>
+    isObject(value) ? checkMembers(shape, value, walk) : " is not an object"
 
+/** One of the words that this version knows. */
 export const oneOf =
-  (...allowed: readonly unknown[]): Check =>
+  (...known: readonly string[]): Check =>
   (value) =>
-    allowed.includes(value) ? undefined : " has an unknown value"
+    typeof value !== "string" ? " is not a string" : known.includes(value) ? undefined : unknownWord
+
+export const exactly =
+  (expected: unknown): Check =>
+  (value) =>
+    value === expected ? undefined : " is not as expected"
 
 /** A union. `choose` returns the shape of the member that the value claims to be. */
 export const union =
   (choose: (value: unknown) => AnyShape): Check =>
-  (value, depth) =>
-    findMismatch(choose(value), value, depth)
+  (value, walk) =>
+    findMismatch(choose(value), value, walk)
+
+/** A value that would mislead if a part were missing, so it is skipped only as a whole. */
+export const whole =
+  (shape: AnyShape): Check =>
+  (value, { depth }) =>
+    findMismatch(shape, value, { depth })
 
 /** A reason that `describe` can put into words. This saves a second list of all reasons. */
 export const describable =
   (describe: (reason: never) => string): Check =>
-  (value, depth) => {
+  (value, walk) => {
     try {
-      return typeof describe(value as never) === "string" ? anything(value, depth) : " has an unknown value"
+      return typeof describe(value as never) === "string" ? anything(value, walk) : unknownWord
     } catch {
-      return " has an unknown value"
+      return unknownWord
     }
   }

@@ -109,10 +109,6 @@ function readAdvertisement(
 
   const resolved = resolveCommunities(communities, aliases, addError)
   const med = readIntegerAnnotation(annotations, `${apiGroup}/med`, { from: 0, to: 4_294_967_295 }, addError)
-  const unsupported = `${apiGroup}/as-path-prepend`
-  // Ignoring it would make a backup path as good as the main one.
-  if (annotations?.[unsupported] !== undefined)
-    addError("metadata.annotations", `${unsupported} is not supported in ${name}: set spec.asPathPrepend instead`)
 
   const eligible = selectNodes(name, spec, nodes, addError)
   return omitUndefined({

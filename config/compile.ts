@@ -54,6 +54,8 @@ export interface UsableConfiguration {
   /** Absent if an IPAddressPool or an L2Advertisement is invalid. A running speaker then keeps what it has. */
   readonly snapshot?: ConfigSnapshot
   readonly errors: readonly ValidationError[]
+  /** The errors that a speaker runs all the same. Absent if there are none, or if there are others. */
+  readonly tolerated?: readonly ValidationError[]
   /** What a restart would cost, including the deleted peers that only `lastValid` keeps. Absent if there are no errors. */
   readonly omissions?: Omissions
 }
@@ -70,8 +72,10 @@ export function compileUsable(
   options: CompileOptions,
   lastValid?: ConfigSnapshot,
 ): UsableConfiguration {
-  const { errors, isLayer2Valid, peerNames, build } = readConfiguration(resources, options)
-  if (errors.length === 0) return { snapshot: build(), errors }
+  const { errors: all, isLayer2Valid, peerNames, build } = readConfiguration(resources, options)
+  const errors = all.filter(({ isTolerated }) => !isTolerated)
+  const tolerated = all.filter(({ isTolerated }) => isTolerated)
+  if (errors.length === 0) return { snapshot: build(), errors, ...(tolerated.length > 0 && { tolerated }) }
   if (!isLayer2Valid) return { errors, omissions: "all" }
 
   const current = build()
@@ -172,7 +176,7 @@ function selectSupported(peers: readonly Peer[], mode: BgpMode, resources: Confi
   const accepted = new Set<string>()
   for (const peer of peers.toSorted((a, b) => a.nodeSelectors.length - b.nodeSelectors.length)) {
     const tried = resources.peers.filter(({ name }) => name === peer.name || accepted.has(name))
-    const errors = validateMode(mode, { ...resources, peers: tried })
+    const errors = validateMode(mode, { ...resources, peers: tried }).filter(({ isTolerated }) => !isTolerated)
     if (listInvalidNames(errors, "BGPPeer").size === 0) accepted.add(peer.name)
   }
   return peers.filter(({ name }) => accepted.has(name))

@@ -7,6 +7,8 @@ import type { BFDProfileSpec, BGPPeerSpec, ConfigResources, ParsedNode, ParsedRe
 import type { ValidationError } from "./validation-error.ts"
 import { selectorsAllow } from "./selector.ts"
 import type { FrrPeerSettings } from "./snapshot.ts"
+import { toLabelValue } from "./name-syntax.ts"
+import { maxHoldSeconds } from "./peer-timers.ts"
 import { getSourceText, sourcedFields } from "./peer-sources.ts"
 
 type BgpPeerResource = ParsedResource<BGPPeerSpec>
@@ -65,6 +67,45 @@ export function* validateFrrPeers({ peers, nodes }: ConfigResources): Iterable<V
     }
 }
 
+/** A setting that MetalLB accepts, but that FRR, or an older version of it, refuses to load. */
+interface RefusedSetting {
+  readonly field: string
+  readonly isSet: (peer: BgpPeerResource) => boolean
+  readonly text: string
+}
+
+const hopsAnnotation = `${apiGroup}/ttl-security-hops`
+
+const refusedSettings: readonly RefusedSetting[] = [
+  {
+    field: "metadata.annotations",
+    isSet: ({ spec, annotations }) => Boolean(spec.interface) && Number(annotations?.[hopsAnnotation]) > 1,
+    text: `FRR runs a peer on an interface without TTL security, unless ${hopsAnnotation} is "1"`,
+  },
+  {
+    field: "localASN",
+    isSet: ({ spec: { myASN, localASN, peerASN, dynamicASN } }) =>
+      Boolean(localASN) && localASN !== myASN && (dynamicASN === "internal" || [myASN, localASN].includes(peerASN)),
+    text: "FRR 8.4 loads no configuration with localASN on an iBGP session, or equal to peerASN. Use myASN alone",
+  },
+  {
+    field: "routerID",
+    isSet: ({ spec }) => spec.routerID?.includes(":") === true,
+    text: "FRR chooses its own router ID, unless routerID is written like an IPv4 address",
+  },
+]
+
+export function* rejectRefusedSettings({ peers }: ConfigResources): Iterable<ValidationError> {
+  for (const peer of peers)
+    for (const { field, text } of refusedSettings.filter(({ isSet }) => isSet(peer)))
+      yield {
+        object: { kind: "BGPPeer", name: peer.name },
+        field,
+        text: `BGPPeer ${peer.name}: ${text}`,
+        isTolerated: true,
+      }
+}
+
 /** Warns if two BGPPeers name the same router and select a common node. The built-in speaker opens a session for each. */
 export function* findDuplicatePeers({ peers, nodes }: ConfigResources): Iterable<BackendWarning> {
   const byRouter = Map.groupBy(peers, (peer) => {
@@ -101,16 +142,26 @@ export function toFrrPeer(spec: BGPPeerSpec, profiles: ReadonlyMap<string, BFDPr
     (configuredKeepaliveMs && 3 * configuredKeepaliveMs)
   return omitUndefined({
     myASN,
-    multihop: spec.ebgpMultiHop || undefined,
-    timers: holdMs === undefined ? undefined : { holdMs, keepaliveMs: configuredKeepaliveMs ?? holdMs / 3 },
-    bfdProfile: spec.bfdProfile || undefined,
-    bfdProfiles: [...profiles].map(([name, profile]) => ({ name, ...profile })),
+    // A peer on an interface is one hop away, and FRR refuses to be told otherwise.
+    multihop: (spec.ebgpMultiHop && !spec.interface) || undefined,
+    timers: holdMs === undefined ? undefined : limitTimers(holdMs, configuredKeepaliveMs),
+    bfdProfile: spec.bfdProfile ? toProfileName(spec.bfdProfile) : undefined,
+    bfdProfiles: [...profiles].map(([name, profile]) => ({ name: toProfileName(name), ...profile })),
     disableMP: spec.disableMP || undefined,
     passwordSecret: secret?.name
       ? omitUndefined({ name: secret.name, namespace: secret.namespace || undefined })
       : undefined,
   })
 }
+
+/** Clamps the timers as the built-in speaker does. */
+function limitTimers(wantedMs: number, keepaliveMs: number | undefined) {
+  const holdMs = Math.min(wantedMs, maxHoldSeconds * 1000)
+  return { holdMs, keepaliveMs: keepaliveMs === undefined || keepaliveMs > holdMs ? holdMs / 3 : keepaliveMs }
+}
+
+/** FRR's profiles have names of up to 64 characters. */
+const toProfileName = (name: string): string => (name.length > 64 ? toLabelValue(name) : name)
 
 /**
  * The BGPPeer fields that MetalLB omits from an FRRConfiguration. With these fields set, frr-k8s could fail to merge the
@@ -122,7 +173,7 @@ const sourceAnnotations = Object.values(sourcedFields).map(({ annotation }) => a
 
 /** Troupe's annotations that work with each FRR backend. An FRRConfiguration has no field for MED or TTL security. */
 const supportedAnnotations: Readonly<Record<"frr" | "frr-k8s", readonly string[]>> = {
-  frr: [`${apiGroup}/med`, `${apiGroup}/ttl-security-hops`, ...sourceAnnotations],
+  frr: [`${apiGroup}/med`, hopsAnnotation, ...sourceAnnotations],
   "frr-k8s": sourceAnnotations,
 }
 

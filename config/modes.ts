@@ -1,7 +1,13 @@
 import { parseDurationMs } from "../common/duration.ts"
 import type { BGPPeerSpec, ConfigResources } from "./objects.ts"
 import type { ValidationError } from "./validation-error.ts"
-import { findDuplicatePeers, validateFrrPeers, type BackendWarning, findUnsupportedSettings } from "./frr-mode.ts"
+import {
+  findDuplicatePeers,
+  rejectRefusedSettings,
+  validateFrrPeers,
+  type BackendWarning,
+  findUnsupportedSettings,
+} from "./frr-mode.ts"
 import { quoteGoString } from "./go-text.ts"
 import { parseCommunity } from "./communities.ts"
 import { parseAddressRange } from "./pools.ts"
@@ -46,7 +52,7 @@ const rules: Readonly<Record<BgpMode, readonly ModeRule[]>> = {
   // Troupe's built-in BGP backend needs no backend-specific validation.
   native: [],
   any: [],
-  frr: [validateFrrPeers, rejectPrependField],
+  frr: [validateFrrPeers, rejectPrependField, rejectRefusedSettings],
   "frr-k8s": [validateFrrPeers],
   "metallb-native": [
     rejectFields(refusedByMetalLB),

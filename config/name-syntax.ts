@@ -1,4 +1,5 @@
 /** The syntax of object names (RFC 1123), label keys and label values, with Kubernetes' error messages. */
+import { hash } from "node:crypto"
 
 const label = "[a-z0-9]([-a-z0-9]*[a-z0-9])?"
 const lowerCase = "must consist of lower case alphanumeric characters"
@@ -60,3 +61,7 @@ export function validateLabelValue(value: string): string | undefined {
   if (!valueRegex.test(value)) errors.push(badValue)
   return errors.length > 0 ? errors.join("; ") : undefined
 }
+
+/** Returns an object's name as a label's value. A name can be longer than a value, and then ends in a hash. */
+export const toLabelValue = (name: string): string =>
+  name.length <= 63 ? name : `${name.slice(0, 52)}-${hash("sha256", name, "hex").slice(0, 10)}`

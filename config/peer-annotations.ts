@@ -89,6 +89,7 @@ const maxSources = 16
 const defaultTable = 1790
 /** The reserved routing tables: default, main and local. */
 const hostTables: ReadonlySet<number> = new Set([253, 254, 255])
+const importSettings = ["maximum", "maximum-action", "table", "sources"].map((name) => `${apiGroup}/import-${name}`)
 
 function readImport(
   annotations: Annotations,
@@ -111,7 +112,7 @@ function readImport(
   const sources = readSources(annotations[`${apiGroup}/import-sources`], addError)
 
   if (text === undefined) {
-    const unexpected = Object.keys(annotations).find((name) => name.startsWith(`${apiGroup}/import-`))
+    const unexpected = importSettings.find((name) => annotations[name] !== undefined)
     if (unexpected !== undefined) addError(field, `${unexpected} has no effect without ${apiGroup}/import-prefixes`)
     return undefined
   }

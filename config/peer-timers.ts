@@ -9,7 +9,7 @@ export interface PeerTimers {
 }
 
 /** The maximum of the Hold Time field (RFC 4271 §4.2). Larger values are clamped. */
-const maxHoldSeconds = 65_535
+export const maxHoldSeconds = 65_535
 
 /**
  * Reads the timers. The hold time is 0 or at least 3 s (RFC 4271 §4.2), and 90 s by default (§10). The keepalive time

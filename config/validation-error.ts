@@ -5,6 +5,8 @@ export interface ValidationError {
   readonly text: string
   /** Set if a referenced object is missing. The error goes away when that object is created. */
   readonly isTransient?: true
+  /** Set if only a write of the object is refused. A speaker still runs a stored one, whose session may be in use. */
+  readonly isTolerated?: true
   /** Name of the conflicting object of the same kind. */
   readonly other?: string
 }

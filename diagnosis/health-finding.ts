@@ -20,6 +20,7 @@ type FindingKind =
   | "webhook-unreachable"
   | "configuration-invalid"
   | "frr-not-applied"
+  | "peer-unsupported"
   | "session-down"
   | "session-at-risk"
   | "bfd-down"

@@ -17,7 +17,7 @@ import type { ConfigResources, ParsedService, ServiceKey } from "../../config/ob
 import { sourceDefaults } from "../../config/resources/address-source.ts"
 import { selectorsAllow } from "../../config/selector.ts"
 import type { SourceInput, SourceTimers } from "../../decisions/address-source/input.ts"
-import { planSource, type SourcePlan } from "../../decisions/address-source/plan.ts"
+import { hasNewerRecord, planSource, type SourcePlan } from "../../decisions/address-source/plan.ts"
 import { buildConditions, type SourceReason } from "../../decisions/address-source/reasons.ts"
 import { findConfiguredAddresses } from "../../decisions/allocation/addresses-in-use.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
@@ -265,6 +265,7 @@ async function syncSource(
   const stored = pass.pools.find((pool) => pool.name === name)
   if (stored !== undefined && stored.labels[sourceLabel] !== name)
     return finish(lastRequest, before, [{ kind: "foreign-pool" }])
+  if (hasNewerRecord(stored)) return finish(lastRequest, before, [{ kind: "newer-record" }])
 
   const memory = state.memory.get(name) ?? {}
   const { decision: plan, reasons } = planSource({

@@ -27,6 +27,8 @@ export interface SpeakerConfiguration {
   /** True if the newest custom resources were rejected, wholly or in part. */
   readonly isStale: boolean
   readonly errors: readonly string[]
+  /** The errors of stored objects that run all the same. */
+  readonly tolerated?: readonly string[] | undefined
   /** The announced Service that the rejected configuration would leave without a pool. */
   readonly refusedFor: ServiceKey | undefined
   /** The condition last written to the ConfigurationState. */
@@ -72,7 +74,8 @@ function decideConfiguration(
   announcements: Announcements,
 ): ReloadResult {
   const { snapshot, ...usable } = compileUsable(resources, { nodeName, mode }, active.lastValid)
-  const notes = usable.errors.length > 0 ? [] : findModeWarnings(mode, resources).map(({ text }) => text)
+  const warnings = usable.errors.length > 0 ? [] : [...(usable.tolerated ?? []), ...findModeWarnings(mode, resources)]
+  const notes = warnings.map(({ text }) => text)
   const unchanged = { ...usable, notes }
   if (snapshot === undefined || isDeepStrictEqual(active.snapshot, snapshot)) return unchanged
 
@@ -130,6 +133,7 @@ export function tryReload(
     omissions: verdict.omissions,
     isStale: errors.length > 0,
     errors,
+    tolerated: verdict.tolerated?.map(({ text }) => text),
     refusedFor: refused,
     updateErrors: configuration.updateErrors + (refused === undefined || refused === refusedFor ? 0 : 1),
     reported: isDeepStrictEqual(condition, reported) ? reported : condition,

@@ -26,7 +26,9 @@ export function buildFrrConfiguration(peers: readonly DesiredBgpPeer[]): FrrConf
   const routers = new Map<string, FrrRouter & { readonly neighbors: FrrNeighborConfig[] }>()
   const profiles = new Map(peers.flatMap(({ frr }) => frr?.bfdProfiles ?? []).map((profile) => [profile.name, profile]))
   for (const peer of peers) {
-    const { routerId: id, vrf, passive, unresolved } = peer.session
+    const { routerId, vrf, passive, unresolved } = peer.session
+    // FRR would refuse the line, and with it each later reload. `config/frr-mode.ts` reports this, and the hops below.
+    const id = routerId?.includes(":") ? undefined : routerId
     const neighbor = buildNeighbor(peer)
     const reason =
       unresolved ??
@@ -74,7 +76,8 @@ function buildNeighbor({ session, frr, routes, from }: DesiredBgpPeer): FrrNeigh
     bfdProfile: frr?.bfdProfile,
     gracefulRestart: session.gracefulRestart !== undefined,
     multihop: frr?.multihop === true,
-    ttlSecurityHops: session.ttlSecurityHops,
+    ttlSecurityHops:
+      address === session.interface && session.ttlSecurityHops !== 1 ? undefined : session.ttlSecurityHops,
     hasBothFamilies: families?.length === 2,
     disableMP: frr?.disableMP === true,
   })

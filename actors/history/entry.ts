@@ -108,7 +108,10 @@ const fields: Readonly<Record<HistoryEntry["type"], readonly string[]>> = {
   "actor-crashed": ["actor"],
 }
 
-/** Validates parsed JSON from a file or another daemon. Returns undefined if it is not a known kind of entry. */
+const nameFields = new Set(["service", "peer", "address", "from", "to", "node", "mac"])
+const textFields = [...nameFields, "reason", "overwrittenBy", "protocol", "trigger", "actor", "version"]
+
+/** Validates parsed JSON from a file or another daemon. Returns undefined for an unknown kind of entry, and keeps unknown fields. */
 export function parseHistoryEntry(value: unknown): HistoryEntry | undefined {
   if (typeof value !== "object" || value === null) return undefined
   const { atMs, type, ips, routes = 0, deleted = true, ...others } = value as Readonly<Record<string, unknown>>
@@ -117,12 +120,10 @@ export function parseHistoryEntry(value: unknown): HistoryEntry | undefined {
     fields[type as HistoryEntry["type"]].every((field) => Object.hasOwn(value, field)) &&
     typeof routes === "number" &&
     deleted === true &&
-    Object.values(others).every((field) => typeof field === "string") &&
+    textFields.every((name) => others[name] === undefined || typeof others[name] === "string") &&
     (ips === undefined || (Array.isArray(ips) && ips.every((ip) => typeof ip === "string")))
   return isValid ? (value as HistoryEntry) : undefined
 }
-
-const nameFields = new Set(["service", "peer", "address", "from", "to", "node", "mac"])
 
 /** Returns the addresses, Services, nodes and peers that an entry mentions. */
 const listMentionedNames = (entry: HistoryEntry): readonly string[] => [

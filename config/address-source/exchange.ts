@@ -1,6 +1,6 @@
 import type { ConfigMapData } from "../config-map-store.ts"
 import { maxLeases } from "../resources/address-source.ts"
-import { validateSchema } from "../resources/check.ts"
+import { validateKnown } from "../resources/check.ts"
 import { selectorListSchema } from "../resources/fields.ts"
 import {
   arraySchema,
@@ -89,7 +89,7 @@ export const reportKeyPrefix = "report."
 /** Returns undefined for a text that is not JSON of this schema. */
 export function decodeJson<Value>(schema: TypedSchema<Value>, json: string | undefined): Value | undefined {
   try {
-    const result = validateSchema(schema, JSON.parse(json ?? ""), "")
+    const result = validateKnown(schema, JSON.parse(json ?? ""), "")
     return result.ok ? result.value : undefined
   } catch {
     return undefined

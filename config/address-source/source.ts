@@ -7,7 +7,7 @@ import { validateLabelKey, validateLabelValue } from "../name-syntax.ts"
 import type { IPAddressPoolSpec, ParsedNamespace, ParsedResource } from "../objects.ts"
 import { listBlocks, parsePools, sourceLabel } from "../pools.ts"
 import { addressSourceSchema, sourceDefaults, sourceStatusSchema } from "../resources/address-source.ts"
-import { validateSchema } from "../resources/check.ts"
+import { validateKnown, validateSchema } from "../resources/check.ts"
 import type { TypeOf } from "../resources/schema.ts"
 import { validateSelector } from "../selector.ts"
 import type { Pool } from "../snapshot.ts"
@@ -53,7 +53,7 @@ interface HostRange {
 
 /** Reads a source's status. One that violates the schema counts as empty. */
 export function parseSourceStatus(value: unknown): SourceStatus {
-  const status = validateSchema(sourceStatusSchema, value, "status")
+  const status = validateKnown(sourceStatusSchema, value, "status")
   return status.ok ? status.value : {}
 }
 

@@ -21,6 +21,27 @@ const maxProblems = 10
 export const validateSchema = <Value>(schema: TypedSchema<Value>, value: unknown, path: string) =>
   read(schema, value, path, true)
 
+/**
+ * Works like `validateSchema`, for what another version of Troupe has written. An optional field or a list's item that holds an
+ * unknown choice is left out.
+ */
+export const validateKnown = <Value>(schema: TypedSchema<Value>, value: unknown, path: string) =>
+  read(schema, skipUnknown(schema, value), path, true)
+
+/** Returns undefined if the value is an unknown choice, or requires one. */
+function skipUnknown(schema: Schema | undefined, value: unknown): unknown {
+  if (schema === undefined) return value
+  if (typeof value === "string") return schema.enum?.includes(value) === false ? undefined : value
+  if (Array.isArray(value))
+    return value.map((item) => skipUnknown(schema.items, item)).filter((item) => item !== undefined)
+  if (!isObject(value)) return value
+  const fields = Object.entries(value).map(
+    ([name, field]) => [name, skipUnknown(getFieldSchema(schema, name), field)] as const,
+  )
+  const isUsable = fields.every(([name, field]) => field !== undefined || !schema.required?.includes(name))
+  return isUsable ? Object.fromEntries(fields) : undefined
+}
+
 /** Works like `validateSchema`, but checks only types and required fields. */
 export const validateTypes = <Value>(schema: TypedSchema<Value>, value: unknown, path: string) =>
   read(schema, value, path, false)

@@ -1,3 +1,4 @@
+import { asNumber, getObjectAt, parseJson } from "../../common/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { decodeJson, type SourceRequest } from "../../config/address-source/exchange.ts"
 import {
@@ -32,6 +33,10 @@ export interface SourcePlan {
 /** Returns what a pool records of its source. It is written together with the addresses, so it outranks the source's status. */
 export const readLearned = (pool: Pick<StoredPool, "annotations"> | undefined): SourceStatus | undefined =>
   decodeJson(sourceStatusSchema, pool?.annotations?.[learnedAnnotation])
+
+/** Returns true if the pool's record has a later version than 1, which is that of a record without one. */
+export const hasNewerRecord = (pool: Pick<StoredPool, "annotations"> | undefined): boolean =>
+  asNumber(getObjectAt(parseJson(pool?.annotations?.[learnedAnnotation] ?? ""))["version"]) > 1
 
 /** Decides what a source's pool contains, and what its speaker asks for. No failure of the network takes an address away. */
 export function planSource(given: SourceInput): Verdict<SourcePlan, SourceReason> {

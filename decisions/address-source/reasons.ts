@@ -27,7 +27,7 @@ interface Advertisements {
 /** Why a source lacks an address, or why one is at risk. */
 export type SourceReason =
   | { readonly kind: "invalid" | "pool-rejected" | "no-interface"; readonly error: string }
-  | { readonly kind: "foreign-pool" | "no-report" | "asking" | "unconfirmed" | "no-prefix" }
+  | { readonly kind: "foreign-pool" | "newer-record" | "no-report" | "asking" | "unconfirmed" | "no-prefix" }
   | { readonly kind: "not-leased"; readonly problem: LeaseProblem }
   | { readonly kind: "not-renewed"; readonly address: string; readonly problem: LeaseProblem }
   | { readonly kind: "expired"; readonly address: string; readonly expires: string }
@@ -94,6 +94,8 @@ function describeReason(reason: SourceReason, place: string): Finding {
         "PoolNotOwned",
         `An IPAddressPool of this name exists, and lacks the label ${sourceLabel}. It stays unchanged.`,
       )
+    case "newer-record":
+      return notReady("PoolNotOwned", "A newer version of Troupe has written the IPAddressPool. It stays unchanged.")
     case "pool-rejected":
       return notReady("PoolRejected", `The IPAddressPool cannot be written: ${reason.error}`)
     case "no-report":

@@ -5,6 +5,7 @@ import { formatMac } from "../ethernet/mac.ts"
 import { getIpFamily, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
 import {
   claimKinds,
+  type ClaimRank,
   claimRanks,
   type Heartbeat,
   type HeartbeatClaim,
@@ -27,7 +28,7 @@ import {
 const magic = 0x54726801
 /** The size of a heartbeat frame's header. The header is followed by the fields, and then by one HMAC tag per key. */
 const fixedBytes = 15
-/** The type numbers of the fields in a heartbeat frame. A receiver skips fields of unknown types. */
+/** The type numbers of the fields in a heartbeat frame. A receiver skips fields, messages and claims that it does not know. */
 const fields = {
   from: 1,
   to: 2,
@@ -187,6 +188,7 @@ function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> 
   const messages: Decoded[] = []
   let from = ""
   let address: Ip | undefined
+  let message: Decoded | undefined
 
   for (let at = fixedBytes; at < body.length; ) {
     const type = body[at]
@@ -195,16 +197,17 @@ function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> 
     at = start + (body[at + 2] ?? 0)
     if (at > body.length) return err("malformed")
 
-    const message = messages.at(-1)
     if (type === fields.from) from = body.toString("utf8", start, at)
     else if (type === fields.machine) address = ipFromBytes(body.subarray(start, at))
     else if (type === fields.message) {
       const kind = heartbeatKinds[code]
       const sentMs = at - start < messageBytes ? NaN : body.readDoubleBE(start + 5)
-      if (kind === undefined || !Number.isFinite(sentMs)) return err("malformed")
+      message = undefined
+      if (kind === undefined) continue
+      if (!Number.isFinite(sentMs)) return err("malformed")
       const isReplaced = body.readUInt8(start) !== 0
       const session = body.readUInt32BE(start + 1)
-      messages.push({
+      message = {
         kind,
         from,
         mac,
@@ -217,7 +220,8 @@ function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> 
         suspects: [],
         addresses: [],
         sample: undefined,
-      })
+      }
+      messages.push(message)
     } else if (message === undefined) continue
     else if (type === fields.to) message.to = body.toString("utf8", start, at)
     else if (type === fields.sample) message.sample = ipFromBytes(body.subarray(start, at))
@@ -225,7 +229,9 @@ function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> 
       const name = body.toString("utf8", start, at)
       message.suspects.push(code === 0 ? { name } : { name, isConfirmed: true })
     } else if (type === fields.claim) {
-      const claim = decodeClaim(code, body.subarray(start, at))
+      const [kind, rank] = [claimKinds[code & 15], claimRanks[(code >> 4) & 7]]
+      if (kind === undefined || rank === undefined) continue
+      const claim = decodeClaim({ kind, rank, isUnplugged: (code & unpluggedBit) !== 0 }, body.subarray(start, at))
       if (claim === undefined) return err("malformed")
       message.addresses.push(claim)
     }
@@ -233,14 +239,15 @@ function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> 
   return ok(messages)
 }
 
-function decodeClaim(code: number, value: Buffer): HeartbeatClaim | undefined {
-  const rank = claimRanks[(code >> 4) & 7]
-  const kind = claimKinds[code & 15]
+function decodeClaim(
+  { kind, rank, isUnplugged }: { kind: HeartbeatClaim["kind"]; rank: ClaimRank; isUnplugged: boolean },
+  value: Buffer,
+): HeartbeatClaim | undefined {
   const hasTime = kind === "hands-over" || kind === "announces"
   const ip = ipFromBytes(value.subarray(hasTime ? claimTimeBytes : 0))
-  if (rank === undefined || kind === undefined || ip === undefined) return undefined
+  if (ip === undefined) return undefined
   if (!hasTime) return { ip, kind }
   const sinceMs = value.readIntBE(0, claimTimeBytes)
   if (kind === "hands-over") return { ip, kind, sinceMs }
-  return (code & unpluggedBit) === 0 ? { ip, kind, sinceMs, rank } : { ip, kind, sinceMs, rank, isUnplugged: true }
+  return isUnplugged ? { ip, kind, sinceMs, rank, isUnplugged } : { ip, kind, sinceMs, rank }
 }

@@ -14,7 +14,7 @@ import { UserError } from "../../../common/user-error.ts"
 import { describeSystemError } from "../../../common/output.ts"
 import { parseJson } from "../../../common/json.ts"
 import { toSingleLine, truncateText } from "../../../common/plain-text.ts"
-import { type AnyShape, findMismatch, oneOf, union } from "../../../common/shape.ts"
+import { type AnyShape, exactly, findMismatch, union } from "../../../common/shape.ts"
 import { type ActorsResponse, actorsResponse, capturedFrames, deadNodesStatus, history } from "./replies/daemon.ts"
 import { observations } from "./replies/observations.ts"
 import { routesReport } from "./replies/sessions.ts"
@@ -59,15 +59,16 @@ export async function fetchSpeakerStatus(
   const services: ServiceStatus[] = []
   const parameters = new URLSearchParams({ ...query })
   const budget = createBudget(maxStatusMs)
-  const shape = orNull(node === "" ? speakerStatus : { ...speakerStatus, node: oneOf(node) })
+  const skipped = new Set<string>()
+  const shape = orNull(node === "" ? speakerStatus : { ...speakerStatus, node: exactly(node) })
   const maxPages = query.services === "none" || query.service !== undefined ? 1 : maxStatusPages
 
   for (let pages = 0; pages < maxPages; pages++) {
     const path = `/debug/status?${parameters.toString()}`
-    const page = await requestJson<SpeakerStatus | null>(shape, endpoint, "GET", path, { budget })
+    const page = await requestJson<SpeakerStatus | null>(shape, endpoint, "GET", path, { budget, skipped })
     if (page === null) return null
     services.push(...page.services)
-    if (page.continue === undefined) return { ...page, services }
+    if (page.continue === undefined) return { ...page, services, ...(skipped.size > 0 && { skipped: [...skipped] }) }
     if (page.services.length === 0 || page.continue <= (parameters.get("continue") ?? "")) break
     parameters.set("continue", page.continue)
   }
@@ -78,7 +79,7 @@ export async function fetchSpeakerStatus(
 const maxStatusPages = 1_500
 const maxStatusMs = 120_000
 
-const orNull = (shape: AnyShape) => union((value) => (value === null ? oneOf(null) : shape))
+const orNull = (shape: AnyShape) => union((value) => (value === null ? exactly(null) : shape))
 
 /** Reads the routes of one peer. Returns null if the speaker timed out. */
 export const fetchBgpRoutes = (endpoint: DebugEndpoint, peer: string): Promise<RoutesReport | null> =>
@@ -208,6 +209,8 @@ interface RequestLimits {
   readonly timeoutMs?: number
   readonly signal?: AbortSignal | undefined
   readonly budget?: Budget
+  /** Receives the names of the fields that are left out, because they hold words of a newer version. */
+  readonly skipped?: Set<string>
 }
 
 const describeEndpoint = (at: DebugEndpoint): string =>
@@ -218,7 +221,8 @@ const buildBadReply = (at: DebugEndpoint, problem: string): UserError =>
 
 async function requestJson<Body>(shape: AnyShape, ...request: Parameters<typeof sendRequest>): Promise<Body> {
   const body = parseJson(await sendRequest(...request))
-  const mismatch = body === undefined ? " is not JSON" : findMismatch(shape, body)
+  const { skipped = new Set<string>() } = request[3] ?? {}
+  const mismatch = body === undefined ? " is not JSON" : findMismatch(shape, body, { depth: 0, skipped })
   if (mismatch === undefined) return body as Body
   throw buildBadReply(request[0], mismatch.startsWith(".") ? mismatch.slice(1) : `it${mismatch}`)
 }

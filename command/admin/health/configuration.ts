@@ -85,7 +85,7 @@ export const isUnconfigured = ({ configuration: { stale, loaded, partial } }: Sp
 /** Lists the lines of the errors in the ConfigurationStates. The controller's have an empty `node`. */
 export const listReportedErrors = (listKind: KindLister): readonly { readonly node: string; readonly text: string }[] =>
   listKind("ConfigurationState").flatMap((object) => {
-    const node = asString(object.metadata?.labels?.["metallb.io/node-name"])
+    const node = /^speaker-(.*)/.exec(getName(object))?.[1] ?? ""
     const lines = asString(getObjectAt(object, "status")["errorSummary"]).split("\n").filter(Boolean)
     return lines.map((text) => ({ node, text }))
   })

@@ -51,12 +51,10 @@ test("two MEDs for the same routes conflict", (t) => {
 
 const prepending = (name: string, asPathPrepend: number) => advertisement(name, {}, { asPathPrepend })
 
-test("asPathPrepend sets the count, and an annotation for it is not silently ignored", (t) => {
+test("asPathPrepend sets the count, and an unknown annotation makes nothing invalid", (t) => {
   const result = compileConfiguration({ ...around, bgpAdvertisements: [prepending("a", 3)] })
   t.like(result.ok && result.value.pools.get("p")?.bgpAdvertisements[0], { prepend: 3 })
-  t.deepEqual(texts(advertisement("a", { "troupe.dev/as-path-prepend": "2" })), [
-    "a metadata.annotations: troupe.dev/as-path-prepend is not supported in a: set spec.asPathPrepend instead",
-  ])
+  t.deepEqual(texts(advertisement("a", { "troupe.dev/as-path-prepend": "2" })), [])
 })
 
 test("asPathPrepend conflicts with another count for the same routes, and with none", (t) => {

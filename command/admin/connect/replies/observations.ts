@@ -1,5 +1,5 @@
 import { isObject } from "../../../../common/json.ts"
-import { type AnyShape, oneOf, type Shape, union } from "../../../../common/shape.ts"
+import { type AnyShape, exactly, oneOf, type Shape, union, whole } from "../../../../common/shape.ts"
 import type { ObservationByProbe, Observations, ProbeName } from "../../../../diagnosis/observations.ts"
 import { parseIp } from "../../../../protocols/ip.ts"
 import { authentication, sessionState } from "./sessions.ts"
@@ -12,7 +12,9 @@ const error = {
 } as const
 
 const resultOf = (observation: AnyShape) =>
-  union((value) => (isObject(value) && "error" in value ? { error, "observation?": oneOf() } : { observation }))
+  union((value) =>
+    isObject(value) && "error" in value ? { error, "observation?": exactly(undefined) } : { observation },
+  )
 
 const outcomes = ["accepted", "refused", "silent", "unreachable"]
 const attempt = {
@@ -48,15 +50,7 @@ const byProbe = {
         mac: "string",
         up: "boolean",
         canAnnounce: "boolean",
-        "restriction?": oneOf(
-          "excluded",
-          "down",
-          "has-master",
-          "no-arp",
-          "foreign-mac",
-          "no-broadcast",
-          "no-link-local",
-        ),
+        "restriction?": "string",
         "master?": "string",
         addresses: ["string"],
         serviceAddresses: ["string"],
@@ -153,7 +147,7 @@ const byProbe = {
   },
 } as const satisfies { [Name in ProbeName]: Shape<ObservationByProbe[Name]> }
 
-const answers = Object.fromEntries(Object.entries(byProbe).map(([name, shape]) => [`${name}?`, resultOf(shape)]))
+const answers = Object.fromEntries(Object.entries(byProbe).map(([name, shape]) => [`${name}?`, whole(resultOf(shape))]))
 
 export const observations = {
   service: "string",

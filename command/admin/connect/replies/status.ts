@@ -124,6 +124,7 @@ export const speakerStatus = {
     "partial?": "boolean",
     stale: "boolean",
     errors: names,
+    "tolerated?": names,
     "omissions?": union((value) =>
       typeof value === "string" ? oneOf("all") : { peers: names, advertisements: names },
     ),
@@ -148,6 +149,7 @@ export const speakerStatus = {
   counts: { services: "number", layer2: "number", bgp: "number" },
   services: [service],
   "continue?": "string",
+  "skipped?": names,
 } as const satisfies Shape<SpeakerStatus>
 
 export const drainStatus = {
@@ -159,7 +161,8 @@ export const drainStatus = {
       service: "string",
       protocol: oneOf("layer2", "bgp"),
       ips: names,
-      state: oneOf("announced", "handing-over", "moved", "retained", "unannounced"),
+      // Without the Service, a drain would look harmless.
+      state: "string",
       "routed?": names,
       "to?": "string",
       "confirmed?": "boolean",

@@ -1,13 +1,13 @@
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import type { FindingReason, ParsedSilentNodeReport, ReceivedServiceReport } from "../../../../config/cluster-api.ts"
-import { validateSchema } from "../../../../config/resources/check.ts"
+import { validateKnown } from "../../../../config/resources/check.ts"
 import { serviceReportSpec } from "../../../resources/service-report.ts"
 import { silentNodeReportSpec } from "../../../resources/silent-node-report.ts"
 import type { ApiObject } from "../../../objects.ts"
 
 /** Parses a ServiceReport. Returns undefined if it violates the schema. */
 export function parseServiceReport(object: ApiObject): ReceivedServiceReport | undefined {
-  const spec = validateSchema(serviceReportSpec, object.spec, "spec")
+  const spec = validateKnown(serviceReportSpec, object.spec, "spec")
   if (!spec.ok) return undefined
   const { node, renewTime, findings } = spec.value
   return {
@@ -21,7 +21,7 @@ export function parseServiceReport(object: ApiObject): ReceivedServiceReport | u
 
 /** Parses a SilentNodeReport. Returns undefined if it violates the schema. */
 export function parseSilentNodeReport(object: ApiObject): ParsedSilentNodeReport | undefined {
-  const spec = validateSchema(silentNodeReportSpec, object.spec, "spec")
+  const spec = validateKnown(silentNodeReportSpec, object.spec, "spec")
   if (!spec.ok) return undefined
   const { node, renewTime, silent, answered } = spec.value
   const silentForMs = new Map(silent.map(({ node, forMilliseconds }) => [node, forMilliseconds]))

@@ -77,7 +77,7 @@ const status = {
 for (const [title, reply, problem] of [
   ["a malformed status", { ...status, node: "node-2", gossip: null }, "gossip is not an object"],
   ["a status that lacks a field", { ...status, node: "node-2", synced: undefined }, "synced is missing"],
-  ["a status in another node's name", status, "node has an unknown value"],
+  ["a status in another node's name", status, "node is not as expected"],
   ["a status that is not JSON", undefined, "it is not JSON"],
 ] as const)
   test(`${title} makes that node unknown, and the others are still shown`, async (t) => {

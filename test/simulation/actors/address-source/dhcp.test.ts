@@ -338,6 +338,18 @@ test("a hand-made pool of the same name, and an invalid spec, change nothing", a
   expectNoChange()
 })
 
+test("a pool whose record has a newer version stays as it is, and its leases are renewed", async (t) => {
+  const { sim, cluster, count } = await start(t)
+  const annotations = { "troupe.dev/learned": '{"version":2,"held":[]}' }
+  const newer = { name: "lan", labels: {}, spec: { addresses: [] }, ...cluster.pool, annotations }
+  cluster.api.configure({ pools: [newer] })
+  const requests = count("request")
+  await sim.runFor(leaseMs)
+  t.regex(cluster.condition("Ready"), /^False PoolNotOwned A newer version/)
+  t.is(cluster.pool, newer)
+  t.true(count("request") >= requests + 4)
+})
+
 test("a missing interface is named", async (t) => {
   const { cluster } = await start(t, { dhcp: {}, interface: "eth7" })
   t.regex(cluster.condition("Ready"), /^False NoInterface .*no Ethernet interface eth7/)
