@@ -1,3 +1,4 @@
+import { isIP } from "node:net"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 
@@ -57,7 +58,9 @@ export function parseRedisUrl(
       host,
       port,
       db: db !== "" ? Number(db) : undefined,
-      tls: url.protocol === "rediss:" ? omitUndefined({ servername: host, ca }) : undefined,
+      // TLS allows no IP address as the server's name.
+      tls:
+        url.protocol === "rediss:" ? omitUndefined({ servername: isIP(host) === 0 ? host : undefined, ca }) : undefined,
       ...login,
     }),
   )

@@ -26,12 +26,15 @@ const reconnectBackoff = { minMs: 200, maxMs: 5_000 }
  * Creates the Redis client for split-brain detection. The ioredis package is loaded on demand.
  * While the client is disconnected, requests fail at once instead of being queued, because the caller retries.
  */
-export async function openRedisStore({ displayUrl, prefix, ...connection }: WitnessAddress): Promise<WitnessStore> {
+export async function openRedisStore(address: WitnessAddress): Promise<WitnessStore> {
+  const { displayUrl, prefix, db, username, password, ...connection } = address
   // In the bundle, a CommonJS package that is loaded on demand has only a default export.
   const { Redis } = (await import("ioredis")).default
   const options = {
     ...connection,
     lazyConnect: true,
+    // That check needs the command INFO. A server that is still loading refuses the scripts anyway.
+    enableReadyCheck: false,
     enableOfflineQueue: false,
     autoResendUnfulfilledCommands: false,
     maxRetriesPerRequest: 0,
@@ -47,13 +50,28 @@ export async function openRedisStore({ displayUrl, prefix, ...connection }: Witn
   const redis: Redis = new Redis(options)
   let lastError = "not connected"
   // Remember the error, to report it when a request fails. An `error` event without a listener would end the process.
-  redis.on("error", (error: Error) => void (lastError = redactError(error, connection.password)))
+  redis.on("error", (error: Error) => void (lastError = redactError(error, password)))
+
+  // ioredis would go on in database 0 after a refusal, and prints its remarks on passwords past the log.
+  const prepare = async () => {
+    if (password !== undefined || username !== undefined)
+      await redis.call("AUTH", ...(username === undefined ? [] : [username]), password ?? "").catch(allowOpenServer)
+    if (db) await redis.call("SELECT", db).catch(explain(`Redis refuses the database ${db}`))
+    // Two keys, like a claim's, so that a speaker without addresses is refused too.
+    await redis.eval("return 0", 2, `${prefix}claims:`, `${prefix}epoch:`).catch(explain("Redis refuses the claims"))
+  }
+  let prepared: Promise<void> | undefined
+  redis.on("close", () => void (prepared = undefined))
 
   let connecting: Promise<void> | undefined
   const ensureConnected = async () => {
     if (redis.status === "wait") connecting = redis.connect().catch(() => undefined)
     await connecting
     if (redis.status !== "ready") throw new Error(lastError)
+    await (prepared ??= prepare()).catch((error: unknown) => {
+      prepared = undefined
+      throw error
+    })
   }
 
   const runScripts = async (
@@ -77,11 +95,22 @@ export async function openRedisStore({ displayUrl, prefix, ...connection }: Witn
     close: () => redis.disconnect(),
     // Throw a new, redacted error, because an ioredis error includes the failed command, which can contain the password.
     exchange: (claimant, queries) =>
-      runScripts(claimant, queries).catch((error: unknown) =>
-        Promise.reject(new Error(redactError(error, connection.password))),
-      ),
+      runScripts(claimant, queries).catch((error: unknown) => Promise.reject(new Error(redactError(error, password)))),
   }
 }
+
+/** A server without a password needs none. */
+function allowOpenServer(error: Error): void {
+  if (!/without any password configured|no password is set/.test(error.message)) throw error
+}
+
+const explain =
+  (refusal: string) =>
+  ({ name, message }: Error): never => {
+    const isCluster = /^(CROSSSLOT|MOVED|CLUSTERDOWN)|cluster mode/.test(message)
+    if (isCluster) throw new Error("the witness must be a single Redis server, not a Redis Cluster")
+    throw new Error(name === "ReplyError" ? `${refusal}: ${message}` : message)
+  }
 
 function buildScriptArguments(prefix: string, { node, macs, ttlMs }: ClaimingNode, queries: readonly WitnessRequest[]) {
   // Each address has two Redis keys: a hash with one record per node, and a counter that numbers new records.

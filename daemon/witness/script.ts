@@ -1,6 +1,6 @@
 /**
  * The Lua script that atomically records in Redis which nodes announce which addresses.
- * A record has the form `epoch:since:renewed:MACs`.
+ * A record has the form `epoch:since:renewed:MACs`. Another node's record of another form stays, and is skipped.
  */
 export const claimLuaScript = `
 local node, macs, ttl, counterTtl = ARGV[1], ARGV[2], tonumber(ARGV[3]), ARGV[4]
@@ -18,7 +18,9 @@ for i = 1, #KEYS, 2 do
   local all = redis.call('HGETALL', claims)
   for j = 1, #all, 2 do
     local claim = read(all[j + 1])
-    if not claim or claim[3] + ttl < now then
+    if not claim then
+      -- A newer speaker may have written it.
+    elseif claim[3] + ttl < now then
       redis.call('HDEL', claims, all[j])
     elseif all[j] == node then
       own = claim

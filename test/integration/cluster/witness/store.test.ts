@@ -171,6 +171,55 @@ test.serial("foreign data under our keys is reported or removed", async (t) => {
   t.is((await alpha.one(claim(undefined, "192.0.2.12"))).own?.epoch, 1)
 })
 
+test.serial("the keys of version 1 are read, and a record of a newer form is neither read nor removed", async (t) => {
+  const redis = await server()
+  const record = "7:1799125270223:1799125270223:02:00:00:00:00:0a 02:00:00:00:00:0b"
+  await redis.cli("HSET", "troupe:claims:192.0.2.10", "node-1", record, "node-9", "v2 7 later")
+  await redis.cli("SET", "troupe:epoch:192.0.2.10", "7")
+  // The sample must not have expired, however old it is.
+  const { own, others } = await as(await store(redis.url), "node-2", 10 ** 13).one(claim())
+  t.deepEqual(others, [{ node: "node-1", epoch: 7, sinceMs: 1799125270223, renewedMs: 1799125270223, macs }])
+  t.is(own?.epoch, 8)
+  t.is(await redis.cli("HGET", "troupe:claims:192.0.2.10", "node-9"), "v2 7 later")
+})
+
+/** Returns the URL of a new server on a TCP port, because that of a socket names no database. */
+async function serveTcp(...options: readonly string[]): Promise<{ url: string; redis: RedisServer }> {
+  return until(async () => {
+    const port = await freePort()
+    const redis = await server("--port", String(port), "--bind", "127.0.0.1", ...options)
+    return redis.running ? { url: `redis://127.0.0.1:${port}`, redis } : undefined
+  }, "no Redis on a port")
+}
+
+test.serial("nothing is written if Redis refuses the database, also after a restart", async (t) => {
+  const { url, redis } = await serveTcp("--databases", "2")
+  const [allowed, refused] = [as(await store(`${url}/1`), "alpha"), as(await store(`${url}/3`), "alpha")]
+  await allowed.one(claim())
+  await redis.kill()
+  await redis.start()
+  await until(() => allowed.one(claim()).catch(() => undefined), "it does not come back")
+  for (const requests of [[claim()], [claim()], []])
+    await t.throwsAsync(refused.exchange(...requests), { message: /^Redis refuses the database 3: / })
+  t.deepEqual([await redis.cli("DBSIZE"), await redis.cli("-n", "1", "DBSIZE")], ["0", "2"])
+})
+
+test.serial("a Redis Cluster is refused by name, also by a speaker that has nothing to claim", async (t) => {
+  const { url } = await serveTcp("--cluster-enabled", "yes", "--cluster-port", String(await freePort()))
+  await t.throwsAsync(as(await store(url), "alpha").exchange(), { message: /not a Redis Cluster$/ })
+})
+
+test.serial("an ACL without INFO, and a password that nobody asks for, work and print nothing", async (t) => {
+  const redis = await server()
+  await redis.cli("ACL", "SETUSER", "default", "-info")
+  const printed: unknown[] = []
+  const { warn } = console
+  console.warn = (line) => printed.push(line)
+  t.teardown(() => void (console.warn = warn))
+  t.is((await as(await store(redis.url, { password: "unasked" }), "alpha").one(claim())).own?.epoch, 1)
+  t.deepEqual(printed, [])
+})
+
 test.serial("wrong, missing and correct passwords are handled, and no error contains the password", async (t) => {
   const redis = await server("--requirepass", "s3cret/word")
   for (const [wrong, options] of [
@@ -263,6 +312,7 @@ test("the witness URL is parsed and formatted for display", (t) => {
       "rediss://r.example:1",
       { displayUrl: "rediss://r.example:1", host: "r.example", port: 1, tls: { servername: "r.example" } },
     ],
+    ["rediss://192.0.2.9:1", { displayUrl: "rediss://192.0.2.9:1", host: "192.0.2.9", port: 1, tls: {} }],
     [
       "redis://me:p%40ss@r.example",
       { displayUrl: "redis://r.example:6379", host: "r.example", port: 6379, username: "me", password: "p@ss" },
