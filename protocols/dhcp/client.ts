@@ -56,6 +56,8 @@ interface Slot extends WantedLease {
   readonly xid: number
   /** When the first packet with this `xid` was sent. */
   readonly startedMs?: number | undefined
+  /** The `secs` of the last DISCOVER. The REQUEST for an offer repeats them (RFC 2131 §3.1). */
+  readonly discoverSeconds?: number | undefined
   /** How often the slot has been `waiting` since the last ACK. */
   readonly waits?: number
   /** The number of DISCOVERs and INIT-REBOOT REQUESTs since the last ACK. */
@@ -239,7 +241,8 @@ function transmit(slot: Slot, at: Moment): [Slot | undefined, (ClientEffect | un
     const problem = isSilent ? ({ kind: "silent" } as const) : slot.problem
     // `ciaddr` stays empty. A server would answer to that address, which another node may hold.
     const type = address !== undefined && attempts % 2 === 0 ? "request" : "discover"
-    const next = { ...wait({ kind: "asking" }, retryMs), attempts: attempts + 1, problem }
+    const discoverSeconds = type === "discover" ? elapsedSeconds : slot.discoverSeconds
+    const next = { ...wait({ kind: "asking" }, retryMs), attempts: attempts + 1, problem, discoverSeconds }
     return [next, send(type, { requestedAddress: address, hostname, elapsedSeconds })]
   }
   if (!("offer" in phase)) return ask()
@@ -248,7 +251,7 @@ function transmit(slot: Slot, at: Moment): [Slot | undefined, (ClientEffect | un
   const { server } = offer
   const request = (kind: "insisting" | "requesting", requestedAddress: Ip | undefined): [Slot, ClientEffect] => [
     wait({ kind, offer, isSent: true }, retryMs),
-    send("request", { requestedAddress, server, hostname, elapsedSeconds }),
+    send("request", { requestedAddress, server, hostname, elapsedSeconds: slot.discoverSeconds }),
   ]
 
   switch (phase.kind) {

@@ -113,7 +113,7 @@ test("a Service whose offer is withdrawn asks for a new one, and not for that on
   t.deepEqual(client.run(), ["a discover"])
 })
 
-test("the other server of a failover pair learns how long a Service has waited, and a renewal counts anew", (t) => {
+test("the other server of a failover pair learns how long a Service has waited, a REQUEST repeats its DISCOVER's time, and a renewal counts anew", (t) => {
   const client = new ClientDriver({ a: 100 })
   client.next(3)
   client.answer("offer", 100)
@@ -122,7 +122,7 @@ test("the other server of a failover pair learns how long a Service has waited, 
   client.next()
   t.deepEqual(
     client.sent.map(({ elapsedSeconds }) => elapsedSeconds),
-    [0, 4, 12, 13, 0],
+    [0, 4, 12, 4, 0],
   )
 })
 
