@@ -1,3 +1,4 @@
+import { toLabelValue } from "../../../config/name-syntax.ts"
 import { formatTimestamp } from "../../../common/timestamp.ts"
 import type { ConfigurationCondition, ConfigurationReport } from "../../../config/cluster-api.ts"
 import { ok } from "../../../common/result.ts"
@@ -110,7 +111,7 @@ export function createConfigStateWriter(dependencies: WriterContext): ConfigStat
     reports: DesiredState["reports"],
   ): void {
     const name = component === "controller" ? component : `speaker-${nodeName}`
-    const node = component === "speaker" ? { "metallb.io/node-name": nodeName } : {}
+    const node = component === "speaker" ? { "metallb.io/node-name": toLabelValue(nodeName) } : {}
     const labels = { "metallb.io/component-type": component, ...node }
     desiredByName.set(name, { labels, reports: new Map([...(desiredByName.get(name)?.reports ?? []), ...reports]) })
     reconciler.enqueue(name)

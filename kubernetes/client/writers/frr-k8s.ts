@@ -1,3 +1,4 @@
+import { toLabelValue } from "../../../config/name-syntax.ts"
 import { isDeepStrictEqual } from "node:util"
 import { type FrrHost, type FrrStatus, type FrrSession, parseFrrSessionState } from "../../../config/frr-host.ts"
 import { formatNeighborId } from "../../../protocols/frr/configuration.ts"
@@ -107,7 +108,7 @@ export function createFrrK8sBackend(
     if (watching !== undefined) return
     const own = startInformer(selectByName(collection, name), getResourceVersion)
     own.listen({ changed: () => reconciler.add(name) })
-    const labelSelector = `frrk8s.metallb.io/node=${nodeName}`
+    const labelSelector = `frrk8s.metallb.io/node=${toLabelValue(nodeName)}`
     const sessions = startInformer({ ...frrK8sCollections.sessionStates(namespace), labelSelector }, parseSessionState)
     const nodes = startInformer(selectByName(frrK8sCollections.nodeStates, nodeName), parseNodeState)
     watching = { sessions, nodes }

@@ -1,3 +1,4 @@
+import { toLabelValue } from "../../../config/name-syntax.ts"
 import type { DesiredServiceStatuses } from "../../../config/cluster-api.ts"
 import type { ServiceKey } from "../../../config/objects.ts"
 import { type JsonObject, getObjectAt, asString, asStringArray, asObjectArray } from "../../../common/json.ts"
@@ -19,7 +20,7 @@ export interface StatusObject {
   readonly name: string
   readonly uid: string
   readonly resourceVersion: string
-  /** The node's name, from the labels of the ServiceL2Status or ServiceBGPStatus. */
+  /** The node, as it stands in the labels of the ServiceL2Status or ServiceBGPStatus. */
   readonly node: string
   readonly service: ServiceKey
   readonly ownerReferences: readonly OwnerReference[]
@@ -50,7 +51,8 @@ export function planStatus(
   owner: OwnerReference | undefined,
 ): StatusPlan {
   const { kind, nodeName, list } = desired
-  const own = objects.filter(({ node }) => node === nodeName).sort((a, b) => (a.name < b.name ? -1 : 1))
+  const label = toLabelValue(nodeName)
+  const own = objects.filter(({ node }) => node === label).sort((a, b) => (a.name < b.name ? -1 : 1))
   // Choose the existing ServiceL2Status or ServiceBGPStatus to update, preferring one that is already correct.
   // Skip objects whose `status` names another node or Service, because those fields are immutable.
   const best =
@@ -59,7 +61,7 @@ export function planStatus(
   const isLayer2Announcer = kind === "layer2" && list !== undefined
   // A node deletes its own unneeded status objects.
   // The node that announces in layer 2 mode also deletes those of other nodes.
-  const surplus = objects.filter((object) => object !== keep && (isLayer2Announcer || object.node === nodeName))
+  const surplus = objects.filter((object) => object !== keep && (isLayer2Announcer || object.node === label))
   return {
     delete: surplus,
     keep,
@@ -84,7 +86,7 @@ export const isSameList = (a: readonly string[], b: readonly string[]) =>
 export function buildStatusLabels({ nodeName, service }: DesiredStatusObject): Readonly<Record<string, string>> {
   const [namespace = "", name = ""] = service.split("/")
   return {
-    [statusLabels.node]: nodeName,
+    [statusLabels.node]: toLabelValue(nodeName),
     [statusLabels.name]: name,
     [statusLabels.namespace]: namespace,
   }

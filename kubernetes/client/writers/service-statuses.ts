@@ -1,3 +1,4 @@
+import { toLabelValue } from "../../../config/name-syntax.ts"
 import type { DesiredServiceStatuses } from "../../../config/cluster-api.ts"
 import type { ServiceKey } from "../../../config/objects.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
@@ -228,7 +229,7 @@ export class ServiceStatusWriter {
 
   #startInformer(nodeName: string): Informer<StatusObject> {
     // Watch the ServiceL2Status objects of all nodes, because the announcing node deletes those that other nodes left behind.
-    const labelSelector = this.#kind === "bgp" ? `${statusLabels.node}=${nodeName}` : undefined
+    const labelSelector = this.#kind === "bgp" ? `${statusLabels.node}=${toLabelValue(nodeName)}` : undefined
     const started = this.#context.startInformer(
       omitUndefined<Collection>({ ...this.#collection, labelSelector }),
       (object) => {

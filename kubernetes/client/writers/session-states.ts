@@ -1,3 +1,4 @@
+import { toLabelValue } from "../../../config/name-syntax.ts"
 import { formatTimestamp } from "../../../common/timestamp.ts"
 import { createHash } from "node:crypto"
 import { isDeepStrictEqual } from "node:util"
@@ -35,7 +36,7 @@ export function createSessionStateWriter(context: WriterContext) {
     const found = [...sessions].find(([peer]) => buildObjectName(nodeName, peer) === name)
     if (found === undefined) return remove(name, signal)
     const [peer, session] = found
-    const labels = { [labelNames.node]: nodeName, [labelNames.peer]: peer }
+    const labels = { [labelNames.node]: toLabelValue(nodeName), [labelNames.peer]: toLabelValue(peer) }
     const writeStatus = (object: ApiObject, send: SendRequest) =>
       replaceStatus(name, buildStatus(nodeName, peer, session), object, send)
     return reconcileOwnedObject(context, { collection, name, labels, spec: {}, writeStatus }, signal)
@@ -68,7 +69,7 @@ export function createSessionStateWriter(context: WriterContext) {
 
   function start(nodeName: string): Informer<ApiObject> {
     const started = startInformer(
-      { ...collection, labelSelector: `${labelNames.node}=${nodeName}` },
+      { ...collection, labelSelector: `${labelNames.node}=${toLabelValue(nodeName)}` },
       pickReconciledFields,
     )
     started.listen({ changed: (key) => reconciler.add(getNameFromKey(key)), listed: enqueueAll })

@@ -126,3 +126,24 @@ test("a missing CRD is logged once, and writes start when it is installed", asyn
   await send(server, "POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", definition, "application/json")
   await until(() => summarize(server) === "node-1.router Active", "written")
 })
+
+test("names that are too long for a label get their objects, which are found again and deleted", async (t) => {
+  const { server, client, pod } = await embeddedCluster(t)
+  pod("speaker-1")
+  const { api } = await client("speaker-1")
+  const [node, peer] = [`worker.${"n".repeat(60)}.example`, `rack.${"p".repeat(60)}`]
+  api.setDesiredSessionStates(desired(node, { [`${peer}-a`]: down, [`${peer}-b`]: down }))
+  api.setServiceStatuses({ kind: "bgp", nodeName: node, services: new Map([["shop/web", [`${peer}-a`]]]) })
+  const condition = { status: "True", reason: "Reconciled", message: "" } as const
+  api.reportConfiguration({ component: "speaker", nodeName: node, condition })
+  const listOthers = () =>
+    ["ServiceBGPStatus", "ConfigurationState"].flatMap((kind) => server.objects.list("metallb.io/v1beta1", kind, ours))
+  await until(() => summarize(server).match(/Active/g)?.length === 2 && listOthers().length === 2, "all objects")
+  const labels = [...objects(server), ...listOthers()].flatMap(({ metadata }) => Object.values(metadata.labels ?? {}))
+  t.true(labels.every((label) => label.length <= 63))
+  t.is(new Set(objects(server).map(({ metadata }) => metadata.labels?.["troupe.dev/peer"])).size, 2)
+
+  api.setDesiredSessionStates(desired(node, {}))
+  api.setServiceStatuses({ kind: "bgp", nodeName: node, services: new Map() })
+  await until(() => objects(server).length === 0 && listOthers().length === 1, "only the ConfigurationState is left")
+})
