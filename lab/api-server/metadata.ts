@@ -1,4 +1,3 @@
-import { validateLabelKey, validateLabelValue } from "../../config/name-syntax.ts"
 import { dropZeroValues } from "./schema/defaults.ts"
 import { type StatusCause, invalidValue, requiredField } from "../../kubernetes/schema/causes.ts"
 import { isJsonObject } from "../../kubernetes/schema/json.ts"
@@ -6,12 +5,10 @@ import type { ServedKind } from "./kinds/kind.ts"
 import { validateObjectName } from "./names.ts"
 import type { KubeObject, Metadata } from "./object.ts"
 import { findTypeError } from "./schema/decode.ts"
-import { objectMetaSchema } from "./schema/shape.ts"
+import { objectMetaSchema, validateMetadataKeys } from "../../kubernetes/schema/metadata.ts"
 import { undecodableError } from "./status.ts"
 
 // This file decodes and validates the `metadata` (ObjectMeta) of Kubernetes objects.
-
-const MAX_ANNOTATION_BYTES = 256 * 1024
 
 /**
  * Returns a copy of the metadata without unknown fields.
@@ -46,26 +43,12 @@ export function validateMetadata(kind: ServedKind, metadata: Metadata): StatusCa
   const report = (field: string, value: string, error: string | undefined) => {
     if (error !== undefined) out.push(invalidValue(`metadata.${field}`, value, error))
   }
-  const { name = "", generateName = "", labels = {}, annotations = {}, finalizers = [] } = metadata
+  const { name = "", generateName = "" } = metadata
   const generateNameError = generateName === "" ? undefined : validateObjectName(kind.rules.names, generateName, true)
   report("generateName", generateName, generateNameError)
   if (name === "") out.push(requiredField("metadata.name", "name or generateName is required"))
   else if (generateNameError === undefined) report("name", name, validateObjectName(kind.rules.names, name, false))
-  for (const [key, value] of Object.entries(labels)) {
-    report("labels", key, validateLabelKey(key))
-    report("labels", value, validateLabelValue(value))
-  }
-  let bytes = 0
-  for (const [key, value] of Object.entries(annotations)) {
-    bytes += key.length + Buffer.byteLength(value)
-    report("annotations", key, validateLabelKey(key.toLowerCase()))
-  }
-  if (bytes > MAX_ANNOTATION_BYTES) {
-    const message = `Too long: may not be more than ${MAX_ANNOTATION_BYTES} bytes`
-    out.push({ reason: "FieldValueTooLong", message, field: "metadata.annotations" })
-  }
-  for (const finalizer of finalizers) report("finalizers", finalizer, validateLabelKey(finalizer))
-  return out
+  return [...out, ...validateMetadataKeys(metadata)]
 }
 
 /** Copies the immutable metadata fields from the old object. */

@@ -1,3 +1,4 @@
+import { serviceSchema } from "../../../kubernetes/schema/built-in.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { JsonObject } from "../../../kubernetes/schema/json.ts"
 import type { OpenApiSchema } from "../../../kubernetes/schema/openapi.ts"
@@ -155,7 +156,7 @@ function createCoreKinds(allocator: ServiceAllocator): ServedKind[] {
       short: "svc",
       categories: "all",
       subresources: "proxy status",
-      schema: schemas.serviceSchema,
+      schema: serviceSchema,
       rules: createServiceRules(allocator),
       columns: columns.serviceColumns,
       empty: { spec: {}, status: { loadBalancer: {} } },

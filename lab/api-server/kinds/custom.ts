@@ -2,7 +2,7 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { OpenApiSchema } from "../../../kubernetes/schema/openapi.ts"
 import type { CrdVersion, Crd } from "../definition.ts"
 import type { KubeObject } from "../object.ts"
-import { objectMetaSchema } from "../schema/shape.ts"
+import { objectMetaSchema } from "../../../kubernetes/schema/metadata.ts"
 import type { ServedKind, KindRules } from "./kind.ts"
 import { enforceStatusSubresource } from "./rules.ts"
 

@@ -1,27 +1,21 @@
 import type { OpenApiSchema } from "../../../kubernetes/schema/openapi.ts"
-import { objectMetaSchema } from "../schema/shape.ts"
+import {
+  boolean,
+  conditions,
+  integer,
+  keyed,
+  kubernetesObjectSchema,
+  list,
+  optional,
+  struct,
+  text,
+  texts,
+  whole,
+} from "../../../kubernetes/schema/built-in.ts"
 
-// This file has the schemas of built-in kinds, which are used for validation, merging and `managedFields`. As in kube-apiserver,
-// zero values such as 0 and "" are dropped, except from `nullable` fields (pointers in Go).
+// The schemas of the built-in kinds that only this server needs.
 
-const text: OpenApiSchema = { type: "string" }
-const integer: OpenApiSchema = { type: "integer" }
-const boolean: OpenApiSchema = { type: "boolean" }
-const optional = (schema: OpenApiSchema): OpenApiSchema => ({ ...schema, nullable: true })
-const struct = (properties: Record<string, OpenApiSchema>): OpenApiSchema => ({ type: "object", properties })
-const texts: OpenApiSchema = { type: "object", additionalProperties: text }
-const list = (items: OpenApiSchema): OpenApiSchema => ({ type: "array", items })
-const keyed = (keys: readonly string[], items: OpenApiSchema): OpenApiSchema => ({
-  ...list(items),
-  "x-kubernetes-list-type": "map",
-  "x-kubernetes-list-map-keys": keys,
-  "x-kubernetes-patch-merge-key": keys[0],
-  "x-kubernetes-patch-strategy": "merge",
-})
-const whole = (schema: OpenApiSchema): OpenApiSchema => ({ ...schema, "x-kubernetes-map-type": "atomic" })
 const open: OpenApiSchema = { type: "object", "x-kubernetes-preserve-unknown-fields": true }
-const kubernetesObjectSchema = (properties: Record<string, OpenApiSchema>): OpenApiSchema =>
-  struct({ apiVersion: text, kind: text, metadata: objectMetaSchema, ...properties })
 
 const reference = whole(
   struct({
@@ -34,62 +28,6 @@ const reference = whole(
     fieldPath: text,
   }),
 )
-const conditions = keyed(
-  ["type"],
-  struct({
-    type: text,
-    status: text,
-    observedGeneration: integer,
-    lastTransitionTime: optional(text),
-    lastHeartbeatTime: optional(text),
-    lastProbeTime: optional(text),
-    reason: text,
-    message: text,
-  }),
-)
-
-const servicePort = struct({
-  name: text,
-  protocol: { ...text, default: "TCP" },
-  appProtocol: optional(text),
-  port: integer,
-  targetPort: { "x-kubernetes-int-or-string": true },
-  nodePort: integer,
-})
-
-const loadBalancerIngress = struct({
-  ip: text,
-  hostname: text,
-  ipMode: optional(text),
-  ports: list(struct({ port: integer, protocol: text, error: optional(text) })),
-})
-
-export const serviceSchema = kubernetesObjectSchema({
-  spec: struct({
-    ports: keyed(["port", "protocol"], servicePort),
-    selector: whole(texts),
-    clusterIP: text,
-    clusterIPs: list(text),
-    type: text,
-    externalIPs: list(text),
-    sessionAffinity: text,
-    loadBalancerIP: text,
-    loadBalancerSourceRanges: list(text),
-    externalName: text,
-    externalTrafficPolicy: text,
-    healthCheckNodePort: integer,
-    publishNotReadyAddresses: boolean,
-    sessionAffinityConfig: optional(struct({ clientIP: optional(struct({ timeoutSeconds: optional(integer) })) })),
-    ipFamilies: list(text),
-    ipFamilyPolicy: optional(text),
-    allocateLoadBalancerNodePorts: optional(boolean),
-    loadBalancerClass: optional(text),
-    internalTrafficPolicy: optional(text),
-    trafficDistribution: optional(text),
-  }),
-  status: struct({ loadBalancer: struct({ ingress: list(loadBalancerIngress) }), conditions }),
-})
-
 export const namespaceSchema = kubernetesObjectSchema({
   spec: struct({ finalizers: list(text) }),
   status: struct({ phase: text, conditions }),

@@ -4,7 +4,7 @@ import { getValueAt, cloneJson, type KubeObject, getArrayAt, getStringAt } from 
 import { ApiError } from "../status.ts"
 import type { ServiceAllocator } from "./allocator.ts"
 import type { KindRules } from "./kind.ts"
-import { validateService, isExposed, isHeadless } from "./service-validation.ts"
+import { validateService, isExposed, isHeadless } from "../../../kubernetes/schema/service.ts"
 
 // This file implements the defaults of Services and their cluster IP and node port allocation, as in kube-apiserver.
 

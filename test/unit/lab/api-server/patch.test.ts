@@ -2,7 +2,7 @@ import test from "ava"
 import { applyJsonPatch } from "../../../../lab/api-server/patch/json.ts"
 import { applyMergePatch } from "../../../../lab/api-server/patch/merge.ts"
 import { applyStrategicMergePatch } from "../../../../lab/api-server/patch/strategic.ts"
-import { serviceSchema } from "../../../../lab/api-server/kinds/schemas.ts"
+import { serviceSchema } from "../../../../kubernetes/schema/built-in.ts"
 
 // RFC 7386, appendix A.
 const merges: readonly (readonly [target: unknown, patch: unknown, result: unknown])[] = [

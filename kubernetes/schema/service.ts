@@ -1,4 +1,5 @@
-import { validateLabelKey, validateLabelValue } from "../../../config/name-syntax.ts"
+import { asArray, asObjectArray, asString, getObjectAt, type JsonObject } from "../../common/json.ts"
+import { validateLabelKey, validateLabelValue, validateName } from "../../config/name-syntax.ts"
 import {
   type StatusCause,
   duplicateValue,
@@ -6,33 +7,32 @@ import {
   invalidValue,
   unsupportedValue,
   requiredField,
-} from "../../../kubernetes/schema/causes.ts"
-import { formatValue, isJsonEqual, isJsonObject, type JsonObject } from "../../../kubernetes/schema/json.ts"
-import { parseIp } from "../../../protocols/ip.ts"
-import { parsePrefix } from "../../../protocols/prefix.ts"
-import { validateObjectName } from "../names.ts"
-import { getValueAt, type KubeObject, getArrayAt, getStringAt } from "../object.ts"
+} from "./causes.ts"
+import { formatValue, isJsonEqual, isJsonObject } from "./json.ts"
+import { parseIp } from "../../protocols/ip.ts"
+import { parsePrefix } from "../../protocols/prefix.ts"
 
 const IP_TEXT = "must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)"
 const portText = "must be between 1 and 65535, inclusive"
+const getSpec = (service: JsonObject): JsonObject => getObjectAt(service, "spec")
 const isPort = (value: unknown): boolean =>
   typeof value === "number" && Number.isInteger(value) && value >= 1 && value <= 65_535
 
 /** Returns true for a ClusterIP Service without a cluster IP. */
-export const isHeadless = (service: KubeObject): boolean =>
-  getStringAt(service, "spec", "type") === "ClusterIP" && getStringAt(service, "spec", "clusterIP") === "None"
+export const isHeadless = (service: JsonObject): boolean =>
+  asString(getSpec(service)["type"]) === "ClusterIP" && asString(getSpec(service)["clusterIP"]) === "None"
 
 /** Returns true if the Service can get traffic from outside the cluster, so that `externalTrafficPolicy` applies. */
-export function isExposed(service: KubeObject): boolean {
-  const type = getStringAt(service, "spec", "type")
-  if (type === "ClusterIP") return getArrayAt(service, "spec", "externalIPs").length > 0
+export function isExposed(service: JsonObject): boolean {
+  const type = asString(getSpec(service)["type"])
+  if (type === "ClusterIP") return asArray(getSpec(service)["externalIPs"]).length > 0
   return type === "NodePort" || type === "LoadBalancer"
 }
 
 /** Validates the Service fields that matter to a load balancer, with kube-apiserver's messages. */
 export function validateService(
-  service: KubeObject,
-  old: KubeObject | undefined,
+  service: JsonObject,
+  old: JsonObject | undefined,
   subresource: string,
   nodePorts: readonly [number, number],
 ): StatusCause[] {
@@ -41,8 +41,8 @@ export function validateService(
     checkStatus(service, out)
     return out
   }
-  const type = getStringAt(service, "spec", "type")
-  const ports = getArrayAt(service, "spec", "ports").filter(isJsonObject)
+  const type = asString(getSpec(service)["type"])
+  const ports = asArray(getSpec(service)["ports"]).filter(isJsonObject)
   if (ports.length === 0 && !isHeadless(service) && type !== "ExternalName") out.push(requiredField("spec.ports"))
   checkPorts(ports, type, nodePorts, out)
   checkEnum(service, "sessionAffinity", ["ClientIP", "None"], out)
@@ -57,8 +57,43 @@ export function validateService(
   return out
 }
 
-function checkEnum(service: KubeObject, field: string, allowed: readonly string[], out: StatusCause[]): void {
-  const value = getValueAt(service, "spec", field)
+/**
+ * Validates a manifest with the defaults that the API server would add. If the cluster has the Service, `present` supplies the
+ * type and the ports that the manifest omits. Only the cluster knows its range of node ports.
+ */
+export function validateServiceManifest(manifest: JsonObject, present?: JsonObject): StatusCause[] {
+  const old = getSpec(present ?? {})
+  // To Go, an empty text and 0 are the same as no value.
+  const omitZeros = (value: unknown) =>
+    Object.fromEntries(Object.entries(getObjectAt(value)).filter(([, one]) => one !== "" && one !== 0))
+  // The API server drops an unchanged field that a new type or traffic policy does not allow.
+  const isKept = ([key, value]: [string, unknown]) =>
+    !["ports", "externalIPs"].includes(key) && isJsonEqual(old[key], value)
+  const written = Object.fromEntries(Object.entries(omitZeros(manifest["spec"])).filter((field) => !isKept(field)))
+  const oldPorts = asObjectArray(old["ports"])
+  const completePort = ({ nodePort, ...port }: JsonObject) => {
+    const isNew = !oldPorts.some((before) => before["nodePort"] === nodePort)
+    return { protocol: "TCP", ...omitZeros({ ...port, nodePort: isNew ? nodePort : 0 }) }
+  }
+  const spec = {
+    type: old["type"] ?? "ClusterIP",
+    clusterIP: asArray(written["clusterIPs"])[0] ?? (old["clusterIP"] === "None" ? "None" : ""),
+    externalName: old["externalName"],
+    ...written,
+    ports: asObjectArray(written["ports"] ?? oldPorts).map(completePort),
+  }
+  const policy = isExposed({ spec }) ? { externalTrafficPolicy: old["externalTrafficPolicy"] ?? "Cluster" } : {}
+  const causes = validateService({ spec: { ...policy, ...spec } }, undefined, "", [1, 65_535])
+
+  // An omitted field stays as it is.
+  const clusterIPs = written["clusterIP"] === undefined ? old["clusterIPs"] : [written["clusterIP"]]
+  const next = { spec: { ...old, clusterIPs, ...written } }
+  if (present !== undefined) checkUpdate(next, present, asString(spec.type), causes)
+  return causes
+}
+
+function checkEnum(service: JsonObject, field: string, allowed: readonly string[], out: StatusCause[]): void {
+  const value = getSpec(service)[field]
   if (value !== undefined && !allowed.includes(formatValue(value)))
     out.push(unsupportedValue(`spec.${field}`, value, allowed))
 }
@@ -73,14 +108,14 @@ function checkPorts(
   const seen = new Set<string>()
   for (const [i, port] of ports.entries()) {
     const path = `spec.ports[${i}]`
-    const name = getStringAt(port, "name")
+    const name = asString(port["name"])
     if (name === "" && ports.length > 1) out.push(requiredField(`${path}.name`))
-    const error = name === "" ? undefined : validateObjectName("label", name, false)
+    const error = name === "" ? undefined : validateName("label", name)
     if (error !== undefined) out.push(invalidValue(`${path}.name`, name, error))
     else if (name !== "" && names.has(name)) out.push(duplicateValue(`${path}.name`, name))
     names.add(name)
 
-    const protocol = getStringAt(port, "protocol")
+    const protocol = asString(port["protocol"])
     if (!isPort(port["port"])) out.push(invalidValue(`${path}.port`, port["port"] ?? 0, portText))
     if (!["SCTP", "TCP", "UDP"].includes(protocol)) {
       out.push(unsupportedValue(`${path}.protocol`, protocol, ["SCTP", "TCP", "UDP"]))
@@ -108,8 +143,8 @@ function checkPorts(
   }
 }
 
-function checkPolicies(service: KubeObject, type: string, out: StatusCause[]): void {
-  const policy = getValueAt(service, "spec", "externalTrafficPolicy")
+function checkPolicies(service: JsonObject, type: string, out: StatusCause[]): void {
+  const policy = getSpec(service)["externalTrafficPolicy"]
   const isExternal = isExposed(service)
   if (policy !== undefined) {
     const field = "spec.externalTrafficPolicy"
@@ -117,19 +152,19 @@ function checkPolicies(service: KubeObject, type: string, out: StatusCause[]): v
     else if (policy !== "Cluster" && policy !== "Local") out.push(unsupportedValue(field, policy, ["Cluster", "Local"]))
   } else if (isExternal) out.push(requiredField("spec.externalTrafficPolicy"))
   checkEnum(service, "internalTrafficPolicy", ["Cluster", "Local"], out)
-  const health = getValueAt(service, "spec", "healthCheckNodePort")
+  const health = getSpec(service)["healthCheckNodePort"]
   if (health !== undefined && !(type === "LoadBalancer" && policy === "Local")) {
     const text = "may only be set when `type` is 'LoadBalancer' and `externalTrafficPolicy` is 'Local'"
     out.push(invalidValue("spec.healthCheckNodePort", health, text))
   }
 }
 
-function checkAddresses(service: KubeObject, type: string, out: StatusCause[]): void {
-  const primary = getStringAt(service, "spec", "clusterIP")
-  const all = getArrayAt(service, "spec", "clusterIPs").map(formatValue)
+function checkAddresses(service: JsonObject, type: string, out: StatusCause[]): void {
+  const primary = asString(getSpec(service)["clusterIP"])
+  const all = asArray(getSpec(service)["clusterIPs"]).map(formatValue)
   if (type === "ExternalName") {
     if (all.length > 0) out.push(forbiddenField("spec.clusterIPs", "may not be set when `type` is 'ExternalName'"))
-    if (getStringAt(service, "spec", "externalName") === "") out.push(requiredField("spec.externalName"))
+    if (asString(getSpec(service)["externalName"]) === "") out.push(requiredField("spec.externalName"))
     return
   }
   if (all.length > 0 && primary !== all[0]) {
@@ -142,20 +177,20 @@ function checkAddresses(service: KubeObject, type: string, out: StatusCause[]): 
       }
     } else if (parseIp(address) === undefined) out.push(invalidValue(`spec.clusterIPs[${i}]`, address, IP_TEXT))
   }
-  const families = getArrayAt(service, "spec", "ipFamilies")
+  const families = asArray(getSpec(service)["ipFamilies"])
   if (families.length > 2) out.push(invalidValue("spec.ipFamilies", families, "may only hold up to 2 values"))
   if (families.length === 2 && families[0] === families[1]) out.push(duplicateValue("spec.ipFamilies[1]", families[1]))
   for (const [i, family] of families.entries()) {
     if (family !== "IPv4" && family !== "IPv6")
       out.push(unsupportedValue(`spec.ipFamilies[${i}]`, family, ["IPv4", "IPv6"]))
   }
-  for (const [i, address] of getArrayAt(service, "spec", "externalIPs").entries()) {
+  for (const [i, address] of asArray(getSpec(service)["externalIPs"]).entries()) {
     if (parseIp(formatValue(address)) === undefined) out.push(invalidValue(`spec.externalIPs[${i}]`, address, IP_TEXT))
   }
 }
 
-function checkLoadBalancer(service: KubeObject, type: string, out: StatusCause[]): void {
-  for (const [i, range] of getArrayAt(service, "spec", "loadBalancerSourceRanges").entries()) {
+function checkLoadBalancer(service: JsonObject, type: string, out: StatusCause[]): void {
+  for (const [i, range] of asArray(getSpec(service)["loadBalancerSourceRanges"]).entries()) {
     if (type !== "LoadBalancer") {
       out.push(forbiddenField("spec.loadBalancerSourceRanges", "may only be used when `type` is 'LoadBalancer'"))
       break
@@ -165,20 +200,20 @@ function checkLoadBalancer(service: KubeObject, type: string, out: StatusCause[]
       out.push(invalidValue(`spec.loadBalancerSourceRanges[${i}]`, range, text))
     }
   }
-  const wanted = getValueAt(service, "spec", "loadBalancerClass")
+  const wanted = getSpec(service)["loadBalancerClass"]
   if (wanted !== undefined && type !== "LoadBalancer") {
     out.push(forbiddenField("spec.loadBalancerClass", "may only be used when `type` is 'LoadBalancer'"))
   }
   const wrong = wanted === undefined ? undefined : validateLabelKey(formatValue(wanted))
   if (wrong !== undefined) out.push(invalidValue("spec.loadBalancerClass", wanted, wrong))
-  if (getValueAt(service, "spec", "allocateLoadBalancerNodePorts") !== undefined && type !== "LoadBalancer") {
+  if (getSpec(service)["allocateLoadBalancerNodePorts"] !== undefined && type !== "LoadBalancer") {
     const text = "may only be used when `type` is 'LoadBalancer'"
     out.push(forbiddenField("spec.allocateLoadBalancerNodePorts", text))
   }
 }
 
-function checkSelector(service: KubeObject, out: StatusCause[]): void {
-  const selector = getValueAt(service, "spec", "selector")
+function checkSelector(service: JsonObject, out: StatusCause[]): void {
+  const selector = getSpec(service)["selector"]
   for (const [key, value] of Object.entries(isJsonObject(selector) ? selector : {})) {
     const errors = [
       [key, validateLabelKey(key)],
@@ -188,37 +223,37 @@ function checkSelector(service: KubeObject, out: StatusCause[]): void {
   }
 }
 
-function checkAffinity(service: KubeObject, out: StatusCause[]): void {
-  const seconds = getValueAt(service, "spec", "sessionAffinityConfig", "clientIP", "timeoutSeconds")
+function checkAffinity(service: JsonObject, out: StatusCause[]): void {
+  const seconds = getObjectAt(service, "spec", "sessionAffinityConfig", "clientIP")["timeoutSeconds"]
   if (typeof seconds !== "number" || (seconds > 0 && seconds <= 86_400)) return
   const field = "spec.sessionAffinityConfig.clientIP.timeoutSeconds"
   out.push(invalidValue(field, seconds, "must be greater than 0 and less than 86400"))
 }
 
-function checkUpdate(service: KubeObject, old: KubeObject, type: string, out: StatusCause[]): void {
-  const before = getStringAt(old, "spec", "type")
-  const previous = getArrayAt(old, "spec", "clusterIPs")
-  const now = getArrayAt(service, "spec", "clusterIPs")
+function checkUpdate(service: JsonObject, old: JsonObject, type: string, out: StatusCause[]): void {
+  const before = asString(getSpec(old)["type"])
+  const previous = asArray(getSpec(old)["clusterIPs"])
+  const now = asArray(getSpec(service)["clusterIPs"])
   if (type !== "ExternalName" && before !== "ExternalName" && previous[0] !== undefined && previous[0] !== now[0]) {
     out.push(invalidValue("spec.clusterIPs[0]", now.length === 0 ? "" : now, "may not change once set"))
   }
   if (type === "LoadBalancer" && before === "LoadBalancer") {
-    const loadBalancerClass = getValueAt(service, "spec", "loadBalancerClass")
-    if (!isJsonEqual(getValueAt(old, "spec", "loadBalancerClass"), loadBalancerClass))
+    const loadBalancerClass = getSpec(service)["loadBalancerClass"]
+    if (!isJsonEqual(getSpec(old)["loadBalancerClass"], loadBalancerClass))
       out.push(invalidValue("spec.loadBalancerClass", loadBalancerClass ?? null, "may not change once set"))
   }
 }
 
-function checkStatus(service: KubeObject, out: StatusCause[]): void {
-  const ingress = getArrayAt(service, "status", "loadBalancer", "ingress")
+function checkStatus(service: JsonObject, out: StatusCause[]): void {
+  const ingress = asArray(getObjectAt(service, "status", "loadBalancer")["ingress"])
   const path = "status.loadBalancer.ingress"
-  if (ingress.length > 0 && getStringAt(service, "spec", "type") !== "LoadBalancer") {
+  if (ingress.length > 0 && asString(getSpec(service)["type"]) !== "LoadBalancer") {
     out.push(forbiddenField(path, 'may only be used when `spec.type` is "LoadBalancer"'))
   }
   for (const [i, entry] of ingress.entries()) {
-    const ip = getStringAt(entry, "ip")
-    const hostname = getStringAt(entry, "hostname")
-    const mode = getValueAt(entry, "ipMode")
+    const ip = asString(getObjectAt(entry)["ip"])
+    const hostname = asString(getObjectAt(entry)["hostname"])
+    const mode = getObjectAt(entry)["ipMode"]
     if (ip !== "" && parseIp(ip) === undefined) out.push(invalidValue(`${path}[${i}].ip`, ip, IP_TEXT))
     if (ip !== "" && mode !== undefined && mode !== "VIP" && mode !== "Proxy") {
       out.push(unsupportedValue(`${path}[${i}].ipMode`, mode, ["Proxy", "VIP"]))
@@ -226,7 +261,7 @@ function checkStatus(service: KubeObject, out: StatusCause[]): void {
     if (ip === "" && mode !== undefined) {
       out.push(forbiddenField(`${path}[${i}].ipMode`, "may not be specified when `ip` is not set"))
     }
-    const error = hostname === "" ? undefined : validateObjectName("subdomain", hostname, false)
+    const error = hostname === "" ? undefined : validateName("subdomain", hostname)
     if (error !== undefined) out.push(invalidValue(`${path}[${i}].hostname`, hostname, error))
     if (hostname !== "" && parseIp(hostname) !== undefined) {
       out.push(invalidValue(`${path}[${i}].hostname`, hostname, "must be a DNS name, not an IP address"))
