@@ -40,7 +40,7 @@ export class TroupeCommand extends Command {
 
 /** Rewrites kubectl syntax that the Commander.js parser does not accept: `-o=json`, and `-n shop` before the subcommand. */
 export function normalizeArguments(args: readonly string[]): string[] {
-  const words = args.flatMap((word) => /^(-[nolf])=(.*)$/s.exec(word)?.slice(1) ?? word)
+  const words = args.flatMap((word) => /^(-[nolfk])=(.*)$/s.exec(word)?.slice(1) ?? word)
   const leading: string[] = []
   for (;;) {
     const flag = /^(?:-n|--(?:namespace|troupe-namespace|kubeconfig|context|lab))(=|$)/.exec(words[0] ?? "")

@@ -40,7 +40,19 @@ function merge(present: JsonObject, wanted: JsonObject): JsonObject {
   const result = new Map(Object.entries(present))
   for (const [field, value] of Object.entries(wanted)) {
     if (value === null) result.delete(field)
-    else result.set(field, isObject(value) ? merge(getObjectAt(result.get(field)), value) : value)
+    else result.set(field, isObject(value) ? merge(getObjectAt(result.get(field)), value) : dropEmptyFields(value))
   }
   return Object.fromEntries(result)
+}
+
+/** Removes the keys without a value, as `kubectl apply` does, and adds their paths to `dropped`. */
+export function dropEmptyFields<T>(value: T, dropped: string[] = [], path = ""): T {
+  if (Array.isArray(value)) return value.map((item: unknown, i) => dropEmptyFields(item, dropped, `${path}[${i}]`)) as T
+  if (!isObject(value)) return value
+  const entries = Object.entries(value).flatMap(([key, inner]) => {
+    const field = path === "" ? key : `${path}.${key}`
+    if (inner === null) dropped.push(field)
+    return inner === null ? [] : [[key, dropEmptyFields(inner, dropped, field)]]
+  })
+  return Object.fromEntries(entries) as T
 }

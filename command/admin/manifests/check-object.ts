@@ -1,21 +1,21 @@
 import { compileSource } from "../../../config/address-source/source.ts"
-import { validateName } from "../../../config/name-syntax.ts"
 import { storedSchemas } from "../../../config/resources/specs.ts"
 import { checkCelRules } from "../../../kubernetes/schema/cel.ts"
 import type { OpenApiSchema } from "../../../kubernetes/schema/openapi.ts"
-import { pruneUnknownFields } from "../../../kubernetes/schema/prune.ts"
 import { validateAgainstSchema } from "../../../kubernetes/schema/validate.ts"
 import { metallbApiGroup } from "../../../kubernetes/resources/kind.ts"
 import { type JsonObject, getObjectAt, asString } from "../../../common/json.ts"
 import { crds } from "../../../kubernetes/resources/definitions.ts"
-import { getObjectId, isMetalLBResource } from "./objects.ts"
-
-/** An error or warning about one field of an object. */
-export interface ObjectError {
-  /** The path of the field, such as `spec.addresses[0]`. It is empty for the object itself. */
-  readonly path: string
-  readonly text: string
-}
+import { dropEmptyFields } from "./apply.ts"
+import {
+  checkGroup,
+  checkMetadata,
+  checkService,
+  listUnknownFields,
+  type ObjectError,
+  toObjectError,
+} from "./check-built-in.ts"
+import { getObjectId, isMetalLBResource, isService } from "./objects.ts"
 
 export interface ObjectCheck {
   readonly errors: readonly ObjectError[]
@@ -32,12 +32,19 @@ const failWith = (path: string, text: string): ObjectCheck => ({
 })
 
 /**
- * Validates a `metallb.io` object as the API server would (name, schema, unknown fields, CEL). Other objects pass.
+ * Validates an object as far as that needs no API server: any object's metadata, a Service, and all of Troupe's resources.
  *
  * @param isStored True if an API server has accepted the object. The daemons' rules then decide on the values of its spec.
  */
-export function checkObject(object: JsonObject, isStored = false): ObjectCheck {
-  if (!isMetalLBResource(object)) return passed
+export function checkObject(written: JsonObject, isStored = false): ObjectCheck {
+  const isOurs = isMetalLBResource(written)
+  if (isStored && !isOurs) return passed
+  const empty: string[] = []
+  const object = dropEmptyFields(written, empty)
+  if (!isOurs) {
+    const errors = [...checkGroup(object), ...checkMetadata(object), ...(isService(object) ? checkService(object) : [])]
+    return { errors, warnings: [], isReadable: errors.length === 0 }
+  }
 
   const { apiVersion, kind } = object
   const found = crds.find(({ spec }) => spec.names.kind === kind)
@@ -48,34 +55,48 @@ export function checkObject(object: JsonObject, isStored = false): ObjectCheck {
     return failWith("apiVersion", `${asString(kind)} has no version ${asString(apiVersion)}. Available: ${known}`)
   }
 
-  // The API server ignores the status of an applied object.
-  const { metadata: _, status: __, ...body } = object
+  // Of the status, the API server looks only at the names of the fields.
+  const { metadata: _, status, ...body } = object
   const schema = version.schema.openAPIV3Schema as OpenApiSchema
-  const unknown: string[] = []
-  pruneUnknownFields(schema, body, "", unknown)
+  const unknown = listUnknownFields(schema, isStored || status === undefined ? body : { ...body, status })
   const broken = isStored && asString(kind) in storedSchemas ? [] : validateBody(schema, body)
+  const spec = getObjectAt(written, "spec")
+  const emptyInSpec = empty.filter((path) => /^spec\b/.test(path))
 
   const deprecation = version.deprecationWarning
   return {
     errors: [
-      ...checkName(object),
-      ...unknown.map((path) => describeUnknownField(path, getObjectAt(object, "spec"))),
-      ...broken.map(({ field = "", message }) => ({ path: field, text: message })),
+      ...(isStored ? [] : checkMetadata(object)),
+      ...[...unknown, ...emptyInSpec.filter((path) => isInPassword(path, spec))].map((path) =>
+        describeUnknownField(path, spec),
+      ),
+      ...broken.map(toObjectError),
       ...(kind === "AddressSource" && broken.length === 0 ? checkSource(object) : []),
     ],
     isReadable: broken.length === 0,
-    warnings: deprecation === undefined ? [] : [{ path: "apiVersion", text: deprecation }],
+    warnings: [
+      ...(deprecation === undefined ? [] : [{ path: "apiVersion", text: deprecation }]),
+      ...emptyInSpec.filter((path) => !isInPassword(path, spec)).map((path) => ({ path, text: emptyField })),
+    ],
   }
 }
 
+const emptyField =
+  "this field has no value. kubectl apply leaves it out, but a server-side apply, as by Flux, may refuse it"
+
 /** YAML reads a password, or its end, as a key in `password: {a}`, `{password:a}` and `{password: a,b}`. */
-function describeUnknownField(path: string, spec: JsonObject): ObjectError {
-  const isInPassword = /^spec\.password[^\w-]/.test(path)
-  const mayBeItsEnd = "password" in spec && spec[path.slice("spec.".length)] === null
-  return isInPassword || mayBeItsEnd
+function isInPassword(path: string, spec: JsonObject): boolean {
+  const key = path.slice("spec.".length)
+  const mayBeItsEnd = typeof spec["password"] === "string" && spec[key] === null && !(key in peerFields)
+  return mayBeItsEnd || /^spec\.password[^\w-]/.test(path)
+}
+
+const peerFields = getObjectAt(storedSchemas, "BGPPeer", "properties")
+
+const describeUnknownField = (path: string, spec: JsonObject): ObjectError =>
+  isInPassword(path, spec)
     ? { path: "spec.password", text: "unknown field, whose name may be part of the password. Quote the password" }
     : { path, text: `unknown field "${path}"` }
-}
 
 function validateBody(schema: OpenApiSchema, body: JsonObject) {
   const invalid = validateAgainstSchema(schema, body)
@@ -104,13 +125,4 @@ const describeUnknownKind = (kind: string): string =>
 function checkSource(object: JsonObject): readonly ObjectError[] {
   const source = compileSource({ name: getObjectId(object, "").name, spec: object["spec"] })
   return source.ok ? [] : source.error
-}
-
-/** Checks that the name is an RFC 1123 subdomain. */
-function checkName(object: JsonObject): ObjectError[] {
-  const name = asString(getObjectAt(object, "metadata")["name"])
-  if (name === "") return [{ path: "metadata.name", text: "Required value: name or generateName is required" }]
-  if (validateName("subdomain", name) === undefined) return []
-  const text = `Invalid value: ${JSON.stringify(name)}: a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-' or '.', and must start and end with an alphanumeric character`
-  return [{ path: "metadata.name", text }]
 }

@@ -5,17 +5,17 @@ import { type BgpMode, findModeWarnings } from "../../../config/modes.ts"
 import { getObjectAt, asString } from "../../../common/json.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { listSources } from "../address-sources.ts"
+import { dropEmptyFields } from "./apply.ts"
 import { checkNamespace, checkObject } from "./check-object.ts"
 import { withExampleNodes } from "./example-nodes.ts"
 import { parseClusterObjects } from "./parse-objects.ts"
 import { getObjectId, formatObjectId, isMetalLBResource, toObjectKey, type ObjectId } from "./objects.ts"
-import type { Manifest, ParsedManifests } from "./parse.ts"
-import type { UnrenderedDocument } from "./unrendered.ts"
+import type { FileError, Manifest } from "./parse.ts"
 import { findConfigWarnings } from "./warnings.ts"
 
 /** An error or warning of `troupe config check`. */
 export interface ManifestFinding {
-  readonly severity: "error" | "warning"
+  readonly severity: "error" | "unchecked" | "warning"
   /** The file that contains the object. Absent for an object from the cluster. */
   readonly file?: string
   readonly line?: number
@@ -28,11 +28,12 @@ export interface ManifestFinding {
 
 /** The result of `troupe config check`. */
 export interface ManifestReport {
+  /** True if all was checked, and nothing is invalid. */
   readonly valid: boolean
   readonly mode: BgpMode
   /** How many resources of `metallb.io` were checked. */
   readonly resources: number
-  /** The number of manifests that could not be checked fully, because they are kustomize patches or contain variables. */
+  /** The number of inputs that could not be checked, such as templates and empty files. */
   readonly unrendered: number
   /** The errors and warnings, in the order of files and lines. */
   readonly findings: readonly ManifestFinding[]
@@ -45,11 +46,10 @@ export interface ManifestCheckOptions {
   readonly installNamespace: string
   /** True if the objects to validate include every object that MetalLB resources can refer to, such as Secrets. */
   readonly isComplete: boolean
-  /**
-   * Manifests that cannot be checked fully because they are patches or templates. If there are any, references to missing objects
-   * are not reported.
-   */
-  readonly unrendered?: readonly UnrenderedDocument[]
+  /** If any input could not be checked, references to missing objects are not reported. */
+  readonly unchecked?: readonly FileError[]
+  /** The warnings of the parser. */
+  readonly warnings?: readonly FileError[]
 }
 
 /** An object with its source location. Objects from the cluster have no file. */
@@ -61,16 +61,15 @@ export type ObjectWithSource = Omit<Manifest, "file"> & { readonly file?: string
  */
 export function checkManifests(
   manifests: readonly ObjectWithSource[],
-  errors: ParsedManifests["errors"],
+  errors: readonly FileError[],
   options: ManifestCheckOptions,
 ): ManifestReport {
-  const { mode, installNamespace, unrendered = [] } = options
-  const findings: ManifestFinding[] = errors.map((error) => ({ severity: "error", ...error }))
-  for (const { errors, ...warning } of unrendered)
-    findings.push(
-      { severity: "warning", ...warning },
-      ...errors.map((error): ManifestFinding => ({ severity: "error", ...error })),
-    )
+  const { mode, installNamespace, unchecked = [], warnings = [] } = options
+  const findings: ManifestFinding[] = [
+    ...errors.map((error) => ({ severity: "error" as const, ...error })),
+    ...unchecked.map((input) => ({ severity: "unchecked" as const, ...input })),
+    ...warnings.map((warning) => ({ severity: "warning" as const, ...warning })),
+  ]
 
   const known = new Map<string, ObjectWithSource>()
   const add = (severity: ManifestFinding["severity"], manifest: ObjectWithSource, field: string, text: string) =>
@@ -87,7 +86,8 @@ export function checkManifests(
       const location = before.file === undefined ? "" : `, first at ${before.file}:${before.findLine("")}`
       add("error", manifest, "", `defined twice${location}`)
     }
-    if (isReadable) known.set(key, manifest)
+    const object = manifest.file === undefined ? manifest.object : dropEmptyFields(manifest.object)
+    if (isReadable) known.set(key, { ...manifest, object })
   }
 
   for (const finding of checkConfiguration(known, options)) findings.push(finding)
@@ -105,7 +105,7 @@ export function checkManifests(
     mode,
     resources: manifests.filter(({ object }) => isMetalLBResource(object) && object["kind"] !== "ConfigurationState")
       .length,
-    unrendered: unrendered.length,
+    unrendered: unchecked.length,
     findings: findings.toSorted(compareByLocation),
   }
 }
@@ -113,9 +113,9 @@ export function checkManifests(
 /** Checks the readable objects together, as the daemons would. */
 function* checkConfiguration(
   known: ReadonlyMap<string, ObjectWithSource>,
-  { mode, installNamespace, isComplete, unrendered = [] }: ManifestCheckOptions,
+  { mode, installNamespace, isComplete, unchecked = [] }: ManifestCheckOptions,
 ): Iterable<ManifestFinding> {
-  const isPartial = unrendered.length > 0
+  const isPartial = unchecked.length > 0
   const resources = parseClusterObjects(
     new Map([...known].map(([key, { object }]) => [key, object])),
     installNamespace,

@@ -32,14 +32,18 @@ export const formatObjectId = ({ kind, namespace, name }: ObjectId): string =>
   `${kind} ${namespace === "" ? name : `${namespace}/${name}`}`
 
 /** Returns the API group, which is empty for the core group. */
-const getApiGroup = ({ apiVersion }: JsonObject): string => {
+export const getApiGroup = ({ apiVersion }: JsonObject): string => {
   const [group = "", version] = asString(apiVersion).split("/")
   return version === undefined ? "" : group
 }
 
-/** Returns true for an object of the group `metallb.io`, and for an AddressSource, which stands for a pool. */
+/** Returns true for an object of the group `metallb.io` except the operator's, and for an AddressSource, which stands for a pool. */
 export const isMetalLBResource = (object: JsonObject): boolean =>
-  getApiGroup(object) === metallbApiGroup || (getApiGroup(object) === apiGroup && object["kind"] === "AddressSource")
+  object["kind"] === "AddressSource"
+    ? [apiGroup, metallbApiGroup].includes(getApiGroup(object))
+    : getApiGroup(object) === metallbApiGroup && object["kind"] !== "MetalLB"
+
+export const isService = ({ apiVersion, kind }: JsonObject): boolean => apiVersion === "v1" && kind === "Service"
 
 /** The objects of a cluster, by `toObjectKey`. */
 export type ObjectSet = ReadonlyMap<string, JsonObject>

@@ -1,110 +1,89 @@
+import { execFile } from "node:child_process"
 import fs from "node:fs"
 import path from "node:path"
-import { UserError } from "../../../common/user-error.ts"
+import { legacyHookDecode } from "@exodus/bytes/encoding-lite.js"
 import { describeSystemError } from "../../../common/output.ts"
-import { formatList, inflect } from "../../../diagnosis/text.ts"
-import { parseManifests, type ManifestSource } from "./parse.ts"
-import { type ClassifiedManifests, classifyManifests } from "./unrendered.ts"
+import { shell, truncateText } from "../../../common/plain-text.ts"
+import { UserError } from "../../../common/user-error.ts"
+import { maxBytes } from "./documents.ts"
+import type { ManifestSource } from "./parse.ts"
 
-const maxBytes = 64 * 1024 * 1024
 const maxFiles = 10_000
 
+const tooLarge = (name: string) => new UserError(`The input exceeds ${maxBytes / 2 ** 20} MiB (while reading ${name}).`)
+
 /**
- * Reads files and directories as `kubectl -f` does. `-` is standard input.
- * @throws {UserError} if a path cannot be read or a size limit is exceeded.
+ * Reads files and directories as `kubectl -f` does, and then the builds of `kustomizations`. `-` is standard input.
+ * @throws {UserError} if a path cannot be read, a build fails, or a limit is exceeded.
  */
-export async function readManifestSources(paths: readonly string[], isRecursive: boolean): Promise<ManifestSource[]> {
+export async function readManifestSources(
+  paths: readonly string[],
+  isRecursive: boolean,
+  kustomizations: readonly string[] = [],
+): Promise<ManifestSource[]> {
   const sources: ManifestSource[] = []
   let left = maxBytes
-  for (const file of paths.flatMap((argument) => listFiles(argument, isRecursive))) {
-    const name = file === "-" ? "standard input" : file
-    const text = file === "-" ? await readStandardInput(left) : readOrThrow(name, () => fs.readFileSync(file, "utf8"))
-    left -= Buffer.byteLength(text)
-    if (left < 0) throw new UserError(`The manifests exceed ${maxBytes / 1024 / 1024} MiB (while reading ${name}).`)
-    sources.push({ name, text })
+  const add = (name: string, bytes: Buffer, isFound = false) => {
+    left -= bytes.length
+    sources.push({ name, text: legacyHookDecode(bytes), isFound })
     if (sources.length > maxFiles) throw new UserError(`The input has more than ${maxFiles} files.`)
   }
+
+  for (const argument of paths)
+    if (argument === "-") add("standard input", await readBytes("standard input", process.stdin, left))
+    else
+      for (const file of listFiles(argument, isRecursive))
+        add(file, await readBytes(file, fs.createReadStream(file), left), file !== argument)
+  for (const folder of kustomizations) add(shell`kubectl kustomize ${folder}`, await build(folder, left))
   return sources
 }
 
-export interface LoadedManifests extends ClassifiedManifests {
-  /** The files of a directory that are no manifests, such as Helm values. A file that is named itself is never skipped. */
-  readonly skipped: readonly string[]
-  /** The outermost folder whose kustomization is among the files, if there is one. */
-  readonly kustomizeRoot: string | undefined
-}
-
-/** Returns the sentence about the skipped files, if there are any. */
-export const describeSkipped = ({ skipped }: LoadedManifests): readonly string[] =>
-  skipped.length === 0
-    ? []
-    : [`Skipped ${formatList(skipped)}, which ${inflect(skipped, "is no manifest", "are no manifests")}.`]
-
-/**
- * Reads, parses and classifies manifests. Also reads nearby kustomization files to find out which manifests are patches.
- * @throws {UserError} if a file cannot be read.
- */
-export async function loadManifests(paths: readonly string[], isRecursive: boolean): Promise<LoadedManifests> {
-  const read = await readManifestSources(paths, isRecursive)
-  const { sources = [], skipped = [] } = Object.groupBy(read, (source) =>
-    source.name === "standard input" || paths.includes(source.name) || isManifest(source) ? "sources" : "skipped",
-  )
-  const candidates = sources.flatMap(({ name }) =>
-    ["kustomization.yaml", "kustomization.yml", "../kustomization.yaml"].map((file) =>
-      path.join(path.dirname(name), file),
-    ),
-  )
-  const nearby = await readManifestSources(
-    [...new Set(candidates)].filter((file) => fs.existsSync(file)),
-    false,
-  )
-  const classified = classifyManifests(parseManifests(sources), parseManifests(nearby).manifests)
-  const [kustomizeRoot] = sources
-    .flatMap(({ name }) => (isKustomizationFile(name) ? path.dirname(name) : []))
-    .sort((a, b) => path.resolve(a).length - path.resolve(b).length)
-  return { ...classified, skipped: skipped.map(({ name }) => name), kustomizeRoot }
-}
-
-const isKustomizationFile = (name: string): boolean => /^kustomization\.ya?ml$/.test(path.basename(name))
-
-/** Goes by the text, so that a manifest with a syntax error, a missing field or a template expression still counts. */
-function isManifest({ name, text }: ManifestSource): boolean {
-  if (isKustomizationFile(name)) return true
-  if (path.basename(name) === "Chart.yaml") return false
-  if (/^(?:apiVersion|kind|spec):|metallb\.io\/v1/m.test(text)) return true
-  // Under another key, an object is one of Helm's values.
-  return !/^[\w-]+:/m.test(text) && /[-{,]\s*"?(?:apiVersion|op)"?\s*:/.test(text)
-}
-
-/**
- * Reads standard input as a stream, because a synchronous read of an empty pipe fails with EAGAIN. Stops soon after
- * `limitBytes`.
- */
-async function readStandardInput(limitBytes: number): Promise<string> {
+/** A pipe has no size that could be tested first. */
+async function readBytes(name: string, stream: AsyncIterable<Buffer>, limitBytes: number): Promise<Buffer> {
   const chunks: Buffer[] = []
   let bytes = 0
   try {
-    for await (const chunk of process.stdin as AsyncIterable<Buffer>) {
+    for await (const chunk of stream) {
       chunks.push(chunk)
       bytes += chunk.length
       if (bytes > limitBytes) break
     }
   } catch (thrown) {
-    throw new UserError(`standard input cannot be read: ${describeSystemError(thrown)}`)
+    throw new UserError(`${name} cannot be read: ${describeSystemError(thrown)}`)
   }
-  return Buffer.concat(chunks).toString("utf8")
+  if (bytes > limitBytes) throw tooLarge(name)
+  return Buffer.concat(chunks)
 }
 
+const build = (folder: string, maxBuffer: number): Promise<Buffer> =>
+  new Promise((resolve, reject) =>
+    execFile("kubectl", ["kustomize", "--", folder], { encoding: "buffer", maxBuffer }, (error, output, errors) => {
+      const command = shell`kubectl kustomize ${folder}`
+      if (error === null) return resolve(output)
+      if (error.code === "ERR_CHILD_PROCESS_STDIO_MAXBUFFER") return reject(tooLarge(command))
+      if (error.code === "ENOENT")
+        return reject(new UserError("The option -k needs kubectl, which is not on the PATH."))
+      // The further lines can quote a Secret.
+      const [reason = "Run it to see why."] = /^error: .*/im.exec(errors.toString()) ?? []
+      reject(new UserError(`${command} has failed. ${truncateText(reason, 600)}`))
+    }),
+  )
+
 function listFiles(argument: string, isRecursive: boolean): readonly string[] {
-  if (argument === "-") return [argument]
   if (!readOrThrow(argument, () => fs.statSync(argument)).isDirectory()) return [argument]
-  const inside = readOrThrow(argument, () => fs.readdirSync(argument, { withFileTypes: true, recursive: isRecursive }))
-  const files = inside
-    .filter((entry) => entry.isFile() && /\.(?:ya?ml|json)$/i.test(entry.name))
-    .map((entry) => path.join(entry.parentPath, entry.name))
-    .sort()
-  if (files.length === 0) throw new UserError(`The directory ${argument} contains no .yaml, .yml or .json file.`)
-  return files
+  // Like kubectl, this follows links to files, but not to folders.
+  const walk = (folder: string): readonly string[] =>
+    readOrThrow(folder, () => fs.readdirSync(folder, { withFileTypes: true }))
+      .sort((a, b) => (a.name < b.name ? -1 : 1))
+      .flatMap((entry) => {
+        const file = path.join(folder, entry.name)
+        if (entry.isDirectory()) return isRecursive ? walk(file) : []
+        return /\.(?:ya?ml|json)$/i.test(entry.name) ? [file] : []
+      })
+  // A mounted ConfigMap has each file twice: in a subfolder, and as a link.
+  const files = new Map(walk(argument).map((file) => [readOrThrow(file, () => fs.realpathSync(file)), file]))
+  if (files.size === 0) throw new UserError(`The directory ${argument} contains no .yaml, .yml or .json file.`)
+  return [...files.values()]
 }
 
 function readOrThrow<T>(name: string, read: () => T): T {

@@ -9,10 +9,16 @@ import {
 } from "../../admin/manifests/check.ts"
 import { asString } from "../../../common/json.ts"
 import { UserError } from "../../../common/user-error.ts"
-import { exitCode } from "../../../common/exit-code.ts"
-import { getObjectId, isMetalLBResource, toObjectKey } from "../../admin/manifests/objects.ts"
+import {
+  getObjectId,
+  inferInstallNamespace,
+  isMetalLBResource,
+  isService,
+  toObjectKey,
+} from "../../admin/manifests/objects.ts"
 import type { Manifest } from "../../admin/manifests/parse.ts"
-import { describeSkipped, loadManifests } from "../../admin/manifests/sources.ts"
+import { conclude, describeSkipped, readInput } from "../../admin/manifests/input.ts"
+import { readManifestSources } from "../../admin/manifests/sources.ts"
 import { printError, print } from "../../../common/output.ts"
 import type { ClusterOptions } from "../../admin/connect/cluster.ts"
 import type { OutputFormat } from "../connect-options.ts"
@@ -21,6 +27,7 @@ import { defaultInstallNamespace, findInstallNamespace } from "../../admin/conne
 
 export interface ConfigCheckOptions extends ClusterOptions {
   readonly filename?: readonly string[]
+  readonly kustomize?: readonly string[]
   readonly recursive?: boolean
   readonly troupeNamespace?: string
   readonly mode: BgpMode
@@ -32,21 +39,23 @@ export interface ConfigCheckOptions extends ClusterOptions {
  * @throws {UserError} if the input cannot be read or contains nothing to check.
  */
 export async function runConfigCheckCommand(options: ConfigCheckOptions): Promise<number> {
-  const { filename = [], recursive = false, mode, output, kubeconfig, context, lab } = options
-  const parsed = await loadManifests(filename, recursive)
+  const { filename = [], kustomize = [], recursive = false, mode, output, kubeconfig, context, lab } = options
+  const inputs = [...filename, ...kustomize]
+  const parsed = readInput(await readManifestSources(filename, recursive, kustomize))
   for (const line of describeSkipped(parsed)) printError(line)
-  const { unrendered, namespace: fileNamespace = defaultInstallNamespace } = parsed
+  const objects = parsed.manifests.map(({ object }) => object)
+  const fileNamespace = inferInstallNamespace(objects) ?? defaultInstallNamespace
 
   // If no files are given, check the cluster's configuration. If both files and a cluster are given, check the configuration that
   // applying the files would produce.
-  const usesCluster = filename.length === 0 || [kubeconfig, context, lab].some((option) => option !== undefined)
+  const usesCluster = inputs.length === 0 || [kubeconfig, context, lab].some((option) => option !== undefined)
   const installNamespace =
     options.troupeNamespace ?? (usesCluster ? await findInstallNamespace(options, fileNamespace) : fileNamespace)
   const cluster = usesCluster
     ? await (await import("../../admin/manifests/cluster.ts")).readCluster(options, installNamespace, "configuration")
     : undefined
 
-  const written = new Set(parsed.manifests.map(({ object }) => toObjectKey(getObjectId(object, installNamespace))))
+  const written = new Set(objects.map((object) => toObjectKey(getObjectId(object, installNamespace))))
   const present: readonly ObjectWithSource[] = (cluster?.objects ?? [])
     .filter((object) => !written.has(toObjectKey(getObjectId(object, installNamespace))))
     .map((object) => ({ object, findLine: () => 1 }))
@@ -55,7 +64,8 @@ export async function runConfigCheckCommand(options: ConfigCheckOptions): Promis
     mode,
     installNamespace,
     isComplete,
-    unrendered,
+    unchecked: parsed.unchecked,
+    warnings: parsed.warnings,
   })
 
   const warnings: readonly ManifestFinding[] = [...(cluster?.listErrors.values() ?? [])].map((text) => ({
@@ -64,20 +74,20 @@ export async function runConfigCheckCommand(options: ConfigCheckOptions): Promis
   }))
   const whole = { ...report, findings: [...warnings, ...report.findings] }
 
-  const checked =
-    filename.length === 0 ? report.resources : parsed.manifests.filter(({ object }) => isMetalLBResource(object)).length
-  if (checked + unrendered.length === 0 && report.valid) {
+  const checked = inputs.length === 0 ? report.resources : objects.filter(isMetalLBResource).length
+  if (checked === 0 && report.valid) {
     for (const finding of whole.findings) printError(describeFinding(finding))
     throw new UserError(
-      filename.length === 0
+      inputs.length === 0
         ? `No ${metallbApiGroup} resources found in namespace ${installNamespace}. Use --troupe-namespace for another namespace.`
-        : `No ${metallbApiGroup} resources found in ${filename.join(", ")}${describeKinds(parsed.manifests)}.`,
+        : `No ${metallbApiGroup} resources found in ${inputs.join(", ")}${describeKinds(parsed.manifests)}.`,
     )
   }
 
+  const { code, text } = conclude(!report.findings.some(({ severity }) => severity === "error"), report.unrendered)
   if (isStructuredOutput(output)) printStructured(output, whole)
-  else print(describeReport(whole))
-  return report.valid ? exitCode.ok : exitCode.failed
+  else print(describeReport(whole, text, objects.some(isService)))
+  return code
 }
 
 /** Lists the Kubernetes kinds in the manifests for an error message, so that users notice if they passed the wrong file. */
@@ -87,23 +97,26 @@ function describeKinds(manifests: readonly Manifest[]): string {
   return kinds.length === 0 ? "" : ` (only ${kinds.slice(0, 5).join(", ")}${more})`
 }
 
-function describeReport({ valid, mode, resources, unrendered, findings }: ManifestReport): string {
-  const errors = findings.filter(({ severity }) => severity === "error").length
-  const counted = [pluralize(errors, "error"), pluralize(findings.length - errors, "warning")]
-  const success = unrendered === 0 ? "valid" : "partly checked"
-  const summary = `${pluralize(resources, "resource")}, mode ${mode}: ${valid ? success : "INVALID"}`
-  const counts = findings.length === 0 ? "" : ` (${counted.join(", ")})`
-  const lines = [...findings.map(describeFinding), `${summary}${counts}`]
-  if (valid && unrendered > 0)
-    lines.push(
-      `Found patches, templates or variables in ${pluralize(unrendered, "YAML document")}. For a full check, render the files first, for example with kustomize or Helm.`,
-    )
-  return lines.join("\n")
+function describeReport(
+  { mode, resources, findings }: ManifestReport,
+  conclusion: string,
+  hasServices: boolean,
+): string {
+  const { error = [], warning = [] } = Object.groupBy(findings, ({ severity }) => severity)
+  const counted = `${pluralize(error.length, "error")}, ${pluralize(warning.length, "warning")}`
+  const counts = error.length + warning.length === 0 ? "" : ` (${counted})`
+  const note =
+    "note: only the cluster can tell whether it admits a Service, and has its ports and addresses. See troupe plan"
+  return [
+    ...findings.map(describeFinding),
+    ...(hasServices ? [note] : []),
+    `${pluralize(resources, "resource")}, mode ${mode}: ${conclusion}${counts}`,
+  ].join("\n")
 }
 
 function describeFinding({ severity, file, line, object, field, text }: ManifestFinding): string {
   const location = file === undefined ? "" : `${file}:${line}: `
   const noun = [object, field].filter((part) => part !== undefined).join(", ")
-  const label = severity === "warning" ? "warning: " : ""
+  const label = { error: "", unchecked: "not checked: ", warning: "warning: " }[severity]
   return `${location}${label}${noun === "" ? "" : `${noun}: `}${text.replaceAll("\n", "\n    ")}`
 }

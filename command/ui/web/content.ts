@@ -2,9 +2,9 @@ import { UserError } from "../../../common/user-error.ts"
 import { fetchSpeakerStatus } from "../../admin/connect/debug-client.ts"
 import { diagnoseServices } from "../../admin/diagnose/diagnose-services.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
-import { parseManifests } from "../../admin/manifests/parse.ts"
+import { readInput } from "../../admin/manifests/input.ts"
 import { createExplainer } from "../../admin/planning/explain.ts"
-import { planChanges } from "../../admin/planning/plan.ts"
+import { planInput } from "../../admin/planning/plan-input.ts"
 import { readPlanObjects } from "../../admin/planning/read-objects.ts"
 import { type ClusterOptions, selectCluster } from "../../admin/connect/cluster.ts"
 import { describeSession, listSessionViews } from "../../admin/status/bgp.ts"
@@ -93,11 +93,11 @@ export async function startDashboardContent(
     session: (node, router) => fetchSession(followed, node, router),
 
     async plan(text) {
-      const { manifests, errors } = parseManifests([{ name: "the page", text }])
+      const input = readInput([{ name: "the page", text }])
+      const errors = [...input.errors, ...input.unchecked]
       if (errors.length > 0) return { errors }
-      const { objects: present, warnings, hasSecrets } = await readPlanObjects(cluster, installNamespace, manifests)
-      const plan = planChanges(present, manifests, { ...getRules(), hasSecrets })
-      return { ...plan, notes: [...warnings, ...plan.notes] }
+      const present = await readPlanObjects(cluster, installNamespace, input.manifests)
+      return planInput(input, present, { installNamespace, lbClass, cluster })
     },
 
     async experiment(wanted) {

@@ -1,4 +1,4 @@
-import { mkdirSync, writeFileSync } from "node:fs"
+import { mkdirSync, symlinkSync, writeFileSync } from "node:fs"
 import path from "node:path"
 import test from "ava"
 import { endpoints, machines, node, pool, resource, service } from "../../../support/cli/small-cluster.ts"
@@ -32,46 +32,51 @@ test("the namespace comes from the files, unless the installation has another on
   t.regex(elsewhere.out, /must be created in metallb-system namespace\s+Use --troupe-namespace/)
 })
 
-test("a variable is a warning, a misspelled field beside it is an error, and plan requires rendered files", async (t) => {
-  const files = directoryWith({
-    "good.yaml": poolYaml(`addresses: [\${RANGE}], autoAssign: \${AUTO:=true}`),
-    "typo.yaml": poolYaml(`addresses: ["\${RANGE}"], autoAsign: true`),
-  })
-  const { code, out } = await check(`${files}/good.yaml`)
-  t.is(code, 0, out)
-  t.regex(out, /good\.yaml:4: warning: The variable \$\{RANGE\}[^]*render the files first/)
-  t.regex((await check(`${files}/typo.yaml`)).out, /unknown field "spec\.autoAsign"[^]*INVALID/)
-  const planned = await plan(files)
-  t.is(planned.code, 1)
-  t.regex(planned.out, /envsubst/)
+test("what has yet to be rendered is not checked, and the output names the remedy", async (t) => {
+  const remedies = {
+    [poolYaml(`addresses: [\${RANGE}], autoAssign: \${AUTO:=true}`)]: /envsubst/,
+    [poolYaml("addresses: [$RANGE]")]: /:4: not checked: spec\.addresses\[0\]: .*envsubst/,
+    [poolYaml("addresses: [{{ range }}]")]: /helm template/,
+    [`{{- if .Values.pool }}\n${poolYaml("addresses: []")}{{- end }}\n`]: /helm template/,
+    "- {op: add, path: /spec/addresses/-, value: 192.0.2.16/30}\n": /-k/,
+    "": /empty/,
+  }
+  const good = poolYaml("addresses: [192.0.2.8/30]", "name: good")
+  for (const [text, remedy] of Object.entries(remedies)) {
+    const files = directoryWith({ "good.yaml": good, "other.yaml": text })
+    const [checked, planned] = await Promise.all([check(files), plan(files)])
+    t.deepEqual([checked.code, planned.code], [1, 1], text)
+    t.regex(checked.out, remedy)
+    for (const { out } of [checked, planned]) t.regex(out, /INCOMPLETE, 1 input not checked.*\n$/)
+  }
 })
 
-test("variables without braces and templates are warnings, and other braces are not taken for them", async (t) => {
-  const files = directoryWith({
-    "envsubst.yaml": poolYaml("addresses: [$RANGE]"),
-    "ansible.yaml": poolYaml("addresses: [{{ range }}]"),
-    "quoted.yaml": poolYaml('addresses: ["{{ range }}"]'),
-    "helm.yaml": `{{- if .Values.pool }}\n${poolYaml("addresses: []")}{{- end }}\n`,
-    "alert.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: alert}\ndata:\n  text: |\n    {{ $value }}\n",
-  })
-  const { code, out } = await check(files)
-  t.is(code, 0, out)
-  t.regex(out, /envsubst\.yaml:4: warning: The variable \$\{RANGE\}/)
-  t.deepEqual(out.match(/\w+(?=\.yaml:\d: warning: This is a template)/g), ["ansible", "helm", "quoted"])
-  t.is((await plan(`${files}/helm.yaml`)).code, 1)
+test("an error outweighs what is not checked, and the braces of other objects do not matter", async (t) => {
+  const alert = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: alert}\ndata:\n  text: |\n    {{ $value }}\n"
+  t.like(await check(directoryWith({ "a.yaml": alert, "b.yaml": poolYaml("addresses: [192.0.2.8/30]") })), { code: 0 })
+  t.like(await check(directoryWith({ "a.yaml": "", "b.yaml": poolYaml("addresses: [192.0.2.8]") })), { code: 2 })
 })
 
-test("kustomize patches are not taken for whole objects", async (t) => {
-  const files = directoryWith({
-    "kustomization.yaml": "namespace: lb\nresources: [pool.yaml]\npatches: [{path: manual.yaml}, {path: add.yaml}]\n",
-    "pool.yaml": poolYaml("addresses: [192.0.2.8/30]"),
-    "manual.yaml": poolYaml("autoAssign: false"),
-    "add.yaml": "- {op: add, path: /spec/addresses/-, value: 192.0.2.16/30}\n",
+test("a link counts as its file, once, and a byte order mark selects the encoding", async (t) => {
+  const text = `\ufeff${poolYaml("addresses: [192.0.2.300/30]")}`
+  const utf16 = () => Buffer.from(text.replaceAll("\n", "\r\n"), "utf16le")
+  for (const bytes of [Buffer.from(text), utf16(), utf16().swap16()]) {
+    const files = directoryWith({ "..data/pool.yaml": "" })
+    writeFileSync(`${files}/..data/pool.yaml`, bytes)
+    symlinkSync("..data/pool.yaml", `${files}/pool.yaml`)
+    for (const flags of [[], ["-R"]]) {
+      const { code, out } = await troupe(["config", "check", "-f", files, ...flags]).ended
+      t.is(code, 2)
+      t.regex(out, /pool\.yaml:4: .*192\.0\.2\.300[^]*\(1 error/)
+    }
+  }
+})
+
+test("an input of more than 64 MiB is refused before its end", async (t) => {
+  t.deepEqual(await check("/dev/zero"), {
+    code: 1,
+    out: "troupe: The input exceeds 64 MiB (while reading /dev/zero).\n",
   })
-  const { code, out } = await check(files)
-  t.is(code, 0, out)
-  t.is(out.match(/This is a kustomize patch/g)?.length, 2)
-  t.like(await check(`${files}/manual.yaml`), { code: 0 })
 })
 
 const lan = pool("lan", ["10.0.0.0/24"])
@@ -98,28 +103,30 @@ test("--prune deletes what the files of several folders lack, and a note names t
 const kustomization = (fields: string) =>
   `apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\n${fields}\n`
 
-test("--prune refuses a kustomization, and prints the pipe for the outermost one", async (t) => {
-  const files = directoryWith({
-    "my config/kustomization.yml": kustomization("resources: [base]"),
-    "my config/base/kustomization.yaml": kustomization("resources: []"),
-    "my config/base/pool.yaml": JSON.stringify(lan),
-  })
-  const run = (...flags: string[]) => troupe(["plan", "--exit-code", "-R", "-f", files, ...flags]).ended
-  const [pruned, kept] = await Promise.all([run("--prune", "--context", "edge"), run("--state", save(cluster))])
-  t.deepEqual([pruned.code, kept.code], [1, 0])
-  t.is(
-    /^.*kubectl.*$/m.exec(pruned.out)?.[0],
-    `  kubectl kustomize '${files}/my config' | troupe plan --prune -f - --exit-code --context edge`,
-  )
+test("a kustomization needs -k, unless it only lists the files and nothing is pruned", async (t) => {
+  const run = (base: string, ...flags: string[]) => {
+    const files = directoryWith({
+      "my config/kustomization.yml": kustomization("resources: [base]"),
+      "my config/base/kustomization.yaml": base,
+      "my config/base/pool.yaml": JSON.stringify(lan),
+    })
+    return troupe(["plan", "-R", "-f", files, "--state", save(cluster), ...flags]).ended
+  }
+  const plain = "resources: [pool.yaml]\n"
+  const [kept, pruned, ...built] = await Promise.all([
+    run(plain),
+    run(plain, "--prune"),
+    ...[`${plain}patches: [{patch: '[]'}]`, "resources: [pool.yaml, ../../more]", ""].map((text) => run(text)),
+  ])
+  t.is(kept.code, 0, kept.out)
+  t.is(pruned.code, 1)
+  t.regex(pruned.out, /: -k '\S+\/my config'\nThe result is INCOMPLETE, 1 input not checked/)
+  for (const { code, out } of built) t.like({ code, hasRemedy: out.includes("pass -k") }, { code: 1, hasRemedy: true })
 })
 
-test("--prune prints the pipe also for a kustomization that has patches, no header or no other file", async (t) => {
-  for (const text of [kustomization("patches: [{patch: '[]'}]"), "resources: [../base]\n", ""]) {
-    const files = directoryWith({ "kustomization.yaml": text })
-    const { code, out } = await troupe(["plan", "--prune", "-f", `${files}/kustomization.yaml`]).ended
-    t.is(code, 1)
-    t.true(out.includes(`kubectl kustomize ${files} | troupe plan --prune -f -\n`), out)
-  }
+test("-k without kubectl says what is missing", async (t) => {
+  const ended = await troupe(["config", "check", "-k", "."], { path: temporaryDirectory() }).ended
+  t.deepEqual(ended, { code: 1, out: "troupe: The option -k needs kubectl, which is not on the PATH.\n" })
 })
 
 test("plan fits 80 columns in a pipe, and says what it has checked", async (t) => {

@@ -5,7 +5,7 @@ import test from "ava"
 import type { BgpMode } from "../../../../config/modes.ts"
 import { checkManifests } from "../../../../command/admin/manifests/check.ts"
 import { parseManifests } from "../../../../command/admin/manifests/parse.ts"
-import { classifyManifests } from "../../../../command/admin/manifests/unrendered.ts"
+import { readInput } from "../../../../command/admin/manifests/input.ts"
 import { parseYamlObject } from "../../../../command/cli/check/metallb/environment.ts"
 import { readKubeconfig } from "../../../../kubernetes/client/connection/kubeconfig/files.ts"
 import { temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
@@ -103,10 +103,10 @@ test("conflicting local preferences are found without a Node among the files", (
     resource("BGPAdvertisement", name, `ipAddressPools: [a]\n${more}`)
   const peer = resource("BGPPeer", "p", "{myASN: 1, peerASN: 2, peerAddress: 10.9.9.9}", "v1beta2")
   const found = check(
-    pool("a", "10.0.0.0/24") + advertisement("x", "localPref: 1") + advertisement("y", "localPref: 2") + peer,
+    pool("a", "10.0.0.0/24") + advertisement("x", "localPref: 1") + advertisement("z", "localPref: 2") + peer,
   )
   t.deepEqual(found, [
-    "23 BGPAdvertisement metallb-system/y spec.localPref: invalid local preference 2: local preferernce 1 was already set for the same type of BGP update. Check existing BGP advertisements with common pools and aggregation lengths",
+    "23 BGPAdvertisement metallb-system/z spec.localPref: invalid local preference 2: local preferernce 1 was already set for the same type of BGP update. Check existing BGP advertisements with common pools and aggregation lengths",
   ])
 })
 
@@ -197,9 +197,8 @@ test("no finding quotes a password that YAML does not read as a text", (t) => {
   const passwords = String.raw`|Hunter >Hunter "\UHunter00" "a"Hunter ]Hunter !a!Hunter !Hunter! *Hunter {Hunter} [$Hunter]`
   const specs = [...passwords.split(" ").map((one) => `password: ${one}`), "{password:Hunter}", "{password: a,Hunter}"]
   for (const spec of specs) {
-    const parsed = parseManifests([{ name: "f", text: resource("BGPPeer", "p", spec, "v1beta2") }])
-    const { manifests, errors, unrendered } = classifyManifests(parsed)
-    const report = checkManifests(manifests, errors, { ...options, unrendered })
+    const { manifests, errors, ...rest } = readInput([{ name: "f", text: resource("BGPPeer", "p", spec, "v1beta2") }])
+    const report = checkManifests(manifests, errors, { ...options, ...rest })
     t.false(report.valid, spec)
     t.notRegex(JSON.stringify(report), /Hunter/, spec)
   }
@@ -223,14 +222,14 @@ test("valid but suspicious settings give warnings", (t) => {
     check(
       pool("a", "10.0.0.0/24") +
         resource("L2Advertisement", "x", "ipAddressPools:\n- b") +
-        resource("BGPAdvertisement", "y", "ipAddressPools: [c]\npeers: [absent]"),
+        resource("BGPAdvertisement", "z", "ipAddressPools: [c]\npeers: [absent]"),
     ),
     [
       "warning 2 IPAddressPool metallb-system/a: no advertisement selects this pool, so its addresses are assigned but not reachable",
       "warning 15 L2Advertisement metallb-system/x spec.ipAddressPools[0]: there is no IPAddressPool b",
-      "warning 17 BGPAdvertisement metallb-system/y: this advertisement has no effect because there is no BGPPeer",
-      "warning 22 BGPAdvertisement metallb-system/y spec.ipAddressPools[0]: there is no IPAddressPool c",
-      "warning 23 BGPAdvertisement metallb-system/y spec.peers[0]: there is no BGPPeer absent",
+      "warning 17 BGPAdvertisement metallb-system/z: this advertisement has no effect because there is no BGPPeer",
+      "warning 22 BGPAdvertisement metallb-system/z spec.ipAddressPools[0]: there is no IPAddressPool c",
+      "warning 23 BGPAdvertisement metallb-system/z spec.peers[0]: there is no BGPPeer absent",
     ],
   )
 })
@@ -260,8 +259,8 @@ data:
 
 test("files that are not manifests are reported", (t) => {
   for (const [text, expected] of [
-    ["a: [\n", "2: not YAML: the indentation is wrong, or a bracket is not closed"],
-    ["a: 1\na: 2\n", "2: not YAML: a map has the same key twice"],
+    ["a: [\n", "2: not YAML: unexpected end of the stream within a flow collection"],
+    ["\n--- a: 1\n", "2: not YAML: only a comment may follow ---"],
     ["- 1\n", "1: the document is not a Kubernetes object"],
     ["\nkind: Service\n", "2: the Service has no apiVersion"],
     ["spec: {}\n", "1: the object has no kind"],
