@@ -32,7 +32,7 @@ import { buildViewModel } from "../../ui/model/build-view-model.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printStructured } from "../output.ts"
 import { resourceListings, type Row } from "./get-tables.ts"
-import { expandPeers } from "../../admin/manifests/resolved-peers.ts"
+import { expandPeers } from "../../admin/status/resolved-peers.ts"
 import { findMetallb, listUnwrittenKinds } from "../../admin/metallb/installation.ts"
 
 export interface GetOptions extends ClusterOptions, ServiceScope {

@@ -1,6 +1,6 @@
 import test from "ava"
 import { applyManifest, isSameObject } from "../../../../command/admin/manifests/apply.ts"
-import { applyServiceDefaults, inferClusterFamilies } from "../../../../command/admin/manifests/complete-service.ts"
+import { applyServiceDefaults, inferClusterFamilies } from "../../../../command/admin/planning/complete-service.ts"
 import { createObjectSet } from "../../../../command/admin/manifests/objects.ts"
 import type { JsonObject } from "../../../../common/json.ts"
 

@@ -8,7 +8,7 @@ import {
   asStringArray,
 } from "../../../common/json.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import type { ObjectSet } from "./objects.ts"
+import type { ObjectSet } from "../manifests/objects.ts"
 
 /** The IP families of a cluster, primary first. */
 export type ClusterIpFamilies = readonly ["IPv4" | "IPv6"] | readonly ["IPv4" | "IPv6", "IPv4" | "IPv6"]
