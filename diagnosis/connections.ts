@@ -23,11 +23,13 @@ export const isOnLink = ({ machine }: DiagnosisInput, { address, source }: Clien
   )
 
 /** Names the machine from which the command connects. */
-export const describeMachine = ({ machine }: DiagnosisInput): string =>
+export const describeMachine = ({ machine }: Pick<DiagnosisInput, "machine">): string =>
   machine?.kind === "lab" ? "the lab's client" : "this machine"
 
+export type ConnectionOrigin = Pick<DiagnosisInput, "machine" | "client" | "isFromNodes" | "nodes">
+
 /** Says why the command does not connect to an address of the Service. Returns undefined if it does. */
-export function explainNoConnection(input: DiagnosisInput, address: string): string | undefined {
+export function explainNoConnection(input: ConnectionOrigin, address: string): string | undefined {
   const { machine, client, isFromNodes, nodes } = input
   if (isFromNodes) return "--from nodes makes no connection"
   if (client !== undefined) return `--from ${client} only reads the nodes' routes`
@@ -48,11 +50,11 @@ export const isDnsPort = ({ protocol, port }: ServicePort): boolean => protocol 
 export const expectsAnswer = (port: ServicePort): boolean => port.protocol === "TCP" || isDnsPort(port)
 
 /** Lists the ports to which the command can send. */
-export const listClientPorts = ({ service }: DiagnosisInput): readonly ServicePort[] =>
+export const listClientPorts = ({ service }: Pick<DiagnosisInput, "service">): readonly ServicePort[] =>
   service.ports.filter(({ protocol }) => protocol === "TCP" || protocol === "UDP")
 
 /** Lists the addresses and ports to which the command connects. */
-export const planConnections = (input: DiagnosisInput): readonly ClientTarget[] =>
+export const planConnections = (input: ConnectionOrigin & Pick<DiagnosisInput, "service">): readonly ClientTarget[] =>
   listServiceAddresses(input)
     .filter((address) => explainNoConnection(input, address) === undefined)
     .flatMap((address) =>

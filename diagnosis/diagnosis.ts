@@ -163,6 +163,7 @@ export const diagnosisCauses = [
   "shared-address-other-pods",
   "request-invalid",
   "request-ignored",
+  "address-refused",
   "cluster-is-single-stack",
   "no-cluster-ip",
   "controller-does-not-run",

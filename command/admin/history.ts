@@ -1,4 +1,4 @@
-import type { FetchedHistory, SourcedHistoryEntry } from "../../actors/history/merge.ts"
+import { estimateClockOffsetMs, type FetchedHistory, type SourcedHistoryEntry } from "../../actors/history/merge.ts"
 import type { History } from "../../actors/history/messages.ts"
 import { UserError } from "../../common/user-error.ts"
 import { fetchHistory, type HistoryFetchOptions } from "./connect/debug-client.ts"
@@ -34,6 +34,15 @@ export async function fetchHistories(daemons: readonly Daemon[], query: HistoryF
       else responses.push(answer)
   }
   return { responses, silent }
+}
+
+/** Finds the speakers whose records begin after `atMs`. Only a speaker knows what it has announced. */
+export function assessCoverage(responses: readonly Omit<HistoryResponse, "daemon">[], atMs: number) {
+  const speakers = responses.filter(({ history }) => history.component === "speaker")
+  const late = speakers.flatMap(({ history: { name, nowMs, oldestMs = nowMs }, ...timing }) =>
+    oldestMs - estimateClockOffsetMs(nowMs, timing) > atMs ? name : [],
+  )
+  return { late, isAnyKnown: late.length < speakers.length }
 }
 
 /** Whether a controller leads. It is `unconfirmed` if only standbys have responded, but not every controller has. */

@@ -30,6 +30,7 @@ export function checkAddress(input: DiagnosisInput): readonly ServiceCheck[] {
   if (addresses.length > 0 || allocation.kind === "other-class")
     return [
       ...overwritten,
+      ...checkRefusedRequest(input),
       ...checkRequest(input),
       ...addresses.map((address) => checkRouterAddress(input, address) ?? checkNodeAddress(input, address)),
     ]
@@ -52,6 +53,18 @@ function checkSource({ service, findings }: DiagnosisInput): ServiceCheck | unde
     fix: report.fix ?? [],
   }
   return { ...buildFailedCheck({}, finding), report }
+}
+
+/** The Service keeps its addresses, but it would get none if it were created again, as in a restore. */
+function checkRefusedRequest(input: DiagnosisInput): readonly ServiceCheck[] {
+  const { allocation, service } = input
+  const refusal = allocation.kind === "decided" && allocation.verdict.reasons.at(-1)
+  if (!refusal || refusal.kind !== "request-invalid") return []
+  const measured = describeAllocationReason(refusal)
+  const effect = `${service.key} does not get what it requests`
+  return [
+    buildFailedCheck({}, { ...explainInvalidRequest(input), effect, measured, reason: measured, isPartial: true }),
+  ]
 }
 
 /** A Service keeps an address that it got before Troupe knew it as a router's. */

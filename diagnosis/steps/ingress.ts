@@ -246,11 +246,14 @@ function explainLostSize({ service }: DiagnosisInput, { name }: Path, probe: Pro
   }
 }
 
-const formatSliceQuery = ({ service }: DiagnosisInput): string =>
+const formatSliceQuery = ({ service }: Pick<DiagnosisInput, "service">): string =>
   shell`kubectl -n ${service.namespace} get endpointslices -l kubernetes.io/service-name=${service.name}`
 
 /** Returns the cause if no EndpointSlice has this port in the family of the address. */
-export function explainUnbackedPort(input: DiagnosisInput, target: ClientTarget): CauseExplanation | undefined {
+export function explainUnbackedPort(
+  input: Pick<DiagnosisInput, "service" | "backedPorts">,
+  target: ClientTarget,
+): CauseExplanation | undefined {
   const { address, protocol, port } = target
   const backedPorts = input.backedPorts.filter(({ isIpv6 }) => isIpv6 === address.includes(":"))
   if (backedPorts.some((backed) => backed.protocol === protocol && backed.port === port)) return undefined

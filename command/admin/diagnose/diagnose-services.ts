@@ -10,41 +10,19 @@ import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
 import type { DiagnosisInput } from "../../../diagnosis/input.ts"
 import { planProbes } from "../../../diagnosis/plan.ts"
 import { parseIp } from "../../../protocols/ip.ts"
-import { type ClusterOptions, selectCluster, withCluster } from "../connect/cluster.ts"
+import { selectCluster, withCluster } from "../connect/cluster.ts"
 import { scopeAdvice, scopeFindings } from "../connect/scope.ts"
 import { parseServiceName } from "../connect/service-name.ts"
 import { checkWebhook } from "../health/read.ts"
 import { findServiceFaults, groupServiceFaults } from "../health/services.ts"
-import { openTestClient, type TestClient } from "./client.ts"
+import { ListsForbiddenError } from "../manifests/cluster.ts"
+import { diagnoseOwnServices } from "../team/diagnose.ts"
+import { openTestClient } from "./client.ts"
 import { gatherClusterState, type GatheredClusterState } from "./gather.ts"
 import { buildDiagnosisIndex, type DiagnosisIndex } from "./diagnosis-index.ts"
 import { SpeakerProber } from "./prober.ts"
+import type { DiagnoseRequest, DiagnoseResult, TestRun } from "./run.ts"
 import { SparedPorts } from "./spared-ports.ts"
-
-/** Selects the cluster and the Services to diagnose, and controls the probes. */
-export interface DiagnoseRequest extends ClusterOptions {
-  /** The namespace of the Services. */
-  readonly namespace?: string
-  /** Restricts the diagnosis to these Services. */
-  readonly only?: ReadonlySet<ServiceKey>
-  readonly troupeNamespace: string
-  readonly lbClass?: string
-  /** `here`, the default, connects from this machine. `nodes` does not, and a client's IP address checks the routes back to it. */
-  readonly from?: string
-  /** Whether to probe the network. If it is false, the diagnosis only reads the cluster's state. */
-  readonly probe?: boolean
-  /** Cancels the network probes. Services that have not been probed yet get the state `unknown`. */
-  readonly signal?: AbortSignal
-  /** A caller that repeats the diagnosis passes the same object each time. */
-  readonly spared?: SparedPorts
-  readonly onProgress?: (done: number, total: number) => void
-}
-
-/** The diagnoses of the selected Services, and the findings that they do not already report as their own failure. */
-export interface DiagnoseResult {
-  readonly diagnoses: readonly Diagnosis[]
-  readonly findings: readonly HealthFinding[]
-}
 
 /**
  * Checks whether clients can reach the named Service, or each LoadBalancer Service if no name is given.
@@ -67,23 +45,17 @@ export async function diagnoseServices(name: string | undefined, request: Diagno
     const webhook = request.probe === false ? undefined : checkWebhook(cluster, installNamespace)
     const gather = () => gatherClusterState(cluster, selection, { installNamespace, lbClass, client, service, webhook })
 
-    const { diagnoses, findings } = await testRepeatedly({ request, service, gather, opening, spared, signal })
+    const run = { request, service, gather, opening, spared, signal }
+    const { diagnoses, findings, ...rest } = await testRepeatedly(run).catch((thrown: unknown) => {
+      if (thrown instanceof ListsForbiddenError) return diagnoseOwnServices(cluster, run, thrown)
+      throw thrown
+    })
     return {
+      ...rest,
       diagnoses: diagnoses.map((found) => scopeDiagnosis(found, request)),
       findings: scopeFindings(findings, request),
     }
   }).finally(() => void opening?.then((opened) => opened?.close()))
-}
-
-/** What stays the same for all attempts of one diagnosis. */
-interface TestRun {
-  readonly request: DiagnoseRequest
-  /** The Service that the user has named. */
-  readonly service: ServiceKey | undefined
-  readonly gather: () => Promise<GatheredClusterState>
-  readonly opening: Promise<TestClient | undefined> | undefined
-  readonly spared: SparedPorts
-  readonly signal: AbortSignal
 }
 
 /** Tests failing Services again, so that a lost packet, a rollout or a failover is not reported as a lasting failure. */

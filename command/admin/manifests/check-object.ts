@@ -82,7 +82,7 @@ export function checkObject(written: JsonObject, isStored = false): ObjectCheck 
 }
 
 const emptyField =
-  "this field has no value. kubectl apply leaves it out, but a server-side apply, as by Flux, may refuse it"
+  "this field has no value. A client-side apply leaves it out, but a server-side apply, as by Flux, may refuse it"
 
 /** YAML reads a password, or its end, as a key in `password: {a}`, `{password:a}` and `{password: a,b}`. */
 function isInPassword(path: string, spec: JsonObject): boolean {

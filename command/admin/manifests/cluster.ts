@@ -1,4 +1,4 @@
-import { UserError } from "../../../common/user-error.ts"
+import { ForbiddenError, UserError } from "../../../common/user-error.ts"
 import { sourceLabel } from "../../../config/pools.ts"
 import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
 import {
@@ -84,16 +84,13 @@ export async function listClusterObjects(
   const failed = needed.filter((found) => "failure" in found)
   const forbidden = failed.filter(({ isForbidden }) => isForbidden)
   // Report all missing RBAC permissions together. Of other errors, report only the first, since they usually share a cause.
-  const errors = (forbidden.length > 0 ? forbidden : failed.slice(0, 1)).map(
-    ({ resource, failure }) => `cannot list ${resource}: ${failure}`,
-  )
-  if (forbidden.length > 0) errors.push("`troupe get services` needs fewer RBAC permissions than this command.")
-  if (errors.length > 0) throw new UserError(errors.join("\n"))
+  if (forbidden.length > 0) throw new ListsForbiddenError(forbidden)
+  if (failed[0] !== undefined) throw new UserError(describeListFailure(failed[0]))
 
   const objects = needed.flatMap((found) => ("objects" in found ? found.objects : []))
   const listErrors = new Map<string, string>()
   for (const found of others)
-    if ("failure" in found) listErrors.set(found.resource, `cannot list ${found.resource}: ${found.failure}`)
+    if ("failure" in found) listErrors.set(found.resource, describeListFailure(found))
     else objects.push(...found.objects)
   // Whoever uses no AddressSource needs no permission to list them.
   if (!objects.some((object) => sourceLabel in (object.metadata?.labels ?? {}))) listErrors.delete("addresssources")
@@ -148,8 +145,23 @@ export async function requireCollection<Kind extends string>(
   collection: Collection<Kind>,
 ): Promise<readonly ObjectOf<Kind>[]> {
   const listed = await listCollection(cluster, collection)
-  if ("failure" in listed) throw new UserError(`cannot list ${listed.resource}: ${listed.failure}`)
+  if ("failure" in listed) throw new (listed.isForbidden ? ForbiddenError : UserError)(describeListFailure(listed))
   return listed.objects
+}
+
+type ListFailure = Extract<CollectionListing, { readonly failure: string }>
+
+export const describeListFailure = ({ resource, failure }: ListFailure): string => `cannot list ${resource}: ${failure}`
+
+/** The user may not list some of the objects without which nothing can be predicted. */
+export class ListsForbiddenError extends ForbiddenError {
+  readonly summary: string
+
+  constructor(failures: readonly ListFailure[]) {
+    const hint = "`troupe get services` needs fewer RBAC permissions than this command."
+    super([...failures.map(describeListFailure), hint].join("\n"))
+    this.summary = `missing permissions: list ${failures.map(({ resource }) => resource).join(", ")}`
+  }
 }
 
 /** Describes the RBAC permission needed to list a collection, such as "list ipaddresspools.metallb.io in namespace lb". */

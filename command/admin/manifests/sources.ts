@@ -63,8 +63,8 @@ const build = (folder: string, maxBuffer: number): Promise<Buffer> =>
       if (error.code === "ERR_CHILD_PROCESS_STDIO_MAXBUFFER") return reject(tooLarge(command))
       if (error.code === "ENOENT")
         return reject(new UserError("The option -k needs kubectl, which is not on the PATH."))
-      // The further lines can quote a Secret.
-      const [reason = "Run it to see why."] = /^error: .*/im.exec(errors.toString()) ?? []
+      // Warnings start with #. The lines after the error's first can quote a Secret.
+      const [reason = "Run it to see why."] = /^[^#\n].*/m.exec(errors.toString()) ?? []
       reject(new UserError(`${command} has failed. ${truncateText(reason, 600)}`))
     }),
   )

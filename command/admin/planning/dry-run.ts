@@ -141,7 +141,7 @@ function toDryRun(failure: ApiFailure, object: JsonObject): DryRun {
   const isSecret =
     object["kind"] === "Secret" || (password !== "" && text.includes(password)) || /patch: Invalid/.test(text)
   const reason = isSecret
-    ? `the API server answers with status ${status}. Its message may quote a secret. See it with kubectl apply --dry-run=server`
+    ? `the API server answers with status ${status}. Its message may quote a secret. A server-side dry run with kubectl shows it`
     : truncateText(text, 1000)
   if (webhookRules.some(({ name }) => message.includes(`"${name}" denied`))) return { outcome: "denied", reason }
   const isRefusal = [400, 403, 404, 413, 422].includes(status) || message.includes("denied the request")

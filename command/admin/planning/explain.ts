@@ -190,7 +190,7 @@ function listNotes(
   ]
 }
 
-function describeRequest(service: ParsedService): readonly string[] {
+export function describeRequest(service: ParsedService): readonly string[] {
   const { type, loadBalancerClass, clusterIPs, ipFamilyPolicy, ipFamilies, externalTrafficPolicy } = service
   const requested = parseRequestedAddresses(service)
   const pool = getRequestedPool(service)

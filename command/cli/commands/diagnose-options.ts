@@ -29,7 +29,8 @@ Checks Troupe itself, and then follows a client's packet: address, announcement,
 It also opens several connections to each TCP port while the nodes watch. UDP ports get an empty datagram, or a DNS query.
 
 Permissions: list services, endpointslices, nodes, namespaces, pods and the resources of metallb.io; get and create
-pods/portforward; create serviceaccounts/token. The output names missing permissions.
+pods/portforward; create serviceaccounts/token. The output names missing permissions. With rights only in the Service's
+namespace, the command uses its conditions, Events and EndpointSlices, and a connection, and never exits with 0.
 
 In a cluster that runs MetalLB, the command only reads, and connects only from this machine.
 

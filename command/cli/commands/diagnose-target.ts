@@ -1,5 +1,6 @@
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
-import { fetchServices, type ServiceScope, getServiceKey } from "../../admin/connect/select-services.ts"
+import { fetchOwnServices } from "../../admin/team/read.ts"
+import { type ServiceScope, getServiceKey } from "../../admin/connect/select-services.ts"
 import { parseCommandTarget, parseResourceType } from "../../admin/connect/target.ts"
 import { UserError } from "../../../common/user-error.ts"
 
@@ -20,7 +21,7 @@ export async function resolveDiagnoseTarget(
   )
   if (names.length === 0 && options.selector === undefined) return {}
   const lists = await withCluster(options, (cluster) =>
-    Promise.all((names.length === 0 ? [undefined] : names).map((name) => fetchServices(cluster, name, options))),
+    Promise.all((names.length === 0 ? [undefined] : names).map((name) => fetchOwnServices(cluster, name, options))),
   )
   const keys = [...new Set(lists.flat().map(getServiceKey))]
   if (keys[0] === undefined) throw new UserError(`No LoadBalancer Service matches -l ${options.selector}.`)

@@ -18,6 +18,8 @@ import { type Daemon, withDaemons } from "../../admin/connect/daemons.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { type CurrentObjects, readCurrentObjects, type SourceOptions } from "./plan.ts"
 import { isStructuredOutput, printStructured } from "../output.ts"
+import { ListsForbiddenError } from "../../admin/manifests/cluster.ts"
+import { explainAsTeam } from "./team.ts"
 import { scopeCommand } from "../../admin/connect/scope.ts"
 
 export interface ExplainCommandOptions extends SourceOptions, ServiceScope {
@@ -45,7 +47,13 @@ export async function runExplainServiceCommand(
   options: ExplainCommandOptions,
 ): Promise<number> {
   const { troupeNamespace: installNamespace, output } = options
-  const present = await readCurrentObjects(options, installNamespace, listStatusCollections(installNamespace))
+  const present = await readCurrentObjects(options, installNamespace, listStatusCollections(installNamespace)).catch(
+    (thrown: unknown) => {
+      if (thrown instanceof ListsForbiddenError) return thrown
+      throw thrown
+    },
+  )
+  if (present instanceof ListsForbiddenError) return explainAsTeam(name, options, present)
   const keys = selectServices(present.objects.values(), name, options, present.namespace).map(getServiceKey)
   if (keys.length === 0) throw new UserError(`No LoadBalancer Service matches -l ${options.selector}.`)
   const all: FullExplanation[] = []

@@ -18,9 +18,10 @@ TARGET is an address, a Service (web, svc/web, shop/web), a node or a BGPPeer. W
 Without a target, -n and -l select among the Services that exist now.
 
 Merges the histories of all daemons. Each keeps 10,000 entries by default, and loses them when its Pod is deleted.
+With rights only in a Service's namespace, the command shows the Service's Events instead.
 ${daemonSelectionHelp}
 
-Exit code: 0 every daemon responded; 1 a daemon did not.`)
+Exit code: 0 every daemon responded; 1 a daemon did not, you may not ask the daemons, or a speaker's records begin after --at.`)
     .action(async (words: string[], options) =>
       exit(
         await (await import("./history.ts")).runHistoryCommand(

@@ -1,11 +1,17 @@
 import { mergeHistories, type SourcedHistoryEntry } from "../../../actors/history/merge.ts"
 import { reconstructState } from "../../../actors/history/historical-state.ts"
 import { parseIp } from "../../../protocols/ip.ts"
-import { UserError } from "../../../common/user-error.ts"
+import { ForbiddenError, UserError } from "../../../common/user-error.ts"
 import { exitCode } from "../../../common/exit-code.ts"
-import { expandSubjectToAddresses, fetchHistories, type Histories, filterByService } from "../../admin/history.ts"
+import {
+  assessCoverage,
+  expandSubjectToAddresses,
+  fetchHistories,
+  type Histories,
+  filterByService,
+} from "../../admin/history.ts"
 import { followHistories } from "../history/follow.ts"
-import { describeHistoricalState, describeHistoryStart, formatHistoryEntries } from "../history/text.ts"
+import { describeGap, describeHistoricalState, describeHistoryStart, formatHistoryEntries } from "../history/text.ts"
 import { parseTimeMs, parseSinceMs, formatLocalTime } from "../history/time.ts"
 import { printError, print } from "../../../common/output.ts"
 import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
@@ -14,6 +20,7 @@ import { isStructuredOutput, printStreamItem, printStructured } from "../output.
 import { withCluster } from "../../admin/connect/cluster.ts"
 import type { CommandTarget } from "../../admin/connect/target.ts"
 import { fetchServices, type ServiceScope, getServiceKey } from "../../admin/connect/select-services.ts"
+import { showTeamHistory } from "./team.ts"
 import { parseServiceName } from "../../admin/connect/service-name.ts"
 
 export interface HistoryOptions extends DaemonOptions, ServiceScope {
@@ -30,8 +37,26 @@ export interface HistoryOptions extends DaemonOptions, ServiceScope {
 export async function runHistoryCommand(target: CommandTarget, options: HistoryOptions): Promise<number> {
   if (options.at !== undefined && options.follow === true) throw new UserError("--at cannot be combined with --follow.")
   const atMs = options.at === undefined ? undefined : parseTimeMs("--at", options.at)
+  if (atMs !== undefined && atMs > Date.now() + maxAheadMs) throw new UserError(`--at ${options.at} is in the future.`)
   const fromMs = parseSinceMs(options.since, Date.now())
 
+  return showHistory(target, options, fromMs, atMs).catch((thrown: unknown) => {
+    // Events tell neither the state at a time, nor about nodes and peers.
+    const hasEvents = (target.type ?? "service") === "service" && atMs === undefined && options.node === undefined
+    if (!(thrown instanceof ForbiddenError) || !hasEvents) throw thrown
+    return showTeamHistory(target.name, fromMs, options, thrown)
+  })
+}
+
+/** The user may have taken the time from another machine. */
+const maxAheadMs = 60_000
+
+async function showHistory(
+  target: CommandTarget,
+  options: HistoryOptions,
+  fromMs: number,
+  atMs: number | undefined,
+): Promise<number> {
   const { name } = target
   const names = await resolveSubjects(target, options)
   return withDaemons(options, async ({ daemons, missing }) => {
@@ -45,15 +70,20 @@ export async function runHistoryCommand(target: CommandTarget, options: HistoryO
 
     const start = describeHistoryStart(responses.map(({ history }) => history))
     if (start !== undefined && !isStructuredOutput(options.output)) printError(start)
-    if (atMs !== undefined) printHistoricalState(entries, atMs, responses, options.output)
-    else if (isStructuredOutput(options.output) && options.follow !== true) printStructured(options.output, entries)
+    const errors = [...missing, ...silent]
+    if (atMs !== undefined) {
+      for (const error of errors) printError(`troupe: ${error}`)
+      return printHistoricalState(entries, atMs, responses, errors.length > 0, options.output)
+    }
+
+    if (isStructuredOutput(options.output) && options.follow !== true) printStructured(options.output, entries)
     else if (isStructuredOutput(options.output)) for (const entry of entries) printStreamItem(options.output, entry)
     else if (entries.length > 0) print(formatHistoryEntries(entries))
     else printError(`No entries${name === undefined ? "" : ` for ${name}`} since ${formatLocalTime(fromMs)}`)
 
-    for (const error of [...missing, ...silent]) printError(`troupe: ${error}`)
+    for (const error of errors) printError(`troupe: ${error}`)
     if (options.follow === true) await followHistories(responses, subjects, options.output)
-    return missing.length + silent.length > 0 ? exitCode.unknown : exitCode.ok
+    return errors.length > 0 ? exitCode.unknown : exitCode.ok
   })
 }
 
@@ -94,18 +124,23 @@ async function queryHistories(
   return { ...second, entries: all.filter((entry) => relevant.has(entry)), subjects: more }
 }
 
+/** Returns the exit code. */
 function printHistoricalState(
   entries: readonly SourcedHistoryEntry[],
   atMs: number,
   responses: Histories["responses"],
+  lacksDaemons: boolean,
   output: OutputFormat,
-): void {
+): number {
   const state = reconstructState(entries, atMs)
-  const incomplete = responses.filter(({ history: { completeSinceMs = 0 } }) => completeSinceMs > atMs)
-  for (const { history } of incomplete)
-    printError(
-      `troupe: The event history of ${history.name} may lack events from before ${formatLocalTime(history.completeSinceMs ?? 0)}`,
-    )
-  if (isStructuredOutput(output)) printStructured(output, { ...state, addresses: Object.fromEntries(state.addresses) })
-  else print(describeHistoricalState(state))
+  const { late, isAnyKnown } = assessCoverage(responses, atMs)
+  const isComplete = isAnyKnown && late.length === 0 && !lacksDaemons
+  if (isStructuredOutput(output)) {
+    const known = isAnyKnown && { ...state, addresses: Object.fromEntries(state.addresses) }
+    printStructured(output, { complete: isComplete, unknownNodes: late, ...known })
+  } else {
+    const gap = isComplete ? undefined : describeGap(atMs, late, isAnyKnown)
+    print(isAnyKnown ? describeHistoricalState(state, gap) : (gap ?? ""))
+  }
+  return isComplete ? exitCode.ok : exitCode.unknown
 }

@@ -8,7 +8,8 @@ import {
 } from "../connect-options.ts"
 
 const codes = `
-Exit code: 0 all checks passed; 2 a check failed; 1 a check could not be completed.`
+Exit code: 0 all checks passed; 2 a check failed; 1 there is a warning, a check could not be completed, or you may not
+ask any speaker.`
 
 /** Adds `troupe status` and its subcommands. */
 export function addStatusCommands(program: TroupeCommand, exit: (code: number) => void): void {

@@ -33,15 +33,21 @@ export function describeHistoryStart(histories: readonly Pick<History, "name" | 
   return `The records begin at ${formatLocalTime(firstMs)}${late.length === 0 ? "" : gap}.`
 }
 
+/** Says why the state at a time is not known. `late` has the nodes whose records begin after it. */
+export function describeGap(atMs: number, late: readonly string[], isAnyKnown: boolean): string {
+  const why = late.length > 0 ? `the records of ${formatList(late)} begin later` : "not every speaker has answered"
+  return `It is not known what ${isAnyKnown ? "the other nodes" : "was"} announced at ${formatLocalTime(atMs)}: ${why}.`
+}
+
 /** Formats which nodes announced each address, and which BGP sessions had failed, at one time in the past. */
-export function describeHistoricalState({ addresses, sessions }: HistoricalState): string {
+export function describeHistoricalState({ addresses, sessions }: HistoricalState, gap?: string): string {
   const rows = [...addresses].flatMap(([ip, { services, layer2, bgp }]) =>
     services.length === 0 && layer2 === undefined && bgp.length === 0
       ? []
       : [[ip, services.join(", ") || "-", layer2 ?? "-", bgp.join(", ") || "-"]],
   )
   const down = sessions.filter(({ isUp }) => !isUp).map(({ node, peer }) => `${node} had no BGP session with ${peer}`)
-  const found =
-    rows.length === 0 ? "nothing was announced" : formatTable([["ADDRESS", "SERVICE", "LAYER 2", "BGP"], ...rows])
-  return [found, ...(down.length === 0 ? [] : ["", ...down])].join("\n")
+  const none = gap === undefined ? "nothing was announced" : "The records that reach back show no announcement."
+  const found = rows.length === 0 ? none : formatTable([["ADDRESS", "SERVICE", "LAYER 2", "BGP"], ...rows])
+  return [found, down.join("\n"), gap].filter(Boolean).join("\n\n")
 }

@@ -212,3 +212,22 @@ test("without a record of who wrote a field, a Service is at risk only if droppi
   t.deepEqual([indifferent.services, indifferent.notes.length], [[], 1])
   t.deepEqual(unrecorded({ autoAssign: true }, {}).notes, [])
 })
+
+test("a request that the controller refuses makes the plan of a running Service invalid", (t) => {
+  const requesting = (key: string, value: string) =>
+    service("web", { ip: "10.0.0.1", pool: "lan", annotations: { [`metallb.io/${key}`]: value } })
+  const typo = requesting("loadBalancerIPs", "10.0.0.1/32")
+  for (const changed of [
+    typo,
+    requesting("loadBalancerIPs", "10.0.0.1,10.0.0.2"),
+    requesting("loadBalancerIPs", "10.9.0.1"),
+    requesting("address-pool", "absent"),
+  ]) {
+    const { valid, errors } = plan([], [changed])
+    t.false(valid)
+    t.like(errors, [{ object: "Service default/web" }])
+    t.regex(errors[0]?.text ?? "", /^the controller refuses its request: /)
+  }
+  t.true(plan([], [requesting("loadBalancerIPs", "10.0.0.2")]).valid)
+  t.true(plan([typo], [typo, layer2({})]).valid, "a fault that the manifests do not touch")
+})
