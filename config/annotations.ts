@@ -6,6 +6,8 @@ import { quoteGoString } from "./go-text.ts"
 export const troupeAnnotations: { readonly [Kind in ConfigurationKind]?: Readonly<Record<string, string>> } = {
   IPAddressPool: {
     [`${apiGroup}/exclude`]: "Excludes these comma-separated addresses, ranges and CIDRs from new assignments.",
+    [`${apiGroup}/reservations`]:
+      "Reserves addresses for Services by name, as comma-separated entries NAMESPACE/NAME=ADDRESS.",
     [`${apiGroup}/keep-host-bits`]:
       "Sets how many low bits of its address a Service keeps when the pool's ranges are replaced, such as ipv6=64,ipv4=8.",
     [`${apiGroup}/learned`]: "Records the DHCP leases and the IPv6 prefix of an AddressSource. The controller sets it.",

@@ -24,6 +24,8 @@ export interface ParsedService {
   readonly name: string
   readonly uid: string
   readonly resourceVersion: string
+  /** When the Service was created, in Unix milliseconds. Only a Service without an address has it. */
+  readonly createdAtMs?: number
   readonly labels: Readonly<Record<string, string>>
   readonly annotations: Readonly<Record<string, string>>
   readonly type: string

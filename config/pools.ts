@@ -8,6 +8,7 @@ import { type AddError, collectErrors, type ValidationError } from "./validation
 import { quoteGoString, formatSelector } from "./go-text.ts"
 import { findOverlapping } from "./overlaps.ts"
 import { findDuplicate, matchesAnySelector, findDuplicateSelector, validateSelector } from "./selector.ts"
+import { readReservations, type Reservations, reservationsAnnotation } from "./reservations.ts"
 import type { Pool, PoolServiceAllocation } from "./snapshot.ts"
 import { apiGroup } from "../common/api-group.ts"
 
@@ -53,8 +54,24 @@ export function parsePools(
     for (const error of own) errors.push(error)
     if (own.length === 0) drafts.set(draft.name, draft)
   }
+  const { byPool } = collectReservations(pools)
+  for (const [name, draft] of drafts) {
+    const reservations = byPool.get(name)
+    if (reservations !== undefined) drafts.set(name, { ...draft, reservations })
+  }
   return drafts
 }
+
+/** Reads the pools' reservations, in the order of the pools. A bad entry is skipped, and is no validation error. */
+export const collectReservations = (pools: readonly PoolResource[]): Reservations =>
+  readReservations(
+    pools.flatMap(({ name, annotations, spec }) => {
+      const text = annotations?.[reservationsAnnotation]
+      if (text === undefined) return []
+      const entries = spec.addresses.map(parseRange).flatMap((range) => (range.ok ? range.value : []))
+      return { name, text, entries, avoidBuggyIPs: spec.avoidBuggyIPs ?? false }
+    }),
+  )
 
 /** The number of overlaps that are reported. Each takes a search of all entries. */
 const maxOverlaps = 20
@@ -212,11 +229,12 @@ function readAllocation(
     .map(({ name }) => name)
   // An empty `serviceAllocation` matches every Service. Such a pool is still preferred over pools that omit the field.
   const isUnrestricted = named.length + namespaceSelectors.length + serviceSelectors.length === 0
-  return {
+  return omitUndefined({
     priority: spec.priority ?? 0,
+    isClosed: (namespaceSelectors.length > 0 && named.length + selected.length === 0) || undefined,
     namespaces: new Set([...named, ...selected]),
     serviceSelectors: isUnrestricted ? [{}] : serviceSelectors,
-  }
+  })
 }
 
 const isOverlap = (a: AddressRange, b: AddressRange): boolean =>

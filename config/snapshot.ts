@@ -2,7 +2,7 @@ import type { IpFamily, Ip } from "../protocols/ip.ts"
 import type { AddressRange } from "../protocols/ip-range.ts"
 import type { Prefix } from "../protocols/prefix.ts"
 import type { ElectionPolicy } from "./election-policy.ts"
-import type { BFDProfileSpec, LabelSelector } from "./objects.ts"
+import type { BFDProfileSpec, LabelSelector, ServiceKey } from "./objects.ts"
 import type { SecretText } from "./secret-text.ts"
 
 /** A validated, immutable configuration. */
@@ -22,6 +22,8 @@ export interface Pool {
   readonly avoidBuggyIPs: boolean
   /** The addresses that are never newly assigned, from `troupe.dev/exclude`. Absent if there are none. */
   readonly excluded?: readonly Prefix[]
+  /** The Service that each address is reserved for, from `troupe.dev/reservations`. Absent if there are none. */
+  readonly reservations?: ReadonlyMap<Ip, ServiceKey>
   /** The network bits that all ranges of a family share, for each family that `troupe.dev/keep-host-bits` names. */
   readonly networks?: Readonly<Partial<Record<IpFamily, Prefix>>>
   /** The successor of each address that a DHCP server has replaced (`troupe.dev/replaced-addresses`). */
@@ -40,6 +42,8 @@ export interface PoolServiceAllocation {
   readonly priority: number
   /** The namespaces that are listed by name or matched by `namespaceSelectors`. */
   readonly namespaces: ReadonlySet<string>
+  /** Set if `namespaceSelectors` match no namespace, and none is listed. The pool then admits no Service. */
+  readonly isClosed?: true
   readonly serviceSelectors: readonly LabelSelector[]
 }
 

@@ -365,6 +365,7 @@ annotations:
   troupe.dev/exclude: IPAddressPool
   troupe.dev/keep-host-bits: IPAddressPool
   troupe.dev/peer-address-from: BGPPeer
+  troupe.dev/reservations: IPAddressPool
   troupe.dev/source-address-from: BGPPeer
 
 # The names of the alerts. Their expressions, labels and texts may change.

@@ -159,6 +159,8 @@ export const diagnosisCauses = [
   "pool-not-automatic",
   "address-in-no-pool",
   "address-taken",
+  "address-claimed",
+  "restore-incomplete",
   "port-in-use",
   "shared-address-other-pods",
   "request-invalid",

@@ -20,9 +20,8 @@ export function cacheExhaustedPools(
   const found = reasons.flatMap((reason) => {
     if (reason.kind !== "pool-skipped" || reason.cause === "auto-assign-off") return []
     const { pool, cause: refusal } = reason
-    return refusal.kind === "pool-exhausted" && refusal.free.length === 0 && !refusal.router && !exhausted.has(pool)
-      ? [pool]
-      : []
+    const isFull = refusal.kind === "pool-exhausted" && refusal.free.length === 0 && !refusal.router && !refusal.claimed
+    return isFull && !exhausted.has(pool) ? [pool] : []
   })
   if (found.length > 0) state.directory = { ...state.directory, exhausted: new Set([...exhausted, ...found]) }
 }

@@ -38,7 +38,7 @@ export function collectAllocatorMetrics(state: AllocatorState): AllocatorMetrics
     for (const pool of last?.assignment?.byPool.keys() ?? []) holders.set(pool, (holders.get(pool) ?? 0) + 1)
   }
 
-  const { byAddress, evictions } = state.reservations.retention
+  const { byAddress, evictions } = state.claims.retention
   const pools = [...state.pools].sort(([a], [b]) => (a < b ? -1 : 1))
   return {
     pools: pools.map(([pool, { counters = emptyCounters }]) => {

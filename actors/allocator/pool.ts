@@ -42,7 +42,7 @@ export const poolActor: Actor<PoolActorConfig, PoolState, PoolMessage> = {
         // and a restarted actor never gets an old one.
         return { ...state, mayAllocate: true }
       case "reserve":
-        state.addresses.reserve(message.reservations)
+        state.addresses.reserve(message.claims)
         return state
       case "mark-in-use": {
         const response = state.addresses.assign(message.sharing, message.addresses)

@@ -1,8 +1,17 @@
+import { isDeepStrictEqual } from "node:util"
 import { computeBackoffMs } from "../../common/backoff.ts"
-import { formatDuration } from "../../common/duration.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { formatAddressRecords, parseAddressRecords, retentionConfigMap } from "../../config/address-records.ts"
-import type { ConfigMapStore, StoredConfigMap } from "../../config/config-map-store.ts"
+import { parseAddressHistory } from "../../config/address-history.ts"
+import {
+  isNewerFormat,
+  parseAddressRecords,
+  type ParsedRecords,
+  retentionConfigMap,
+} from "../../config/address-records.ts"
+import type { ConfigMapData, ConfigMapStore, StoredConfigMap } from "../../config/config-map-store.ts"
+import type { ParsedService, ServiceKey } from "../../config/objects.ts"
+import { formatStoredRecords } from "../../decisions/allocation/stored-records.ts"
+import { parseCurrentAddresses } from "../../decisions/allocation/request.ts"
 import type { RetentionTable } from "../../decisions/allocation/retention-table.ts"
 import type { AllocatorContext } from "./messages.ts"
 
@@ -12,11 +21,18 @@ import type { AllocatorContext } from "./messages.ts"
  */
 const batchMs = 1_000
 const bytesPerMs = 30
-/** How often to check whether address reservations have expired. Also caps the backoff after a failed ConfigMap request. */
+/** How often to check whether records have expired. Also caps the backoff after a failed ConfigMap request. */
 const idleMs = 30_000
 /** A ConfigMap stores each Service's previous addresses. After this many failed reads, allocation starts without that data. */
 const maxInitialReads = 3
 const fields = { op: "addressRetention", configMap: retentionConfigMap }
+
+/** What the records are compared with when they are loaded. */
+interface ClusterState {
+  /** True if a controller has assigned an address before, and so should have left records. */
+  readonly hasAssigned: boolean
+  readonly findService: (key: ServiceKey) => ParsedService | undefined
+}
 
 /**
  * Stores the previous addresses of Services in a ConfigMap, and loads them after a restart. Address allocation
@@ -29,9 +45,13 @@ export class RetentionStore {
   errors = 0
   readonly #table: RetentionTable
   readonly #store: ConfigMapStore
+  readonly #cluster: ClusterState
   readonly #context: AllocatorContext
   readonly #watch: { stop(): Promise<void> }
   #stored: StoredConfigMap | undefined
+  /** The lines of `assignments` in `#stored` that are a later release's. */
+  #unknown: ParsedRecords["unknown"] = []
+  #hasRead = false
   #isExpected: boolean
   #isStale = true
   #canWrite = false
@@ -46,10 +66,11 @@ export class RetentionStore {
   #running: Promise<void> | undefined
 
   /** Starts to load the ConfigMap that stores the previous addresses of Services. */
-  constructor(table: RetentionTable, store: ConfigMapStore, isExpected: boolean, context: AllocatorContext) {
+  constructor(table: RetentionTable, store: ConfigMapStore, cluster: ClusterState, context: AllocatorContext) {
     this.#table = table
     this.#store = store
-    this.#isExpected = isExpected
+    this.#cluster = cluster
+    this.#isExpected = cluster.hasAssigned
     this.#context = context
     this.#watch = store.watch((stored) => {
       this.#watchedVersion = stored?.resourceVersion ?? ""
@@ -91,7 +112,7 @@ export class RetentionStore {
     await Promise.all([this.#watch.stop(), this.#running])
     if (!this.#isStale) await this.#write()
     // The ConfigMap has changed, as the watch or the conflict of that write has shown.
-    if (this.#isStale && this.#canWrite && this.#savedRevision !== this.#table.revision) {
+    if (this.#isStale && this.#canWrite && this.#savedRevision !== this.#revision) {
       await this.#read()
       if (!this.#isStale) await this.#write()
     }
@@ -100,12 +121,12 @@ export class RetentionStore {
   #computeDelayMs(): number {
     if (this.#failures > 0) return computeBackoffMs({ minMs: 100, maxMs: idleMs }, this.#failures)
     if (this.#isStale) return 0
-    if (!this.#canWrite || this.#savedRevision === this.#table.revision) return idleMs
-    return batchMs + this.#storedText.length / bytesPerMs
+    if (!this.#canWrite || this.#savedRevision === this.#revision) return idleMs
+    return batchMs + Object.values(this.#stored?.data ?? {}).reduce((sum, { length }) => sum + length, 0) / bytesPerMs
   }
 
-  get #storedText(): string {
-    return this.#stored?.data["assignments"] ?? ""
+  get #revision(): number {
+    return this.#table.revision + this.#table.history.revision
   }
 
   async #read(): Promise<void> {
@@ -122,23 +143,35 @@ export class RetentionStore {
   }
 
   #merge(stored: StoredConfigMap | undefined, nowMs: number): void {
-    const text = stored?.data["assignments"]
-    const { records, invalidLines } = parseAddressRecords(text ?? "")
-    const isIntact = text !== undefined && invalidLines.length === 0
-    // Parse the ConfigMap's previous address reservations, to detect which ones have been changed or deleted since.
-    const base = [...parseAddressRecords(this.#storedText).records].filter(
-      // Deleting a line from the ConfigMap cancels an address reservation.
-      // Ignore missing lines if the ConfigMap is damaged or deleted.
-      ([key]) => isIntact || records.has(key),
+    const [table, before, data] = [this.#table, this.#stored?.data, stored?.data]
+    const { records, unknown, damagedLines } = parseAddressRecords(data?.["assignments"] ?? "")
+    const isIntact = data?.["assignments"] !== undefined && damagedLines.length === 0
+    // Deleting a line cancels its claim. That is not so if the ConfigMap is damaged or deleted, or the line only unknown.
+    const mentioned = new Set(unknown.map(({ key }) => key))
+    const base = [...parseAddressRecords(before?.["assignments"] ?? "").records].filter(
+      ([key]) => records.has(key) || (isIntact && !mentioned.has(key)),
     )
-    this.#table.merge(new Map(base), records, nowMs)
+    table.merge(new Map(base), records, nowMs, this.#hasRead || !this.#describesCluster(records))
+    if (isIntact) {
+      const readDisplaced = (from: ConfigMapData | undefined) => parseAddressRecords(from?.["displaced"] ?? "").records
+      table.mergeDisplaced(readDisplaced(before), readDisplaced(data), nowMs)
+    }
+    table.history.merge(parseAddressHistory(data?.["history"] ?? "").tenures)
+    table.history.endMissing((key) => this.#cluster.findService(key) !== undefined, nowMs)
+    this.#unknown = unknown
+    this.#hasRead = true
+
+    if (isNewerFormat(data) && !isNewerFormat(before)) {
+      const message = `a later release has written the ConfigMap that stores the previous addresses of Services. The controller reads what it knows of it, and saves no change`
+      this.#context.log.warn(message, { ...fields, version: data?.["version"] })
+    }
     // Warn if the ConfigMap of Services' previous addresses is damaged, or is missing although it should exist (for
     // example, from an earlier run).
-    if (!isIntact && this.#table.retentionMs > 0 && (stored !== undefined || this.#isExpected)) {
+    if (!isIntact && !isNewerFormat(data) && table.retentionMs > 0 && (stored !== undefined || this.#isExpected)) {
       this.errors++
       const problem = stored === undefined ? "missing" : "damaged"
       const message = `the ConfigMap that stores the previous addresses of Services is ${problem}, so the controller rebuilds it from memory`
-      this.#context.log.warn(message, { ...fields, invalidLines: invalidLines.length })
+      this.#context.log.warn(message, { ...fields, invalidLines: damagedLines.length })
     }
     this.#stored = stored
     this.#isExpected = stored !== undefined
@@ -147,15 +180,25 @@ export class RetentionStore {
     this.#failures = 0
   }
 
+  /** Returns true if the records are this cluster's own. A missing Service was then deleted while no controller ran. */
+  #describesCluster(records: ParsedRecords["records"]): boolean {
+    return records.entries().some(([key, { addresses, releasedAtMs }]) => {
+      const service = releasedAtMs === undefined ? this.#cluster.findService(key) : undefined
+      return service !== undefined && parseCurrentAddresses(service).some((ip) => addresses.includes(ip))
+    })
+  }
+
   async #write(): Promise<void> {
     const table = this.#table
     table.prune(this.#context.environment.clock.wallMs())
-    const { revision, retentionMs } = table
+    const revision = this.#revision
     if (!this.#canWrite || revision === this.#savedRevision) return
-    const data = { retention: formatDuration(retentionMs), assignments: formatAddressRecords(table.records) }
-    // Even `0s` is written, so that `troupe addresses import` can refuse.
-    const { retention, assignments } = this.#stored?.data ?? {}
-    if (retention !== data.retention || assignments !== data.assignments) {
+    const stored = this.#stored?.data
+    const data = formatStoredRecords(table, stored, this.#unknown)
+    // A backup tool skips a ConfigMap that exists, so there is none until it has something to say. That includes `0s`, so that
+    // `troupe addresses import` can refuse.
+    const isNeeded = stored !== undefined || table.records.size > 0 || table.retentionMs === 0
+    if (isNeeded && !isNewerFormat(stored) && !isDeepStrictEqual(data, stored)) {
       // The write fails if another writer has changed the ConfigMap. The next read then merges that writer's changes.
       const version = this.#stored === undefined ? await this.#create() : ok(this.#stored.resourceVersion)
       const result = version.ok ? await this.#store.apply(data, version.value) : version
@@ -167,6 +210,7 @@ export class RetentionStore {
           result.error,
         )
       this.#stored = { data, resourceVersion: result.value }
+      if (this.#unknown.length > 0) this.#unknown = parseAddressRecords(data["assignments"] ?? "").unknown
       this.#isExpected = true
     }
     this.#savedRevision = revision

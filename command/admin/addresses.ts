@@ -4,11 +4,13 @@ import {
   type AddressRecord,
   type AddressRecords,
   formatAddressRecords,
+  isNewerFormat,
   maxRecordBytes,
+  maxStoredBytes,
   parseAddressRecords,
   retentionConfigMap,
 } from "../../config/address-records.ts"
-import type { ConfigMapStore } from "../../config/config-map-store.ts"
+import type { ConfigMapData, ConfigMapStore } from "../../config/config-map-store.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import { hasSameAddresses } from "../../decisions/allocation/families.ts"
 import { parseCurrentAddresses } from "../../decisions/allocation/request.ts"
@@ -22,7 +24,7 @@ import { listCollection } from "./manifests/cluster.ts"
 const maxAttempts = 5
 
 /**
- * Returns the addresses of all LoadBalancer Services, and the addresses that are still reserved for deleted Services. Also works
+ * Returns the addresses of all LoadBalancer Services, and the addresses that are still retained for deleted Services. Also works
  * on a cluster that runs MetalLB.
  * @throws {UserError} if the cluster cannot be read.
  */
@@ -35,19 +37,17 @@ export async function exportAddresses(cluster: ApiClient, namespace: string): Pr
 export interface ImportResult {
   /** A message for each Service that was skipped because of a conflict. */
   readonly skipped: readonly string[]
-  /** False if no controller has stored its `--address-retention` yet. One that runs with 0 will erase the records. */
-  readonly isRetentionKnown: boolean
 }
 
 /**
- * Reserves the IP addresses in `backup` for their Services.
+ * Keeps the IP addresses in `backup` for their Services.
  * @throws {UserError} if retention is off, the records are too large, or the cluster cannot be read or written.
  */
 export async function importAddresses(
   cluster: ApiClient,
   namespace: string,
   backup: AddressRecords,
-  /** The current time, in Unix milliseconds. The expiry of each restored address reservation counts from this time. */
+  /** The current time, in Unix milliseconds. The expiry of each restored record counts from this time. */
   nowMs: number,
 ): Promise<ImportResult> {
   const assigned = await listAssignments(cluster)
@@ -55,10 +55,14 @@ export async function importAddresses(
   const accepted = [...backup].filter(([key]) => !conflicts.has(key) && !assigned.has(key))
   const claimed = new Set(accepted.flatMap(([, { addresses }]) => addresses))
 
-  // The import writes only the ConfigMap of reserved addresses. It never modifies a Service.
+  // The import writes only the ConfigMap of address records. It never modifies a Service.
   const store = openConfigMapStore(cluster, namespace, retentionConfigMap, noLog)
   for (let attempt = 1; ; attempt++) {
-    const { records, stored } = await readRecords(store)
+    const { records, unknown, stored } = await readRecords(store)
+    if (isNewerFormat(stored?.data))
+      throw new UserError(
+        `Nothing was imported. A later release of Troupe has written ConfigMap ${namespace}/${retentionConfigMap}. Import with the command of that release.`,
+      )
     const retention = stored?.data["retention"]
     if (retention === "0s")
       throw new UserError(
@@ -68,14 +72,14 @@ export async function importAddresses(
     for (const [key, { addresses }] of records)
       if (!assigned.has(key) && addresses.some((ip) => claimed.has(ip))) records.delete(key)
     for (const [key, record] of renewRecords(accepted, nowMs)) records.set(key, record)
-    const assignments = formatAddressRecords(records)
+    const assignments = formatAddressRecords(records, unknown)
     if (assignments.length > maxRecordBytes)
       throw new UserError(
-        `Nothing was imported. The address reservations would not fit into ConfigMap ${namespace}/${retentionConfigMap} (limit: ${maxRecordBytes} bytes).`,
+        `Nothing was imported. The address records would not fit into ConfigMap ${namespace}/${retentionConfigMap} (limit: ${maxRecordBytes} bytes).`,
       )
 
-    const written = await store.apply({ ...stored?.data, assignments }, stored?.resourceVersion)
-    if (written.ok) return { skipped: [...conflicts.values()], isRetentionKnown: retention !== undefined }
+    const written = await store.apply(makeRoom({ ...stored?.data, assignments }), stored?.resourceVersion)
+    if (written.ok) return { skipped: [...conflicts.values()] }
     if (written.error !== "conflict" || attempt === maxAttempts)
       throw new UserError(`Cannot write ConfigMap ${namespace}/${retentionConfigMap}: ${written.error}`)
   }
@@ -117,10 +121,14 @@ function findConflicts(imported: AddressRecords, assigned: ReadonlyMap<ServiceKe
 async function readRecords(store: ConfigMapStore) {
   const result = await store.read()
   if (!result.ok) throw new UserError(`Cannot read ConfigMap ${retentionConfigMap}: ${result.error}`)
-  return {
-    stored: result.value,
-    records: new Map(parseAddressRecords(result.value?.data["assignments"] ?? "").records),
-  }
+  const { records, unknown } = parseAddressRecords(result.value?.data["assignments"] ?? "")
+  return { stored: result.value, records: new Map(records), unknown }
+}
+
+/** Empties the history if the ConfigMap would be too large. A running controller writes back as much as fits. */
+function makeRoom(data: ConfigMapData): ConfigMapData {
+  const bytes = Object.values(data).reduce((sum, { length }) => sum + length, 0)
+  return bytes > maxStoredBytes ? { ...data, history: "" } : data
 }
 
 async function listAssignments(cluster: ApiClient): Promise<ReadonlyMap<ServiceKey, readonly Ip[]>> {

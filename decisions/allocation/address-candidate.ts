@@ -1,27 +1,27 @@
 import { getNamespace, type ServiceKey } from "../../config/objects.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { AddressUse } from "./addresses-in-use.ts"
+import type { Claim } from "./claim.ts"
 import type { SharingConstraints } from "./sharing-constraints.ts"
 
-/** The Service that an address is retained for, and when it released the address (Unix milliseconds). */
-export interface AddressRetention {
-  readonly service: ServiceKey
+/** A claim that follows from the address records, and when its Service released the address (Unix milliseconds). */
+export interface AddressRetention extends Claim {
   readonly releasedAtMs: number
-  /** See `AddressRecord`. */
+  /** See `AddressRecord`. It stays set when the claim no longer binds. */
   readonly isAwaited?: true
   /** The most addresses that the Service's namespace has held at once. Absent if an earlier controller saw the release. */
   readonly peak?: number
 }
 
 /** The reasons why a pool should avoid assigning an address. An ordinary free address has none. */
-export interface Reservation {
-  readonly retentions?: readonly AddressRetention[]
+export interface AddressClaims {
+  readonly recorded?: readonly AddressRetention[]
   /** The Services that have lost the address, but whose status may still show it, and those that are being renumbered to it. */
   readonly holders?: readonly SharingConstraints[]
   readonly use?: AddressUse
 }
 
-export type PoolReservations = ReadonlyMap<Ip, Reservation>
+export type PoolClaims = ReadonlyMap<Ip, AddressClaims>
 
 /** An address that a pool can assign to a given Service, and what speaks against it. */
 export interface AddressCandidate {

@@ -2,7 +2,7 @@ import { err, ok, type Result } from "../../common/result.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { IpFamily, Ip } from "../../protocols/ip.ts"
-import type { PoolReservations } from "./address-candidate.ts"
+import type { PoolClaims } from "./address-candidate.ts"
 import { type AssignOptions, PoolAllocator, type PoolCounters } from "./pool-allocator.ts"
 import { groupByPool } from "./pool-index.ts"
 import type { AllocationRefusal } from "./reasons.ts"
@@ -112,8 +112,8 @@ export class AllocationTable {
    * Tells each pool which of its addresses are reserved, for example for a deleted Service that may return.
    * `changes` is keyed by pool name.
    */
-  reserve(changes: ReadonlyMap<string, PoolReservations>): void {
-    for (const [pool, reservations] of changes) this.#allocators.get(pool)?.reserve(reservations)
+  reserve(changes: ReadonlyMap<string, PoolClaims>): void {
+    for (const [pool, claims] of changes) this.#allocators.get(pool)?.reserve(claims)
   }
 
   /**

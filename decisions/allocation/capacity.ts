@@ -4,11 +4,7 @@ import type { IpFamily } from "../../protocols/ip.ts"
 
 const int64Max = (1n << 63n) - 1n
 
-/** Returns true for an IPv4 address that ends in .0 or .255, which `avoidBuggyIPs` skips. */
-export const isBuggyAddress = (number: bigint, family: IpFamily): boolean => {
-  const octet = number & 0xffn
-  return family === "ipv4" && (octet === 0n || octet === 255n)
-}
+export { isBuggyAddress } from "../../config/buggy-address.ts"
 
 /** Returns the ranges that remain of the pool's CIDR blocks after removing the excluded addresses, in declaration order. */
 export function listAssignableRanges({

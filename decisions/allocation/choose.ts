@@ -1,5 +1,4 @@
 import { err, ok, type Result } from "../../common/result.ts"
-import type { ParsedService } from "../../config/objects.ts"
 import { type IpFamily, getIpFamily, type Ip } from "../../protocols/ip.ts"
 import type { AddressCandidate } from "./address-candidate.ts"
 import {
@@ -11,25 +10,31 @@ import {
   type AddressGrant,
   type GrantResult,
   assignFromPool,
+  listOwned,
 } from "./assign.ts"
 import { checkPoolAccess, getPriorityRank, isEligible, rankPools } from "./compatibility.ts"
-import { getStackFamily, pickFirstPerFamily } from "./families.ts"
+import {
+  type FamilyOptions,
+  getStackFamily,
+  listFamilyOptions,
+  pickFirstPerFamily,
+  prefersDualStack,
+} from "./families.ts"
 import type { DecisionContext } from "./outcome.ts"
 import { findPool, groupByPool } from "./pool-index.ts"
 import type { AssignmentMethod, AllocationRefusal, StackFamily } from "./reasons.ts"
+import { hasReservation, redeemPrevious, redeemReserved, waitsToShare } from "./redeem.ts"
 import { isOwnPool, listSuccessors, needsRenumbering, rebase, resolveRequest } from "./renumber.ts"
 import { getRequestedPool, getRequestedPools, parseCurrentAddresses } from "./request.ts"
 
 type Choice = Result<AddressGrant & { readonly method: AssignmentMethod }, AllocationRefusal>
-/** The combinations of IP families that a Service accepts, best first. */
-type FamilyOptions = readonly (readonly IpFamily[])[]
 
 const withMethod = (method: AssignmentMethod, result: GrantResult): Choice =>
   result.ok ? ok({ ...result.value, method }) : result
 
 /**
- * Chooses addresses for a Service that has none. In order of precedence: the requested addresses, the Service's previous
- * addresses if it can get all of them, addresses from the requested pool, addresses from any pool. In the last two cases,
+ * Chooses addresses for a Service that has none. In order of precedence: the requested addresses, reserved ones, the Service's
+ * previous addresses if it can get all of them, addresses from the requested pool, addresses from any pool. In the last two cases,
  * retention only chooses among addresses that are equally good by MetalLB's rules.
  */
 export function* chooseAddresses(context: DecisionContext): AllocationSteps<Choice> {
@@ -45,15 +50,22 @@ function* choose(context: DecisionContext): AllocationSteps<Choice> {
   if (requested.value.length > 0)
     return withMethod("requested-addresses", yield* assignRequested(context, family.value, requested.value))
   const names = getRequestedPools(service)
-  for (const name of names) {
+  const [refusal] = names.flatMap((name): AllocationRefusal | [] => {
     const pool = pools.get(name)
-    const refusal: AllocationRefusal | undefined = pool
-      ? checkPoolAccess(pool, service)
-      : { kind: "pool-unknown", pool: name }
-    if (refusal !== undefined) return err(refusal)
-  }
+    return pool ? (checkPoolAccess(pool, service) ?? []) : { kind: "pool-unknown", pool: name }
+  })
+  if (refusal?.kind === "pool-unknown") return err(refusal)
+
   const options = listFamilyOptions(family.value, service)
+  const redeemed = hasReservation(context, options) ? undefined : yield* redeemPrevious(context, options)
+  if (redeemed !== undefined) return withMethod("previous-addresses", redeemed)
   const own = yield* findRestorable(context, options)
+  if (hasReservation(context, options)) return withMethod("reserved", yield* redeemReserved(context, options, own))
+  if (refusal !== undefined) return err(refusal)
+  for (const reason of context.reasons)
+    if (reason.kind === "not-restored" && typeof reason.cause !== "string" && waitsToShare(context, reason.cause))
+      return err(reason.cause)
+
   const restored = yield* restoreAll(context, options, own)
   if (restored !== undefined) return restored
   if (names.length === 0) return yield* chooseFromAnyPool(context, options, own)
@@ -67,30 +79,22 @@ function* assignRequested(
 ): AllocationSteps<GrantResult> {
   const { service, pools } = context
   const requestedFamily = getStackFamily(addresses)
-  if (!requestedFamily.ok || requestedFamily.value !== family) return err({ kind: "request-family", addresses })
-  const byPool = findPools(service, pools, addresses)
+  const isEnough =
+    requestedFamily.ok && (requestedFamily.value === family || (family === "dual" && prefersDualStack(service)))
+  if (!isEnough) return err({ kind: "request-family", addresses })
+  const byPool = findPools(service, pools, addresses, listOwned(context))
   const names = getRequestedPools(service)
   if (byPool.ok && names.length > 0 && byPool.value.keys().some(({ name }) => !names.includes(name)))
     return err({ kind: "request-pool", addresses, pool: getRequestedPool(service) })
   return yield* assignAddresses(context, addresses)
 }
 
-/**
- * Returns the combinations of IP families that a Service accepts, best first. As in MetalLB, IPv4 comes first in a dual-stack
- * assignment, regardless of `ipFamilies`.
- */
-function listFamilyOptions(family: StackFamily, { ipFamilyPolicy, ipFamilies }: ParsedService): FamilyOptions {
-  if (family !== "dual") return [[family]]
-  if (ipFamilyPolicy === "RequireDualStack") return [["ipv4", "ipv6"]]
-  // This case cannot occur: the API server never gives a SingleStack Service cluster IPs of both families.
-  if (ipFamilyPolicy !== "PreferDualStack") return []
-  const primary: IpFamily = ipFamilies[0] === "IPv6" ? "ipv6" : "ipv4"
-  return [["ipv4", "ipv6"], [primary], [primary === "ipv4" ? "ipv6" : "ipv4"]]
-}
-
 /** Returns the addresses that the Service had, best first. Without retention, only a status that is being renumbered names any. */
 const listPrevious = ({ service, pools, hints }: DecisionContext): readonly Ip[] => [
-  ...new Set([...(needsRenumbering(service, pools) ? parseCurrentAddresses(service) : []), ...(hints.retained ?? [])]),
+  ...new Set([
+    ...(needsRenumbering(service, pools) ? parseCurrentAddresses(service) : []),
+    ...(hints.claims ?? []).flatMap(({ addresses }) => addresses),
+  ]),
 ]
 
 /** Returns the previous addresses that the Service could get back. Each family has one, or a rebased one in each pool. */

@@ -8,13 +8,17 @@ type Pools = ReadonlyMap<string, Pool>
 type ServiceIdentity = Pick<ParsedService, "namespace" | "labels">
 
 /**
- * Returns the reason why the pool's `serviceAllocation` rejects the Service, or undefined if the Service may use the pool. As in
- * MetalLB, namespace selectors that match no namespace do not restrict access.
+ * Returns the reason why the pool's `serviceAllocation` rejects the Service, or undefined if the Service may use the pool. A closed
+ * pool leaves a Service the address that is its own (`isOwner`), because a Namespace's label may only be missing for a while.
  */
-export function checkPoolAccess({ name, allocation }: Pool, service: ServiceIdentity): AllocationRefusal | undefined {
+export function checkPoolAccess(
+  { name, allocation }: Pool,
+  service: ServiceIdentity,
+  isOwner = false,
+): AllocationRefusal | undefined {
   if (allocation === undefined) return undefined
   const { namespaces, serviceSelectors } = allocation
-  if (namespaces.size > 0 && !namespaces.has(service.namespace))
+  if (allocation.isClosed ? !isOwner : namespaces.size > 0 && !namespaces.has(service.namespace))
     return { kind: "pool-incompatible", pool: name, cause: "namespace", allocation }
   if (serviceSelectors.length > 0 && !matchesAnySelector(serviceSelectors, service.labels))
     return { kind: "pool-incompatible", pool: name, cause: "labels", allocation }
@@ -34,7 +38,7 @@ export interface CandidatePools {
 export function rankPools(service: ServiceIdentity, pools: Pools): CandidatePools {
   const skipped: AllocationReason[] = []
   const usable = [...pools.values()].filter((pool) => {
-    const cause = pool.autoAssign ? checkPoolAccess(pool, service) : "auto-assign-off"
+    const cause = checkPoolAccess(pool, service) ?? (pool.autoAssign ? undefined : "auto-assign-off")
     if (cause !== undefined) skipped.push({ kind: "pool-skipped", pool: pool.name, cause })
     return cause === undefined
   })

@@ -2,7 +2,7 @@ import { apiGroup } from "../../common/api-group.ts"
 import type { ServiceCondition, ParsedService } from "../../config/objects.ts"
 import { escapeControlCharacters } from "../../common/plain-text.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import { type IpFamily, parseIp } from "../../protocols/ip.ts"
+import { type Ip, type IpFamily, parseIp } from "../../protocols/ip.ts"
 import { checkPoolAccess, isPinnedTo } from "./compatibility.ts"
 import { getOtherFamily } from "./families.ts"
 import {
@@ -20,10 +20,17 @@ export const addressConditionType = `${apiGroup}/AddressAssigned`
 
 const maxMessageLength = 4096
 
-type PoolSelectionReason = "RequestedAddresses" | "RequestedPool" | "PinnedPool" | "AutomaticPool" | "KeptAddress"
+type PoolSelectionReason =
+  | "RequestedAddresses"
+  | "ReservedAddress"
+  | "RequestedPool"
+  | "PinnedPool"
+  | "AutomaticPool"
+  | "KeptAddress"
 
 const ruleText: Readonly<Record<PoolSelectionReason, string>> = {
   RequestedAddresses: assignmentMethodText["requested-addresses"],
+  ReservedAddress: assignmentMethodText.reserved,
   RequestedPool: assignmentMethodText["requested-pool"],
   PinnedPool: assignmentMethodText["pool-selects-service"],
   AutomaticPool: assignmentMethodText.automatic,
@@ -34,9 +41,15 @@ const ruleText: Readonly<Record<PoolSelectionReason, string>> = {
  * Returns why the Service uses this pool, as the reason of its `AddressAssigned` condition. The result depends only on the
  * Service and the pool, so it does not change when the controller restarts.
  */
-export function findAssignmentRule(service: ParsedService, pool: Pool): PoolSelectionReason {
+export function findAssignmentRule(
+  service: ParsedService,
+  pool: Pool,
+  ingress: readonly string[] = service.ingress.map(({ ip }) => ip),
+): PoolSelectionReason {
   if (getRequestedIps(service).length > 0) return "RequestedAddresses"
-  if (getRequestedPools(service).includes(pool.name)) return "RequestedPool"
+  if (ingress.some((ip) => pool.reservations?.get(ip as Ip) === service.key)) return "ReservedAddress"
+  const names = getRequestedPools(service)
+  if (names.length > 0) return names.includes(pool.name) ? "RequestedPool" : "KeptAddress"
   if (!pool.autoAssign || checkPoolAccess(pool, service) !== undefined) return "KeptAddress"
   if (isPinnedTo(pool, service)) return "PinnedPool"
   return pool.allocation === undefined ? "AutomaticPool" : "KeptAddress"
@@ -59,7 +72,7 @@ export function buildAddressCondition(
   const pool = pools.get(name?.split(",")[0] ?? "")
   const condition =
     state === "assigned" && pool !== undefined
-      ? buildAssigned(service, pool, name ?? "", ingress)
+      ? buildAssigned(service, pool, name ?? "", ingress, reasons)
       : buildUnassigned(service, pools, reasons, ingress)
   return { ...condition, message: sanitize(condition.message) }
 }
@@ -83,8 +96,10 @@ function buildAssigned(
   pool: Pool,
   names: string,
   ingress: readonly string[],
+  reasons: readonly AllocationReason[],
 ): ServiceCondition {
-  const rule = findAssignmentRule(service, pool)
+  const rule = findAssignmentRule(service, pool, ingress)
+  const warnings = reasons.filter(({ kind }) => kind === "reserved-for-other" || kind === "claim-unmet")
   const [address] = ingress.flatMap((ip) => parseIp(ip) ?? [])
   const missing =
     canAddFamily(service, ingress) && address !== undefined
@@ -93,7 +108,10 @@ function buildAssigned(
   return {
     status: "True",
     reason: rule,
-    message: `${ingress.join(", ")} from ${describeOrigin(names, rule)}${missing}`,
+    message: [
+      `${ingress.join(", ")} from ${describeOrigin(names, rule)}${missing}`,
+      ...warnings.map(describeAllocationReason),
+    ].join("; "),
   }
 }
 
@@ -138,6 +156,9 @@ const refusalReason: Readonly<Record<AllocationRefusal["kind"], string>> = {
   "port-in-use": "PortTaken",
   "pool-exhausted": "PoolExhausted",
   "address-excluded": "AddressExcluded",
+  "address-claimed": "AddressClaimed",
+  "pool-awaited": "PoolAwaited",
+  "restore-running": "RestoreRunning",
   "address-of-router": "AddressOfRouter",
   "pool-unknown": "UnknownPool",
   "none-available": "NoAddressAvailable",
@@ -166,7 +187,7 @@ function describeSkippedPools(
   const skipReasons = collectSkipReasons(service, pools, reasons)
   const poolsByReason = new Map<string, string[]>()
   for (const name of pools.keys()) {
-    const text = skipReasons.get(name) ?? "serviceAllocation matches no namespace"
+    const text = skipReasons.get(name) ?? "serviceAllocation does not select this Service"
     poolsByReason.set(text, [...(poolsByReason.get(text) ?? []), name])
   }
   const lines = [...poolsByReason].map(([text, names]) => `${names.join(", ")}: ${text}`)
@@ -181,6 +202,7 @@ function collectSkipReasons(
 ): ReadonlyMap<string, string> {
   const skipReasons = new Map<string, string>()
   const lacking = new Map<string, Set<string>>()
+  const claimed = new Map<string, string>()
   for (const reason of reasons) {
     if (reason.kind !== "pool-skipped") continue
     const { pool: name, cause } = reason
@@ -188,19 +210,21 @@ function collectSkipReasons(
     else if (cause.kind === "pool-incompatible")
       skipReasons.set(
         name,
-        cause.cause === "namespace"
-          ? `serviceAllocation excludes namespace ${service.namespace}`
-          : "serviceAllocation does not match the Service's labels",
+        cause.cause === "labels"
+          ? "serviceAllocation does not match the Service's labels"
+          : `serviceAllocation ${cause.allocation.isClosed ? "matches no namespace" : `excludes namespace ${service.namespace}`}`,
       )
     else if (cause.kind === "pool-exhausted") {
       const families = lacking.get(name) ?? new Set<string>()
       lacking.set(name, families)
       for (const family of cause.wanted)
         if (!cause.free.includes(family)) families.add(describeShortage(pools.get(name), family))
+      if (cause.claimed) claimed.set(name, ` (${describeRefusal({ kind: "address-claimed", ...cause.claimed })})`)
     } else skipReasons.set(name, describeRefusal(cause))
   }
 
-  for (const [name, families] of lacking) skipReasons.set(name, [...families].sort().join(" and "))
+  for (const [name, families] of lacking)
+    skipReasons.set(name, [...families].sort().join(" and ") + (claimed.get(name) ?? ""))
   return skipReasons
 }
 

@@ -3,9 +3,11 @@ import { quoteGoString, quoteGoList } from "../../config/go-text.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { AllocationTable } from "./allocation-table.ts"
 import { chooseAddresses } from "./choose.ts"
+import { checkPoolAccess } from "./compatibility.ts"
 import { getOtherFamily } from "./families.ts"
 import { keepAddresses } from "./keep.ts"
 import {
+  type AllocationHints,
   type AllocationVerdict,
   type AllocationResult,
   buildVerdict,
@@ -15,9 +17,9 @@ import {
   addConflictWarnings,
 } from "./outcome.ts"
 import { type AllocationReason, describeRefusal, type AllocationRefusal } from "./reasons.ts"
+import { completeFamilies } from "./redeem.ts"
 import { canAddFamily, getRequestedPools, getSharingConstraints } from "./request.ts"
-import { type AllocationSteps, type AddressGrant, assignFromPool, withConflictChecks } from "./assign.ts"
-import type { AllocationHints } from "./reservations.ts"
+import { type AllocationSteps, type AddressGrant, withConflictChecks } from "./assign.ts"
 
 /** An in-memory model of the address pools that answers allocation requests synchronously. */
 type InMemoryPoolAllocator = Pick<AllocationTable, "pools" | "handle">
@@ -90,7 +92,7 @@ function* allocate(context: DecisionContext): AllocationSteps<AllocationResult> 
   }
   const { addresses, pool } = chosen.value
   reasons.push({ kind: "assigned", ...chosen.value })
-  if (chosen.value.method === "requested-addresses") addConflictWarnings(context, addresses)
+  if (["requested-addresses", "reserved"].includes(chosen.value.method)) addConflictWarnings(context, addresses)
   addNormalEvent(context, "IPAllocated", `Assigned IP ${quoteGoList(addresses)}`)
   // Add the second IP family in the same reconcile. MetalLB adds it in the next reconcile.
   if (canAddFamily(service, addresses)) return yield* addFamily(context, { addresses, pool })
@@ -100,10 +102,13 @@ function* allocate(context: DecisionContext): AllocationSteps<AllocationResult> 
 /** Gives a PreferDualStack Service a second address of the other IP family, from its current pool or a requested one. */
 function* addFamily(context: DecisionContext, { addresses, pool }: AddressGrant): AllocationSteps<AllocationResult> {
   const { service, pools, reasons } = context
-  const names = [...new Set([pool, ...getRequestedPools(service)])].filter((name) => pools.has(name))
+  const names = [...new Set([pool, ...getRequestedPools(service)])].filter((name) => {
+    const found = pools.get(name)
+    return found !== undefined && checkPoolAccess(found, service) === undefined
+  })
   const grown = yield* withConflictChecks(
     context,
-    assignFromPool(context, names, addresses.map(getOtherFamily), addresses),
+    completeFamilies(context, names, addresses.map(getOtherFamily), addresses),
   )
   if (!grown.ok) {
     reasons.push({ kind: "family-not-added", refusal: grown.error })
@@ -117,6 +122,16 @@ function* addFamily(context: DecisionContext, { addresses, pool }: AddressGrant)
   return { state: "assigned", ingress, pool: grown.value.pool, isWaitingForRelease: false }
 }
 
-/** Returns true if the allocation could succeed once another Service or host releases an address or port. */
+/** Returns true if the allocation could succeed once an address or port is released, or a claim begins or ends. */
 const isTransient = ({ kind }: AllocationRefusal): boolean =>
-  ["sharing-conflict", "port-in-use", "pool-exhausted", "none-available", "address-of-router"].includes(kind)
+  [
+    "sharing-conflict",
+    "port-in-use",
+    "pool-exhausted",
+    "none-available",
+    "address-of-router",
+    "address-excluded",
+    "address-claimed",
+    "pool-awaited",
+    "restore-running",
+  ].includes(kind)

@@ -27,3 +27,19 @@ export const prefersDualStack = (service: ParsedService): boolean => service.ipF
 /** Returns the first IPv4 and the first IPv6 address, in their original order. */
 export const pickFirstPerFamily = (addresses: readonly Ip[]): readonly Ip[] =>
   addresses.filter((ip, index) => addresses.findIndex((other) => getIpFamily(other) === getIpFamily(ip)) === index)
+
+/** The combinations of IP families that a Service accepts, best first. */
+export type FamilyOptions = readonly (readonly IpFamily[])[]
+
+/**
+ * Returns the combinations of IP families that a Service accepts, best first. As in MetalLB, IPv4 comes first in a dual-stack
+ * assignment, regardless of `ipFamilies`.
+ */
+export function listFamilyOptions(family: StackFamily, { ipFamilyPolicy, ipFamilies }: ParsedService): FamilyOptions {
+  if (family !== "dual") return [[family]]
+  if (ipFamilyPolicy === "RequireDualStack") return [["ipv4", "ipv6"]]
+  // This case cannot occur: the API server never gives a SingleStack Service cluster IPs of both families.
+  if (ipFamilyPolicy !== "PreferDualStack") return []
+  const primary: IpFamily = ipFamilies[0] === "IPv6" ? "ipv6" : "ipv4"
+  return [["ipv4", "ipv6"], [primary], [primary === "ipv4" ? "ipv6" : "ipv4"]]
+}

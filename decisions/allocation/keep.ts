@@ -1,7 +1,7 @@
 import { quoteGoString, quoteGoList } from "../../config/go-text.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
-import { type AllocationSteps, assignAddresses } from "./assign.ts"
-import { prefersDualStack, hasSameAddresses, getStackFamily } from "./families.ts"
+import { type AllocationSteps, assignAddresses, withConflictChecks } from "./assign.ts"
+import { prefersDualStack, hasSameAddresses, getStackFamily, listFamilyOptions } from "./families.ts"
 import {
   type AllocationResult,
   type DecisionContext,
@@ -10,9 +10,12 @@ import {
   addWarningEvent,
   addConflictWarnings,
 } from "./outcome.ts"
+import { findPool } from "./pool-index.ts"
 import { describeRefusal, type IpFamilyError, type StackFamily } from "./reasons.ts"
+import { findBetterAddresses } from "./redeem.ts"
 import { resolveRequest } from "./renumber.ts"
-import { dropsOneFamily, canAddFamily, getRequestedPool, getRequestedPools } from "./request.ts"
+import { dropsOneFamily, canAddFamily, getRequestedPool, getRequestedPools, isPoolRequestMet } from "./request.ts"
+import { listReserved } from "./reserved.ts"
 
 /** The result of checking whether a Service can keep its current addresses. */
 export type KeepAddressesResult =
@@ -42,6 +45,7 @@ export function* keepAddresses(context: DecisionContext): AllocationSteps<KeepAd
   const isMovingPool =
     pool !== undefined &&
     wantedPool !== "" &&
+    !isPoolRequestMet(service) &&
     pool.split(",").some((name) => !getRequestedPools(service).includes(name))
   if (isMovingPool) reasons.push({ kind: "other-pool-requested", pool: wantedPool, current: pool })
   const isUnchanged = pool !== undefined && !isMovingPool
@@ -66,10 +70,42 @@ export function* keepAddresses(context: DecisionContext): AllocationSteps<KeepAd
     return settle({ state: "assigned", ingress: requested.value, pool: kept.value.pool, isWaitingForRelease: false })
   }
 
+  const [families = []] = listFamilyOptions(wanted.value, service)
+  const better = requested.value.length > 0 ? undefined : findBetterAddresses(context, families, current)
+  const moved = better && (yield* moveTo(context, better))
+  if (moved !== undefined) return moved
+
   reasons.push({ kind: "kept", addresses: current, pool })
   addConflictWarnings(context, current)
+  const isSquatting = addReservationWarnings(context, current)
   if (canAddFamily(service, current)) return { kind: "add-family", addresses: current, pool }
-  return settle({ state: "assigned", ingress: current, pool, isWaitingForRelease: false })
+  return settle({ state: "assigned", ingress: current, pool, isWaitingForRelease: isSquatting || better !== undefined })
+}
+
+/** Moves a Service to addresses that it has a claim on. Returns undefined if it cannot have them yet, and stays as it is. */
+function* moveTo(context: DecisionContext, addresses: readonly Ip[]): AllocationSteps<KeepAddressesResult | undefined> {
+  const { service, pools, reasons } = context
+  const granted = yield* withConflictChecks(context, assignAddresses(context, addresses))
+  if (!granted.ok) return void reasons.push({ kind: "claim-unmet", addresses, refusal: granted.error })
+  const isReserved = addresses.some((address) => listReserved(service.key, pools).includes(address))
+  reasons.push({ kind: "assigned", ...granted.value, method: isReserved ? "reserved" : "previous-addresses" })
+  addConflictWarnings(context, addresses)
+  addNormalEvent(context, "IPAllocated", `Assigned IP ${quoteGoList(addresses)}`)
+  const { pool } = granted.value
+  if (canAddFamily(service, addresses)) return { kind: "add-family", addresses, pool }
+  return settle({ state: "assigned", ingress: addresses, pool, isWaitingForRelease: false })
+}
+
+/** Warns of each address that is reserved for another Service, unless this one can share it. Returns true if there is one. */
+function addReservationWarnings({ pools, terms, reasons }: DecisionContext, addresses: readonly Ip[]): boolean {
+  const found = addresses.flatMap((address) => {
+    const service = findPool(pools, [address])?.reservations?.get(address) ?? terms.key
+    return service === terms.key || terms.sharing !== ""
+      ? []
+      : { kind: "reserved-for-other" as const, address, service }
+  })
+  reasons.push(...found)
+  return found.length > 0
 }
 
 /** Tries to let a Service keep its current addresses. Returns the name of their pool, or undefined on failure. */

@@ -2,11 +2,13 @@ import type { ServiceCondition, ParsedService } from "../../config/objects.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { parseIp, type Ip } from "../../protocols/ip.ts"
 import type { Verdict } from "../verdict.ts"
-import { needsConditionWrite, buildAddressCondition } from "./condition.ts"
+import { addressConditionType, needsConditionWrite, buildAddressCondition } from "./condition.ts"
+import { formatNote, noteAnnotation } from "./note.ts"
 import type { SharingConstraints } from "./sharing-constraints.ts"
 import { type AllocationReason, describeAllocationReason } from "./reasons.ts"
-import { legacyAnnotationPrefix, poolAnnotation } from "./request.ts"
-import type { AllocationHints } from "./reservations.ts"
+import { getRequestedPools, isPoolRequestMet, legacyAnnotationPrefix, poolAnnotation } from "./request.ts"
+import type { AddressesInUse } from "./addresses-in-use.ts"
+import type { OwnClaim } from "./claim.ts"
 
 /** The result of an allocation decision for one Service. */
 export interface AllocationOutcome extends AllocationResult {
@@ -47,6 +49,18 @@ export interface PendingEvent {
 /** The result of allocating addresses to a Service, together with the reasons for it. */
 export type AllocationVerdict = Verdict<AllocationOutcome, AllocationReason>
 
+/** Extra inputs for choosing a Service's addresses, such as its former addresses and known address conflicts. */
+export interface AllocationHints {
+  /** The claims of the Service with this namespace and name, strongest first. The pools know the reserved ones. */
+  readonly claims?: readonly OwnClaim[]
+  /** Set for a restored Service while a restore is running that has no records: until when, in Unix milliseconds. */
+  readonly restoreEndMs?: number
+  /** Set if the Service's addresses are to be noted in its annotation (`note.ts`). */
+  readonly isNoted?: true
+  /** The Service's previous, current or requested addresses that are also used by something else, such as a node. */
+  readonly knownUses?: AddressesInUse
+}
+
 /** The inputs for allocating addresses to one Service, with the explanations and Kubernetes Events collected so far. */
 export interface DecisionContext {
   readonly service: ParsedService
@@ -86,22 +100,28 @@ export const getStatusAddresses = ({ ingress }: ParsedService): readonly string[
   ingress.filter(({ ip }) => ip !== "").map(({ ip }) => parseIp(ip) ?? "<nil>")
 
 /** Builds the final allocation decision for a Service: its addresses, annotations, status condition and Events. */
-export function buildVerdict(
-  { service, pools, reasons, events }: DecisionContext,
-  result: AllocationResult,
-): AllocationVerdict {
+export function buildVerdict(context: DecisionContext, result: AllocationResult): AllocationVerdict {
+  const { service, pools, reasons, events } = context
   const { ingress, pool } = result
   const isUntouched = pool === undefined && ingress.length > 0
   const present = getStatusAddresses(service)
   // Compare only the IPs in `status.loadBalancer.ingress`, because the API server adds other fields there.
   const hasMoved = !isUntouched && (present.length !== ingress.length || present.some((ip, i) => ip !== ingress[i]))
   const annotations: Record<string, string | undefined> = {}
-  if (!isUntouched && service.annotations[poolAnnotation] !== pool) annotations[poolAnnotation] = pool
+  // The annotation is the proof that a request for a pool was met before that pool was renamed or split.
+  const isProof =
+    isPoolRequestMet(service) && pool?.split(",").some((name) => !getRequestedPools(service).includes(name))
+  if (!isUntouched && !isProof && service.annotations[poolAnnotation] !== pool) annotations[poolAnnotation] = pool
   const condition = buildAddressCondition(service, pools, reasons, result)
-  const hasChanged =
+  const isWritten =
     hasMoved ||
     Object.keys(annotations).length > 0 ||
     needsConditionWrite(service, condition, result.isWaitingForRelease)
+  // A note alone is no reason to write to a Service that MetalLB has served. A migration would update every Service.
+  const note = chooseNote(context, result)
+  if (note !== service.annotations[noteAnnotation] && (isWritten || service.conditions?.[addressConditionType]))
+    annotations[noteAnnotation] = note
+  const hasChanged = isWritten || Object.hasOwn(annotations, noteAnnotation)
   // Warn about deprecated annotations only when the Service is updated. Otherwise every reconcile would repeat the warnings.
   const deprecations = hasChanged ? buildDeprecationEvents(service) : []
   return {
@@ -116,7 +136,15 @@ export function buildVerdict(
   }
 }
 
+function chooseNote({ service, hints }: DecisionContext, { state, ingress }: AllocationResult): string | undefined {
+  if (state === "not-wanted") return undefined
+  const isRestored = ingress.length === 0 && hints.claims?.[0]?.kind === "noted"
+  return !hints.isNoted || isRestored ? service.annotations[noteAnnotation] : formatNote(service, ingress)
+}
+
 function toWarningEvents(reason: AllocationReason): readonly PendingEvent[] {
+  if (reason.kind === "reserved-for-other")
+    return [{ type: "Warning", reason: "AddressReserved", message: describeAllocationReason(reason) }]
   if (reason.kind === "address-in-use")
     return [{ type: "Warning", reason: "AddressInUse", message: describeAllocationReason(reason) }]
   if (reason.kind === "renumbered" && !reason.isKept)

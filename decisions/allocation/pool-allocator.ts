@@ -9,10 +9,11 @@ import {
   type AddressCandidate,
   type AddressRetention,
   compareCandidates,
-  type PoolReservations,
-  type Reservation,
+  type PoolClaims,
+  type AddressClaims,
 } from "./address-candidate.ts"
 import { countPoolCapacity, isBuggyAddress, listAssignableRanges } from "./capacity.ts"
+import { type Claim, findWinningClaim, isBinding } from "./claim.ts"
 import { FreeAddressIndex } from "./free-space.ts"
 import type { AllocationRefusal } from "./reasons.ts"
 import type { SharingConstraints } from "./sharing-constraints.ts"
@@ -38,7 +39,7 @@ export interface AssignOptions {
   readonly dryRun?: boolean
   /**
    * If present, the pool refuses an address that is excluded (`troupe.dev/exclude`), that a router uses, or that
-   * another Service may still show.
+   * another Service has a stronger claim on or may still show.
    */
   readonly checkNew?: {
     /** The addresses that the Service already has. They are exempt from the checks for newly assigned addresses. */
@@ -58,19 +59,19 @@ export class PoolAllocator {
   /** Only `#record` and `release` change it. */
   readonly #assignments = new TombstoneMap<ServiceKey, Assignment>()
   /** Only `reserve` changes it. No entry is empty. */
-  readonly #reservations = new TombstoneMap<Ip, Reservation>()
+  readonly #claims = new TombstoneMap<Ip, AddressClaims>()
 
   /** `#assignments` by address. An address has an entry exactly while a Service has it. */
   readonly #used = new TombstoneMap<Ip, AddressUsers>()
   /** The addresses of `#used` that can be shared, by the `allow-shared-ip` value and Pod selector of their entry. No set is empty. */
   readonly #shared = new TombstoneMap<string, Set<Ip>>()
-  /** By namespace, the number of addresses in `#reservations` that are retained for one of its Services. No count is 0. */
+  /** By namespace, the number of addresses in `#claims` that are retained for one of its Services. No count is 0. */
   readonly #retained = new Map<string, number>()
-  /** The assignable ranges. An address is free there unless it is in `#used` or reserved, which `#updateFreeSpace` keeps true. */
+  /** The assignable ranges. An address is free there unless it is in `#used` or claimed, which `#updateFreeSpace` keeps true. */
   readonly #blocks: readonly Block[]
   /** The number of addresses in `#used`. */
   readonly #assigned = { ipv4: 0n, ipv6: 0n }
-  /** The number of addresses in `#blocks` that are not in `#used`. A reserved address counts as available. */
+  /** The number of addresses in `#blocks` that are not in `#used`. A claimed address counts as available. */
   readonly #available: Record<IpFamily, bigint>
 
   constructor(pool: Pool) {
@@ -80,6 +81,7 @@ export class PoolAllocator {
       const isUsable = (number: bigint) => !(pool.avoidBuggyIPs && isBuggyAddress(number, block.family))
       return { ...block, space: new FreeAddressIndex(block.first, block.last, isUsable) }
     })
+    for (const address of pool.reservations?.keys() ?? []) this.#updateFreeSpace(address)
   }
 
   get assignments(): Pick<TombstoneMap<ServiceKey, Assignment>, "get" | "values"> {
@@ -91,18 +93,18 @@ export class PoolAllocator {
   }
 
   /** Records which addresses new assignments should avoid, and why. A Service that already has such an address keeps it. */
-  reserve(changes: PoolReservations): void {
-    for (const [address, reservation] of changes) {
-      this.#countRetained(this.#reservations.get(address), -1)
-      this.#countRetained(reservation, 1)
-      if (Object.keys(reservation).length === 0) this.#reservations.delete(address)
-      else this.#reservations.set(address, reservation)
+  reserve(changes: PoolClaims): void {
+    for (const [address, claims] of changes) {
+      this.#countRetained(this.#claims.get(address), -1)
+      this.#countRetained(claims, 1)
+      if (Object.keys(claims).length === 0) this.#claims.delete(address)
+      else this.#claims.set(address, claims)
       this.#updateFreeSpace(address)
     }
   }
 
-  #countRetained({ retentions = [] }: Reservation = {}, change: number): void {
-    for (const namespace of new Set(retentions.map(({ service }) => getNamespace(service))))
+  #countRetained({ recorded = [] }: AddressClaims = {}, change: number): void {
+    for (const namespace of new Set(recorded.map(({ service }) => getNamespace(service))))
       setOrDelete(this.#retained, namespace, (this.#retained.get(namespace) ?? 0) + change || undefined)
   }
 
@@ -151,7 +153,12 @@ export class PoolAllocator {
     const fallback = wanted.flatMap((family) => best[family] ?? [])
     const refusal = { kind: "pool-exhausted", pool: this.pool.name, wanted, free } as const
     if (fallback.length === wanted.length) return { ...refusal, fallback }
-    for (const [address, { use }] of this.#reservations.entries()) {
+    const claimed = this.#findClaimed(
+      terms,
+      wanted.filter((family) => best[family] === undefined),
+    )
+    if (claimed !== undefined) return { ...refusal, claimed }
+    for (const [address, { use }] of this.#claims.entries()) {
       if (use?.kind !== "router") continue
       const isLeft = !this.#used.has(address) && this.#findBlock(address, ipToNumber(address)) !== undefined
       if (isLeft && wanted.includes(getIpFamily(address))) return { ...refusal, router: use.text }
@@ -159,16 +166,34 @@ export class PoolAllocator {
     return refusal
   }
 
+  /** Returns an unused address that the Service cannot have because of a claim. One that will end comes first. */
+  #findClaimed(terms: SharingConstraints, families: readonly IpFamily[]): { address: Ip; claim: Claim } | undefined {
+    for (const source of [this.#claims, this.pool.reservations])
+      for (const [address] of source?.entries() ?? []) {
+        if (this.#used.has(address) || !families.includes(getIpFamily(address))) continue
+        const claim = findWinningClaim(terms.key, this.#listClaims(address), [])
+        if (claim && this.#findBlock(address, ipToNumber(address)))
+          return { address, claim: { kind: claim.kind, service: claim.service } }
+      }
+    return undefined
+  }
+
+  #listClaims(address: Ip): readonly Claim[] {
+    const service = this.pool.reservations?.get(address)
+    const { recorded = [] } = this.#claims.get(address) ?? {}
+    return service === undefined ? recorded : [{ kind: "reserved", service }, ...recorded]
+  }
+
   #findBestCandidate(terms: SharingConstraints, family: IpFamily): AddressCandidate | undefined {
     const lowest = this.#findLowest(terms, family)
     if (lowest !== undefined) return { address: lowest }
     let best: AddressCandidate | undefined
-    for (const [address, { retentions = [], use }] of this.#reservations.entries()) {
+    for (const [address, { recorded = [], use }] of this.#claims.entries()) {
       if (getIpFamily(address) !== family || use?.kind === "router") continue
       const candidate = omitUndefined<AddressCandidate>({
         address,
         use,
-        retention: this.#pickRetention(terms.key, address, retentions),
+        retention: this.#pickRetention(terms.key, address, recorded),
       })
       const order =
         best && (compareCandidates(terms.key, candidate, best) || ipToNumber(address) - ipToNumber(best.address))
@@ -196,22 +221,23 @@ export class PoolAllocator {
     { except }: NonNullable<AssignOptions["checkNew"]>,
   ): AllocationRefusal | undefined {
     if (except.includes(address)) return undefined
-    if (this.pool.excluded?.some((prefix) => prefixContains(prefix, address)))
+    const isOwner = this.#listClaims(address).some((claim) => claim.service === terms.key && isBinding(claim))
+    if (!isOwner && this.pool.excluded?.some((prefix) => prefixContains(prefix, address)))
       return { kind: "address-excluded", address, pool: this.pool.name }
-    const { use } = this.#reservations.get(address) ?? {}
+    const { use } = this.#claims.get(address) ?? {}
     if (use?.kind === "router") return { kind: "address-of-router", address, use: use.text }
     return this.#checkUsers(terms, address)
   }
 
   /**
-   * Updates the index of free addresses for one address. Assigned and reserved addresses are not free.
+   * Updates the index of free addresses for one address. Assigned and claimed addresses are not free.
    * Returns false if the pool excludes the address.
    */
   #updateFreeSpace(address: Ip): boolean {
     const number = ipToNumber(address)
     const space = this.#findBlock(address, number)?.space
-    const { retentions, holders, use } = this.#reservations.get(address) ?? {}
-    if (this.#used.has(address) || retentions || holders || use) space?.take(number)
+    if (this.#used.has(address) || this.#claims.has(address) || this.pool.reservations?.has(address))
+      space?.take(number)
     else space?.free(number)
     return space !== undefined
   }
@@ -272,10 +298,13 @@ export class PoolAllocator {
     this.#shared.set(terms, (this.#shared.get(terms) ?? new Set<Ip>()).add(address))
   }
 
-  /** Checks the Service against all that have the address or may still show it. */
+  /** Checks the Service against all that have the address, may still show it, or have a claim on it. */
   #checkUsers(terms: SharingConstraints, address: Ip): AllocationRefusal | undefined {
-    const { holders = [] } = this.#reservations.get(address) ?? {}
-    return checkSharing(terms, address, [...(this.#used.get(address)?.sharers ?? []), ...holders])
+    const { holders = [] } = this.#claims.get(address) ?? {}
+    const sharers = this.#used.get(address)?.sharers ?? []
+    const conflict = checkSharing(terms, address, [...sharers, ...holders])
+    const claim = conflict ? undefined : findWinningClaim(terms.key, this.#listClaims(address), sharers)
+    return claim ? { kind: "address-claimed", address, claim: { kind: claim.kind, service: claim.service } } : conflict
   }
 
   #findLowest(terms: SharingConstraints, family: IpFamily): Ip | undefined {
@@ -287,7 +316,7 @@ export class PoolAllocator {
         if (getIpFamily(address) !== family) continue
         const number = ipToNumber(address)
         if (number < block.first || number > block.last || (lowest !== undefined && number > lowest)) continue
-        const isRouter = this.#reservations.get(address)?.use?.kind === "router"
+        const isRouter = this.#claims.get(address)?.use?.kind === "router"
         if (!isRouter && this.#checkUsers(terms, address) === undefined) lowest = number
       }
       if (lowest !== undefined) return ipFromNumber(lowest, family)

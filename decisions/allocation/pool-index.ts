@@ -40,6 +40,12 @@ export function groupByPool(pools: Pools, addresses: readonly Ip[]): ReadonlyMap
 }
 
 function findOwner(pools: Pools, address: Ip): Pool | undefined {
+  const pool = findRange(pools, address)
+  return pool?.avoidBuggyIPs && isBuggyAddress(ipToNumber(address), getIpFamily(address)) ? undefined : pool
+}
+
+/** Returns the pool whose ranges contain the address, even if `avoidBuggyIPs` skips it. */
+export function findRange(pools: Pools, address: Ip): Pool | undefined {
   const family = getIpFamily(address)
   const ranges = getIndex(pools)[family]
   const number = ipToNumber(address)
@@ -50,6 +56,5 @@ function findOwner(pools: Pools, address: Ip): Pool | undefined {
     else high = middle
   }
   const range = ranges[low - 1]
-  if (range === undefined || number > range.last) return undefined
-  return range.pool.avoidBuggyIPs && isBuggyAddress(number, family) ? undefined : range.pool
+  return range === undefined || number > range.last ? undefined : range.pool
 }

@@ -7,10 +7,13 @@ import type { IpFamily, Ip } from "../../protocols/ip.ts"
 import { apiGroup } from "../../common/api-group.ts"
 import type { AddressCandidate } from "./address-candidate.ts"
 import type { AddressUse } from "./addresses-in-use.ts"
+import { type Claim, describeClaim } from "./claim.ts"
+import { noteAnnotation } from "./note.ts"
 
 /** The reason why an address was not assigned. */
 export type AllocationRefusal =
-  | { readonly kind: "not-in-a-pool"; readonly addresses: readonly Ip[] }
+  /** `avoidedBy` is a pool that contains an address, but skips it because of `avoidBuggyIPs`. */
+  | { readonly kind: "not-in-a-pool"; readonly addresses: readonly Ip[]; readonly avoidedBy?: string }
   /** The pool's `serviceAllocation` restricts the pool to other namespaces or Service labels. */
   | {
       readonly kind: "pool-incompatible"
@@ -38,12 +41,18 @@ export type AllocationRefusal =
       readonly free: readonly IpFamily[]
       /**
        * The addresses that the pool could assign as a last resort, one per requested IP family.
-       * For example, one may be reserved for another Service.
+       * For example, one may be retained for another Service.
        */
       readonly fallback?: readonly AddressCandidate[]
       /** Set if the pool has a router's address left. It says whose. */
       readonly router?: string
+      /** Set if the pool has an address left that another Service has a binding claim on. */
+      readonly claimed?: { readonly address: Ip; readonly claim: Claim }
     }
+  | { readonly kind: "address-claimed"; readonly address: Ip; readonly claim: Claim }
+  /** The Service waits for the pool of the address that it had before a restore. `isNoted`: only its annotation says so. */
+  | { readonly kind: "pool-awaited"; readonly address: Ip; readonly isNoted: boolean }
+  | { readonly kind: "restore-running" }
   | { readonly kind: "address-excluded"; readonly address: Ip; readonly pool: string }
   | { readonly kind: "address-of-router"; readonly address: Ip; readonly use: string }
   | { readonly kind: "pool-unknown"; readonly pool: string }
@@ -103,6 +112,10 @@ export type AllocationReason =
   | { readonly kind: "renumbered"; readonly from: Ip; readonly to: Ip; readonly isKept: boolean }
   | { readonly kind: "address-in-use"; readonly address: Ip; readonly use: AddressUse }
   | { readonly kind: "retention-overridden"; readonly address: Ip; readonly service: ServiceKey }
+  /** The Service keeps an address that is reserved for `service`. */
+  | { readonly kind: "reserved-for-other"; readonly address: Ip; readonly service: ServiceKey }
+  /** The Service keeps its addresses, because it cannot yet have those that it has a claim on. */
+  | { readonly kind: "claim-unmet"; readonly addresses: readonly Ip[]; readonly refusal: AllocationRefusal }
   | { readonly kind: "family-not-added"; readonly refusal: AllocationRefusal }
   | { readonly kind: "not-assigned"; readonly refusal: AllocationRefusal }
 
@@ -111,6 +124,7 @@ export type StackFamily = IpFamily | "dual"
 /** How a Service's address was chosen, listed in order of precedence. `assignmentMethodText` explains each value. */
 export type AssignmentMethod =
   | "requested-addresses"
+  | "reserved"
   | "previous-addresses"
   | "host-part"
   | "requested-pool"
@@ -121,6 +135,7 @@ export type AssignmentMethod =
 /** Describes each way that a Service can get its addresses. Used in Service conditions, `troupe explain` and `troupe plan`. */
 export const assignmentMethodText: Readonly<Record<AssignmentMethod, string>> = {
   "requested-addresses": "requested by address",
+  reserved: "the pool reserves the address for this Service",
   "previous-addresses": "the Service gets its previous address back",
   "host-part": "the Service keeps the host part of its previous address",
   "requested-pool": "the Service requests this pool",
@@ -136,7 +151,7 @@ export const ipFamilyNames: Readonly<Record<StackFamily, string>> = { ipv4: "IPv
 export function describeRefusal(refusal: AllocationRefusal): string {
   switch (refusal.kind) {
     case "not-in-a-pool":
-      return `${quoteGoList(refusal.addresses)} is not allowed in config`
+      return `${quoteGoList(refusal.addresses)} is not allowed in config${refusal.avoidedBy ? `: ${describeAvoided(refusal.avoidedBy)}` : ""}`
     case "pool-incompatible":
       return `pool ${refusal.pool} not compatible for ip assignment: the pool is restricted to ${describeAdmitted(refusal)}`
     case "sharing-conflict":
@@ -147,11 +162,18 @@ export function describeRefusal(refusal: AllocationRefusal): string {
       return `port ${refusal.port} is already in use on ${quoteGoString(refusal.address)}`
     case "pool-exhausted":
       if (refusal.fallback !== undefined)
-        return `pool ${refusal.pool} has no free address: each remaining address is either reserved for the Service that had it before, or already in use on the network`
+        return `pool ${refusal.pool} has no free address: each remaining address is either retained for the Service that had it before, or already in use on the network`
       return (
         describeExhausted(refusal.pool, refusal.wanted, refusal.free) +
-        (refusal.router ? `: ${describeRouter(refusal.router)}` : "")
+        (refusal.router ? `: ${describeRouter(refusal.router)}` : "") +
+        (refusal.claimed ? `: ${describeRefusal({ kind: "address-claimed", ...refusal.claimed })}` : "")
       )
+    case "address-claimed":
+      return `${refusal.address} is ${describeClaim(refusal.claim)}`
+    case "pool-awaited":
+      return `the Service had ${refusal.address} before a restore${refusal.isNoted ? `, says its annotation ${noteAnnotation},` : ""} and waits for at most an hour for a pool that offers it this address`
+    case "restore-running":
+      return "the Service is being restored and has no address to return to, so it waits until the other restored Services have theirs"
     case "address-excluded":
       return `${refusal.address} is excluded by the annotation ${apiGroup}/exclude of pool ${refusal.pool}`
     case "address-of-router":
@@ -183,6 +205,9 @@ export function describeRefusal(refusal: AllocationRefusal): string {
   }
 }
 
+export const describeAvoided = (pool: string): string =>
+  `pool ${pool} has avoidBuggyIPs, and skips addresses that end in .0 or .255`
+
 const describeRouter = (use: string): string => `${use}, and a router's address is never assigned`
 
 const maxListed = 5
@@ -193,6 +218,7 @@ function listFirst(all: readonly string[], separator: string): string {
 }
 
 function describeAdmitted({ cause, allocation }: Extract<AllocationRefusal, { kind: "pool-incompatible" }>): string {
+  if (allocation.isClosed && cause === "namespace") return "namespaces that match its namespaceSelectors, and none does"
   return cause === "namespace"
     ? `Services in namespace ${listFirst([...allocation.namespaces].sort(), ", ")}`
     : `Services with the labels ${listFirst(allocation.serviceSelectors.map(formatKubectlSelector), " or ")}`
@@ -250,7 +276,11 @@ export function describeAllocationReason(reason: AllocationReason): string {
     case "address-in-use":
       return reason.use.text
     case "retention-overridden":
-      return `${reason.address} is reassigned because no equally good address is free. The address was reserved for Service ${reason.service}, which had it before`
+      return `${reason.address} is reassigned because no equally good address is free. The address was retained for Service ${reason.service}, which had it before`
+    case "reserved-for-other":
+      return `${reason.address} is reserved for Service ${reason.service}, which gets it when this Service gives it up`
+    case "claim-unmet":
+      return `cannot move to ${reason.addresses.join(", ")} yet: ${describeRestoreFailure(reason.refusal)}`
     case "family-not-added":
       return `cannot assign additional IP in PreferDualStack: ${describeRefusal(reason.refusal)}`
     case "not-assigned":

@@ -1,4 +1,5 @@
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
+import { readNote } from "./note.ts"
 import { getRequestedIps } from "./request.ts"
 import type { RetentionTable } from "./retention-table.ts"
 
@@ -17,7 +18,8 @@ export class ReconcileQueue {
   /** With `isLast`, the Service has no priority. */
   add(service: ParsedService, isLast = false): void {
     const { key } = service
-    const isRetained = this.#retention.records.get(key)?.releasedAtMs !== undefined
+    const isRetained =
+      this.#retention.records.get(key)?.releasedAtMs !== undefined || Boolean(readNote(service)?.length)
     const keys = this.#classes[isLast ? 2 : getRequestedIps(service).length > 0 ? 0 : isRetained ? 1 : 2]
     if (!keys.has(key)) this.delete(key)
     keys.add(key)

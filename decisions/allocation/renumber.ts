@@ -32,6 +32,15 @@ export function listRebased(address: Ip, pools: Pools): ReadonlyMap<Pool, Ip> {
   return rebased
 }
 
+/** Returns true if the ranges of this pool are meant to change. Its Services follow at once, and never move back. */
+export const isVolatilePool = ({ hasSource, networks }: Pool): boolean => hasSource === true || networks !== undefined
+
+/** Returns true if the address is in a pool that `isVolatilePool`. */
+export function isVolatile(address: Ip, pools: Pools): boolean {
+  const pool = findPool(pools, [address])
+  return pool !== undefined && isVolatilePool(pool)
+}
+
 /** Returns true for an address that begins with zeros, such as `::53` or `0.0.0.53`. No network has such addresses. */
 export const isHostPart = (address: Ip): boolean => /^(::|0[.:])/.test(address)
 
@@ -56,7 +65,7 @@ export const needsRenumbering = (service: ParsedService, pools: Pools): boolean 
   parseCurrentAddresses(service).some((address) => isRenumbered(service, address, pools))
 
 /** Returns the addresses that would replace those in the Service's status which are in no pool. */
-export function listClaims(service: ParsedService, pools: Pools): readonly Ip[] {
+export function listReplacements(service: ParsedService, pools: Pools): readonly Ip[] {
   if (service.type !== "LoadBalancer" || !needsRenumbering(service, pools)) return []
   const requested = resolveRequest(service, pools)
   if (!requested.ok) return []

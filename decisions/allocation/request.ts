@@ -2,7 +2,7 @@ import type { ParsedService } from "../../config/objects.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { truncateText } from "../../common/plain-text.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { prefersDualStack, getStackFamily } from "./families.ts"
+import { prefersDualStack, getStackFamily, hasSameAddresses } from "./families.ts"
 import type { SharingConstraints } from "./sharing-constraints.ts"
 import type { AddressRequestError } from "./reasons.ts"
 
@@ -35,6 +35,22 @@ export const canUseTwoPools = (service: ParsedService): boolean =>
   getRequestedIps(service).length === 2 ||
   getRequestedPools(service).length === 2 ||
   (service.annotations[poolAnnotation]?.includes(",") ?? false)
+
+/**
+ * Returns true if the Service got its addresses from pools that it still requests. If another pool has them by now, the pools were
+ * renamed or split, and the Service's owner has asked for nothing new.
+ */
+export function isPoolRequestMet(service: ParsedService): boolean {
+  const names = getRequestedPools(service)
+  return service.annotations[poolAnnotation]?.split(",", 2).every((name) => names.includes(name)) ?? false
+}
+
+/** Returns true if the Service requests other addresses than it has, or another pool than they came from. */
+export function requestsMove(service: ParsedService): boolean {
+  const requested = getRequestedIps(service)
+  if (requested.length > 0) return !hasSameAddresses(requested, parseCurrentAddresses(service))
+  return getRequestedPools(service).length > 0 && !isPoolRequestMet(service)
+}
 
 /** Returns the valid addresses in `status.loadBalancer.ingress`. */
 export const parseCurrentAddresses = ({ ingress }: ParsedService): readonly Ip[] =>

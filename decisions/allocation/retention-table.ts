@@ -11,44 +11,51 @@ import { getNamespace, type ParsedService, type ServiceKey } from "../../config/
 import type { Pool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { AddressRetention } from "./address-candidate.ts"
-import { pickFirstPerFamily } from "./families.ts"
+import { type ClaimKind, claimMs, type OwnClaim } from "./claim.ts"
 import { findPool } from "./pool-index.ts"
-import { getSharingConstraints } from "./request.ts"
-
-/**
- * How long to remember a Service's old address after its pool is deleted and the Service moves to another pool.
- * If all pools are deleted one by one and then recreated, each Service should get its original address back.
- */
-const replacementGraceMs = 60_000
+import { isVolatile } from "./renumber.ts"
+import { getRequestedIps, getSharingConstraints, parseCurrentAddresses } from "./request.ts"
+import { TenureLog } from "./tenure-log.ts"
 
 const countHeld = (record: AddressRecord | undefined): number =>
   record?.releasedAtMs === undefined ? (record?.addresses.length ?? 0) : 0
 
 /** A stored record without a time is of a Service that was alive when the record was saved. */
-const asReleased = (record: AddressRecord, nowMs: number): AddressRecord =>
+const asReleased = (record: AddressRecord, nowMs: number, isRestore: boolean): AddressRecord =>
   record.releasedAtMs === undefined
-    ? { ...record, releasedAtMs: nowMs, isAwaited: true }
+    ? { ...record, releasedAtMs: nowMs, ...(isRestore && { isAwaited: true }) }
     : { ...record, releasedAtMs: Math.min(record.releasedAtMs, nowMs) }
 
-/** Remembers the addresses most recently assigned to each Service, by namespace and name. Times are Unix milliseconds. */
+/**
+ * Remembers the addresses most recently assigned to each Service, by namespace and name, and so knows the awaited, displaced and
+ * retained ones (`claim.ts`). Times are Unix milliseconds.
+ */
 export class RetentionTable {
   readonly retentionMs: number
   /** Incremented whenever a Service's entry in this table changes. */
   revision = 0
   /** How many entries were dropped from this table to fit the size limit of the ConfigMap that stores the table. */
   evictions = 0
+  /** When `expire` is due. */
+  nextExpiryMs = Number.POSITIVE_INFINITY
+  /** Set when a binding claim has begun or ended in a way that may help a waiting Service. The caller clears it. */
+  hasNews = false
+  readonly history = new TenureLog()
   readonly #records = new Map<ServiceKey, AddressRecord>()
   readonly #byAddress = new Map<Ip, readonly AddressRetention[]>()
-  readonly #replacements = new Map<ServiceKey, { readonly addresses: readonly Ip[]; readonly sinceMs: number }>()
+  /** What each displaced Service had, and since when it has not. */
+  readonly #displaced = new Map<ServiceKey, AddressRecord>()
+  /** The Services of `#records` that have been awaited for less than `claimMs`. */
+  readonly #awaited = new Set<ServiceKey>()
   /** For each namespace with records: how many addresses its Services hold, and the most that they have held at once. */
   readonly #usage = new Map<string, { held: number; peak: number }>()
   readonly #onChange: (address: Ip) => void
 
   /** Creates an empty table that remembers each Service's last addresses, so that the Service can get them back. */
   constructor(
-    /** How long a released address stays reserved for its former Service. 0 turns reservations off. */
+    /** How long a released address is retained for its former Service. 0 turns all records off. */
     retentionMs: number,
-    /** Called whenever the reservation of an address may have changed. */
+    /** Called whenever the claims on an address may have changed. */
     onChange: (address: Ip) => void,
   ) {
     this.retentionMs = retentionMs
@@ -59,44 +66,75 @@ export class RetentionTable {
     return this.#records
   }
 
-  /** Maps each released address to the Services for which it is retained. */
+  get displaced(): AddressRecords {
+    return this.#displaced
+  }
+
+  /** Maps each released address to the claims on it. */
   get byAddress(): ReadonlyMap<Ip, readonly AddressRetention[]> {
     return this.#byAddress
   }
 
-  /** Records the addresses that a Service holds now. An empty list releases those that it had. */
+  /** Returns a Service's claims, strongest first. What it holds now counts as retained, in case it has to choose again. */
+  listClaims(key: ServiceKey): readonly OwnClaim[] {
+    const { addresses, releasedAtMs = 0 } = this.#records.get(key) ?? {}
+    if (addresses && this.#awaited.has(key))
+      return [{ kind: "awaited", addresses, waitsUntilMs: releasedAtMs + this.#bindingMs }]
+    const displaced = this.#displaced.get(key)
+    return [
+      ...(displaced ? [{ kind: "displaced", addresses: displaced.addresses } as const] : []),
+      ...(addresses ? [{ kind: "retained", addresses } as const] : []),
+    ]
+  }
+
+  /** Records the addresses that a Service holds now, in place of those in its status. An empty list releases those. */
   update(service: ParsedService, addresses: readonly Ip[], pools: ReadonlyMap<string, Pool>, nowMs: number): void {
     const { key } = service
-    if (addresses.length === 0) return this.release(key, nowMs)
-    const previous = this.#records.get(key)?.addresses ?? []
+    const record = this.#records.get(key)
+    const had =
+      record !== undefined && record.releasedAtMs === undefined ? record.addresses : parseCurrentAddresses(service)
+    this.#updateDisplaced(service, had, addresses, pools, nowMs)
+    if (this.retentionMs > 0) this.history.update(key, had, addresses, nowMs)
+    if (addresses.length === 0) {
+      const last = record ?? (had.length > 0 ? { addresses: had } : undefined)
+      return this.#set(key, last && { releasedAtMs: nowMs, ...last }, nowMs)
+    }
     if (getSharingConstraints(service).sharing === "")
-      for (const address of addresses) if (!previous.includes(address)) this.#forget(address, service.namespace)
-    const orphaned = pickFirstPerFamily(previous.filter((ip) => !addresses.includes(ip) && !findPool(pools, [ip])))
-    // Track when the Service moved to another pool because its original pool was deleted.
-    // For a limited time after the move, the Service can get its original address back if it loses the new one.
-    // If the Service has no former address from a deleted pool, clear the time.
-    if (orphaned.length === 0) this.#replacements.delete(key)
-    else this.#replacements.set(key, { addresses, sinceMs: this.#replacements.get(key)?.sinceMs ?? nowMs })
-    // If the Service lost addresses because their pool was deleted, remember them as its first choice.
-    // The pool may soon be recreated.
-    this.#set(key, { addresses: [...orphaned, ...addresses] })
+      for (const address of addresses)
+        if (!record?.addresses.includes(address)) this.#forget(address, service.namespace, nowMs)
+    this.#set(key, { addresses }, nowMs)
   }
 
-  /**
-   * Records that a Service has released its addresses. They stay reserved for that Service for a limited time. Repeated
-   * calls do not extend the time.
-   */
+  #updateDisplaced(
+    service: ParsedService,
+    had: readonly Ip[],
+    has: readonly Ip[],
+    pools: ReadonlyMap<string, Pool>,
+    nowMs: number,
+  ): void {
+    const { key } = service
+    const isSettled = has.length > 0 && (getRequestedIps(service).length > 0 || has.some((ip) => isVolatile(ip, pools)))
+    const displaced = this.#displaced.get(key)
+    if (service.type !== "LoadBalancer" || isSettled || displaced?.addresses.every((ip) => has.includes(ip)))
+      this.#setDisplaced(key, undefined)
+    // A Service that is displaced again still wants its first address back.
+    else if (displaced === undefined && had.some((ip) => !has.includes(ip) && !findPool(pools, [ip])))
+      this.#setDisplaced(key, { addresses: had, releasedAtMs: nowMs })
+  }
+
+  /** Records that a Service is gone. Its addresses are retained for a limited time, which repeated calls do not extend. */
   release(key: ServiceKey, nowMs: number): void {
     const record = this.#records.get(key)
-    this.#replacements.delete(key)
-    if (record !== undefined) this.#set(key, { releasedAtMs: nowMs, ...record })
+    this.#setDisplaced(key, undefined)
+    this.history.update(key, [], [], nowMs)
+    if (record !== undefined) this.#set(key, { releasedAtMs: nowMs, ...record }, nowMs)
   }
 
   /**
-   * Imports changes from the ConfigMap that stores each Service's last addresses.
-   * `base` is its old content, and `stored` its new content.
+   * Imports changes from the ConfigMap that stores each Service's last addresses. `base` is its old content, and `stored` its new
+   * content. A Service that was alive when its record was saved is awaited if `isRestore`, and otherwise counts as deleted.
    */
-  merge(base: AddressRecords, stored: AddressRecords, nowMs: number): void {
+  merge(base: AddressRecords, stored: AddressRecords, nowMs: number, isRestore = true): void {
     for (const key of new Set([...base.keys(), ...stored.keys()])) {
       const current = this.#records.get(key)
       const record = stored.get(key)
@@ -106,8 +144,42 @@ export class RetentionTable {
       if (isHeld || isDeepStrictEqual(base.get(key), record)) continue
       // Copy the Service's record from the ConfigMap into this table, and mark its addresses as released.
       // The Service may no longer exist, and a record expires only after its addresses are released.
-      this.#set(key, record && asReleased(record, nowMs))
+      this.#set(key, record && asReleased(record, nowMs, isRestore), nowMs)
+      this.hasNews = true
     }
+  }
+
+  /** Like `merge`, for the records of displaced Services. */
+  mergeDisplaced(base: AddressRecords, stored: AddressRecords, nowMs: number): void {
+    for (const key of new Set([...base.keys(), ...stored.keys()])) {
+      const record = stored.get(key)
+      if (!isDeepStrictEqual(base.get(key), record)) this.#setDisplaced(key, record && asReleased(record, nowMs, false))
+    }
+    this.expire(nowMs)
+  }
+
+  /** Ends the binding claims whose time is over. */
+  expire(nowMs: number): void {
+    this.nextExpiryMs = Number.POSITIVE_INFINITY
+    for (const [key, record] of this.#displaced) if (!this.#binds(record, nowMs)) this.#setDisplaced(key, undefined)
+    for (const key of this.#awaited) {
+      const record = this.#records.get(key)
+      if (record && this.#binds(record, nowMs)) continue
+      this.#awaited.delete(key)
+      this.#indexRecord(key, record, record)
+      this.hasNews = true
+    }
+  }
+
+  get #bindingMs(): number {
+    return Math.min(claimMs, this.retentionMs)
+  }
+
+  /** Returns true if the record is young enough to bind, and then makes sure that its end is noticed. */
+  #binds({ releasedAtMs = 0 }: AddressRecord, nowMs: number): boolean {
+    const endMs = releasedAtMs + this.#bindingMs
+    if (endMs > nowMs) this.nextExpiryMs = Math.min(this.nextExpiryMs, endMs)
+    return endMs > nowMs
   }
 
   /**
@@ -115,11 +187,7 @@ export class RetentionTable {
    * loses its oldest ones.
    */
   prune(nowMs: number): void {
-    for (const [key, { addresses, sinceMs }] of this.#replacements) {
-      if (nowMs - sinceMs < replacementGraceMs) continue
-      this.#replacements.delete(key)
-      this.#set(key, { addresses })
-    }
+    this.history.prune(nowMs)
     const getAgeMs = ({ releasedAtMs }: AddressRecord) => (releasedAtMs === undefined ? -1 : nowMs - releasedAtMs)
     const counts = new Map<string, number>()
     const ranked = [...this.#records]
@@ -136,20 +204,22 @@ export class RetentionTable {
       if (!isExpired) bytes += formatAddressRecord(key, record).length
       if (!isExpired && bytes <= maxRecordBytes) continue
       if (!isExpired) this.evictions++
-      this.#set(key, undefined)
+      this.#set(key, undefined, nowMs)
     }
   }
 
   /** Cancels the records of an address in one namespace. Those of other namespaces stay, or any tenant could erase them. */
-  #forget(address: Ip, namespace: string): void {
-    for (const { service, releasedAtMs, isAwaited } of this.#byAddress.get(address) ?? []) {
-      if (getNamespace(service) !== namespace) continue
+  #forget(address: Ip, namespace: string, nowMs: number): void {
+    for (const { kind, service, releasedAtMs, isAwaited } of this.#byAddress.get(address) ?? []) {
+      if (kind !== "retained" || getNamespace(service) !== namespace) continue
       const addresses = this.#records.get(service)?.addresses.filter((ip) => ip !== address) ?? []
-      this.#set(service, addresses.length === 0 ? undefined : omitUndefined({ addresses, releasedAtMs, isAwaited }))
+      const rest =
+        addresses.length === 0 ? undefined : omitUndefined<AddressRecord>({ addresses, releasedAtMs, isAwaited })
+      this.#set(service, rest, nowMs)
     }
   }
 
-  #set(key: ServiceKey, record: AddressRecord | undefined): void {
+  #set(key: ServiceKey, record: AddressRecord | undefined, nowMs: number): void {
     const previous = this.#records.get(key)
     if (this.retentionMs === 0 || isDeepStrictEqual(previous, record)) return
     this.revision++
@@ -158,19 +228,51 @@ export class RetentionTable {
     usage.held += countHeld(record) - countHeld(previous)
     usage.peak = Math.max(usage.peak, usage.held)
     this.#usage.set(getNamespace(key), usage)
-    if (previous?.releasedAtMs !== undefined) for (const address of previous.addresses) this.#index(address, key)
-    if (record?.releasedAtMs === undefined) return
-    const peak = countHeld(previous) > 0 ? usage.peak : undefined
-    const { releasedAtMs, isAwaited } = record
-    const retention = omitUndefined<AddressRetention>({ service: key, releasedAtMs, isAwaited, peak })
-    for (const address of record.addresses) this.#index(address, key, retention)
+
+    if (this.#awaited.delete(key)) this.hasNews = true
+    if (record?.isAwaited && this.#binds(record, nowMs)) this.#awaited.add(key)
+    this.#indexRecord(key, previous, record, countHeld(previous) > 0 ? usage.peak : undefined)
   }
 
-  #index(address: Ip, service: ServiceKey, retention?: AddressRetention): void {
-    const retentions = (this.#byAddress.get(address) ?? []).filter((other) => other.service !== service)
-    if (retention !== undefined) retentions.push(retention)
-    if (retentions.length === 0) this.#byAddress.delete(address)
-    else this.#byAddress.set(address, retentions)
-    this.#onChange(address)
+  #indexRecord(
+    key: ServiceKey,
+    before: AddressRecord | undefined,
+    after: AddressRecord | undefined,
+    peak?: number,
+  ): void {
+    this.#index(key, before, after, this.#awaited.has(key) ? "awaited" : "retained", peak)
+  }
+
+  #setDisplaced(key: ServiceKey, record: AddressRecord | undefined): void {
+    const previous = this.#displaced.get(key)
+    if (this.retentionMs === 0 || previous === record) return
+    this.revision++
+    setOrDelete(this.#displaced, key, record)
+    if (record === undefined) this.hasNews = true
+    else this.#binds(record, 0)
+    this.#index(key, previous, record, "displaced")
+  }
+
+  /** Replaces the claims of the record `before` with those of `after`. A record of addresses that are held has none. */
+  #index(
+    service: ServiceKey,
+    before: AddressRecord | undefined,
+    after: AddressRecord | undefined,
+    kind: ClaimKind,
+    peak?: number,
+  ): void {
+    const replace = (address: Ip, claim?: AddressRetention) => {
+      const claims = (this.#byAddress.get(address) ?? []).filter(
+        (other) => other.service !== service || (other.kind === "displaced") !== (kind === "displaced"),
+      )
+      if (claim !== undefined) claims.push(claim)
+      setOrDelete(this.#byAddress, address, claims.length > 0 ? claims : undefined)
+      this.#onChange(address)
+    }
+    if (before?.releasedAtMs !== undefined) for (const address of before.addresses) replace(address)
+    if (after?.releasedAtMs === undefined) return
+    const { addresses, releasedAtMs, isAwaited } = after
+    const claim = omitUndefined<AddressRetention>({ kind, service, releasedAtMs, isAwaited, peak })
+    for (const address of addresses) replace(address, claim)
   }
 }

@@ -1,7 +1,13 @@
+import { retentionConfigMap } from "../../config/address-records.ts"
+import { reservationsAnnotation } from "../../config/reservations.ts"
+import { type Claim, describeClaim, restoreQuietMs } from "../../decisions/allocation/claim.ts"
+import { noteAnnotation } from "../../decisions/allocation/note.ts"
 import { isHostPart } from "../../decisions/allocation/renumber.ts"
 import {
   type AllocationReason,
   describeAllocationReason,
+  describeAvoided,
+  describeRefusal,
   ipFamilyNames,
   type AllocationRefusal,
 } from "../../decisions/allocation/reasons.ts"
@@ -235,6 +241,8 @@ function explainReason(
     case "renumbered":
     case "address-in-use":
     case "retention-overridden":
+    case "reserved-for-other":
+    case "claim-unmet":
     case "family-not-added":
       return undefined
   }
@@ -277,7 +285,41 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Caus
           },
         ],
       }
+    case "address-claimed":
+      return explainClaim(input, refusal)
+    case "pool-awaited":
+      return {
+        cause: "restore-incomplete",
+        reason: describeRefusal(refusal),
+        fix: [
+          {
+            text: `Restore the pool that contains ${refusal.address}, and the labels by which it selects the namespace`,
+          },
+          {
+            text: refusal.isNoted
+              ? `If the Service is to get another address, remove its annotation ${noteAnnotation}`
+              : `If the Service is to get another address, remove its line from the ConfigMap ${retentionConfigMap}`,
+          },
+        ],
+      }
+    case "restore-running":
+      return {
+        cause: "restore-incomplete",
+        reason: describeRefusal(refusal),
+        fix: [{ text: `Wait until ${restoreQuietMs / 1_000} seconds after the last Service is restored` }],
+      }
     case "not-in-a-pool":
+      if (refusal.avoidedBy !== undefined)
+        return {
+          cause: "address-in-no-pool",
+          reason: `the Service requests ${formatList(refusal.addresses)}, but ${describeAvoided(refusal.avoidedBy)}`,
+          fix: [
+            {
+              text: "Request another address, or set avoidBuggyIPs to false in the pool",
+              run: formatPoolEdit(input, refusal.avoidedBy),
+            },
+          ],
+        }
       return {
         cause: "address-in-no-pool",
         reason: `the requested address ${formatList(refusal.addresses)} is in no pool`,
@@ -357,6 +399,18 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Caus
   }
 }
 
+/** Explains that another Service has a binding claim on an address that is not in use. */
+function explainClaim(
+  { installNamespace }: DiagnosisInput,
+  { address, claim }: { readonly address: string; readonly claim: Claim },
+): CauseExplanation {
+  const text =
+    claim.kind === "reserved"
+      ? `If ${claim.service} does not need the address, remove its entry from the pool's annotation ${reservationsAnnotation}`
+      : `If ${claim.service} does not need the address, remove its lines from the ConfigMap ${installNamespace}/${retentionConfigMap}`
+  return { cause: "address-claimed", reason: `${address} is ${describeClaim(claim)}`, fix: [{ text }] }
+}
+
 /** Explains why a Service with a sharing key gets none of the addresses that are in use in the pools `names`. */
 function explainUnshared(input: DiagnosisInput, names: readonly string[], full: CauseExplanation): CauseExplanation {
   const { service, sharers = [], pools } = input
@@ -408,6 +462,16 @@ function explainExhaustedPools(
       reason: `${blocked.router}, and pool ${list} has no other address to give`,
       fix: [{ text: "Replace the router's address in the pool with unused addresses", run }],
     }
+
+  const claimed = refusals.find((refusal) => refusal.claimed && names.includes(refusal.pool))?.claimed
+  if (claimed !== undefined && full.length > 0) {
+    const { cause, reason, fix } = explainClaim(input, claimed)
+    return {
+      cause,
+      reason: `${inflect(names, `pool ${list} has`, `pools ${list} have`)} no free address: ${reason}`,
+      fix: [{ text: "Add addresses to the pool", run }, ...fix],
+    }
+  }
 
   if (full.length > 0)
     return explainUnshared(input, names, {

@@ -17,7 +17,7 @@ import { findConfiguredAddresses, findServiceAddresses } from "../../../decision
 import type { AllocationVerdict } from "../../../decisions/allocation/outcome.ts"
 import { ReconcileQueue } from "../../../decisions/allocation/reconcile-queue.ts"
 import { parseCurrentAddresses } from "../../../decisions/allocation/request.ts"
-import { Reservations } from "../../../decisions/allocation/reservations.ts"
+import { ClaimTable } from "../../../decisions/allocation/claim-table.ts"
 import { asStringMap } from "../../../common/json.ts"
 import { toObjectKey, type ObjectSet } from "../manifests/objects.ts"
 
@@ -36,14 +36,14 @@ interface SimulatedService {
 interface SimulationOptions {
   readonly loadBalancerClass: string
   readonly namespace: string
-  /** The cluster's objects, including the controller's ConfigMaps of reserved and conflicting addresses. */
+  /** The cluster's objects, including the controller's ConfigMap of address records. */
   readonly objects?: ObjectSet
+  /** The time at which claims are judged, in Unix milliseconds. By default, now. */
+  readonly nowMs?: number
 }
 
 /** The maximum number of reconciles per Service in a simulated allocation, so that Services cannot requeue each other forever. */
 const maxReconcilesPerService = 50
-/** The clock of the allocation dry run. It is far in the future, so simulated events sort after all real events. */
-const nowMs = Number.MAX_SAFE_INTEGER
 
 /**
  * Simulates the controller's IP address allocation in memory. It calls the controller's own allocation functions in the same
@@ -52,9 +52,10 @@ const nowMs = Number.MAX_SAFE_INTEGER
 export class AllocationSimulator {
   readonly #services = new Map<ServiceKey, SimulatedService>()
   readonly #options: SimulationOptions
-  readonly #reservations: Reservations
+  readonly #claims: ClaimTable
   readonly #queue: ReconcileQueue
   readonly #holding = new Set<ServiceKey>()
+  readonly #nowMs: number
   #pools: ReadonlyMap<string, Pool> | undefined
   #table = new AllocationTable(new Map())
 
@@ -63,13 +64,19 @@ export class AllocationSimulator {
     const stored = asStringMap(
       objects?.get(toObjectKey({ kind: "ConfigMap", namespace, name: retentionConfigMap }))?.["data"],
     )
-    // Read the controller's address reservations.
+    // Read the controller's address records.
     // `troupe addresses import` stores no retention period, so assume the controller's default of 7 days.
     const { assignments = "", retention = assignments === "" ? "0" : "168h" } = stored
     this.#options = options
-    this.#reservations = new Reservations(parseDurationMs(retention) ?? 0)
-    this.#reservations.retention.merge(new Map(), parseAddressRecords(assignments).records, nowMs)
-    this.#queue = new ReconcileQueue(this.#reservations.retention)
+    this.#claims = new ClaimTable(parseDurationMs(retention) ?? 0, stored["retention"] !== "0s")
+    this.#nowMs = options.nowMs ?? Date.now()
+    this.#claims.retention.merge(new Map(), parseAddressRecords(assignments).records, this.#nowMs)
+    this.#claims.retention.mergeDisplaced(
+      new Map(),
+      parseAddressRecords(stored["displaced"] ?? "").records,
+      this.#nowMs,
+    )
+    this.#queue = new ReconcileQueue(this.#claims.retention)
   }
 
   /** Loads the Services and the configuration, as the controller does at startup. Returns the validation errors of the pools. */
@@ -80,7 +87,7 @@ export class AllocationSimulator {
 
   /** Applies a configuration. If the pools are invalid, returns their errors and keeps the previous pools. */
   configure(configuration: ConfigResources): readonly ValidationError[] {
-    this.#reservations.setKnownUses("configuration", findConfiguredAddresses(configuration))
+    this.#claims.setKnownUses("configuration", findConfiguredAddresses(configuration))
     const compiled = compileConfiguration(omitSpeakerConfig(configuration), {
       namespace: this.#options.namespace,
     })
@@ -94,20 +101,21 @@ export class AllocationSimulator {
     const { key } = service
     const { loadBalancerClass } = this.#options
     const entry = this.#services.get(key)
-    this.#reservations.setKnownUses(key, findServiceAddresses(service, loadBalancerClass))
+    this.#claims.setKnownUses(key, findServiceAddresses(service, loadBalancerClass))
     if ((service.loadBalancerClass ?? "") !== loadBalancerClass || (entry === undefined && !needsReconcile(service))) {
       this.#services.delete(key)
-      this.#reservations.retention.release(key, nowMs)
+      this.#claims.retention.release(key, this.#nowMs)
       if (this.#table.release(key)) this.#requeueWaiting()
       return
     }
+    this.#claims.observe(service, this.#nowMs)
     this.#services.set(key, { service, last: entry?.last })
     this.#queue.add(service)
   }
 
   /**
    * Allocates addresses to the queued Services, and returns the decisions.
-   * @param options.expectsPools True if the caller may add more IPAddressPools later.
+   * @param options.expectsPools True if the caller may change the IPAddressPools again before a Service's grace is over.
    */
   settle({ expectsPools = false } = {}): readonly SimulatedReconcile[] {
     const results: SimulatedReconcile[] = []
@@ -125,8 +133,7 @@ export class AllocationSimulator {
       const entry = this.#services.get(key)
       if (entry === undefined) continue
 
-      // No pool contains the Service's previous address. A later manifest may add such a pool, so allocate later.
-      if (expectsPools && this.#reservations.isRetainedPoolMissing(entry.service, pools)) {
+      if (expectsPools && this.#claims.findGraceEnd(entry.service, pools, this.#nowMs) !== undefined) {
         deferred.push(entry.service)
         continue
       }
@@ -135,8 +142,8 @@ export class AllocationSimulator {
       const verdict = this.#decide(entry.service)
       this.#holdLost(entry.service)
       entry.last = verdict
+      this.#claims.record(entry.service, verdict, pools, this.#nowMs)
       entry.service = applyVerdict(entry.service, verdict)
-      this.#reservations.retention.update(entry.service, parseCurrentAddresses(entry.service), pools, nowMs)
       results.push({ key, verdict })
       if (releasesAddress(before, this.#table.getAssignment(key))) this.#requeueWaiting()
     }
@@ -169,8 +176,8 @@ export class AllocationSimulator {
   }
 
   #decide(service: ParsedService): AllocationVerdict {
-    this.#table.reserve(this.#reservations.takeChanges(this.#table.pools))
-    return decideAllocation(service, this.#table, this.#reservations.getHints(service, this.#table.pools))
+    this.#table.reserve(this.#claims.takeChanges(this.#table.pools))
+    return decideAllocation(service, this.#table, this.#claims.getHints(service, this.#table.pools, this.#nowMs))
   }
 
   /** An address stays unavailable until its holder's status is written. The controller decides faster than it writes. */
@@ -178,14 +185,15 @@ export class AllocationSimulator {
     const assigned = this.#table.getAssignment(service.key)?.addresses ?? []
     const shown = parseCurrentAddresses(service)
     if (shown.every((address) => assigned.includes(address))) return
-    this.#reservations.hold(service, shown, assigned, this.#table.pools)
+    this.#claims.hold(service, shown, assigned, this.#table.pools)
     this.#holding.add(service.key)
   }
 
   #confirmWrites(): void {
-    const released = [...this.#holding].filter((key) => this.#reservations.unhold(key))
+    const released = [...this.#holding].filter((key) => this.#claims.unhold(key))
     this.#holding.clear()
-    if (released.length > 0) this.#requeueWaiting()
+    if (released.length > 0 || this.#claims.retention.hasNews) this.#requeueWaiting()
+    this.#claims.retention.hasNews = false
   }
 
   #requeueWaiting(): void {
@@ -196,9 +204,10 @@ export class AllocationSimulator {
   /** Switches to new pools. Keeps the existing address assignments, and queues every Service for a reconcile. */
   #replacePools(pools: ReadonlyMap<string, Pool>): void {
     const before = this.#table
+    this.#claims.retirePools(before.pools)
     this.#table = new AllocationTable(pools)
     this.#pools = pools
-    this.#reservations.markAllChanged()
+    this.#claims.markAllChanged()
     this.#queue.clear()
 
     const candidates = [...this.#services].map(

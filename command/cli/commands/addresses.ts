@@ -4,7 +4,7 @@ import { readManifestSources } from "../../admin/manifests/sources.ts"
 import { exitCode } from "../../../common/exit-code.ts"
 import { print, printError } from "../../../common/output.ts"
 import { UserError } from "../../../common/user-error.ts"
-import { formatAddressRecords, parseAddressRecords } from "../../../config/address-records.ts"
+import { formatAddressRecords, readBackup } from "../../../config/address-records.ts"
 
 interface AddressesOptions extends ClusterOptions {
   readonly troupeNamespace: string
@@ -27,20 +27,17 @@ export async function runExportCommand(options: AddressesOptions): Promise<numbe
 export async function runImportCommand(options: AddressesOptions & { readonly filename: string }): Promise<number> {
   const [source] = await readManifestSources([options.filename], false)
   const { name, text } = source ?? { name: options.filename, text: "" }
-  const { records, invalidLines } = parseAddressRecords(text)
-  if (invalidLines.length > 0)
-    throw new UserError(
-      `${name}:${invalidLines[0]}: Expected NAMESPACE/NAME ADDRESS[,ADDRESS] [TIME]. Nothing was imported.`,
-    )
+  const backup = readBackup(text)
+  if (!backup.ok) throw new UserError(`${name}:${backup.error.line}: ${backup.error.text}. Nothing was imported.`)
+  const { records, skippedLines } = backup.value
   if (records.size === 0) throw new UserError(`${name} contains no assignments.`)
-  const { skipped, isRetentionKnown } = await withCluster(options, (cluster) =>
+  if (skippedLines.length > 0)
+    printError(
+      `Warning: a later release has written ${name}. Lines are skipped, the first of them line ${skippedLines[0]}.`,
+    )
+  const { skipped } = await withCluster(options, (cluster) =>
     importAddresses(cluster, options.troupeNamespace, records, Date.now()),
   )
   print([...skipped, `Imported ${records.size - skipped.length} of ${records.size} assignments.`].join("\n"))
-  if (!isRetentionKnown)
-    printError(
-      `Warning: no controller has saved its records in ${options.troupeNamespace} yet.\n` +
-        "If it runs with --address-retention=0, it erases these assignments.",
-    )
   return skipped.length === 0 ? exitCode.ok : exitCode.failed
 }

@@ -7,7 +7,7 @@ import type { ParsedService, ServiceKey } from "../../../config/objects.ts"
  * 1. No write gives an address to a Service that may not share it with one that shows it.
  * 2. No Service loses an address without a cause.
  * 3. No retained address goes to another Service while an equal one is free.
- * 4. A new address is from the pool that the Service and its Namespace select in that revision.
+ * 4. A new address is from the pool that the Service and its Namespace select in that revision, unless the Service was displaced from it.
  *
  * It expects the pools and Services of `workload.ts`.
  */
@@ -44,6 +44,8 @@ export class AddressChecker {
   readonly #retained = new Map<string, ServiceKey>()
   /** The addresses that the ConfigMap has retained for each Service, and that its record has listed ever since. */
   #returnable = new Map<ServiceKey, readonly string[]>()
+  /** `KEY ADDRESS` for each address that a living Service has lost in the pool that comes and goes. */
+  readonly #displaced = new Set<string>()
   readonly #requested = new Set<string>()
   readonly #readRecords: () => string
 
@@ -102,7 +104,7 @@ export class AddressChecker {
   #onAssigned(address: string, service: ParsedService): void {
     this.counts.assigned++
     const { key, resourceVersion } = service
-    if (findPool(address) !== selectPool(service))
+    if (findPool(address) !== selectPool(service) && !this.#displaced.delete(`${key} ${address}`))
       this.violations.push(
         `revision ${resourceVersion}: ${key} got ${address}, but selects the pool ${selectPool(service)}`,
       )
@@ -133,6 +135,7 @@ export class AddressChecker {
       return void this.#retained.set(address, key)
     }
     this.counts.lost++
+    if (findPool(address) === "flapping") this.#displaced.add(`${key} ${address}`)
     // A Service that changes its ports or key may collide with a sharer whose status is not written yet.
     const terms = new Set(versions.map((version) => `${getKey(version)} ${version.ports[0]?.port}`))
     const hasLeft = terms.size > 1 && versions.some((version) => getKey(version) !== undefined)

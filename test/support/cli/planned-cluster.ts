@@ -6,6 +6,8 @@ import { type JsonObject, getObjectAt, asString } from "../../../common/json.ts"
 import { type EmbeddedApi, startEmbeddedApi } from "../../../lab/api-server/index.ts"
 import { convertersByCrdName } from "../../../kubernetes/resources/convert.ts"
 import { crds } from "../../../kubernetes/resources/definitions.ts"
+import { graceMs } from "../../../decisions/allocation/claim.ts"
+import type { Environment } from "../../../supervision/environment.ts"
 import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { createActorRef, startActorSystem } from "../../../supervision/system.ts"
@@ -45,6 +47,20 @@ const kinds = [
 
 const lastApplied = "kubectl.kubernetes.io/last-applied-configuration"
 
+/** A plan shows the end of a Service's grace, so the wall clock skips it. No other timer of the controller has about that length. */
+function createHastyEnvironment(): Environment {
+  const real = createRealEnvironment()
+  let skippedMs = 0
+  const after: Environment["timers"]["after"] = (delayMs, run) => {
+    if (delayMs > graceMs || delayMs < graceMs * 0.75) return real.timers.after(delayMs, run)
+    return real.timers.after(0, () => {
+      skippedMs += delayMs
+      run()
+    })
+  }
+  return { ...real, clock: { ...real.clock, wallMs: () => real.clock.wallMs() + skippedMs }, timers: { after } }
+}
+
 export async function plannedCluster(): Promise<PlannedCluster> {
   const server = await startEmbeddedApi({
     listen: [{}],
@@ -60,7 +76,7 @@ export async function plannedCluster(): Promise<PlannedCluster> {
   const cluster = await connectTo(server, { time })
   const log = recordingLog()
   const api = createClusterApi(cluster, { namespace: installNamespace, log, time })
-  const system = startActorSystem({ name: "controller", environment: createRealEnvironment(), log })
+  const system = startActorSystem({ name: "controller", environment: createHastyEnvironment(), log })
   const allocator = createActorRef<AllocatorMessage>("/controller/allocator")
   const query = async <R>(make: (replyTo: ActorRef<R>) => AllocatorMessage): Promise<R> => {
     // The allocator may not have started yet.

@@ -33,6 +33,7 @@ export function parseService(service: Service): ParsedService {
     name,
     uid: asString(metadata.uid),
     resourceVersion: asString(metadata.resourceVersion),
+    createdAtMs: (ingress.length === 0 && Date.parse(asString(metadata.creationTimestamp))) || undefined,
     labels: asStringMap(metadata.labels),
     annotations: asStringMap(metadata.annotations),
     type: asString(spec.type),

@@ -42,9 +42,6 @@ test.serial(
 
 test.serial("an import is refused if the controller retains no addresses, also before the first pool", async (t) => {
   const { api, controller, restore } = await start(t)
-  t.false((await restore("default/web 10.0.0.2")).isRetentionKnown)
-  api.objects.delete("v1", "ConfigMap", retentionConfigMap, namespace)
-
   controller("one", "--address-retention=0")
   await until(
     () => "retention" in getObjectAt(api.objects.get("v1", "ConfigMap", retentionConfigMap, namespace), "data"),

@@ -6,7 +6,9 @@ import { simulate } from "../../../../supervision/simulator/environment.ts"
 import { createActorRef } from "../../../../supervision/system.ts"
 import { dualStack, holding, service } from "../../../support/service.ts"
 import { until } from "../../../support/until.ts"
-import { startController } from "../../../support/allocator/running.ts"
+import type { PoolSpecs } from "../../../support/pools.ts"
+import { graceMs } from "../../../../decisions/allocation/claim.ts"
+import { type RunOptions, startController } from "../../../support/allocator/running.ts"
 
 const one = { p: ["10.0.0.0/30"] }
 
@@ -41,8 +43,19 @@ test("nothing is written when nothing changes", async (t) => {
   )
 })
 
+/** Starts a controller on virtual time, for a test that waits until a Service has lost an address that is in no pool. */
+function startInVirtualTime(pools: PoolSpecs, options: RunOptions = {}) {
+  const simulator = simulate(1)
+  const running = startController(pools, { ...options, environment: simulator.environment("controller") })
+  const advance = async (ms = 50) => {
+    await Promise.resolve() // The watches deliver changes in a microtask.
+    await simulator.runFor(ms)
+  }
+  return { ...running, advance, stop: () => simulator.settle(running.system.stop(), { withinMs: 60_000 }) }
+}
+
 test("existing addresses are adopted before any new one is assigned", async (t) => {
-  const { addresses, system } = startController(one, {
+  const { addresses, advance, stop } = startInVirtualTime(one, {
     before: (api) => {
       api.putService(service("ns/a-new"))
       api.putService(service("ns/b-homeless", holding("192.0.2.1")))
@@ -50,12 +63,14 @@ test("existing addresses are adopted before any new one is assigned", async (t) 
       api.putService(service("ns/d", holding("10.0.0.1")))
     },
   })
-  await until(() => addresses("ns/a-new") !== "" && addresses("ns/b-homeless") !== "192.0.2.1")
-  t.is(addresses("ns/c"), "10.0.0.0")
-  t.is(addresses("ns/d"), "10.0.0.1")
-  await until(() => [addresses("ns/a-new"), addresses("ns/b-homeless")].toSorted().join() === "10.0.0.2,10.0.0.3")
-  await system.stop()
-  t.pass()
+  await advance(graceMs + 100)
+  t.deepEqual(["ns/c", "ns/d", "ns/a-new", "ns/b-homeless"].map(addresses), [
+    "10.0.0.0",
+    "10.0.0.1",
+    "10.0.0.2",
+    "10.0.0.3",
+  ])
+  await stop()
 })
 
 test("a waiting Service gets an address released by a deletion or a change of type, class or pool", async (t) => {
@@ -92,28 +107,30 @@ test("extending a pool serves waiting Services", async (t) => {
 })
 
 test("Services follow a pool that is renamed, split or removed", async (t) => {
-  const { api, addresses, pools, log, system } = startController({ p: ["10.0.0.0/29"] })
+  const { api, addresses, pools, log, advance, stop } = startInVirtualTime({ p: ["10.0.0.0/29"] })
   api.putService(service("ns/low"))
   api.putService(service("ns/high", { loadBalancerIP: "10.0.0.4" }))
-  await until(() => addresses("ns/low") === "10.0.0.0" && addresses("ns/high") === "10.0.0.4")
+  await advance()
   const from = (key: string) => api.services.get(key)?.annotations["metallb.io/ip-allocated-from-pool"]
+  const both = ["ns/low", "ns/high"]
 
   pools({ low: ["10.0.0.0/30"], high: ["10.0.0.4/30"] })
-  await until(() => from("ns/low") === "low" && from("ns/high") === "high")
-  t.is(addresses("ns/low"), "10.0.0.0")
-  t.is(addresses("ns/high"), "10.0.0.4")
+  await advance()
+  t.deepEqual(both.map(from), ["low", "high"])
+  t.deepEqual(both.map(addresses), ["10.0.0.0", "10.0.0.4"])
 
   pools({ high: ["10.0.0.4/30"] })
-  await until(() => addresses("ns/low") === "10.0.0.5")
-  t.is(addresses("ns/high"), "10.0.0.4")
+  await advance(graceMs + 100)
+  t.deepEqual(both.map(addresses), ["10.0.0.5", "10.0.0.4"])
 
   pools({})
-  await until(() => addresses("ns/low") === "" && addresses("ns/high") === "")
+  await advance(graceMs + 100)
+  t.deepEqual(both.map(addresses), ["", ""])
   t.is(from("ns/low"), undefined)
   const removed = "removed loadbalancer from service, services will be reprocessed"
   const reported = log.lines.filter(({ message }) => message === removed).map(({ fields }) => String(fields["service"]))
   t.deepEqual(reported.toSorted(), ["ns/high", "ns/low"])
-  await system.stop()
+  await stop()
 })
 
 test("an invalid configuration changes nothing, and all its errors are reported", async (t) => {
@@ -146,8 +163,9 @@ test("without a valid configuration no status is touched", async (t) => {
   await until(async () => (await metrics()).services.undecided === 1)
   t.is(addresses("ns/web"), "192.0.2.9")
   t.is(api.writes.length, 0)
-  pools(one)
-  await until(() => addresses("ns/web") === "10.0.0.0")
+  pools({ p: ["192.0.2.8/30"] })
+  await until(() => api.writes.length > 0)
+  t.is(addresses("ns/web"), "192.0.2.9")
   await system.stop()
 })
 

@@ -1,4 +1,5 @@
 import ava from "ava"
+import { claimMs, graceMs } from "../../../../decisions/allocation/claim.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { startSimulatedController as start } from "../../../support/allocator/simulated.ts"
 import { node } from "../../../support/configuration.ts"
@@ -15,7 +16,7 @@ test("addresses return when pools are deleted and recreated one by one", async (
   const expected = names.map(addressOf)
   for (const remaining of [{ b }, {}]) {
     pools(remaining)
-    await advance(1_000)
+    await advance(graceMs + 1_000)
   }
   t.is(names.map(addressOf).join(""), "")
   await restart()
@@ -28,14 +29,14 @@ test("addresses return when pools are deleted and recreated one by one", async (
 })
 
 test("a Service whose pool does not return gets another address, which it then prefers", async (t) => {
-  const { pools, create, remove, advance, addressOf } = await start(t, small)
+  const { pools, create, remove, advance, addressOf } = await start(t, small, 2 * claimMs)
   await create("web")
   pools({})
   await advance()
   pools({ q: ["10.0.1.0/30"] })
-  await advance(5_100)
+  await advance(graceMs + 100)
   t.is(addressOf("web"), "10.0.1.0")
-  await advance(100_000)
+  await advance(claimMs)
   await remove("web")
   pools({ ...small, q: ["10.0.1.0/30"] })
   t.is(await create("web"), "10.0.1.0")
@@ -68,7 +69,7 @@ test("short-lived Services stay in the pool with the best priority", async (t) =
   t.deepEqual(addresses, ["10.0.4.1", "10.0.1.1", "10.0.4.1", "10.0.1.1"])
   t.regex(
     JSON.stringify(history.recorded()),
-    /10\.0\.4\.1 is reassigned because no equally good address is free\. The address was reserved for Service ns\/a,/,
+    /10\.0\.4\.1 is reassigned because no equally good address is free\. The address was retained for Service ns\/a,/,
   )
 })
 
@@ -100,7 +101,7 @@ test("a PreferDualStack Service whose pool loses IPv4 moves to a pool with both 
   const { create, pools, advance, addressOf } = await start(t, { a: ["10.0.1.1/32", "fc00:1::/126"], b })
   t.is(await create("web", dualStack), "10.0.1.1 fc00:1::")
   pools({ a: ["fc00:1::/126"], b })
-  await advance()
+  await advance(graceMs + 100)
   t.is(addressOf("web"), "10.0.2.1 fc00:2::")
 })
 

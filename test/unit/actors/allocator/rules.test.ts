@@ -99,10 +99,10 @@ for (const [what, serviceAllocation, facts, requested, automatic] of [
     "pinned",
   ],
   [
-    "labels that no namespace has: never chosen automatically, but available on request",
+    "labels that no namespace has: closed, where MetalLB leaves it open to requests",
     { namespaceSelectors: [{ matchLabels: { team: "blue" } }] },
     {},
-    true,
+    false,
     "never",
   ],
   ["its own labels", { serviceSelectors: [{ matchLabels: { a: "b" } }] }, { labels: { a: "b" } }, true, "pinned"],
@@ -326,11 +326,20 @@ const mismatch = (list: string) => `requested loadBalancer IP(s) [${list}] does 
 for (const [what, facts, want] of [
   ["an address of no pool", newIPs("192.0.2.1"), '["192.0.2.1"] is not allowed in config'],
   ["two addresses of two pools", { ...dualStack, ...newIPs("10.0.0.1,fc01::1") }, "10.0.0.1 fc01::1"],
-  ["one address, both families", { ...dualStack, ...newIPs("10.0.0.1") }, mismatch('"10.0.0.1"')],
+  ["one address, both families preferred, which MetalLB refuses", { ...dualStack, ...newIPs("10.0.0.1") }, "10.0.0.1"],
+  [
+    "one address, both families required",
+    { ...dualStack, ipFamilyPolicy: "RequireDualStack", ...newIPs("10.0.0.1") },
+    mismatch('"10.0.0.1"'),
+  ],
   ["two addresses, one family", newIPs("10.0.0.1,fc00::1"), mismatch('"10.0.0.1" "fc00::1"')],
   ["the other family", { ...six, ...newIPs("10.0.0.1") }, mismatch('"10.0.0.1"')],
   ["an address in use", newIPs("10.0.0.3"), 'can\'t change sharing key for "ns/web", address also in use by ns/first'],
-  ["a buggy one of a pool that avoids them", newIPs("10.0.2.0"), '["10.0.2.0"] is not allowed in config'],
+  [
+    "a buggy one of a pool that avoids them",
+    newIPs("10.0.2.0"),
+    '["10.0.2.0"] is not allowed in config: pool calm has avoidBuggyIPs, and skips addresses that end in .0 or .255',
+  ],
   [
     "one of a pool for others",
     newIPs("10.0.3.1"),
@@ -368,11 +377,11 @@ for (const [what, before, after, facts, want] of [
   ["removed, another is there", { p: v4 }, { q: ["10.0.1.0/30"] }, holding("10.0.0.1"), "q 10.0.1.0"],
   ["shrunk past it", { p: ["10.0.0.0/29"] }, { p: v4 }, holding("10.0.0.5"), "p 10.0.0.0"],
   [
-    "its two addresses end up in two pools",
+    "its two addresses end up in two pools, where MetalLB moves it",
     { p: [...v4, ...v6] },
     { a: v4, b: [...v6, "10.0.1.0/30"] },
     { ...dualStack, ...holding("10.0.0.1", "fc00::1") },
-    "b 10.0.1.0 fc00::",
+    "a,b 10.0.0.1 fc00::1",
   ],
   [
     "avoidBuggyIPs turned on",

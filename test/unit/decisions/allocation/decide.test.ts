@@ -151,8 +151,8 @@ const cases: Readonly<Record<string, Case>> = {
       "deprecatedAnnotation: Service uses deprecated annotation metallb.universe.tf/loadBalancerIPs",
     ],
   },
-  "one address requested for a dual-stack Service": {
-    facts: { ...dualStack, annotations: requestsIPs("10.0.0.1") },
+  "one address requested for a Service that requires both families": {
+    facts: { ...dualStack, ipFamilyPolicy: "RequireDualStack", annotations: requestsIPs("10.0.0.1") },
     ingress: [],
     state: "waiting",
     events: [failed('requested loadBalancer IP(s) ["10.0.0.1"] does not match the ipFamily of the service')],

@@ -6,7 +6,7 @@ import { AllocationTable } from "../../../../decisions/allocation/allocation-tab
 import { findServiceAddresses } from "../../../../decisions/allocation/addresses-in-use.ts"
 import { decideAllocation } from "../../../../decisions/allocation/decide.ts"
 import { findPool } from "../../../../decisions/allocation/pool-index.ts"
-import { Reservations } from "../../../../decisions/allocation/reservations.ts"
+import { ClaimTable } from "../../../../decisions/allocation/claim-table.ts"
 import { getIpFamily, type Ip } from "../../../../protocols/ip.ts"
 import { poolsOf } from "../../../support/pools.ts"
 import { isNightly } from "../../../support/requires.ts"
@@ -80,11 +80,11 @@ test("retention and other Services' external IPs change neither the rank of the 
       const table = new AllocationTable(pools)
       for (const ip of taken)
         table.adopt({ terms: { key: `x/${ip}`, ports: [], sharing: "", backend: "" }, addresses: [ip] })
-      const reservations = new Reservations(isPlain ? 0 : 1_000)
-      reservations.retention.merge(new Map(), new Map(stored), 100)
-      if (!isPlain) reservations.setKnownUses("x/y", findServiceAddresses(service("x/y", { externalIPs }), ""))
-      table.reserve(reservations.takeChanges(pools))
-      return decideAllocation(web, table, reservations.getHints(web, table.pools)).decision.ingress as readonly Ip[]
+      const claims = new ClaimTable(isPlain ? 0 : 1_000)
+      claims.retention.merge(new Map(), new Map(stored), 100)
+      if (!isPlain) claims.setKnownUses("x/y", findServiceAddresses(service("x/y", { externalIPs }), ""))
+      table.reserve(claims.takeChanges(pools))
+      return decideAllocation(web, table, claims.getHints(web, table.pools, 100)).decision.ingress as readonly Ip[]
     }
     const [plain, actual] = [decide(true), decide(false)]
     const own = new Map(stored).get("ns/web")?.addresses

@@ -8,7 +8,7 @@ import { decideAllocation } from "../../../../decisions/allocation/decide.ts"
 import { describeAllocationReason, describeRetention } from "../../../../decisions/allocation/reasons.ts"
 import { ReconcileQueue } from "../../../../decisions/allocation/reconcile-queue.ts"
 import { getSharingConstraints } from "../../../../decisions/allocation/request.ts"
-import { Reservations } from "../../../../decisions/allocation/reservations.ts"
+import { ClaimTable } from "../../../../decisions/allocation/claim-table.ts"
 import { ip } from "../../../support/announcer/objects.ts"
 import { node, nothing, peerNamed } from "../../../support/configuration.ts"
 import { poolResourcesOf, type PoolSpecs, poolsOf } from "../../../support/pools.ts"
@@ -60,25 +60,25 @@ function compilePools({ pools, marks = {} }: Scene) {
 
 function decide(scene: Scene) {
   const pools = compilePools(scene)
-  const [table, reservations, web] = [new AllocationTable(pools), new Reservations(1_000), service("ns/web", scene.web)]
+  const [table, claims, web] = [new AllocationTable(pools), new ClaimTable(1_000), service("ns/web", scene.web)]
   const adopt = (key: string, addresses: string, facts?: Facts) =>
     table.adopt({ terms: getSharingConstraints(service(key, facts)), addresses: list(addresses) })
   for (const address of list(scene.taken)) adopt(`x/${address}`, address)
   for (const address of list(scene.shared)) adopt(`x/${address}`, address, sharing(1))
-  reservations.hold(service("x/former", sharing(2)), list(scene.shown), [], pools)
+  claims.hold(service("x/former", sharing(2)), list(scene.shown), [], pools)
   const records = Object.entries(scene.retained ?? {}).map(
     ([key, addresses], releasedAtMs) => [key, { addresses: list(addresses), releasedAtMs }] as const,
   )
-  reservations.retention.merge(new Map(), new Map(records), 100)
+  claims.retention.merge(new Map(), new Map(records), 100)
   const gateways = [{ node: "n1", addresses: list(scene.routers) }]
   const peers = list(scene.source).map((sourceAddress) =>
     peerNamed("r", { myASN: 1, peerAddress: "192.0.2.1", sourceAddress }),
   )
-  reservations.setKnownUses("configuration", findConfiguredAddresses({ ...withNode(scene.nodes), gateways, peers }))
-  reservations.setKnownUses("x/y", findServiceAddresses(service("x/y", { externalIPs: list(scene.externalIPs) }), ""))
-  reservations.setKnownUses(web.key, findServiceAddresses(web, ""))
-  table.reserve(reservations.takeChanges(pools))
-  const hints = reservations.getHints(web, pools)
+  claims.setKnownUses("configuration", findConfiguredAddresses({ ...withNode(scene.nodes), gateways, peers }))
+  claims.setKnownUses("x/y", findServiceAddresses(service("x/y", { externalIPs: list(scene.externalIPs) }), ""))
+  claims.setKnownUses(web.key, findServiceAddresses(web, ""))
+  table.reserve(claims.takeChanges(pools))
+  const hints = claims.getHints(web, pools, 100)
   const { decision, reasons } = decideAllocation(web, table, hints)
   return {
     gets: decision.ingress.join(" "),
@@ -125,7 +125,7 @@ const scenes: Readonly<Record<string, readonly [Scene, Partial<ReturnType<typeof
     {
       gets: "10.0.0.2 fc00::1",
       notes: [
-        "fc00::1 is reassigned because no equally good address is free. The address was reserved for Service ns/old, which had it before",
+        "fc00::1 is reassigned because no equally good address is free. The address was retained for Service ns/old, which had it before",
       ],
     },
   ],
@@ -424,15 +424,15 @@ test("an address that Troupe has assigned is not blamed on another load balancer
   t.false(findServiceAddresses(service("ns/web", holding("10.0.0.1")), "").has(ip("10.0.0.1"))))
 
 test("the addresses of nodes stay avoided after a new list of Services, and those of deleted Services do not", (t) => {
-  const reservations = new Reservations(0)
-  reservations.setKnownUses("configuration", findConfiguredAddresses(withNode("10.0.0.1")))
+  const claims = new ClaimTable(0)
+  claims.setKnownUses("configuration", findConfiguredAddresses(withNode("10.0.0.1")))
   for (const [key, address] of [
     ["x/stays", "10.0.0.2"],
     ["x/gone", "10.0.0.3"],
   ] as const)
-    reservations.setKnownUses(key, findServiceAddresses(service(key, { clusterIPs: [address] }), ""))
-  reservations.pruneKnownUses(new Set(["x/stays"]))
-  const changes = reservations.takeChanges(poolsOf({ p: ["10.0.0.0/24"] })).get("p") ?? []
+    claims.setKnownUses(key, findServiceAddresses(service(key, { clusterIPs: [address] }), ""))
+  claims.pruneKnownUses(new Set(["x/stays"]))
+  const changes = claims.takeChanges(poolsOf({ p: ["10.0.0.0/24"] })).get("p") ?? []
   t.deepEqual(
     [...changes].flatMap(([address, { use }]) => (use ? address : [])),
     ["10.0.0.1", "10.0.0.2"],
@@ -442,9 +442,9 @@ test("the addresses of nodes stay avoided after a new list of Services, and thos
 test("a Service that is being renumbered reserves only the address that it would get", (t) => {
   const pools = compilePools({ ...renumbered, pools: { p: ["10.1.0.0/24"], q: ["10.2.0.0/24"] } })
   const claims = (facts: Facts) => {
-    const reservations = new Reservations(0)
-    reservations.hold(service("ns/web", { ...holding("10.0.0.7"), ...facts }), list("10.0.0.7"), [], pools)
-    return [...reservations.takeChanges(pools).values()].flatMap((changes) => [...changes.keys()])
+    const claims = new ClaimTable(0)
+    claims.hold(service("ns/web", { ...holding("10.0.0.7"), ...facts }), list("10.0.0.7"), [], pools)
+    return [...claims.takeChanges(pools).values()].flatMap((changes) => [...changes.keys()])
   }
   t.deepEqual(claims({}), ["10.1.0.7"])
   t.deepEqual(claims({ loadBalancerIP: "10.2.0.7" }), ["10.2.0.7"])
@@ -452,16 +452,9 @@ test("a Service that is being renumbered reserves only the address that it would
   t.deepEqual(claims({ type: "ClusterIP" }), [])
 })
 
-test("a Service does not wait for its deleted pool if it has an address or requests one", (t) => {
-  const reservations = new Reservations(1_000)
-  reservations.retention.merge(new Map(), new Map([["ns/web", { addresses: list("192.0.2.1") }]]), 0)
-  const waits = (facts: Facts) => reservations.isRetainedPoolMissing(service("ns/web", facts), poolsOf(one))
-  t.deepEqual([{}, holding("10.0.0.1"), { loadBalancerIP: "10.0.0.1" }].map(waits), [true, false, false])
-})
-
 /** Returns a retention table, and functions that change and list its records. */
 function startRetention() {
-  const { retention } = new Reservations(100_000)
+  const { retention } = new ClaimTable(100_000)
   return {
     retention,
     update: (key: string, addresses: string, facts?: Facts) =>
@@ -478,18 +471,6 @@ test("a Service that takes a neighbor's retained address ends that record, unles
   t.deepEqual(listRecords(), ["ns/old 10.0.0.1", "ns/sharer 10.0.0.1"])
   update("ns/new", "10.0.0.1")
   t.deepEqual(listRecords(), ["ns/sharer 10.0.0.1", "ns/new 10.0.0.1"])
-})
-
-test("a Service that has moved remembers its address for a minute, and only if that pool was deleted", (t) => {
-  const { retention, update, listRecords } = startRetention()
-  update("ns/moved", "10.0.0.2")
-  update("ns/moved", "10.0.0.1")
-  update("ns/orphan", "192.0.2.1")
-  update("ns/orphan", "10.0.0.2")
-  retention.prune(59_000)
-  t.deepEqual(listRecords(), ["ns/moved 10.0.0.1", "ns/orphan 192.0.2.1 10.0.0.2"])
-  retention.prune(60_000)
-  t.deepEqual(listRecords(), ["ns/moved 10.0.0.1", "ns/orphan 10.0.0.2"])
 })
 
 test("a record expires only after its release, and is no eviction", (t) => {
@@ -557,12 +538,12 @@ test("Services with the same Pods may share, however their selectors are ordered
 })
 
 test("a node's address stays avoided when a Service stops listing it, and an address that is no longer shown is free", (t) => {
-  const [reservations, pools] = [new Reservations(0), poolsOf({ p: ["10.0.0.0/24"] })]
-  reservations.setKnownUses("configuration", findConfiguredAddresses(withNode("10.0.0.1")))
-  reservations.setKnownUses("x/y", findServiceAddresses(service("x/y", { externalIPs: ["10.0.0.1"] }), ""))
-  reservations.setKnownUses("x/y", undefined)
-  for (const shown of ["10.0.0.2", "10.0.0.3"]) reservations.hold(service("x/y"), list(shown), [], pools)
-  const changes = Array.from(reservations.takeChanges(pools).get("p") ?? [], ([address, why]) => [
+  const [claims, pools] = [new ClaimTable(0), poolsOf({ p: ["10.0.0.0/24"] })]
+  claims.setKnownUses("configuration", findConfiguredAddresses(withNode("10.0.0.1")))
+  claims.setKnownUses("x/y", findServiceAddresses(service("x/y", { externalIPs: ["10.0.0.1"] }), ""))
+  claims.setKnownUses("x/y", undefined)
+  for (const shown of ["10.0.0.2", "10.0.0.3"]) claims.hold(service("x/y"), list(shown), [], pools)
+  const changes = Array.from(claims.takeChanges(pools).get("p") ?? [], ([address, why]) => [
     address,
     ...Object.keys(why),
   ])

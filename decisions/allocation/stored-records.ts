@@ -1,0 +1,41 @@
+import { formatDuration } from "../../common/duration.ts"
+import { parseAddressHistory } from "../../config/address-history.ts"
+import {
+  formatAddressRecords,
+  maxStoredBytes,
+  parseAddressRecords,
+  type UnknownLine,
+} from "../../config/address-records.ts"
+import type { ConfigMapData } from "../../config/config-map-store.ts"
+import type { RetentionTable } from "./retention-table.ts"
+
+/** The whole ConfigMap is written at each change, so the history must not make up most of it. */
+const maxHistoryBytes = 300_000
+
+/**
+ * Returns the content of the ConfigMap for a table. What this release does not know of `stored` stays: other keys, and the lines
+ * `unknown` of `assignments`. The displaced Services, and then the history, get the room that is left.
+ */
+export function formatStoredRecords(
+  table: RetentionTable,
+  stored: ConfigMapData | undefined,
+  unknown: readonly UnknownLine[],
+): ConfigMapData {
+  const { displaced, history, ...others } = stored ?? {}
+  const assignments = formatAddressRecords(table.records, unknown)
+  const data: Record<string, string> = { ...others, retention: formatDuration(table.retentionMs), assignments }
+  const countLeft = () => Object.values(data).reduce((left, text) => left - Buffer.byteLength(text), maxStoredBytes)
+  // A key that another field manager has written stays unless it is set, so an existing one is never left out.
+  const setText = (key: string, before: string | undefined, text: string) => {
+    const fitting = text.slice(0, text.lastIndexOf("\n", countLeft() - 1) + 1)
+    if (fitting !== "" || before !== undefined) data[key] = fitting
+  }
+
+  setText("displaced", displaced, formatAddressRecords(table.displaced, parseAddressRecords(displaced ?? "").unknown))
+  const foreign = parseAddressHistory(history ?? "")
+    .unknown.map((line) => `${line}\n`)
+    .join("")
+  const room = Math.min(maxHistoryBytes, countLeft() - foreign.length)
+  setText("history", history, foreign + (table.retentionMs > 0 ? table.history.format(room) : ""))
+  return data
+}
