@@ -45,7 +45,11 @@ export function readReviewRequest(
     return err(`${kind} ${parsed.name}: ${parsed.violations.map(({ message }) => message).join("; ")}`)
   const namespace = asString(getObjectAt(object, "metadata")["namespace"]) || asString(request["namespace"])
   const name = parsed.name || asString(request["name"])
-  return ok({ kind, operation: operation as Operation, namespace, object: { ...parsed, name } })
+  const old = operation === "UPDATE" ? request["oldObject"] : undefined
+  const previous = kind === "IPAddressPool" && isObject(old) ? parseResource(old, kind) : undefined
+  return ok(
+    omitUndefined({ kind, operation: operation as Operation, namespace, object: { ...parsed, name }, previous }),
+  )
 }
 
 /** Builds the AdmissionReview that allows or denies a request. */

@@ -2,7 +2,6 @@ import { parseExactJson, stringifyExactJson } from "../../common/exact-json.ts"
 import { truncateText } from "../../common/plain-text.ts"
 import type { Result } from "../../common/result.ts"
 import type { BgpMode } from "../../config/modes.ts"
-import type { ConfigResources } from "../../config/objects.ts"
 import {
   buildAdmissionError,
   buildAdmissionResponse,
@@ -10,7 +9,14 @@ import {
   readReviewRequest,
 } from "./admission-review.ts"
 import { convertReview } from "./conversion-review.ts"
-import { type NeededKind, prepareReview, type ReviewResult, reviewAdmission } from "./review.ts"
+import {
+  type ExistingObjects,
+  type ListedKind,
+  needsServices,
+  prepareReview,
+  type ReviewResult,
+  reviewAdmission,
+} from "./review.ts"
 import { type WebhookRule, webhookRules } from "./rules.ts"
 
 /** A webhook request, with all that its answer depends on. */
@@ -21,14 +27,14 @@ export interface Question {
   readonly namespace: string
   readonly mode: BgpMode
   /** The objects that an earlier answer asked for, or why they cannot be listed. */
-  readonly existing?: Result<Partial<ConfigResources>, string>
+  readonly existing?: Result<ExistingObjects, string>
 }
 
 export type Answer =
   /** The body is not a review. */
   | { readonly kind: "malformed"; readonly error: string }
   /** Ask again, with the existing objects of these kinds. */
-  | { readonly kind: "incomplete"; readonly needed: readonly NeededKind[] }
+  | { readonly kind: "incomplete"; readonly needed: readonly ListedKind[] }
   | {
       readonly kind: "allowed" | "denied" | "bad-request" | "converted" | "failed"
       /** The response, as JSON. */
@@ -89,8 +95,10 @@ function admit(parsed: unknown, rule: WebhookRule, { namespace: home, mode, exis
       ...(review.decision === "denied" && { error: review.text }),
     })
   const prepared = prepareReview(read.value, home)
-  if ("review" in prepared) return conclude(prepared.review)
-  if (existing === undefined) return { kind: "incomplete", needed: prepared.needed }
+  const needed: ListedKind[] = "needed" in prepared ? [...prepared.needed] : []
+  if (needsServices(read.value, home)) needed.push("services")
+  if ("review" in prepared && needed.length === 0) return conclude(prepared.review)
+  if (existing === undefined) return { kind: "incomplete", needed }
   return conclude(
     existing.ok
       ? reviewAdmission(read.value, existing.value, home, mode)

@@ -1,17 +1,22 @@
-import type { ConfigResources, ParsedResource } from "../../config/objects.ts"
+import type { ParsedResource } from "../../config/objects.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { ApiClient } from "../client/connection/api-client.ts"
-import { type Collection, nodeCollection } from "../client/connection/collections.ts"
+import { type Collection, nodeCollection, serviceCollection } from "../client/connection/collections.ts"
 import { parseNode } from "../client/watch/parse/cluster.ts"
 import { configurationCollections } from "../client/watch/parse/configuration.ts"
 import { parseResource } from "../client/watch/parse/resource.ts"
+import { parseService } from "../client/watch/parse/service.ts"
+import { parseIp } from "../../protocols/ip.ts"
 import type { JsonObject } from "../../common/json.ts"
-import type { NeededKind } from "./review.ts"
+import type { AddressHolder } from "./pool-edit.ts"
+import type { ExistingObjects, ListedKind } from "./review.ts"
 import { requestList } from "../client/connection/requests.ts"
 
 // The timeout for listing the configuration. The API server waits only ten seconds for a webhook.
 const listTimeoutMs = 8_000
+/** A review can wait for two such lists, and must not fail for the sake of a warning. */
+const servicesTimeoutMs = 4_000
 const pageSize = 500
 const maxPages = 200
 
@@ -20,19 +25,20 @@ const maxPages = 200
  * objects that violate the schema. If a list request fails, it returns the same error message as MetalLB.
  */
 export function createLister(cluster: ApiClient, namespace: string) {
-  const collections = { ...configurationCollections(namespace), nodes: nodeCollection }
-  const latest = new Map<NeededKind, Promise<unknown>>()
-  const waiting = new Map<NeededKind, ReturnType<typeof read>>()
+  const collections = { ...configurationCollections(namespace), nodes: nodeCollection, services: serviceCollection }
+  const latest = new Map<ListedKind, Promise<unknown>>()
+  const waiting = new Map<ListedKind, ReturnType<typeof read>>()
 
-  async function read(name: NeededKind): Promise<Result<readonly unknown[], string>> {
+  async function read(name: ListedKind): Promise<Result<readonly unknown[], string>> {
     waiting.delete(name)
-    const listed = await list(cluster, collections[name])
+    if (name === "services") return list(cluster, serviceCollection, toHolder, AbortSignal.timeout(servicesTimeoutMs))
+    const listed = await list(cluster, collections[name], (object) => [object])
     if (!listed.ok) return listed
     return ok(name === "nodes" ? listed.value.map(parseNode) : parseValidResources(listed.value, collections[name]))
   }
 
   /** Each kind has one list in flight, however many reviews arrive. They share the next, because that one may be too old. */
-  function readNext(name: NeededKind) {
+  function readNext(name: ListedKind) {
     const next = waiting.get(name) ?? Promise.resolve(latest.get(name)).then(() => read(name))
     waiting.set(name, next)
     latest.set(
@@ -42,19 +48,19 @@ export function createLister(cluster: ApiClient, namespace: string) {
     return next
   }
 
-  return async (needed: readonly NeededKind[]): Promise<Result<Partial<ConfigResources>, string>> => {
+  return async (needed: readonly ListedKind[]): Promise<Result<ExistingObjects, string>> => {
     const lists = await Promise.all(needed.map(async (name) => [name, await readNext(name)] as const))
-    const found: Partial<Record<NeededKind, unknown>> = {}
+    const found: Partial<Record<ListedKind, unknown>> = {}
     for (const [name, listed] of lists) {
-      if (!listed.ok) return err(formatListError(name, needed, collections[name].kind, listed.error))
-      found[name] = listed.value
+      if (listed.ok) found[name] = listed.value
+      else if (name !== "services") return err(formatListError(name, needed, collections[name].kind, listed.error))
     }
     // The cast is safe, because each spec was validated against the schema of its kind.
-    return ok(found as Partial<ConfigResources>)
+    return ok(found as ExistingObjects)
   }
 }
 
-function formatListError(name: NeededKind, needed: readonly NeededKind[], kind: string, inner: string): string {
+function formatListError(name: ListedKind, needed: readonly ListedKind[], kind: string, inner: string): string {
   if (needed.includes("peers")) return `failed to get existing ${kind} objects: ${inner}`
   return `${inner}\nfailed to get existing ${name === "l2Advertisements" ? "v1beta1.L2Advertisement" : kind} objects`
 }
@@ -66,14 +72,29 @@ function parseValidResources(
   return objects.map((object) => parseResource(object, kind)).filter(({ violations }) => violations === undefined)
 }
 
-async function list(cluster: ApiClient, collection: Collection): Promise<Result<readonly JsonObject[], string>> {
-  const found: JsonObject[] = []
+function toHolder(object: JsonObject): readonly AddressHolder[] {
+  const { key, type, ingress } = parseService(object)
+  const addresses = ingress.flatMap(({ ip }) => parseIp(ip) ?? [])
+  return type === "LoadBalancer" && addresses.length > 0 ? [{ key, addresses }] : []
+}
+
+async function list<T>(
+  cluster: ApiClient,
+  collection: Collection,
+  keep: (object: JsonObject) => readonly T[],
+  signal?: AbortSignal,
+): Promise<Result<readonly T[], string>> {
+  const found: T[] = []
   let next: string | undefined
   for (let page = 0; page < maxPages; page++) {
     const query = { limit: pageSize, continue: next }
-    const response = await requestList(cluster, collection, { query, timeoutMs: listTimeoutMs })
+    const response = await requestList(cluster, collection, {
+      query,
+      timeoutMs: listTimeoutMs,
+      ...(signal && { signal }),
+    })
     if (!response.ok) return err(response.error.message)
-    found.push(...response.value.items)
+    found.push(...response.value.items.flatMap(keep))
     next = response.value.next
     if (next === undefined) return ok(found)
   }

@@ -3,6 +3,7 @@ import type { BGPAdvertisementSpec, BGPPeerSpec, ConfigResources, ParsedResource
 import type { ConfigurationKind, ValidationError } from "../../config/validation-error.ts"
 import { type BgpMode, findModeWarnings } from "../../config/modes.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
+import { type AddressHolder, affectsServices, checkReservations, type PoolEdit, warnOfEdit } from "./pool-edit.ts"
 import type { Operation } from "./rules.ts"
 
 /** A create, update or delete that the admission webhook must validate. The object has already passed schema validation. */
@@ -12,7 +13,13 @@ export interface ReviewRequest {
   readonly namespace: string
   /** The object to write or, for DELETE, the existing object. */
   readonly object: ParsedResource
+  /** The object that an UPDATE replaces. */
+  readonly previous?: ParsedResource
 }
+
+/** What the webhook can list. The Services only add warnings, so they are absent if they cannot be listed in time. */
+export type ListedKind = NeededKind | "services"
+export type ExistingObjects = Partial<ConfigResources> & { readonly services?: readonly AddressHolder[] }
 
 export type ReviewResult =
   | { readonly decision: "allowed"; readonly warnings: readonly string[] }
@@ -53,10 +60,20 @@ export function prepareReview(
   return operation === "DELETE" ? { review: allowed } : { needed: listsByKind[kind] }
 }
 
+/** Returns true if the request changes a pool in a way that `reviewAdmission` warns of, given the Services. */
+export const needsServices = (request: ReviewRequest, installNamespace: string): boolean =>
+  request.kind === "IPAddressPool" && request.namespace === installNamespace && affectsServices(toPoolEdit(request))
+
+/** The casts are safe, because the objects are IPAddressPools, and a spec lacks the fields of a wrong type. */
+function toPoolEdit({ operation, object, previous }: ReviewRequest): PoolEdit {
+  const [before, after] = operation === "DELETE" ? [object, undefined] : [previous, object]
+  return { before: before?.violations ? undefined : before, after } as PoolEdit
+}
+
 /** Allows or denies an admission request by validating the whole configuration as it would be after the change. */
 export function reviewAdmission(
   request: ReviewRequest,
-  existing: Partial<ConfigResources>,
+  { services, ...existing }: ExistingObjects,
   installNamespace: string,
   mode: BgpMode = "native",
 ): ReviewResult {
@@ -65,12 +82,20 @@ export function reviewAdmission(
     const user = existing.peers?.find(({ spec }) => operation === "DELETE" && spec.bfdProfile === object.name)
     return user ? deny(`failed to delete BFDProfile ${object.name}, used by BGPPeer ${user.name}`) : allowed
   }
+  const edit = kind === "IPAddressPool" ? toPoolEdit(request) : undefined
+  const moves = edit && services ? warnOfEdit(edit, services) : []
+  if (operation === "DELETE") return { decision: "allowed", warnings: moves }
+
   const [own] = listsByKind[kind]
   const others = (existing[own] ?? []).filter(({ name }) => name !== object.name)
   const resources: ConfigResources = { ...emptyResources, ...existing, [own]: [...others, object] }
-  const errors = findAdmissionErrors(resources, installNamespace, mode)
+  const reservations = edit?.after && checkReservations({ ...edit, after: edit.after }, resources.pools.slice(0, -1))
+  const errors = [
+    ...findAdmissionErrors({ kind, name: object.name }, resources, installNamespace, mode).map(({ text }) => text),
+    ...(reservations?.errors ?? []),
+  ]
   if (errors.length > 0) {
-    const texts = errors.slice(0, maxErrorsShown).map(({ text }) => text)
+    const texts = errors.slice(0, maxErrorsShown)
     const more = errors.length - texts.length
     return deny([...texts, ...(more > 0 ? [`… and ${more} more`] : [])].join("\n"))
   }
@@ -78,16 +103,30 @@ export function reviewAdmission(
   const notes = findModeWarnings(mode, resources).filter(
     (note) => note.object.kind === kind && [note.object.name, note.other].includes(object.name),
   )
-  return { decision: "allowed", warnings: [...(isDeprecated ? [deprecated] : []), ...notes.map(({ text }) => text)] }
+  return {
+    decision: "allowed",
+    warnings: [
+      ...(isDeprecated ? [deprecated] : []),
+      ...notes.map(({ text }) => text),
+      ...moves,
+      ...(reservations?.warnings ?? []),
+    ],
+  }
 }
 
-/** Returns the errors that deny a write. `resources` has the kinds that `prepareReview` names, as they would be after the write. */
+/**
+ * Returns the errors that deny the write of the object `written`. `resources` has the kinds that `prepareReview` names, as they would
+ * be after the write. Another object whose error is tolerated keeps working, so it must not block this one.
+ */
 export const findAdmissionErrors = (
+  written: ValidationError["object"],
   resources: Partial<ConfigResources>,
   namespace: string,
   mode: BgpMode,
 ): readonly ValidationError[] =>
-  validateConfiguration(withoutForwardReferences({ ...emptyResources, ...resources }), { namespace, mode })
+  validateConfiguration(withoutForwardReferences({ ...emptyResources, ...resources }), { namespace, mode }).filter(
+    ({ isTolerated, object }) => !isTolerated || (object.kind === written.kind && object.name === written.name),
+  )
 
 const emptyResources: ConfigResources = {
   pools: [],

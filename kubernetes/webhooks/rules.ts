@@ -1,6 +1,6 @@
 import type { ConfigurationKind } from "../../config/validation-error.ts"
 
-/** This file defines the validating webhooks. Their paths and operations are the same as MetalLB's. */
+/** This file defines the validating webhooks. Their paths and operations are MetalLB's, except for the last. */
 
 export type Operation = "CREATE" | "UPDATE" | "DELETE"
 
@@ -39,4 +39,6 @@ export const webhookRules: readonly WebhookRule[] = [
   defineRule("Community", "communities", "communityvalidationwebhook"),
   defineRule("BFDProfile", "bfdprofiles", "bfdprofilevalidationwebhook", ["CREATE", "DELETE"]),
   defineRule("L2Advertisement", "l2advertisements", "l2advertisementvalidationwebhook"),
+  // Only warns. It is a webhook of its own, because a deletion must not fail while the controller is down.
+  defineRule("IPAddressPool", "ipaddresspools", "ipaddresspooldeletionwebhook", ["DELETE"]),
 ]

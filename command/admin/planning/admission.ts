@@ -3,9 +3,10 @@ import type { BgpMode } from "../../../config/modes.ts"
 import type { ConfigResources, ParsedResource } from "../../../config/objects.ts"
 import { parsePools } from "../../../config/pools.ts"
 import { findAdmissionErrors, prepareReview } from "../../../kubernetes/webhooks/review.ts"
+import { checkReservations } from "../../../kubernetes/webhooks/pool-edit.ts"
 import { webhookRules } from "../../../kubernetes/webhooks/rules.ts"
 import type { JsonObject } from "../../../common/json.ts"
-import { getObjectId, isMetalLBResource, type ObjectSet, toObjectKey } from "../manifests/objects.ts"
+import { createObjectSet, getObjectId, isMetalLBResource, type ObjectSet, toObjectKey } from "../manifests/objects.ts"
 import { parseClusterObjects } from "../manifests/parse-objects.ts"
 
 /** Returns the errors for which the admission webhook would refuse to write `object` to a cluster with these `objects`. */
@@ -32,7 +33,10 @@ export function predictDenial(
     return [name, all.filter(({ violations }) => violations === undefined)]
   })
   const resources = Object.fromEntries(lists) as Partial<ConfigResources>
-  const errors = findAdmissionErrors(resources, namespace, mode)
+  const errors = [
+    ...findAdmissionErrors({ kind, name: id.name }, resources, namespace, mode),
+    ...(kind === "IPAddressPool" ? findReservationErrors(id.name, objects.get(key), resources, namespace) : []),
+  ]
   if (kind !== "IPAddressPool" || !errors.some(({ other }) => other === id.name)) return errors
 
   // Of two pools that overlap, the later one gets the error. The webhook sorts by name, so read the refused pool last instead.
@@ -42,4 +46,22 @@ export function predictDenial(
   const reordered: ValidationError[] = []
   parsePools([...others, ...own], [], reordered)
   return reordered
+}
+
+function findReservationErrors(
+  name: string,
+  stored: JsonObject | undefined,
+  { pools = [] }: Partial<ConfigResources>,
+  namespace: string,
+): readonly ValidationError[] {
+  const after = pools.find((pool) => pool.name === name)
+  if (after === undefined) return []
+  const [before] = stored
+    ? parseClusterObjects(createObjectSet([stored], namespace), namespace).configuration.pools
+    : []
+  const { errors } = checkReservations(
+    { before, after },
+    pools.filter((pool) => pool !== after),
+  )
+  return errors.map((text) => ({ object: { kind: "IPAddressPool", name }, field: "metadata.annotations", text }))
 }

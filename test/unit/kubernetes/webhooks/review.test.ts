@@ -228,3 +228,12 @@ test("two BGPPeers with one address get a warning, and are denied in the FRR mod
     for (const more of [{}, { peerAddress, myASN: 3 }, { peerAddress, routerID: "1.1.1.1" }])
       t.regex(JSON.stringify(reviewAdmission(create(more), existing, installNamespace, mode)), /"denied".*FRR mode/)
 })
+
+test("a stored peer that FRR would refuse denies its own update, and not that of another peer", (t) => {
+  const stored = peerNamed("old", { myASN: 1, peerASN: 2, peerAddress: "192.0.2.1", localASN: 2 })
+  const other = peerNamed("new", { myASN: 1, peerASN: 2, peerAddress: "192.0.2.2" })
+  const review = (operation: Operation, peer: ParsedResource<unknown>) =>
+    reviewAdmission(request("BGPPeer", operation, peer), { peers: [stored], nodes: [] }, installNamespace, "frr")
+  t.like(review("UPDATE", stored), { decision: "denied" })
+  t.like(review("CREATE", other), { decision: "allowed" })
+})
