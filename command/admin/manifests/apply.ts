@@ -47,6 +47,7 @@ function merge(present: JsonObject, wanted: JsonObject): JsonObject {
 
 /** Removes the keys without a value, as `kubectl apply` does, and adds their paths to `dropped`. */
 export function dropEmptyFields<T>(value: T, dropped: string[] = [], path = ""): T {
+  if (!hasNull(value)) return value
   if (Array.isArray(value)) return value.map((item: unknown, i) => dropEmptyFields(item, dropped, `${path}[${i}]`)) as T
   if (!isObject(value)) return value
   const entries = Object.entries(value).flatMap(([key, inner]) => {
@@ -56,3 +57,6 @@ export function dropEmptyFields<T>(value: T, dropped: string[] = [], path = ""):
   })
   return Object.fromEntries(entries) as T
 }
+
+const hasNull = (value: unknown): boolean =>
+  value === null || (typeof value === "object" && Object.values(value).some(hasNull))

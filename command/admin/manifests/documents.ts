@@ -81,10 +81,10 @@ function readDocument(
   json?: unknown,
 ): Document {
   const { text, line } = part
-  // The parser reports each node twice, and may read a document twice.
-  let events = 4 * budget.nodes
-  const countEvent = () => {
-    if (--events < 0) throw tooMany()
+  // The parser must stop before it has built too much.
+  let left = budget.nodes
+  const countEvent = (event: string) => {
+    if (event === "close" && --left < 0) throw tooMany()
   }
   const yaml = json !== undefined && text.length > maxWrittenLength ? { value: json } : parseYaml(text, countEvent)
   const parsed = json !== undefined && "reason" in yaml ? { value: json } : yaml

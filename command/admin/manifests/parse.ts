@@ -63,11 +63,12 @@ export function parseManifests(sources: readonly ManifestSource[]): ParsedManife
     const { apiVersion, kind, items } = value
     if (typeof kind !== "string" || kind === "") return add(errors, "the object has no kind")
     if (typeof apiVersion !== "string" || apiVersion === "") return add(errors, `the ${kind} has no apiVersion`)
-    if (!kind.endsWith("List") || !Array.isArray(items)) return void manifests.push({ file, object: value, findLine })
+    // To kubectl, any object with items is a List.
+    if (!Array.isArray(items)) return void manifests.push({ file, object: value, findLine })
 
     for (const [index, item] of items.entries()) {
       // The items of a typed list, such as a ServiceList, may omit `kind` and `apiVersion`.
-      const whole = isObject(item) && kind !== "List" ? { apiVersion, kind: kind.slice(0, -4), ...item } : item
+      const whole = isObject(item) && kind !== "List" ? { apiVersion, kind: kind.replace(/List$/, ""), ...item } : item
       addObjects(file, whole, (path) => findLine(`items[${index}].${path}`))
     }
   }

@@ -63,6 +63,10 @@ export async function checkUserRoles(t: ExecutionContext, cluster: DevCluster, i
   t.like(await viewer(capture), { isRefused: true })
   for (const line of ["diagnose web", capture]) t.deepEqual(await debug(line), works, line)
 
+  await logIn("team")
+  await cluster.kubectl(["create", "rolebinding", "team", "--clusterrole=view", "--serviceaccount=default:team"])
+  await checkTeam(t, cluster)
+
   await cluster.kubectl(["create", "clusterrolebinding", "guest", "--clusterrole=view", "--user=guest"])
   const list = (user: string, kind: string) =>
     cluster.kubectl([`--as=${user}`, "get", kind, `--namespace=${systemNamespace}`])
@@ -71,4 +75,25 @@ export async function checkUserRoles(t: ExecutionContext, cluster: DevCluster, i
   t.regex(await list("guest", "ipaddresspools"), /routed/)
   await t.throwsAsync(list("guest", "bgppeers"), { message: /Forbidden/ })
   await t.throwsAsync(list("system:serviceaccount:default:debugger", "secrets"), { message: /Forbidden/ })
+}
+
+/** The user `team` has Kubernetes' role `view` in the namespace of the Service `web`, and nothing else. */
+async function checkTeam(t: ExecutionContext, cluster: DevCluster): Promise<void> {
+  async function expect(line: string, code: number, text: RegExp) {
+    const ended = await troupe([...line.split(" "), `--kubeconfig=${cluster.kubeconfig}.team`]).ended
+    t.log(`team: troupe ${line}\n${ended.out}`)
+    t.is(ended.code, code, line)
+    t.regex(ended.out, text)
+  }
+  const list = ["get", "services", "--as=system:serviceaccount:default:team"]
+  await pollUntil("waiting for the team's role", 30_000, () => succeeds(cluster.kubectl(list)))
+  await expect("diagnose web --wait", 1, /^default\/web was not fully tested: it answers from/)
+  await expect("explain web", 1, /AddressAssigned True[^]*Not checked with your permissions/)
+  await expect("history web", 1, /Event IPAllocated/)
+
+  await cluster.kubectl(["create", "service", "loadbalancer", "typo", "--tcp=80"])
+  await cluster.kubectl(["annotate", "service/typo", "metallb.io/loadBalancerIPs=192.0.2.200/32"])
+  await cluster.kubectl(["wait", "service/typo", "--for=condition=troupe.dev/AddressAssigned=False"])
+  await expect("diagnose typo", 2, /its\scondition\ssays[^]*192\.0\.2\.200\/32/)
+  await cluster.kubectl(["delete", "service/typo"])
 }

@@ -34,6 +34,7 @@ export const savedForms: Forms = {
   "JSON with a trailing comma": json(pool).replace(/\}$/, ",}"),
   "a JSON array": `[${json(pool)}]`,
   "a List": `{"apiVersion": "v1", "kind": "List", "items": [${json(pool)}, ${json(second)}]}`,
+  "a List of another kind": `{"apiVersion": "v1", "kind": "list", "items": [${json(pool)}]}`,
   "empty documents": `---\n---\n# nothing\n--- # a pool\n${pool}---\n`,
   "text after the separator": `--- ${json(pool)}\n`,
   "a long separator": `${pool}-----\n${second}`,
