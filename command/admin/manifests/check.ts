@@ -9,7 +9,7 @@ import { dropEmptyFields } from "./apply.ts"
 import { checkNamespace, checkObject } from "./check-object.ts"
 import { withExampleNodes } from "./example-nodes.ts"
 import { parseClusterObjects } from "./parse-objects.ts"
-import { getObjectId, formatObjectId, isMetalLBResource, toObjectKey, type ObjectId } from "./objects.ts"
+import { getObjectId, formatObjectId, isMetalLBResource, isService, toObjectKey, type ObjectId } from "./objects.ts"
 import type { FileError, Manifest } from "./parse.ts"
 import { findConfigWarnings } from "./warnings.ts"
 
@@ -86,8 +86,9 @@ export function checkManifests(
       const location = before.file === undefined ? "" : `, first at ${before.file}:${before.findLine("")}`
       add("error", manifest, "", `defined twice${location}`)
     }
-    const object = manifest.file === undefined ? manifest.object : dropEmptyFields(manifest.object)
-    if (isReadable) known.set(key, { ...manifest, object })
+    // The configuration does not depend on Services.
+    if (isReadable && !isService(manifest.object))
+      known.set(key, { ...manifest, object: manifest.file ? dropEmptyFields(manifest.object) : manifest.object })
   }
 
   for (const finding of checkConfiguration(known, options)) findings.push(finding)

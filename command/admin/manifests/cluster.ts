@@ -160,7 +160,7 @@ export class ListsForbiddenError extends ForbiddenError {
   constructor(failures: readonly ListFailure[]) {
     const hint = "`troupe get services` needs fewer RBAC permissions than this command."
     super([...failures.map(describeListFailure), hint].join("\n"))
-    this.summary = `missing permissions: list ${failures.map(({ resource }) => resource).join(", ")}`
+    this.summary = `the rest of the cluster (missing permissions: list ${failures.map(({ resource }) => resource).join(", ")})`
   }
 }
 

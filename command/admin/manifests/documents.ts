@@ -1,4 +1,4 @@
-import { parseJson } from "../../../common/json.ts"
+import { asArray, isObject, parseJson } from "../../../common/json.ts"
 import { UserError } from "../../../common/user-error.ts"
 import { indexLines, maxDepth, parseYaml } from "./yaml.ts"
 
@@ -108,6 +108,7 @@ function spend(value: unknown, budget: Budget, depth: number): boolean {
     throw new UserError(`the input's aliases expand to more than ${maxBytes / 2 ** 20} MiB`)
   if (typeof value !== "object" || value === null) return false
   if (depth === maxDepth) throw tooDeep()
-  const inner: readonly unknown[] = Array.isArray(value) ? value : [...Object.keys(value), ...Object.values(value)]
-  return "[object Object]" in value || inner.some((one) => spend(one, budget, depth + 1))
+  const spendInner = (inner: unknown) => spend(inner, budget, depth + 1)
+  if (!isObject(value)) return asArray(value).some(spendInner)
+  return Object.keys(value).some((key) => key === "[object Object]" || spendInner(key) || spendInner(value[key]))
 }

@@ -26,8 +26,10 @@ export function readInput(sources: readonly ManifestSource[], isWhole = false): 
 
   const parsed = parseManifests(sources.filter((one) => !isKustomization(one) && !unbuilt.some((at) => isIn(one, at))))
   const unchecked = [...builds, ...parsed.unchecked]
+  const withSymbols = new Set(sources.flatMap(({ name, text }) => (/\$|\{\{/.test(text) ? name : [])))
   const manifests = parsed.manifests.filter(({ file, object, findLine }) => {
-    const found = isMetalLBResource(object) || isService(object) ? findPlaceholder(selectUsedFields(object)) : undefined
+    const isSuspect = withSymbols.has(file) && (isMetalLBResource(object) || isService(object))
+    const found = isSuspect ? findPlaceholder(selectUsedFields(object)) : undefined
     if (found)
       unchecked.push({ file, line: findLine(found.field), text: `${found.field}: ${renderAdvice[found.kind]}` })
     return found === undefined

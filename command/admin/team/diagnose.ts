@@ -6,7 +6,7 @@ import {
   planConnections,
 } from "../../../diagnosis/connections.ts"
 import type { ClientTarget } from "../../../diagnosis/input.ts"
-import { diagnoseAsTeam, type TeamInput, unseenText } from "../../../diagnosis/team.ts"
+import { diagnoseAsTeam, type TeamInput } from "../../../diagnosis/team.ts"
 import { listServiceAddresses } from "../../../diagnosis/text.ts"
 import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
 import type { Service } from "../../../kubernetes/objects.ts"
@@ -56,7 +56,7 @@ export async function diagnoseOwnServices(
     diagnoses.push(...(await Promise.all(batch)))
     request.onProgress?.(diagnoses.length, inputs.length)
   }
-  return { diagnoses, findings: [], unseen: [unseenText, refusal.summary, ...unread] }
+  return { diagnoses, findings: [], unseen: [refusal.summary, ...unread] }
 }
 
 async function fetchSelected(cluster: ApiClient, name: string | undefined, request: DiagnoseRequest) {

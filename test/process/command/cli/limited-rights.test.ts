@@ -91,7 +91,7 @@ test("a team learns why its Service has no address or no endpoints", async (t) =
       const { code, out } = await asTeam(`${command} ${name}`)
       t.is(code, 2, out)
       t.regex(out, fault)
-      t.regex(out, /Not checked with your permissions[^]*list services, endpointslices, nodes/)
+      t.regex(out, /Not checked with your permissions[^]*list\sservices,\s+endpointslices,\s+nodes/)
     }
   t.regex((await asTeam("diagnose pending -o json")).out, /"cause": "pool-full"/)
   t.regex((await asTeam("diagnose")).out, /2 Services: 2 broken/)
