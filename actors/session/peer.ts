@@ -126,7 +126,9 @@ function configure(state: PeerState, peer: DesiredBgpPeer, context: PeerContext)
     failure: _failure,
     cause: _cause,
     ...stopped
-  } = stopSession(next, createCease(selectCeaseSubcode(before, peer)), context)
+  } = keepsRoutes(before, peer, state)
+    ? dispatchEvent(next, { kind: "stop" }, context)
+    : stopSession(next, createCease(selectCeaseSubcode(before, peer)), context)
   if (!plan.ok) return { ...stopped, lastError: plan.error }
   const fresh: PeerState = {
     ...stopped,
@@ -138,6 +140,22 @@ function configure(state: PeerState, peer: DesiredBgpPeer, context: PeerContext)
   }
   return dispatchEvent(fresh, { kind: "start" }, context)
 }
+
+/**
+ * Returns true if the router will take the new session for a graceful restart of the old one, as after a change of the password.
+ * A NOTIFICATION would make it drop the routes (RFC 4724 §4.2).
+ */
+const keepsRoutes = (
+  before: DesiredBgpPeer | undefined,
+  { session, isDrained }: DesiredBgpPeer,
+  state: PeerState,
+): boolean =>
+  before !== undefined &&
+  isDrained !== true &&
+  session.gracefulRestart !== undefined &&
+  state.session?.negotiated?.gracefulRestart !== undefined &&
+  isSameRouter(before.session, session) &&
+  before.session.sourceAddress === session.sourceAddress
 
 /**
  * Selects the Cease subcode for a session whose settings have changed. If the peer address, interface or VRF has changed, the

@@ -97,6 +97,35 @@ for (const internal of [false, true]) {
   })
 }
 
+live("BIRD keeps the routes while a changed password or hold time brings the session down", async (t) => {
+  const link = addLink()
+  const bird = new Bird(link, {
+    asn: 64513,
+    peerAsn: 64512,
+    families,
+    extra: 'graceful restart aware; password "old";',
+  })
+  await bird.start()
+  const speaker = startSpeaker({ thread: true })
+  const want = (changes: object) =>
+    speaker.want({ ...peer(link, kept), session: { ...peer(link, kept).session, password: "old", ...changes } })
+  const isUp = () => speaker.session("router")?.prefixesSent === 2
+  want({})
+  await until(() => kept.every((prefix) => bird.route(prefix) !== ""), "routes")
+  const watch = new Watch(await BirdControl.open(bird.control))
+
+  want({ password: "new" })
+  await until(() => !isUp() && watch.polls > 100, "down")
+  want({})
+  await until(isUp, "back")
+  want({ holdSeconds: 30 })
+  await until(() => speaker.session("router")?.negotiated?.holdSeconds === 30 && isUp(), "renegotiated")
+  await watch.stop()
+  t.is(watch.missing, 0)
+  await speaker.system.stop()
+  await bird.stop()
+})
+
 live("without graceful restart, the routes are withdrawn during a restart", async (t) => {
   const link = addLink()
   const bird = new Bird(link, { asn: 64513, peerAsn: 64512, families, extra: "graceful restart off;" })
