@@ -11,12 +11,16 @@ const types = {
   lastResort: 4,
   missingInterfaces: 5,
   addresses: 6,
+  passGroup: 7,
+  replaced: 8,
+  startId: 9,
 } as const
 /** The index of a reason is its code on the wire, so add new ones at the end. */
 const lastResortReasons = ["not-ready", "warming-up", "hold-down"] as const
 /** Why a speaker reports its own node as last resort (`decisions/announcement/last-resort.ts`). */
 export type ReportedLastResort = (typeof lastResortReasons)[number]
-const flags = { drained: 1, isLivenessOff: 2, isRestarting: 4 } as const
+const flags = { drained: 1, isLivenessOff: 2, isRestarting: 4, isStarting: 8 } as const
+const flagNames = Object.keys(flags) as (keyof typeof flags)[]
 /** Each section of the gossip metadata starts with a type byte and a two-byte big-endian length. */
 const headBytes = 3
 /** The size limit of the subnet list in a node's gossip metadata. Each change is gossiped to all members, so it stays small. */
@@ -26,29 +30,28 @@ const maxSubnetBytes = 180
  * Peers still notice an unlisted link failure, because heartbeats on that link stop.
  */
 const maxDown = { interfaces: 16, subnets: 8 } as const
+const maxReplaced = 8
 const ipv6From = 64
 
 type Sections = Omit<NodeMeta, "version" | "macs">
 
 /** Encodes the optional sections of a node's gossip metadata. Omits list entries that do not fit into `budgetBytes`. */
-function encodeMetaSections(
-  { subnets, addresses, drained, isLivenessOff, isRestarting, downLinks, lastResort, missingInterfaces }: Sections,
-  budgetBytes: number,
-): readonly number[] {
+function encodeMetaSections(sections: Sections, budgetBytes: number): readonly number[] {
+  const { subnets, addresses, downLinks, lastResort, missingInterfaces, passGroup, replaced, startId } = sections
   const bytes: number[] = []
   const add = (type: number, content: readonly number[]) =>
     void bytes.push(type, content.length >> 8, content.length & 255, ...content)
 
-  const flagBits =
-    (drained === true ? flags.drained : 0) |
-    (isLivenessOff === true ? flags.isLivenessOff : 0) |
-    (isRestarting === true ? flags.isRestarting : 0)
+  const flagBits = flagNames.reduce((bits, name) => (sections[name] ? bits | flags[name] : bits), 0)
   if (flagBits !== 0) add(types.flags, [flagBits])
 
   if (lastResort !== undefined) add(types.lastResort, [lastResortReasons.indexOf(lastResort)])
   if (missingInterfaces !== undefined)
     add(types.missingInterfaces, encodeTags(missingInterfaces.slice(0, maxDown.interfaces)))
   if (downLinks !== undefined) add(types.downLinks, encodeDownLinks(downLinks))
+  if (passGroup !== undefined) add(types.passGroup, encodeTags([passGroup]))
+  if (replaced !== undefined) add(types.replaced, encodeTags(replaced.slice(0, maxReplaced)))
+  if (startId !== undefined) add(types.startId, encodeTags([startId]))
 
   if (subnets !== undefined) add(types.subnets, encodeSubnets(subnets, budgetBytes - bytes.length - headBytes))
   const encoded = encodeAddresses(addresses ?? [], budgetBytes - bytes.length - headBytes)
@@ -93,9 +96,13 @@ function decodeMetaSections(bytes: Uint8Array): Sections | undefined {
 
     if (bytes[at] === types.flags) {
       const [flagBits = 0] = content
-      if ((flagBits & flags.drained) !== 0) sections = { ...sections, drained: true }
-      if ((flagBits & flags.isLivenessOff) !== 0) sections = { ...sections, isLivenessOff: true }
-      if ((flagBits & flags.isRestarting) !== 0) sections = { ...sections, isRestarting: true }
+      for (const name of flagNames) if ((flagBits & flags[name]) !== 0) sections = { ...sections, [name]: true }
+    } else if (bytes[at] === types.passGroup) {
+      sections = { ...sections, passGroup: decodeTags(content)[0] ?? noPassGroup }
+    } else if (bytes[at] === types.replaced) {
+      sections = { ...sections, replaced: decodeTags(content) }
+    } else if (bytes[at] === types.startId) {
+      sections = { ...sections, startId: decodeTags(content)[0] ?? 0 }
     } else if (bytes[at] === types.lastResort) {
       // A newer speaker's reason must still count, or the speakers would elect different nodes.
       sections = { ...sections, lastResort: lastResortReasons[content[0] ?? 0] ?? "not-ready" }
@@ -208,7 +215,20 @@ export interface NodeMeta {
   readonly lastResort?: ReportedLastResort
   /** The interfaces of the L2Advertisements for which the node has no usable interface, from `hashInterfaceName`. */
   readonly missingInterfaces?: readonly number[]
+  /**
+   * Connection draining works between the nodes that have the same number, unless it is `noPassGroup`. Absent for a speaker of
+   * 0.1.0, whose elections always leave the node of a terminating Pod.
+   */
+  readonly passGroup?: number
+  /** True until the speaker knows the members, and so whether one of them has replaced its node. */
+  readonly isStarting?: true
+  /** The silent nodes that this one would tell by heartbeat that they were replaced, from `hashInterfaceName`. */
+  readonly replaced?: readonly number[]
+  /** 16 bits that change when the speaker loses its memory of earlier configurations. */
+  readonly startId?: number
 }
+
+export const noPassGroup = 0
 
 /** The links of a node that are administratively down or have no carrier. */
 export interface DownLinks {

@@ -7,6 +7,7 @@ import { parseCommunityAliases } from "./communities.ts"
 import type { BFDProfileSpec, ConfigResources, LabelSelector, ParsedResource } from "./objects.ts"
 import { type ValidationError, type ConfigurationKind, listInvalidNames } from "./validation-error.ts"
 import { withKeptBgp } from "./kept-bgp.ts"
+import { withKeptLayer2 } from "./kept-layer2.ts"
 import { parseL2Advertisements } from "./l2-advertisements.ts"
 import { toFrrPeer } from "./frr-mode.ts"
 import { type BgpMode, validateMode } from "./modes.ts"
@@ -61,13 +62,30 @@ export interface UsableConfiguration {
 }
 
 /**
- * Returns what a speaker runs. Layer 2 depends only on the pools and the L2Advertisements, so that a running speaker and a new one
- * elect the same node. If a BGP resource is invalid, BGP stays as in `lastValid`. Without that, only what needs the invalid
- * resource is left out. Never throws.
+ * Returns what a speaker runs. Layer 2 follows the pools and the L2Advertisements, so that a running speaker and a new one elect
+ * the same node. Only a pool that moves to BGP waits. If a BGP resource is invalid, BGP stays as in `lastValid`. Without that,
+ * only what needs the invalid resource is left out. Never throws.
  *
  * @param lastValid The speaker's last snapshot that had no errors.
+ * @param running The snapshot that the speaker runs.
  */
 export function compileUsable(
+  resources: ConfigResources,
+  options: CompileOptions,
+  lastValid?: ConfigSnapshot,
+  running = lastValid,
+): UsableConfiguration {
+  const usable = compileParts(resources, options, lastValid)
+  if (usable.snapshot === undefined || running === undefined) return usable
+  // All speakers must decide alike, also those that an invalid resource does not select.
+  const snapshot = withKeptLayer2(usable.snapshot, running, () => {
+    const { errors, build } = readConfiguration(resources, omitUndefined({ ...options, nodeName: undefined }))
+    return errors.every(({ isTolerated }) => isTolerated) ? undefined : build()
+  })
+  return { ...usable, snapshot }
+}
+
+function compileParts(
   resources: ConfigResources,
   options: CompileOptions,
   lastValid?: ConfigSnapshot,

@@ -49,6 +49,8 @@ export interface PoolServiceAllocation {
 
 /** A validated L2Advertisement with resolved node selectors. */
 export interface L2Advertisement {
+  /** Set if it no longer selects the pool, but stays until the BGP resources that replace it are valid. */
+  readonly isKept?: true
   readonly name: string
   /** Names of the nodes that may announce. */
   readonly nodes: ReadonlySet<string>

@@ -1,40 +1,64 @@
-import type { ConnectionCount } from "../actors/draining/messages.ts"
+import type { DrainStatus } from "../actors/announcer/drain-messages.ts"
+import { type DrainingConfig, drainingActor } from "../actors/draining/draining.ts"
+import type { ConnectionCount, DrainingCommand } from "../actors/draining/messages.ts"
 import { UserError } from "../common/user-error.ts"
-import { createDescriptorTable } from "../io/descriptors.ts"
+import { usePermittedCapabilities } from "../io/capabilities.ts"
+import { createSendingApi } from "../io/packet-port.ts"
+import { createPassTableApi } from "../io/pass-table.ts"
 import type { ApiClient } from "../kubernetes/client/connection/api-client.ts"
 import { defineCollection } from "../kubernetes/client/connection/collections.ts"
 import { requestList } from "../kubernetes/client/connection/requests.ts"
+import type { Actor, ThreadEntry } from "../supervision/actor.ts"
+import type { EnvironmentOverrides } from "../supervision/real-environment.ts"
 import type { ActorSystem } from "../supervision/system.ts"
 import type { DaemonContext } from "./context.ts"
 import type { SpeakerFlags } from "./flags/daemon.ts"
 import { querySpeaker } from "./speaker-endpoints.ts"
-import type { DrainingThreadConfig } from "./threads/draining.ts"
 
 /** A stopping speaker has two seconds. The lookup runs beside its other work, and the removal after it. */
 const lookupMs = 1_000
 const removalMs = 400
 
 /**
- * Returns the thread's configuration, or undefined if connection draining is off.
- * @throws {UserError} without gossip.
+ * Returns undefined if connection draining is off.
+ * @throws {UserError} if it is required without gossip.
  */
 export function configureDraining(
-  { flags, logLevel }: DaemonContext<SpeakerFlags>,
+  { flags }: DaemonContext<SpeakerFlags>,
   hasGossip: boolean,
-): DrainingThreadConfig | undefined {
-  if (!flags.boolean("connection-draining")) return undefined
+): DrainingConfig | undefined {
+  const isAuto = flags.text("connection-draining") === "auto"
+  if (isAuto ? !hasGossip : !flags.boolean("connection-draining")) return undefined
   if (!hasGossip)
     throw new UserError(
       "--connection-draining needs gossip, which tells the nodes' MACs: set --ml-bindaddr and --ml-labels",
     )
   // Two installations on one node have different classes.
   const tableName = ["troupe", ...(flags.text("lb-class").match(/\w+/g) ?? [])].join("-")
-  return { nodeName: flags.text("node-name"), tableName, logLevel, descriptors: createDescriptorTable() }
+  return { nodeName: flags.text("node-name"), tableName, isAuto }
 }
 
-export const countConnections = async (system: ActorSystem): Promise<number | "unknown"> =>
-  (await querySpeaker<ConnectionCount>(system, (replyTo) => ({ kind: "count-connections", replyTo })))?.count ??
-  "unknown"
+/** The actor runs in the main thread: no packet waits for it, and a thread of its own would cost a fifth of a speaker's memory. */
+export const createDrainingEntry = (config: DrainingConfig): ThreadEntry<DrainingCommand> => ({
+  kind: "inline",
+  actor: drainingActor as unknown as Actor<unknown, unknown, DrainingCommand>,
+  config,
+})
+
+/** Returns what the actor needs of this machine's kernel. */
+export function openKernel({ tableName }: DrainingConfig): EnvironmentOverrides {
+  usePermittedCapabilities()
+  return { packets: createSendingApi(), openPassTable: (family, link) => createPassTableApi(tableName, family, link) }
+}
+
+export async function countConnections(
+  system: ActorSystem,
+  { isAuto }: DrainingConfig,
+): Promise<Pick<DrainStatus, "connections" | "autoConnections">> {
+  const reply = await querySpeaker<ConnectionCount>(system, (replyTo) => ({ kind: "count-connections", replyTo }))
+  const count = reply?.count ?? "unknown"
+  return isAuto ? { autoConnections: count } : { connections: count }
+}
 
 export const removeTable = (system: ActorSystem): Promise<unknown> =>
   querySpeaker(system, (replyTo) => ({ kind: "remove-table", replyTo }), removalMs)
@@ -51,7 +75,7 @@ export async function isTableWanted(cluster: Pick<ApiClient, "request">, namespa
     ({ metadata, spec }) =>
       metadata?.deletionTimestamp === undefined &&
       spec?.template?.spec?.containers?.some(({ args }) =>
-        args?.some((arg) => /^--?connection-draining(=true)?$/.test(arg)),
+        /^[^=]+(=true|=auto)?$/.test(args?.findLast((arg) => /^--?connection-draining\b/.test(arg)) ?? ""),
       ),
   )
 }

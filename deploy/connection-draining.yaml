@@ -1,4 +1,4 @@
-# Additional permissions for --connection-draining. A stopping speaker keeps its nftables table only if a DaemonSet still has the flag.
+# Permissions for --connection-draining. A stopping speaker keeps its nftables table only if a DaemonSet still has the flag.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

@@ -22,6 +22,7 @@ resources:
   - crds/servicereports.yaml
   - crds/silentnodereports.yaml
   - rbac.yaml
+  - connection-draining.yaml
   - user-roles.yaml
   - exclude-interfaces.yaml
   - webhooks.yaml

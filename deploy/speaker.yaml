@@ -66,6 +66,7 @@ spec:
             - --health-probe-port=17472
             - --log-level=info
             - --history-dir=/var/lib/troupe
+            - --connection-draining=auto
           env:
             - name: METALLB_NODE_NAME
               valueFrom:
@@ -138,13 +139,13 @@ spec:
             requests:
               cpu: 50m
               memory: 96Mi
-          # NET_RAW is for packet sockets: ARP and NDP.
+          # NET_RAW is for packet sockets: ARP and NDP. NET_ADMIN is for the nftables tables of connection draining.
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
-              add: [NET_RAW]
+              add: [NET_RAW, NET_ADMIN]
           volumeMounts:
             - name: memberlist
               mountPath: /etc/ml_secret_key

@@ -141,6 +141,7 @@ const constraints: Readonly<Record<string, Schema>> = {
     expected: "a number of milliseconds such as 100",
   },
   mlBindPort: port,
+  "connectionDraining.enabled": nullable("boolean"),
   "networkpolicies.apiPort": port,
   "addressPoolUsage.thresholds": {
     type: "array",

@@ -5,12 +5,13 @@ import type {
   PacketSocketApi,
   PacketSocketHandlers,
 } from "../common/host-network.ts"
+import { createDescriptorTable, DescriptorTable } from "./descriptors.ts"
 import { openHandshakeTap } from "./handshake-tap.ts"
 import { InterfaceCache, listInterfaces } from "./interfaces.ts"
 import { monitorLinks } from "./link-monitor.ts"
 import { syscallSuccess, type SyscallResult } from "./outcome.ts"
 import { openPacketSocket, type AfPacketSocket } from "./packet-socket.ts"
-import type { PollLoop } from "./poll-loop.ts"
+import { PollLoop } from "./poll-loop.ts"
 
 /** Creates the API that opens packet sockets and lists interfaces on the thread that runs `loop`. */
 export function createPacketSocketApi(loop: PollLoop): PacketSocketApi {
@@ -79,5 +80,18 @@ export function createPacketSocketApi(loop: PollLoop): PacketSocketApi {
     open,
     capture: open,
     tapHandshakes: (address, onPacket) => openHandshakeTap(loop, address, onPacket),
+  }
+}
+
+/** Creates the API for a thread that sends frames, but waits for none. It notices changes of interfaces only when it lists them. */
+export function createSendingApi(): PacketSocketApi {
+  const loop = new PollLoop(new DescriptorTable(createDescriptorTable()))
+  const api = createPacketSocketApi(loop)
+  return {
+    ...api,
+    interfaces(source) {
+      loop.catchUp()
+      return api.interfaces(source)
+    },
   }
 }

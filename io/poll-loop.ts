@@ -112,6 +112,11 @@ export class PollLoop {
     setImmediate(this.#run)
   }
 
+  /** Handles what has arrived by now. It is for a thread that never starts the loop. */
+  catchUp(): void {
+    this.#pollOnce(false)
+  }
+
   /** Stops polling the sockets, so that polling no longer keeps the thread alive. */
   stop(): void {
     this.#isRunning = false

@@ -11,6 +11,7 @@ import type { Announcements } from "./cache.ts"
 import { poolAnnotation } from "../../decisions/allocation/request.ts"
 import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
+import type { Keepers } from "./keepers.ts"
 
 /** The speaker's active configuration, and the newest custom resources, which may have been rejected. */
 export interface SpeakerConfiguration {
@@ -22,6 +23,9 @@ export interface SpeakerConfiguration {
   readonly snapshot: ConfigSnapshot | undefined
   /** The last active configuration that had no errors. Its BGP part stays active while a BGP resource is invalid. */
   readonly lastValid: ConfigSnapshot | undefined
+  readonly keepers: Keepers
+  /** See `NodeMeta.startId`. */
+  readonly startId: number
   /** What a speaker leaves out of the newest resources if it has no `lastValid`. Undefined if they are valid. */
   readonly omissions: Omissions | undefined
   /** True if the newest custom resources were rejected, wholly or in part. */
@@ -46,6 +50,8 @@ export const createConfiguration = (getNowMs: () => number): SpeakerConfiguratio
   peerNames: new Set(),
   snapshot: undefined,
   lastValid: undefined,
+  keepers: new Map(),
+  startId: 0,
   omissions: undefined,
   isStale: false,
   errors: [],
@@ -73,7 +79,7 @@ function decideConfiguration(
   active: SpeakerConfiguration,
   announcements: Announcements,
 ): ReloadResult {
-  const { snapshot, ...usable } = compileUsable(resources, { nodeName, mode }, active.lastValid)
+  const { snapshot, ...usable } = compileUsable(resources, { nodeName, mode }, active.lastValid, active.snapshot)
   const warnings = usable.errors.length > 0 ? [] : [...(usable.tolerated ?? []), ...findModeWarnings(mode, resources)]
   const notes = warnings.map(({ text }) => text)
   const unchanged = { ...usable, notes }

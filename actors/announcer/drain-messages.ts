@@ -26,6 +26,8 @@ export interface DrainStatus {
    * draining, and `unknown` if they could not be counted.
    */
   readonly connections?: number | "unknown"
+  /** The same, in its place, if nobody has asked for connection draining. They delay a drain, but do not make it fail. */
+  readonly autoConnections?: number | "unknown"
 }
 
 export interface DrainedService {

@@ -19,8 +19,9 @@ import type { Ip } from "../../protocols/ip.ts"
 import { findDrainedNodes } from "./drain.ts"
 import { collectElectionMeta, updateSpreadAssignment } from "./election-inputs.ts"
 import { buildDecisionInput, isManagedService, listAdvertisedPrefixes, updateCachedService } from "./cache.ts"
+import { limitToKeepers } from "./keepers.ts"
 import { collectLastResort } from "./last-resort.ts"
-import { collectDownLinks, decideLiveness, listOtherSpeakers } from "./members.ts"
+import { collectDownLinks, collectPassGroups, decideLiveness, listOtherSpeakers } from "./members.ts"
 import { type DecisionResult, serviceAnnouncerActor } from "./service.ts"
 import type { AnnouncerState } from "./state.ts"
 import type { AnnouncerMessage } from "./wiring.ts"
@@ -28,7 +29,8 @@ import type { AnnouncerMessage } from "./wiring.ts"
 /** Collects the nodes, speakers and configuration that announcement decisions use. Undefined while one is unknown. */
 function buildView(state: AnnouncerState): ClusterView | undefined {
   const { config, configuration, cache, members, layer2, drain, health, spreadPolicy } = state
-  const { snapshot } = configuration
+  const snapshot =
+    configuration.snapshot && limitToKeepers(configuration.snapshot, configuration.keepers, members.byName)
   if (snapshot === undefined || health === undefined || health.phase === "unknown") return undefined
 
   const { drained, withoutDrainSupport } = findDrainedNodes(drain, members, config.nodeName)
@@ -53,6 +55,7 @@ function buildView(state: AnnouncerState): ClusterView | undefined {
     election: collectElectionMeta(config, snapshot, members, spreadPolicy),
     downLinks: isLivenessOn ? collectDownLinks(members) : undefined,
     ...collectLastResort(state, snapshot),
+    ...collectPassGroups(members, config.nodeName, state.passGroup),
     drained,
     withoutDrainSupport: isRelevant ? withoutDrainSupport : undefined,
     leaving: drain.isLeaving || undefined,

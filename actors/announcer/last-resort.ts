@@ -6,6 +6,7 @@ import type { Layer2Report } from "../layer2/messages.ts"
 import type { NodeHealth } from "../node-health/messages.ts"
 import type { Layer2TableState } from "./layer2-table.ts"
 import type { KnownMembers } from "./members.ts"
+import { isReplaced } from "./replaced.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
 interface LastResortInput {
@@ -32,16 +33,19 @@ export function collectLastResort(state: LastResortInput, snapshot: ConfigSnapsh
     lastResort: findOwnLastResort(state),
     missingInterfaces: layer2.report && listMissingInterfaces(config.nodeName, snapshot, layer2.report),
   })
-  const collect = <Value>(read: (meta: Partial<NodeMeta>) => Value | undefined) => {
+  const collect = <Value>(read: (meta: Partial<NodeMeta>, node: string) => Value | undefined) => {
     const byNode = new Map<string, Value>()
     for (const { name, nodeMeta } of [...others, { name: config.nodeName, nodeMeta: own }]) {
-      const value = nodeMeta && read(nodeMeta)
+      const value = nodeMeta && read(nodeMeta, name)
       if (value !== undefined) byNode.set(name, value)
     }
     return byNode.size === 0 ? undefined : byNode
   }
   return omitUndefined({
-    lastResort: collect((meta) => meta.lastResort),
+    lastResort: collect(
+      (meta, node) =>
+        meta.lastResort ?? (meta.isStarting && isReplaced(node, members.byName) ? "hold-down" : undefined),
+    ),
     lastResortTaints: config.lastResortTaints,
     missingInterfaces: collect((meta) => meta.missingInterfaces),
   })

@@ -2,9 +2,10 @@ import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { SegmentMember as WireMember } from "../../cluster/liveness/state.ts"
 import type { Member } from "../../cluster/messages.ts"
-import type { DownLinks, NodeMeta } from "../../cluster/node-meta.ts"
+import { type DownLinks, type NodeMeta, noPassGroup } from "../../cluster/node-meta.ts"
 import { hasNotReadyTaint } from "../../config/node-taints.ts"
 import type { ParsedNode } from "../../config/objects.ts"
+import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { Layer2Event } from "../layer2/messages.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
@@ -152,6 +153,24 @@ export function collectDownLinks({ byName }: KnownMembers): ReadonlyMap<string, 
   for (const [name, member] of byName)
     if (member.nodeMeta?.downLinks !== undefined && isLiveMember(member)) found.set(name, member.nodeMeta.downLinks)
   return found.size === 0 ? undefined : found
+}
+
+/** Collects between which nodes connection draining works. */
+export function collectPassGroups(
+  members: KnownMembers,
+  nodeName: string,
+  ownGroup: number,
+): Pick<ClusterView, "passGroups" | "hasEagerSpeaker"> {
+  const groups = new Map<string, number>()
+  for (const { name, nodeMeta } of members.byName.values()) {
+    const group = name === nodeName ? ownGroup : nodeMeta?.passGroup
+    if (group !== undefined && group !== noPassGroup) groups.set(name, group)
+  }
+  const isEager = ({ nodeMeta }: Member) => nodeMeta !== undefined && nodeMeta.passGroup === undefined
+  return omitUndefined({
+    passGroups: groups.size === 0 ? undefined : groups,
+    hasEagerSpeaker: listOtherSpeakers(members, nodeName).some(isEager) || undefined,
+  })
 }
 
 /** Returns undefined if heartbeats are not configured. */

@@ -3,15 +3,24 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { selectDownLinks } from "../../decisions/announcement/down-links.ts"
 import type { Layer2Report } from "../layer2/messages.ts"
+import type { KnownMembers } from "./members.ts"
+import { listReplaced } from "./replaced.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
+interface MetaInput {
+  readonly config: Pick<AnnouncerConfig, "nodeName" | "gossip" | "livenessConfig" | "hasDraining">
+  readonly view: ClusterView | undefined
+  readonly layer2: { readonly report: Layer2Report | undefined }
+  readonly drain: { readonly isPublished: boolean }
+  readonly members: Pick<KnownMembers, "membership" | "byName">
+  readonly configuration: { readonly startId: number }
+  readonly passGroup: number
+}
+
 /** Builds this node's gossip metadata. Returns undefined if it publishes none, or if the inputs are not known yet. */
-export function buildOwnNodeMeta(
-  config: Pick<AnnouncerConfig, "nodeName" | "gossip" | "livenessConfig" | "hasDraining">,
-  layer2Status: Layer2Report | undefined,
-  isNodeDrained: boolean,
-  clusterState: ClusterView | undefined,
-): NodeMeta | undefined {
+export function buildOwnNodeMeta(state: MetaInput): NodeMeta | undefined {
+  const { config, view: clusterState, drain, members, passGroup, configuration } = state
+  const layer2Status = state.layer2.report
   if (config.gossip === undefined || config.livenessConfig === undefined) return undefined
   const lastResort = clusterState?.lastResort?.get(config.nodeName)
   const missingInterfaces = clusterState?.missingInterfaces?.get(config.nodeName)
@@ -25,7 +34,11 @@ export function buildOwnNodeMeta(
     lastResort,
     missingInterfaces,
     downLinks: clusterState && layer2Status?.down && selectDownLinks(layer2Status.down, clusterState),
-    drained: isNodeDrained || undefined,
+    drained: drain.isPublished || undefined,
     isLivenessOff: !config.livenessConfig.liveness || undefined,
+    passGroup,
+    isStarting: members.membership.speakers === "unknown" || undefined,
+    replaced: listReplaced(layer2Status, config.nodeName, members.byName),
+    startId: configuration.startId,
   })
 }

@@ -49,7 +49,7 @@ export function selectStableEndpoints(
 
   // With `externalTrafficPolicy: Local`, a node drops requests until kube-proxy has synced its new endpoint.
   const waitMs = established.every(isEndpointReady) ? delayMs : keepsConnections ? 0 : shortDelayMs
-  // All speakers have the same delay, and so elect the same node. If connection draining fails on only some, they differ for a second.
+  // All speakers have the same delay, and so elect the same node.
   const sinceMs = new Map(
     [...listEndpointNodes(listServingEndpoints(allEndpoints)).difference(known)]
       .map((node) => [node, previousResult.stabilizing?.sinceMs.get(node) ?? nowMs] as const)

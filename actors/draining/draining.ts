@@ -1,6 +1,8 @@
-import type { CancelFunction, NetworkResult, PacketSocket } from "../../common/host-network.ts"
+import { isDeepStrictEqual } from "node:util"
+import type { NetworkInterface, NetworkResult, PacketSocket } from "../../common/host-network.ts"
 import { getProbePort, probeAddresses } from "../../common/pass-table.ts"
 import type { DrainingAddress } from "../../decisions/draining/announcers.ts"
+import { initialPassGroup, type PassGroup, updatePassGroup } from "../../decisions/draining/pass-group.ts"
 import { probeIntervalMs, probeTimeoutMs, restIntervalMs } from "../../decisions/draining/probes.ts"
 import type { DrainingNode } from "../../decisions/draining/segment.ts"
 import { describeDrainingProblem, type LinkStatus } from "../../decisions/draining/status.ts"
@@ -23,23 +25,25 @@ import { Tables } from "./tables.ts"
 export interface DrainingConfig {
   readonly nodeName: string
   readonly tableName: string
+  /** True if nobody has asked for connection draining, so that it is no fault if it does not work. */
+  readonly isAuto?: boolean
 }
 
 type Message =
   | DrainingCommand
   | AnnouncersUpdate
   | NodeHealth
-  | { readonly kind: "probes-due" | "check-due" | "links-changed" | "proxy-overdue" }
+  | { readonly kind: "probes-due" | "check-due" | "proxy-overdue" }
 
 interface DrainingState {
   readonly config: DrainingConfig
   readonly tables: Tables
   readonly announcers: DesiredStateReplica<readonly DrainingNode[], Ip, DrainingAddress>
   /** Sends the probes. */
-  readonly loopback: PacketSocket
-  readonly unwatch: CancelFunction
-  /** False if the interfaces or the nodes have changed since the last round. */
-  isNetworkKnown: boolean
+  readonly loopback: NetworkResult<PacketSocket>
+  /** The interfaces that the tables know. Undefined if the nodes have changed since the last round. */
+  interfaces: readonly NetworkInterface[] | undefined
+  passGroup: PassGroup
   /** Undefined while kube-proxy may still pass its first health check. */
   isKubeProxyUp: boolean | undefined
   /** The last problem that was logged, by family and interface. */
@@ -61,10 +65,9 @@ export const drainingActor: Actor<DrainingConfig, DrainingState, Message> = {
   start(config, context) {
     const { packets, openPassTable } = context.environment
     if (openPassTable === undefined)
-      throw new Error("internal error: this thread was started without access to nftables")
+      throw new Error("internal error: this speaker was started without access to nftables")
     // No heartbeat arrives on the loopback interface, so this socket only sends.
-    const loopback = unwrap(packets.open({ interfaceIndex: 1, frames: "heartbeat" }, { frame() {}, error() {} }))
-    const unwatch = unwrap(packets.watchInterfaces(() => context.send(context.self, { kind: "links-changed" })))
+    const loopback = packets.open({ interfaceIndex: 1, frames: "heartbeat" }, { frame() {}, error() {} })
     context.subscribe(announcersTopic)
     context.subscribe(healthTopic)
     context.timers.set("proxy", proxyWaitMs, { kind: "proxy-overdue" })
@@ -74,8 +77,8 @@ export const drainingActor: Actor<DrainingConfig, DrainingState, Message> = {
       tables: new Tables(config.nodeName, openPassTable, announcers.entries),
       announcers,
       loopback,
-      unwatch,
-      isNetworkKnown: false,
+      interfaces: undefined,
+      passGroup: initialPassGroup,
       isKubeProxyUp: undefined,
       logged: new Map(),
       wakeMs: undefined,
@@ -87,24 +90,15 @@ export const drainingActor: Actor<DrainingConfig, DrainingState, Message> = {
     return state
   },
   // The tables stay, so that a restart resets no connection.
-  stop({ loopback, unwatch }) {
-    loopback.close()
-    unwatch()
+  stop({ loopback }) {
+    if (loopback.ok) loopback.value.close()
   },
-}
-
-function unwrap<T>(result: NetworkResult<T>): T {
-  if (!result.ok) throw new Error(result.error.message)
-  return result.value
 }
 
 function handle(state: DrainingState, message: Message, context: Context): void {
   switch (message.kind) {
     case "announcers":
       return onAnnouncers(state, message, context)
-    case "links-changed":
-      state.isNetworkKnown = false
-      return wake(state, context)
     case "node-health":
       state.isKubeProxyUp ||= message.isKubeProxyUp ?? state.isKubeProxyUp
       return
@@ -131,7 +125,7 @@ function onAnnouncers(state: DrainingState, { update }: AnnouncersUpdate, contex
   for (const ip of announcers.apply(update).keys()) tables.onAddress(ip)
   for (const [, keeper] of tables.listKeepers())
     if (keeper.isOverdue) keeper.write(context.environment.clock.monotonicMs())
-  if (update.header !== undefined) state.isNetworkKnown = false
+  if (update.header !== undefined) state.interfaces = undefined
   wake(state, context)
 }
 
@@ -144,8 +138,9 @@ function wake(state: DrainingState, { environment, timers }: Context): void {
 
 function updateNetwork(state: DrainingState, { environment }: Context): void {
   const interfaces = environment.packets.interfaces("cached")
-  if (interfaces.ok) state.tables.setNetwork(state.announcers.header ?? [], interfaces.value)
-  state.isNetworkKnown = interfaces.ok
+  if (!interfaces.ok || isDeepStrictEqual(interfaces.value, state.interfaces)) return
+  state.interfaces = interfaces.value
+  state.tables.setNetwork(state.announcers.header ?? [], interfaces.value)
 }
 
 const loopbackMac = new Uint8Array(6)
@@ -161,11 +156,11 @@ function buildProbe(family: IpFamily, probe: Probe, { tableName }: DrainingConfi
 function sendProbes(state: DrainingState, context: Context): void {
   const { clock } = context.environment
   state.wakeMs = undefined
-  if (!state.isNetworkKnown) updateNetwork(state, context)
+  updateNetwork(state, context)
   for (const [family, keeper] of state.tables.listKeepers()) {
     keeper.write(clock.monotonicMs())
     for (const probe of keeper.startProbes(clock.monotonicMs()))
-      state.loopback.send(buildProbe(family, probe, state.config))
+      if (state.loopback.ok) state.loopback.value.send(buildProbe(family, probe, state.config))
   }
   context.timers.set("round", probeTimeoutMs, { kind: "check-due" })
 }
@@ -175,20 +170,30 @@ function checkProbes(state: DrainingState, context: Context): void {
   const keepers = state.tables.listKeepers().map(([, keeper]) => keeper)
   for (const keeper of keepers) keeper.checkProbes(clock.monotonicMs())
   for (const keeper of keepers) keeper.write(clock.monotonicMs())
-  const links = state.tables.listStatuses(state.isKubeProxyUp !== false)
-  logProblems(state.logged, links, context)
-  const isSettled = keepers.every((keeper) => keeper.isSettled())
-  context.publish(drainingTopic, { kind: "draining-report", status: { links }, isSettled })
+  const links = listLinks(state)
+  logProblems(state, links, context)
+  const { isAuto } = state.config
+  const isSettled = !state.loopback.ok || keepers.every((keeper) => keeper.isSettled())
+  state.passGroup = updatePassGroup(state.passGroup, links, state.tables.subnet, clock.monotonicMs())
+  const status = { links, ...(isAuto && { auto: isAuto }) }
+  context.publish(drainingTopic, { kind: "draining-report", status, isSettled, passGroup: state.passGroup.id })
   const delaysMs = keepers.map((keeper) => keeper.getDelayMs(clock.monotonicMs()))
   const delayMs = Math.ceil(Math.min(restIntervalMs, ...delaysMs))
   if (delayMs > pauseMs) state.wakeMs = clock.monotonicMs() + pauseMs
   context.timers.set("round", Math.max(0, delayMs), { kind: "probes-due" })
-  // The nodes or interfaces may have changed during this round.
-  if (!state.isNetworkKnown) wake(state, context)
+  // The nodes may have changed during this round.
+  if (state.interfaces === undefined) wake(state, context)
+}
+
+function listLinks({ tables, loopback, isKubeProxyUp }: DrainingState): readonly LinkStatus[] {
+  const links = tables.listStatuses(isKubeProxyUp !== false)
+  return loopback.ok
+    ? links
+    : links.map((link) => ({ ...link, problem: { rule: "failed", error: loopback.error.message } }))
 }
 
 /** Logs each change once. The families of an interface share a line if they have the same news. */
-function logProblems(logged: DrainingState["logged"], links: readonly LinkStatus[], { log }: Context): void {
+function logProblems({ logged, config }: DrainingState, links: readonly LinkStatus[], { log }: Context): void {
   const getRule = ({ problem }: LinkStatus) => problem?.rule ?? "active"
   const getKey = (link: LinkStatus) => `${link.family} ${link.interface}`
   const changed = links.filter((link) => ![logged.get(getKey(link)), "starting"].includes(getRule(link)))
@@ -197,7 +202,11 @@ function logProblems(logged: DrainingState["logged"], links: readonly LinkStatus
     const [{ problem, interface: name }] = group as [LinkStatus]
     const fields = { event: "connectionDraining", interface: name, families: group.map(({ family }) => family) }
     if (problem === undefined) log.info("connection draining is active", fields)
-    else log.warn(`connection draining has no effect because ${describeDrainingProblem(problem)}`, fields)
+    else
+      log[config.isAuto ? "info" : "warn"](
+        `connection draining has no effect because ${describeDrainingProblem(problem)}`,
+        fields,
+      )
   }
 }
 

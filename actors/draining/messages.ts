@@ -1,3 +1,4 @@
+import { noPassGroup } from "../../cluster/node-meta.ts"
 import type { DrainingAddress } from "../../decisions/draining/announcers.ts"
 import type { DrainingNode } from "../../decisions/draining/segment.ts"
 import type { DrainingStatus } from "../../decisions/draining/status.ts"
@@ -20,9 +21,16 @@ export interface DrainingReport {
   readonly status: DrainingStatus
   /** True if the tables have all hops that they are going to get for now. */
   readonly isSettled: boolean
+  /** See `NodeMeta.passGroup`. */
+  readonly passGroup: number
 }
 
-export const noDrainingReport: DrainingReport = { kind: "draining-report", status: { links: [] }, isSettled: false }
+export const noDrainingReport: DrainingReport = {
+  kind: "draining-report",
+  status: { links: [] },
+  isSettled: false,
+  passGroup: noPassGroup,
+}
 
 export type DrainingCommand =
   /** Deletes the tables for good. */

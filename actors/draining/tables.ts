@@ -5,6 +5,7 @@ import type { DrainingAddress } from "../../decisions/draining/announcers.ts"
 import { type DrainingNode, listSegments, type Segment } from "../../decisions/draining/segment.ts"
 import { findBypass, type LinkStatus } from "../../decisions/draining/status.ts"
 import { getIpFamily, type Ip, type IpFamily } from "../../protocols/ip.ts"
+import { prefixContains } from "../../protocols/prefix.ts"
 import { LinkUsage } from "./link-usage.ts"
 import { TableKeeper } from "./table-keeper.ts"
 
@@ -22,6 +23,8 @@ export class Tables {
   #interfaces: readonly NetworkInterface[] = []
   #subnets: ConstructorParameters<typeof LinkUsage>[0] = []
   #usage = new LinkUsage([])
+  /** The subnet of this node's first InternalIP. */
+  subnet: string | undefined
 
   /** Call `onAddress` for each later change of `addresses`. */
   constructor(self: string, open: PassTableOpener, addresses: ReadonlyMap<Ip, DrainingAddress>) {
@@ -49,6 +52,9 @@ export class Tables {
       this.#setSegments(family, some)
       return some
     })
+    const [own] = nodes.find(({ name }) => name === this.#self)?.internalIps ?? []
+    const internal = segments.flatMap(({ isInternal, subnets }) => (isInternal ? subnets : []))
+    this.subnet = own && internal.find((subnet) => prefixContains(subnet, own))?.text
     const subnets = segments.map(({ interfaceName, subnets }) => ({ interfaceName, subnets }))
     // Each new Pod is a change of the interfaces, but none of the subnets.
     if (isDeepStrictEqual(subnets, this.#subnets)) return

@@ -134,7 +134,7 @@ const collectHeartbeats = (watchReports: Layer2State["watchReports"]) =>
     watchReports
       .entries()
       .map(([name, { heartbeats }]) => [name, heartbeats] as const)
-      .filter(([, { responsive, unresponsive }]) => responsive.length + unresponsive.length > 0),
+      .filter(([, { responsive, unresponsive, replaced }]) => responsive.length + unresponsive.length > 0 || replaced),
   )
 
 /**

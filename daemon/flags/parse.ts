@@ -8,6 +8,8 @@ export interface Flag {
   readonly default: string
   /** Environment variable that replaces the default; the flag wins over it. */
   readonly env?: string
+  /** A boolean with this also takes the value `auto`, which only `FlagValues.text` tells from false. */
+  readonly allowsAuto?: boolean
   readonly help: string
 }
 
@@ -31,7 +33,7 @@ export const defineFlags = <const D extends FlagDefinition>(definitions: readonl
 
 /** The parsed values of the flags `F`. */
 export interface FlagValues<F extends Flag> {
-  readonly text: (name: (F & { kind: "text" })["name"]) => string
+  readonly text: (name: (F & { kind: "text" | "boolean" })["name"]) => string
   readonly number: (name: (F & { kind: "number" })["name"]) => number
   readonly boolean: (name: (F & { kind: "boolean" })["name"]) => boolean
 }
@@ -57,8 +59,9 @@ export function parseFlags<F extends Flag>(
     if (flag.kind === "number" && !/^\d{1,9}$/.test(value)) {
       return err(`invalid value ${JSON.stringify(value)} for ${source}: must be a whole number`)
     }
-    if (flag.kind === "boolean" && parseBoolean(value) === undefined) {
-      return err(`invalid value ${JSON.stringify(value)} for ${source}: must be true or false`)
+    if (flag.kind === "boolean" && parseBoolean(value) === undefined && !(flag.allowsAuto && value === "auto")) {
+      const choices = flag.allowsAuto ? "true, false or auto" : "true or false"
+      return err(`invalid value ${JSON.stringify(value)} for ${source}: must be ${choices}`)
     }
     values.set(flag.name, value)
   }

@@ -7,7 +7,7 @@ export interface CommonThreadConfig {
   readonly logLevel: LogLevel
 }
 
-type Thread = "layer2" | "bgp" | "bfd" | "address-source" | "gossip" | "probe" | "capture" | "draining"
+type Thread = "layer2" | "bgp" | "bfd" | "address-source" | "gossip" | "probe" | "capture"
 
 /** Returns the URL of a thread's module: `.ts` in the sources, and `.mjs` in the image. */
 export const getThreadModule = (name: Thread): string =>

@@ -2,6 +2,7 @@ import type { ServiceEndpoints, ParsedService, ServiceKey } from "../../config/o
 import { selectorsAllow } from "../../config/selector.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
+import { canPassBetween } from "../draining/pass-group.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import { isLinkDown } from "./down-links.ts"
 import { mergeInterfaces } from "./interfaces.ts"
@@ -83,6 +84,7 @@ export function buildElectionContext(
     preferred: {
       isMixedRing: view.isMixedRing,
       local,
+      leavesEarly: local && (view.hasEagerSpeaker === true || canPassBetween(local.byNode.keys(), view)),
       getLastResort: (node) => findLayer2LastResort(view, node, advertisements),
     },
     policies,

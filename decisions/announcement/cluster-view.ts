@@ -42,6 +42,10 @@ export interface ClusterView extends RingSupport {
   readonly drained?: ReadonlySet<string>
   /** The nodes whose speaker does not support `troupe drain`, such as MetalLB's. Set only while a node is drained. */
   readonly withoutDrainSupport?: ReadonlySet<string>
+  /** `NodeMeta.passGroup` of the nodes on which connection draining works. Absent if there are none. */
+  readonly passGroups?: ReadonlyMap<string, number>
+  /** True while a live speaker leaves the node of a terminating Pod even without connection draining. All must then elect so. */
+  readonly hasEagerSpeaker?: boolean
   /** True while this speaker shuts down. */
   readonly leaving?: boolean
   /** True if fast failover is on. The speaker then works out in advance when it must take over each layer 2 address. */

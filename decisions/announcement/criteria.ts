@@ -12,6 +12,8 @@ export interface Standing {
   readonly unserved?: number
   /** The number of Services with `externalTrafficPolicy: Local` that have only terminating endpoints on the node. Absent means 0. */
   readonly terminating?: number
+  /** The same number, where it does not count against the node. */
+  readonly lingering?: number
   readonly lastResort?: LastResortReason
   /** The node's rank under `spread`. 0 is best. */
   readonly place?: number
@@ -22,6 +24,8 @@ export interface Standing {
 /** The inputs of the criteria that Troupe adds to MetalLB's election. They take precedence over MetalLB's own. */
 export interface ElectionPrecedence extends RingSupport {
   readonly local?: LocalEndpoints | undefined
+  /** True if the address leaves a node whose Pods still serve, but terminate. */
+  readonly leavesEarly?: boolean | undefined
   readonly getLastResort?: (node: string) => LastResortReason | undefined
   readonly spread?: readonly string[]
 }
@@ -71,15 +75,21 @@ const criteria: readonly { [Field in StandingField]: Criterion<Field> }[Standing
         : `${unserved} Services that use this address have no endpoint on the node`),
     inSpread: "never",
   },
-  // A terminating Pod is about to stop serving.
+  // A terminating Pod is about to stop serving. But unless its connections follow, a move would break them.
   {
     field: "terminating",
-    read: (node, { local }) => {
-      const counts = local?.byNode.get(node)
-      return counts && omitZero(counts.serving - counts.ready)
-    },
+    read: (node, { local, leavesEarly }) => (leavesEarly ? countTerminating(node, local) : undefined),
     cost: ({ terminating = 0 }) => terminating,
     describe: ({ terminating }) => terminating !== undefined && "a Service has only terminating endpoints on the node",
+    inSpread: "never",
+  },
+  {
+    field: "lingering",
+    read: (node, { local, leavesEarly }) => (leavesEarly ? undefined : countTerminating(node, local)),
+    cost: () => 0,
+    describe: ({ lingering }) =>
+      lingering !== undefined &&
+      "terminating endpoints count as ready, because no connection draining would follow a move",
     inSpread: "never",
   },
   {
@@ -105,6 +115,11 @@ const criteria: readonly { [Field in StandingField]: Criterion<Field> }[Standing
 ]
 
 const omitZero = (count: number): number | undefined => (count === 0 ? undefined : count)
+
+function countTerminating(node: string, local: LocalEndpoints | undefined): number | undefined {
+  const counts = local?.byNode.get(node)
+  return counts && omitZero(counts.serving - counts.ready)
+}
 
 /** Reads a node's criteria. In a mixed ring, only the score counts. */
 export function readStanding(node: string, score: number, inputs: ElectionPrecedence, rows = criteria): Standing {

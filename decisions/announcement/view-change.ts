@@ -14,6 +14,8 @@ export interface ViewChange {
   readonly nodes: readonly string[]
   /** The changed nodes that may now win a layer 2 election, for example because their speaker came back. */
   readonly promoted: readonly string[]
+  /** The nodes, including this one, on which connection draining has begun or ceased to work. */
+  readonly regrouped: readonly string[]
   /** The addresses for which `spread` may now prefer other nodes. */
   readonly addresses: ReadonlySet<string>
 }
@@ -47,7 +49,9 @@ export function compareViews(before: ClusterView, after: ClusterView): ViewChang
     if (!hasSameInputs || !old.isAlive || old.ineligibleReason !== undefined) promoted.push(node)
   }
   const addresses = findChangedAddresses(before, after)
-  return nodes.length === 0 && addresses.size === 0 ? undefined : { nodes, promoted, addresses }
+  const grouped = new Set([...(before.passGroups?.keys() ?? []), ...(after.passGroups?.keys() ?? [])])
+  const regrouped = [...grouped].filter((node) => before.passGroups?.get(node) !== after.passGroups?.get(node))
+  return nodes.length + addresses.size + regrouped.length === 0 ? undefined : { nodes, promoted, regrouped, addresses }
 }
 
 /**
@@ -59,19 +63,18 @@ export function isAffected(
   previousDecision: ServiceIpsAndTopCandidates,
   input: ElectionInput,
 ): boolean {
-  const { nodes, promoted, addresses } = change
+  const { nodes, promoted, regrouped, addresses } = change
   const { ips, shortlist } = previousDecision
   const { service, endpoints, shared } = input
   if ((shared?.ips ?? ips).some((ip) => addresses.has(ip))) return true
+  // The nodes of the endpoints decide whether a terminating Pod is left early. The reports and connection draining count them too.
+  const hasChanged = (node: string) => nodes.includes(node) || regrouped.includes(node)
+  const isLocal = service !== undefined && hasLocalTrafficPolicy(service)
+  if (isLocal && endpoints?.endpoints.some(({ nodeName = "" }) => hasChanged(nodeName))) return true
+  if (isLocal && endpoints?.waitingNodes?.some(hasChanged)) return true
+  if (shared?.local.byNode.keys().some(hasChanged)) return true
   if (shortlist === undefined) return nodes.length > 0
   if (nodes.some((node) => shortlist.nodes.includes(node))) return true
-  if (
-    service !== undefined &&
-    hasLocalTrafficPolicy(service) &&
-    // The reports and connection draining count the other nodes that advertise the Service by BGP.
-    endpoints?.endpoints.some(({ nodeName = "" }) => nodes.includes(nodeName))
-  )
-    return true
   return promoted.some((node) => entersShortlist(node, shortlist, input))
 }
 
@@ -97,6 +100,7 @@ const getClusterWideInputs = (view: ClusterView) => ({
   drained: undefined,
   speakerNodes: undefined,
   lastResort: undefined,
+  passGroups: undefined,
   missingInterfaces: undefined,
   nodesWithoutPeer: undefined,
   speakers: typeof view.speakers === "string" ? view.speakers : undefined,

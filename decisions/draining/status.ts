@@ -8,6 +8,8 @@ export interface DrainingStatus {
    * Empty until the speaker knows the other nodes.
    */
   readonly links: readonly LinkStatus[]
+  /** Set if nobody has asked for connection draining. A problem is then no fault. */
+  readonly auto?: boolean
 }
 
 export interface LinkStatus {
@@ -32,10 +34,6 @@ export type DrainingProblem =
   | { readonly rule: "no-kernel-support" | "failed"; readonly error: string }
   /** `device` is the interface that shows the data plane. */
   | { readonly rule: "bypassed"; readonly device: string }
-
-/** Returns true if nothing is known that keeps a move from saving connections. A node without a table is silent for all others. */
-export const isFullyActive = ({ links }: DrainingStatus): boolean =>
-  links.length > 0 && links.every(({ problem, silent }) => problem === undefined && silent.length === 0)
 
 /** Names the cause of a failed system call. The kernel reports a missing module as a missing object or operation. */
 export function classifyFailure({

@@ -1,12 +1,12 @@
 // Measures the working set and the CPU time of the daemons in a small cluster, minute by minute: three speakers with encrypted
 // gossip, the controllers, 20 Services, kubelet's probes, and a scrape every 30 s. Needs root, etcd, Go, BIRD and FRR.
 //
-//   node bin/with-node.mjs test/bench/footprint.ts [--minutes 20] [--only layer2,bgp,delays]
+//   node bin/with-node.mjs test/bench/footprint.ts [--minutes 20] [--only layer2,no-draining,bgp,delays]
 //     --metallb DIRECTORY   also runs MetalLB's programs `speaker` and `controller` from there
 //     --changes 6           so often a minute, one Service is replaced and the endpoints of another move
 //     --bundle DIRECTORY    keeps Troupe's bundle there, and reuses it in later runs
 //
-// `bgp` adds a BGP session with BFD to each node. `delays` adds changes, and times ARP replies and BFD packets every 10 ms; it
+// `no-draining` is `layer2` without connection draining. `bgp` adds a BGP session with BFD to each node. `delays` adds changes, and times ARP replies and BFD packets every 10 ms; it
 // needs tcpdump. Each setup has a network and a kube-apiserver of its own, and all run at once.
 import { execFileSync, spawn } from "node:child_process"
 import { once } from "node:events"
@@ -26,7 +26,7 @@ import { parseBenchOptions } from "./support/arguments.ts"
 
 const options = parseBenchOptions({
   minutes: 20,
-  only: ["layer2", "bgp", "delays"],
+  only: ["layer2", "no-draining", "bgp", "delays"],
   metallb: "",
   changes: 0,
   bundle: "",
@@ -48,7 +48,12 @@ interface Measured {
 const bundle = (directory: string) => bundledTroupe("Troupe", path.resolve(import.meta.dirname, "../.."), directory)
 
 /** Starts the daemons of a program, by the name of their row. */
-async function startDaemons(cluster: BenchCluster, program: Program, log: (text: string) => void) {
+async function startDaemons(
+  cluster: BenchCluster,
+  program: Program,
+  log: (text: string) => void,
+  hasDraining: boolean,
+) {
   const token = readToken(cluster.kubeconfig)
   const start = async (node: number, role: "speaker" | "controller", more: readonly string[]) => {
     const flags = ["--port=9120", "--health-probe-port=17472", ...more]
@@ -63,7 +68,11 @@ async function startDaemons(cluster: BenchCluster, program: Program, log: (text:
   const rows = new Map<string, readonly Measured[]>()
   const election = program.isTroupe ? ["--leader-elect=true"] : []
   rows.set("controller", [await start(3, "controller", election)])
-  const speakers = await Promise.all(nodes.map((node) => start(node, "speaker", ["--ml-secret-key-path=/run"])))
+  const flags = [
+    "--ml-secret-key-path=/run",
+    ...(program.isTroupe && hasDraining ? ["--connection-draining=auto"] : []),
+  ]
+  const speakers = await Promise.all(nodes.map((node) => start(node, "speaker", flags)))
   rows.set("speaker", speakers)
   // Only a leader assigns addresses, so the second controller is the standby.
   await Promise.any(speakers.map((speaker) => speaker.announced()))
@@ -95,7 +104,7 @@ function mountExclusions(): void {
 
 async function measure(program: Program, mode: string): Promise<void> {
   const log = (text: string) => console.log(`${program.name} ${mode}: ${text}`)
-  const [hasBgp, isTimed] = [mode !== "layer2", mode === "delays"]
+  const [hasBgp, isTimed] = [mode === "bgp" || mode === "delays", mode === "delays"]
   const bfdMs = isTimed ? probeMs : 300
   const changes = options.changes || (isTimed ? 30 : 0)
   mountExclusions()
@@ -106,7 +115,7 @@ async function measure(program: Program, mode: string): Promise<void> {
   if (isTimed) await cluster.addService(timedService, 0)
   const router = hasBgp ? startRouter(nodes, bfdMs) : undefined
   if (hasBgp && program.isTroupe) for (const object of buildPeering(bfdMs)) await cluster.create(object)
-  const rows = await startDaemons(cluster, program, log)
+  const rows = await startDaemons(cluster, program, log, mode !== "no-draining")
   if (hasBgp && !program.isTroupe) rows.set("FRR", await Promise.all(nodes.map((node) => startFrr(node, services))))
   if (changes > 0) void keepChanging(cluster, changes)
   if (isTimed) await pollUntil("waiting for BFD", 300_000, async () => router?.().bfd === nodes.length, 1000)

@@ -2,10 +2,10 @@
 // power loss. Counts what a client with open connections sees, for layer 2 and BGP at the same time. test/bench/README.md has the
 // method. Needs the prerequisites of `npm run cluster` and Debian's `conntrack` and `nginx-light`. One run of one program takes about 6 minutes:
 //
-//     node bin/with-node.mjs test/bench/operations.ts [--runs 1] [--programs troupe,draining,metallb] [--metallb DIRECTORY] [--logs DIRECTORY]
+//     node bin/with-node.mjs test/bench/operations.ts [--runs 1] [--programs troupe,no-draining,metallb] [--metallb DIRECTORY] [--logs DIRECTORY]
 //         [--events upgrade,local-roll-out,crash,pause,long-pause,flap,api-restart,troupe-drain,drain,reboot,shutdown,killall,power-loss,ingress-roll-out]
 //
-// `draining` is Troupe with connection draining. MetalLB is measured only with `--metallb`, a folder with its `controller` and `speaker`. It also needs
+// `no-draining` is Troupe without connection draining. MetalLB is measured only with `--metallb`, a folder with its `controller` and `speaker`. It also needs
 // Debian's `frr`. `--logs` keeps the first failures of each event and the logs of the speakers.
 import fs from "node:fs"
 import { setTimeout } from "node:timers/promises"
@@ -30,7 +30,7 @@ import { onClusters } from "./support/cluster.ts"
 const ingressEvent = "ingress-roll-out"
 const options = parseBenchOptions({
   runs: 1,
-  programs: ["troupe", "draining", "metallb"],
+  programs: ["troupe", "no-draining", "metallb"],
   metallb: "",
   logs: "",
   events: [...Object.keys(events), ingressEvent],
@@ -167,7 +167,7 @@ for (const program of programs) {
   const needs = { conntrack: "conntrack", nginx: "nginx-light", ...(isMetallb && { vtysh: "frr" }) }
   isDone &&= await onClusters({ names: ["operations"], frr: isMetallb, needs }, async (clusters) => {
     for (const cluster of clusters) {
-      const services = await prepare(cluster, isMetallb ? metallb(options.metallb) : troupe(program === "draining"))
+      const services = await prepare(cluster, isMetallb ? metallb(options.metallb) : troupe(program !== "no-draining"))
       for (let run = 0; run < options.runs; run++)
         for (const event of nodeEvents) await measure(services, program, event)
       // Its Pods run on each node, so it comes last.

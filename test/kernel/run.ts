@@ -29,6 +29,7 @@ const packageByProgram = {
   ip: "iproute2",
   ping: "iputils-ping",
   curl: "curl",
+  ipvsadm: "ipvsadm",
 }
 const timeoutMs = 90 * 60_000
 

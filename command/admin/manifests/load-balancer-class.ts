@@ -17,6 +17,10 @@ export function findLoadBalancerClass(objects: Iterable<ApiObject>, installNames
 export const ignoresExcludeLabel = (objects: Iterable<ApiObject>, installNamespace: string): boolean =>
   listDaemonContainers(objects, installNamespace, "speaker").some((one) => isFlagOn(one, "ignore-exclude-lb"))
 
+/** Returns true if a speaker Pod or DaemonSet in the namespace has `--connection-draining`. */
+export const hasDraining = (objects: Iterable<ApiObject>, installNamespace: string): boolean =>
+  listDaemonContainers(objects, installNamespace, "speaker").some((one) => isFlagOn(one, "connection-draining"))
+
 /** Returns true if there are controllers, and none has `--address-sources`. */
 export function areSourcesOff(objects: Iterable<ApiObject>, installNamespace: string): boolean {
   const containers = listDaemonContainers(objects, installNamespace, "controller")
@@ -36,7 +40,7 @@ export function findWebhookBackend(objects: readonly ApiObject[], installNamespa
 }
 
 function isFlagOn({ command, args }: Container, flag: string): boolean {
-  const pattern = new RegExp(`^--?${flag}(=(1|t|true))?$`, "i")
+  const pattern = new RegExp(`^--?${flag}(=(1|t|true|auto))?$`, "i")
   return [...asStringArray(command), ...asStringArray(args)].some((word) => pattern.test(word))
 }
 

@@ -20,7 +20,7 @@ import { parseService } from "../../../kubernetes/client/watch/parse/service.ts"
 import { type JsonObject, getObjectAt, asStringMap, asString } from "../../../common/json.ts"
 import { convertBGPPeer } from "../../../kubernetes/resources/convert.ts"
 import { hasEnded } from "../connect/pods.ts"
-import { findLastResortTaints, ignoresExcludeLabel } from "./load-balancer-class.ts"
+import { findLastResortTaints, hasDraining, ignoresExcludeLabel } from "./load-balancer-class.ts"
 import { getObjectId, isMetalLBResource, type ObjectSet } from "./objects.ts"
 import { listAnnotationKeys, withAnnotations } from "../../../config/peer-sources.ts"
 
@@ -41,6 +41,8 @@ export interface ParsedCluster {
   readonly speakers: ReadonlySet<string> | "off"
   /** True if the speakers run with `--ignore-exclude-lb`. */
   readonly ignoresExcludeLabel: boolean
+  /** True if the speakers run with connection draining. */
+  readonly hasDraining?: boolean
   readonly lastResortTaints: readonly string[]
 }
 
@@ -94,6 +96,7 @@ export function parseClusterObjects(
       gateways: gateways.length > 0 ? gateways : undefined,
     }),
     speakers: speakers.size === 0 ? "off" : speakers,
+    hasDraining: hasDraining(objects.values(), installNamespace),
     ignoresExcludeLabel: ignoresExcludeLabel(objects.values(), installNamespace),
     lastResortTaints: findLastResortTaints(objects.values(), installNamespace),
   }

@@ -26,6 +26,8 @@ import { deduplicate, formatList } from "../../../diagnosis/text.ts"
 export interface ActiveConfiguration
   extends Pick<ParsedCluster, "ignoresExcludeLabel" | "lastResortTaints" | "sharesWithSelectors"> {
   readonly snapshots: ReadonlyMap<string, ConfigSnapshot>
+  /** A guess for speakers that were not asked: connection draining works between all nodes if it is on. */
+  readonly passGroups?: ClusterView["passGroups"]
   /** Returns the other Services that share an IP address, and therefore a layer 2 election, with this Service. */
   readonly listSharers: (service: ParsedService) => readonly ServiceWithEndpoints[]
   /**
@@ -54,7 +56,7 @@ export function compileActiveConfig(
   const { configuration, hasMetallbRules } = parsedObjects
   function compile(nodeName: string | undefined, previous: ConfigSnapshot | undefined) {
     const lastValid = before?.errors.length === 0 ? previous : undefined
-    const usable = compileUsable(configuration, omitUndefined({ nodeName, namespace }), lastValid)
+    const usable = compileUsable(configuration, omitUndefined({ nodeName, namespace }), lastValid, previous)
     const isRejected = hasMetallbRules && usable.errors.length > 0
     return { ...usable, snapshot: (isRejected ? undefined : usable.snapshot) ?? previous }
   }
@@ -83,6 +85,7 @@ export function compileActiveConfig(
     ignoresExcludeLabel: parsedObjects.ignoresExcludeLabel,
     lastResortTaints: parsedObjects.lastResortTaints,
     sharesWithSelectors: parsedObjects.sharesWithSelectors,
+    passGroups: parsedObjects.hasDraining ? new Map(snapshots.keys().map((node) => [node, 1])) : undefined,
     listSharers: createSharerLookup(parsedObjects),
     clusterWide: everywhere.snapshot ?? guess?.snapshot,
     errors,
@@ -244,7 +247,7 @@ function buildClusterView(
   snapshot: ConfigSnapshot,
   clusterState: SpeakerContext,
   shouldElect: boolean,
-  { ignoresExcludeLabel, lastResortTaints }: ActiveConfiguration,
+  { ignoresExcludeLabel, lastResortTaints, passGroups }: ActiveConfiguration,
 ): ClusterView {
   const { nodes, loadBalancerClass, live } = clusterState
   const speakers = live?.speakers ?? clusterState.speakers
@@ -256,6 +259,7 @@ function buildClusterView(
     loadBalancerClass: loadBalancerClass || undefined,
     ignoreExcludeLoadBalancer: ignoresExcludeLabel,
     lastResortTaints,
+    passGroups,
   })
 }
 

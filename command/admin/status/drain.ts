@@ -21,7 +21,8 @@ export function describeDrain(status: DrainStatus): string {
   return [describeNode(status), ...table, ...notes, ...left, ...describeConnections(status)].join("\n")
 }
 
-function describeConnections({ connections, ineligibleReason }: DrainStatus): readonly string[] {
+function describeConnections(status: DrainStatus): readonly string[] {
+  const { connections = status.autoConnections, ineligibleReason } = status
   if (connections === undefined || ineligibleReason === undefined) return []
   if (connections === "unknown") return ["  the connections that depend on this node could not be counted"]
   if (connections === 0) return ["  no connection depends on this node"]

@@ -42,8 +42,8 @@ function describeScope(link: LinkStatus, gap: string, all: readonly LinkStatus[]
   return isWhole ? "" : ` for ${ipFamilyNames[link.family]}`
 }
 
-/** Makes one warning of each gap, for all nodes and families that have it. */
-export function checkDraining(statuses: readonly SpeakerStatus[], down: ReadonlySet<string>): readonly HealthFinding[] {
+/** Makes one line of each gap, for all nodes and families that have it. */
+function listGaps(statuses: readonly SpeakerStatus[], down: ReadonlySet<string>) {
   const gaps = statuses.flatMap(({ node, draining: { links } = { links: [] } }) =>
     links.flatMap((link) => {
       const gap = describeGap(link, down)
@@ -54,6 +54,22 @@ export function checkDraining(statuses: readonly SpeakerStatus[], down: Readonly
   )
   return [...Map.groupBy(gaps, ({ text }) => text)].map(([text, all]) => {
     const nodes = deduplicate(all.map(({ node }) => node))
-    return { kind: "draining-inactive", result: "warning", message: `${formatList(nodes)}: ${text}`, nodes }
+    return { message: `${formatList(nodes)}: ${text}`, nodes }
   })
 }
+
+const isAuto = ({ draining }: SpeakerStatus): boolean => draining?.auto === true
+
+/** Warns of the gaps of the speakers for which somebody has turned connection draining on. */
+export const checkDraining = (
+  statuses: readonly SpeakerStatus[],
+  down: ReadonlySet<string>,
+): readonly HealthFinding[] =>
+  listGaps(
+    statuses.filter((status) => !isAuto(status)),
+    down,
+  ).map((gap) => ({ kind: "draining-inactive", result: "warning", ...gap }))
+
+/** Describes the gaps of the other speakers. */
+export const listDrainingNotes = (statuses: readonly SpeakerStatus[]): readonly string[] =>
+  listGaps(statuses.filter(isAuto), new Set()).map(({ message }) => message)

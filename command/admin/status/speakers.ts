@@ -2,7 +2,7 @@ import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
 import { describeLastResort } from "../../../decisions/announcement/last-resort-reason.ts"
 import { describeIneligible } from "../../../decisions/announcement/node-eligibility.ts"
 import { formatTable } from "../table.ts"
-import { summarizeDraining } from "./draining.ts"
+import { listDrainingNotes, summarizeDraining } from "./draining.ts"
 
 /** Formats a table with one row for each speaker. Below the table, lists the nodes that are not allowed to announce Services. */
 export function formatSpeakerTable(statuses: readonly SpeakerStatus[]): string {
@@ -30,5 +30,9 @@ export function formatSpeakerTable(statuses: readonly SpeakerStatus[]): string {
   })
 
   const titles = ["NODE", "L2 SERVICES", "BGP SERVICES", "BGP SESSIONS", "GOSSIP MEMBERS"]
-  return [formatTable([hasDraining ? [...titles, "KEEPS CONNS"] : titles, ...rows]), ...notes].join("\n")
+  return [
+    formatTable([hasDraining ? [...titles, "KEEPS CONNS"] : titles, ...rows]),
+    ...notes,
+    ...listDrainingNotes(statuses),
+  ].join("\n")
 }

@@ -34,6 +34,7 @@ Without --force, it refuses unless each Service has another node with a BGP sess
 address's subnet. --wait ends when those nodes announce. With --socket, no other speaker is asked.
 
 With connection draining, open connections still pass through the node. --wait also waits until they have ended.
+Those that outlast the timeout make it fail only if connection draining was turned on explicitly.
 
 ${codes}`)
     .action(async (words: string[], options) =>

@@ -1,3 +1,8 @@
+{{/* Not empty if the speakers run with connection draining. */}}
+{{- define "troupe.hasDraining" -}}
+{{- if and .Values.speaker.enabled .Values.speaker.memberlist.enabled (ne (toString (.Values.speaker.connectionDraining).enabled) "false") }}true{{ end -}}
+{{- end }}
+
 {{/* Not empty if the daemons serve AddressSources. That of earlier values counts too, or nobody would renew its leases. */}}
 {{- define "troupe.hasAddressSources" -}}
 {{- if or (.Values.addressSources | default dict).enabled (eq (toString .Values.initialAddresses) "dhcp") -}}

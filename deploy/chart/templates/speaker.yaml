@@ -95,8 +95,8 @@ spec:
             {{- with $speaker.gratuitousARPInterval | int }}
             - --gratuitous-arp-interval={{ . }}
             {{- end }}
-            {{- if ($speaker.connectionDraining).enabled }}
-            - --connection-draining
+            {{- if include "troupe.hasDraining" . }}
+            - --connection-draining{{ if not ($speaker.connectionDraining).enabled }}=auto{{ end }}
             {{- end }}
             {{- with $witness.url }}
             - {{ printf "--witness=%s" . | quote }}
@@ -193,7 +193,7 @@ spec:
                 {{- if $frr }}
                 - DAC_OVERRIDE
                 {{- end }}
-                {{- if or $speaker.routeImport ($speaker.connectionDraining).enabled }}
+                {{- if or $speaker.routeImport (include "troupe.hasDraining" .) }}
                 - NET_ADMIN
                 {{- end }}
                 {{- if $speaker.realtimePriority }}

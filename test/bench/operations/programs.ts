@@ -17,9 +17,10 @@ export interface Balancer {
   drain(cluster: DevCluster, node: string, isDrained: boolean): Promise<unknown>
 }
 
-/** Troupe with the defaults of its chart, except for connection draining. */
+/** Troupe with the defaults of its chart, or without connection draining. */
 export const troupe = (hasDraining: boolean): Balancer => ({
-  install: (cluster) => installTroupe(cluster, `--set=speaker.connectionDraining.enabled=${hasDraining}`),
+  install: (cluster) =>
+    installTroupe(cluster, ...(hasDraining ? [] : ["--set=speaker.connectionDraining.enabled=false"])),
   async drain({ kubeconfig }, node, isDrained) {
     // The client never closes its connections, so with connection draining `--wait` would time out.
     const words = isDrained ? ["drain", node, ...(hasDraining ? [] : ["--wait"])] : ["undrain", node]

@@ -294,8 +294,7 @@ test(
   },
 )
 
-test("with connection draining, a roll-out of nginx with policy Local cuts no download", 5, async (t) => {
-  await installTroupe(cluster, "--reset-then-reuse-values", "--set", "speaker.connectionDraining.enabled=true")
+test("a roll-out of nginx with policy Local cuts no download", 5, async (t) => {
   const ips = await addIngress(cluster, "one")
   const listNodes = () => Promise.all(ips.map((ip) => actions.waitForHttpResponse(cluster, ip)))
   const before = await listNodes()

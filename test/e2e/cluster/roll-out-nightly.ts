@@ -17,8 +17,8 @@ const [first, second] = cluster.layout.nodes
 assert(first !== undefined && second !== undefined)
 
 const backends = {
-  "built-in": "speaker.connectionDraining.enabled=false",
-  "built-in with connection draining": "speaker.connectionDraining.enabled=true",
+  "built-in": "speaker.frr.enabled=false",
+  "built-in without connection draining": "speaker.connectionDraining.enabled=false",
   FRR: "speaker.frr.enabled=true",
   "frr-k8s": `frrk8s.external=true,frrk8s.namespace=${frrK8sNamespace}`,
 }
@@ -45,15 +45,17 @@ async function setRouterAsn(asn: number, honorsCommunity: boolean): Promise<void
 }
 
 /** Waits until the router has routes from the nodes in `heard`, and forwards only to `used`. */
-async function expectRoutes(ip: string, heard: readonly Host[], used: Host): Promise<void> {
+async function expectRoutes(ip: string, heard: readonly Host[], used: readonly Host[]): Promise<void> {
   await waitForRoute(
     cluster,
     `${ip}/32`,
     heard.map(({ name }) => name),
     120_000,
   )
-  const isUsed = async () => (await readKernelNextHops(cluster.layout, `${ip}/32`)).join() === used.address
-  await pollUntil(`waiting for the router to use only ${used.name}`, 60_000, isUsed)
+  const isUsed = async () =>
+    (await readKernelNextHops(cluster.layout, `${ip}/32`)).toSorted().join() ===
+    used.map(({ address }) => address).join()
+  await pollUntil(`waiting for the router to use only ${used.map(({ name }) => name).join(" and ")}`, 60_000, isUsed)
 }
 
 try {
@@ -68,13 +70,13 @@ try {
       // The frr-k8s under test cannot prepend, so an eBGP router has only the community to go by.
       await setRouterAsn(asn, backend === "frr-k8s" && kind === "eBGP")
       await setEndpoints(first)
-      await expectRoutes(ipv4, [first], first)
+      await expectRoutes(ipv4, [first], [first])
       const losses = listRouteLosses(cluster, ipv4)
 
       await setEndpoints(second, first)
-      await expectRoutes(ipv4, [first, second], second)
+      await expectRoutes(ipv4, [first, second], backend.includes("without") ? [first, second] : [second])
       await setEndpoints(second)
-      await expectRoutes(ipv4, [second], second)
+      await expectRoutes(ipv4, [second], [second])
       assert.deepEqual(listRouteLosses(cluster, ipv4), losses)
       say(`${backend}, ${kind}: the router has changed to the new node, and always had a route`)
     }

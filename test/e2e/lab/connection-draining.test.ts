@@ -198,22 +198,57 @@ test("if the old node's firewall drops untracked output except to other nodes, i
   t.deepEqual(listEnds(await holding([web.ipv4, web.ipv6], () => drainLeader(t))), ["ECONNRESET", "ECONNRESET"])
 })
 
+/** Replaces a node's speaker by one that lacks capabilities, until the test ends. */
+async function restrict(
+  t: ExecutionContext,
+  node: string,
+  capabilities: string,
+  ...flags: readonly string[]
+): Promise<void> {
+  const words = fs
+    .readFileSync(`/proc/${lab.processes.pid(node)}/cmdline`, "utf8")
+    .split("\0")
+    .filter(Boolean)
+  // After SIGINT no speaker follows, as far as this one knows.
+  process.kill(lab.processes.pid(node) ?? Number.NaN, "SIGINT")
+  await pollUntil("waiting for the table to go", 30_000, async () => (await onNode(node, "nft list ruleset")) === "")
+  await pollUntil("waiting for the speaker", 30_000, () => lab.processes.kill(node))
+  const { namespace } = getTestLabNode(layout, node)
+  lab.processes.start({
+    name: node,
+    namespace,
+    command: "setpriv",
+    args: [`--bounding-set=${capabilities}`, ...words, ...flags],
+  })
+  t.teardown(() => lab.processes.kill(node).then(() => lab.startSpeaker(node)))
+}
+
+test("a speaker that was not asked to drain serves without NET_ADMIN, and status says why without a warning", async (t) => {
+  const log = `${layout.directory}/${leader}.log`
+  const { size } = fs.statSync(log)
+  await restrict(t, leader, "-net_admin", "--connection-draining=auto")
+  await waitForFamilies(leader, ({ problem }) => problem !== undefined)
+  await actions.waitForNodeReply(lab, web.ipv4, leader)
+  const { out } = await run("status")
+  t.deepEqual(out.match(/^.*NET_ADMIN/gm), [
+    `${leader}: connection draining is inactive because the speaker lacks the capability NET_ADMIN`,
+  ])
+  t.deepEqual(
+    fs
+      .readFileSync(log)
+      .subarray(size)
+      .toString()
+      .match(/"level":"\w+"(?=.*NET_ADMIN)/g),
+    ['"level":"info"'],
+  )
+})
+
 test("a speaker without NET_ADMIN warns once, and its missing table costs no other node a connection", async (t) => {
   await drainLeader(t)
   const standby = await actions.waitForArpReply(lab, web.ipv4)
   await requestDrain(getSocket(leader), "undo", false)
   const plain = listOthers().find((name) => name !== standby) ?? ""
-  const words = fs
-    .readFileSync(`/proc/${lab.processes.pid(plain)}/cmdline`, "utf8")
-    .split("\0")
-    .filter(Boolean)
-  // After SIGINT no speaker follows, as far as this one knows.
-  process.kill(lab.processes.pid(plain) ?? Number.NaN, "SIGINT")
-  await pollUntil("waiting for the table to go", 30_000, async () => (await onNode(plain, "nft list ruleset")) === "")
-  await pollUntil("waiting for the speaker", 30_000, () => lab.processes.kill(plain))
-  const { namespace } = getTestLabNode(layout, plain)
-  lab.processes.start({ name: plain, namespace, command: "setpriv", args: ["--bounding-set=-net_admin", ...words] })
-  t.teardown(() => lab.processes.kill(plain).then(() => lab.startSpeaker(plain)))
+  await restrict(t, plain, "-net_admin")
   for (const node of [leader, standby]) await waitForFamilies(node, ({ silent }) => silent.includes(plain))
   await waitForFamilies(plain, ({ problem }) => problem !== undefined)
   for (const ip of [web.ipv4, web.ipv6]) await actions.waitForNodeReply(lab, ip, leader)

@@ -33,7 +33,6 @@ requires(helmProgram, "kubectl")("the command in the notes creates a pool", asyn
   const server = await cluster(t, [], crds)
   const { text } = await notes(server, { crds: { enabled: false } })
   t.notRegex(text, /Ignored|WARNING/)
-  t.regex(text, /^helm upgrade metallb .* --reset-then-reuse-values --set speaker.connectionDraining.enabled=true$/m)
   const script = `kubectl() { command kubectl --server=${server} --cache-dir=${temporaryDirectory()} "$@"; }\n${text.slice(text.indexOf("kubectl")).split("\n\n")[0]}`
   const { stdout } = await promisify(execFile)("sh", ["-ec", script])
   t.is(stdout, "ipaddresspool.metallb.io/first created\nl2advertisement.metallb.io/first created\n")

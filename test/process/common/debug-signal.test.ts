@@ -35,7 +35,7 @@ for (const command of ["speaker", "frr-metrics"])
   })
 
 test("every Node process that the program starts has the flag", (t) => {
-  const sources = fs.globSync("{actors,command,daemon,kubernetes,supervision}/**/*.ts")
+  const sources = fs.globSync("{actors,command,daemon,kubernetes,lab,supervision}/**/*.ts")
   const starters = sources.filter((file) => /process\.execPath[,\]]|\bfork\(/.test(fs.readFileSync(file, "utf8")))
   t.deepEqual(
     starters.filter((file) => !fs.readFileSync(file, "utf8").includes("noDebugSignalFlag")).sort(),

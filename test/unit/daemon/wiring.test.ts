@@ -122,9 +122,7 @@ const speaker: readonly Row[] = [
     "--log-level=debug",
     all(
       "debug",
-      ...["layer2", "gossip", "bgp", "bfd", "draining", "observer"].map(
-        (thread) => `/speaker.threads.${thread}.config.logLevel`,
-      ),
+      ...["layer2", "gossip", "bgp", "bfd", "observer"].map((thread) => `/speaker.threads.${thread}.config.logLevel`),
       "/capture.thread.config.logLevel",
       "/address-sources.listener.config.logLevel",
     ),
@@ -185,6 +183,7 @@ const speaker: readonly Row[] = [
   ["--restart-time=10s", { "/speaker.livenessConfig.restartMs": 10_000 }],
   ["--assume-restart", { "shutdown.isRestart": true, "remove-table": undefined }, withDraining],
   ["--connection-draining", { [`${draining}.tableName`]: "troupe" }, withGossip],
+  ["--connection-draining=auto", { [`${draining}.isAuto`]: true }, withGossip],
   ["--layer2-conflicts=cease", { "/speaker.livenessConfig.conflictPolicy": "cease" }],
   ["--gratuitous-arp-interval=30", { [`${layer2}.repeatSeconds`]: 30 }],
   ["--layer2-max-packets-per-second=100", { [`${layer2}.maxPacketsPerSecond`]: 100 }],

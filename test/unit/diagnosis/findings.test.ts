@@ -195,7 +195,7 @@ test("a Pod's warning Event is quoted as its last Event, and not as the cause", 
 test("a viewer learns what a restart will cost, and after the restart sees one cause", (t) => {
   const states = nodes.map((at) => ({
     ...own("metallb.io/v1beta1", "ConfigurationState", at, { status: { errorSummary: "no such profile" } }),
-    metadata: { name: at, namespace: installNamespace, labels: { "metallb.io/node-name": at } },
+    metadata: { name: `speaker-${at}`, namespace: installNamespace, labels: { "metallb.io/node-name": at } },
   }))
   const before = [...healthy, ...states, peer("second", { peerAddress: "192.0.2.2", bfdProfile: "missing" })]
   const after = [

@@ -76,6 +76,20 @@ test("unknown sections and flags of gossip's metadata are skipped", (t) => {
   t.deepEqual(decodeNodeMeta(toBytes(`${metaHex.replace("01000107", "01000187")}f00002abcd`)), meta)
 })
 
+test("the sections that were added to gossip's metadata keep their bytes", (t) => {
+  const added = {
+    version: 1,
+    macs: [],
+    isStarting: true,
+    passGroup: 0x1234,
+    replaced: [0x5678],
+    startId: 0x9abc,
+  } as const
+  const hex = "54720100" + "01000108" + "0700021234" + "0800025678" + "0900029abc"
+  t.deepEqual(decodeNodeMeta(toBytes(hex)), added)
+  t.is(toHex(encodeNodeMeta(added)), hex)
+})
+
 test("heartbeats of version 1 are read whole, and written alike", (t) => {
   t.deepEqual(decodeHeartbeats(toBytes(frameHex), keys), { ok: true, value: heartbeats })
   t.is(toHex(encodeHeartbeats(heartbeats, "02:00:00:00:00:0b", keys)), frameHex)

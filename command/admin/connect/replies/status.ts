@@ -84,7 +84,7 @@ const gossip = {
 
 const liveness = {
   counts: mapOf(union((value) => (typeof value === "number" ? "number" : mapOf("number")))),
-  "heartbeats?": mapOf({ responsive: names, unresponsive: names }),
+  "heartbeats?": mapOf({ responsive: names, unresponsive: names, "replaced?": names }),
   "unheardLeaders?": names,
   taken: names,
   yielded: names,
@@ -106,6 +106,7 @@ const draining = {
       "packets?": { passed: "number", limited: "number" },
     },
   ],
+  "auto?": "boolean",
 } as const satisfies Shape<DrainingStatus>
 
 export const speakerStatus = {
@@ -152,6 +153,8 @@ export const speakerStatus = {
   "skipped?": names,
 } as const satisfies Shape<SpeakerStatus>
 
+const connectionCount = union((value) => (value === "unknown" ? "string" : "number"))
+
 export const drainStatus = {
   node: "string",
   command: "boolean",
@@ -171,5 +174,6 @@ export const drainStatus = {
   ],
   routes: mapOf("number"),
   done: "boolean",
-  "connections?": union((value) => (value === "unknown" ? "string" : "number")),
+  "connections?": connectionCount,
+  "autoConnections?": connectionCount,
 } as const satisfies Shape<DrainStatus>

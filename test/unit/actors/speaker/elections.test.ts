@@ -1,8 +1,8 @@
 // Three speakers with the same facts must agree on the leader, the standbys and the BGP advertisers.
 import test from "ava"
+import { noPassGroup } from "../../../../cluster/node-meta.ts"
 import { rankCandidates } from "../../../../decisions/announcement/election.ts"
 import { isLastResortRoute } from "../../../../decisions/announcement/route.ts"
-import type { DrainingStatus, LinkStatus } from "../../../../decisions/draining/status.ts"
 import { ip, node } from "../../../support/announcer/objects.ts"
 import { bgpNamed, l2Named, poolNamed } from "../../../support/configuration.ts"
 import type { MemoryClusterApi } from "../../../support/memory-cluster-api.ts"
@@ -21,20 +21,25 @@ const names = nodeNames(3)
 const local = { externalTrafficPolicy: "Local", annotations: { "metallb.io/allow-shared-ip": "key" } }
 const hashOrder = (address: string) => rankCandidates(names, ip(address), () => 0).map((ranked) => ranked.node)
 
-const activeLink: LinkStatus = { family: "ipv4", interface: "eth0", reachable: 2, silent: [], skipped: 0 }
-
-async function ring(kind: "troupe" | "mixed", before: (cluster: MemoryClusterApi) => void, draining?: DrainingStatus) {
+/** `getGroup` returns a node's `NodeMeta.passGroup`. Without it, connection draining is off. */
+async function ring(
+  kind: "troupe" | "mixed" | "with 0.1.0",
+  before: (cluster: MemoryClusterApi) => void,
+  getGroup?: (node: string) => number,
+) {
+  const further = { troupe: [], mixed: [member("metallb")], "with 0.1.0": [troupeMember("older")] }[kind]
+  const members = names.map((name) => troupeMember(name, "alive", { passGroup: getGroup?.(name) ?? noPassGroup }))
   const speakers = new Map<string, Speaker>()
   for (const nodeName of names) {
     const harness = await speaker({
       nodeName,
       livenessConfig: fastFailover,
-      hasDraining: draining !== undefined,
+      hasDraining: getGroup !== undefined,
       before: (cluster) => cluster.configure(dualStack),
     })
     await harness.change(before)
-    await harness.members(...names.map((name) => troupeMember(name)), ...(kind === "mixed" ? [member("metallb")] : []))
-    if (draining) await harness.drainingSettled(draining)
+    await harness.members(...members, ...further)
+    if (getGroup) await harness.drainingSettled(getGroup(nodeName))
     speakers.set(nodeName, harness)
   }
   const where = (holds: (speaker: Speaker) => boolean | undefined) =>
@@ -53,6 +58,8 @@ async function ring(kind: "troupe" | "mixed", before: (cluster: MemoryClusterApi
     },
   }
 }
+
+const draining = () => 1
 
 for (const [family, addressOf] of Object.entries(families)) {
   const address = addressOf(0)
@@ -87,72 +94,75 @@ for (const [family, addressOf] of Object.entries(families)) {
   })
 
   test(`${family}: terminating endpoints count only if no node can announce a ready one`, async (t) => {
-    const speaker = await ring("troupe", terminating)
+    const speaker = await ring("troupe", terminating, draining)
     t.deepEqual([speaker.answering(address), speaker.preferred()], [[second], [second]])
     await speaker.change((cluster) => cluster.putNode(node(second, { networkUnavailable: true })))
     t.deepEqual([speaker.answering(address), speaker.advertising()], [[first], [first]])
   })
 
-  for (const [how, draining] of Object.entries({ without: undefined, with: { links: [activeLink] } }))
+  for (const [how, getGroup] of Object.entries({ without: undefined, with: draining }))
     test(`${family}: ${how} connection draining, both nodes of a rolling update have a route until the old Pod is gone`, async (t) => {
       const before = (cluster: MemoryClusterApi) => {
         cluster.putEndpoints(endpointsOn("a", [first]))
         put(cluster, "a", address, local)
       }
-      const speaker = await ring("troupe", before, draining)
+      const speaker = await ring("troupe", before, getGroup)
       const both = [first, second].sort()
       await speaker.change((cluster) => cluster.putEndpoints(endpointsOn("a", [first, second])), 100)
       t.deepEqual([speaker.advertising(), speaker.preferred()], [both, [first]], "the old Pod may exit at once")
       await speaker.change(terminating, 1000)
-      t.deepEqual([speaker.advertising(), speaker.preferred()], [both, [second]])
+      t.deepEqual([speaker.advertising(), speaker.preferred()], [both, getGroup ? [second] : both])
       await speaker.change((cluster) => cluster.putEndpoints(endpointsOn("a", [second])), 100)
       t.deepEqual([speaker.advertising(), speaker.preferred()], [[second], [second]])
     })
-
-  test(`${family}: in a rolling update, the address moves once kube-proxy has had a second for the new Pod`, async (t) => {
-    const speaker = await ring("troupe", (cluster) => {
-      cluster.putEndpoints(endpointsOn("a", [first]))
-      put(cluster, "a", address, local)
-    })
-    await speaker.change(terminating, 900)
-    t.deepEqual([speaker.answering(address), speaker.preferred()], [[first], [first]])
-    await speaker.change(() => undefined, 100)
-    t.deepEqual([speaker.answering(address), speaker.preferred()], [[second], [second]])
-  })
 
   test(`${family}: with connection draining, the address leaves a terminating Pod at once, whose port may be closed`, async (t) => {
     const before = (cluster: MemoryClusterApi) => {
       cluster.putEndpoints(endpointsOn("a", [first]))
       put(cluster, "a", address, local)
     }
-    const speaker = await ring("troupe", before, { links: [activeLink] })
+    const speaker = await ring("troupe", before, draining)
     await speaker.change((cluster) => cluster.putEndpoints(endpointsOn("a", [first, second])), 100)
     t.deepEqual([speaker.answering(address), speaker.preferred()], [[first], [first]])
     await speaker.change(terminating)
     t.deepEqual([speaker.answering(address), speaker.preferred()], [[second], [second]])
   })
 
-  for (const [where, links] of Object.entries<readonly LinkStatus[]>({
-    "without a table": [],
-    "with Cilium": [{ ...activeLink, problem: { rule: "bypassed", device: "cilium_host" } }],
-    "in one family": [activeLink, { ...activeLink, family: "ipv6", problem: { rule: "no-reply" } }],
-    "for one node": [{ ...activeLink, silent: ["other"] }],
+  for (const [when, getGroup] of Object.entries({
+    "is off": undefined,
+    "fails on the old node": (name: string) => (name === first ? noPassGroup : 1),
+    "fails on the new node": (name: string) => (name === second ? noPassGroup : 1),
+    "does not reach the other subnet": (name: string) => (name === first ? 1 : 2),
   }))
-    test(`${family}: if connection draining has no effect ${where}, a terminating Pod keeps its second`, async (t) => {
-      const before = (cluster: MemoryClusterApi) => {
-        cluster.putEndpoints(endpointsOn("a", [first]))
-        put(cluster, "a", address, local)
-      }
-      const speaker = await ring("troupe", before, { links })
-      await speaker.change(terminating, 900)
-      t.deepEqual([speaker.answering(address), speaker.preferred()], [[first], [first]])
+    test(`${family}: if connection draining ${when}, the address stays as long as its Pod serves`, async (t) => {
+      const speaker = await ring("troupe", terminating, getGroup)
+      await speaker.change(() => undefined, 10_000)
+      t.deepEqual([speaker.answering(address), speaker.preferred()], [[first], [first, second].sort()])
+      await speaker.change((cluster) => cluster.putEndpoints(endpointsOn("a", [second])))
+      t.deepEqual(speaker.answering(address), [second])
     })
 
-  test(`${family}: in a rolling update, the address visits no other old Pod, and returns to no terminating one`, async (t) => {
-    const speaker = await ring("troupe", (cluster) => {
+  test(`${family}: a node without an endpoint needs no connection draining, and one with an endpoint is heard when it gets it`, async (t) => {
+    t.deepEqual((await ring("troupe", terminating, (name) => Number(name !== third))).answering(address), [second])
+
+    const speaker = await ring("troupe", terminating, (name) => Number(name !== second))
+    for (const [name, one] of speaker.speakers) {
+      await one.members(...names.map((other) => troupeMember(other, "alive", { passGroup: 1 })))
+      if (name === second) await one.drainingSettled(1)
+    }
+    t.deepEqual([speaker.answering(address), speaker.preferred()], [[second], [second]])
+  })
+
+  test(`${family}: beside a speaker of 0.1.0, all leave a terminating Pod as that one does`, async (t) => {
+    t.deepEqual((await ring("with 0.1.0", terminating)).answering(address), [second])
+  })
+
+  test(`${family}: where terminating Pods are left early, the address visits no other old Pod, and returns to no terminating one`, async (t) => {
+    const before = (cluster: MemoryClusterApi) => {
       cluster.putEndpoints(endpointsOn("a", [second, third]))
       put(cluster, "a", address, local)
-    })
+    }
+    const speaker = await ring("with 0.1.0", before)
     const roll = async (ready: readonly string[], ending: readonly string[], thenMs: number) => {
       await speaker.change((cluster) => cluster.putEndpoints(endpointsOn("a", ready, ending)), thenMs)
       return speaker.answering(address)

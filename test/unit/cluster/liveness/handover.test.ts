@@ -447,8 +447,12 @@ test("a speaker whose new MAC only heartbeats have told is not taken for a forei
 
 test("the status lists a silent speaker only until gossip gives it up", (t) => {
   const scene = start().begin("power-off", 2).run(3000)
-  t.deepEqual(scene.node(0).segment?.heartbeats, { responsive: ["node-0001"], unresponsive: ["node-0002"] })
-  t.deepEqual(scene.gossip("dead", 2).node(0).segment?.heartbeats.unresponsive, [])
+  t.deepEqual(scene.node(0).segment?.heartbeats, {
+    responsive: ["node-0001"],
+    unresponsive: ["node-0002"],
+    replaced: ["node-0002"],
+  })
+  t.like(scene.gossip("dead", 2).node(0).segment?.heartbeats, { unresponsive: [], replaced: ["node-0002"] })
 })
 
 test("clients keep their answer when gossip lists a replaced leader again whose speaker still hangs", (t) => {

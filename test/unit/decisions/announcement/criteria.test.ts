@@ -13,6 +13,7 @@ const nodes = ["placed", "preferred", "plain", "departing", "terminating", "podl
 const getScore = (node: string) => (node === "plain" ? 0 : nodes.indexOf(node))
 const inputs: ElectionPrecedence = {
   spread: ["placed"],
+  leavesEarly: true,
   getLastResort: (node) => (node === "unplugged" ? "no-interface" : node === "departing" ? "deleting" : undefined),
   local: {
     services: 1,
@@ -38,6 +39,14 @@ test("an address goes to the node that serves its clients best, and explain says
     "unplugged (last resort because the node cannot answer on any interface that the L2Advertisements name, score 6",
     "",
   ])
+})
+
+test("without connection draining, a terminating Pod does not count against its node, and explain says why", (t) => {
+  const candidates = rankCandidates(["plain", "terminating"], address, getScore, { ...inputs, leavesEarly: false })
+  t.regex(
+    describeLayer2Reason({ rule: "election", ip: address, candidates }),
+    /order: terminating \(terminating endpoints count as ready, because no connection draining/,
+  )
 })
 
 test("beside MetalLB, the speakers elect the node that MetalLB elects", (t) => {
