@@ -85,7 +85,7 @@ test("the sections that were added to gossip's metadata keep their bytes", (t) =
     replaced: [0x5678],
     startId: 0x9abc,
   } as const
-  const hex = "54720100" + "01000108" + "0700021234" + "0800025678" + "0900029abc"
+  const hex = ["54720100", "01000108", "0700021234", "0800025678", "0900029abc"].join("")
   t.deepEqual(decodeNodeMeta(toBytes(hex)), added)
   t.is(toHex(encodeNodeMeta(added)), hex)
 })
