@@ -6,6 +6,7 @@ import { buildTroupeCommand } from "../../../lab/processes.ts"
 import { type RunResult, runProgram } from "../../../lab/run.ts"
 import { trafficInNamespace } from "../../../command/admin/chaos/namespace.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
+import { runShellOnHost } from "../../dev-cluster/stacked.ts"
 
 /** Returns a function that runs `troupe` on the client, and prints its output. */
 export function createTroupeRunner(cluster: DevCluster): (...args: readonly string[]) => Promise<RunResult> {
@@ -37,4 +38,10 @@ export async function holdConnections(
   const reports = await traffic.stop()
   console.log(`${title}: ${reports.map(({ broken }) => broken).join(" / ")} broken`)
   return reports
+}
+
+/** Counts the nftables tables of connection draining on all nodes. */
+export async function countTables({ layout }: DevCluster): Promise<number> {
+  const lists = await Promise.all(layout.nodes.map((node) => runShellOnHost(node, "nft list tables")))
+  return lists.join("").match(/ troupe$/gm)?.length ?? 0
 }

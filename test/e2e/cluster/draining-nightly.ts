@@ -5,7 +5,6 @@ import { setTimeout } from "node:timers/promises"
 import { startCluster } from "../../dev-cluster/cluster.ts"
 import { waitForService } from "../../dev-cluster/demo.ts"
 import { listDenied } from "../../dev-cluster/firewall.ts"
-import { runShellOnHost } from "../../dev-cluster/stacked.ts"
 import {
   addClusterService,
   buildDemoDeployment,
@@ -17,7 +16,7 @@ import { waitForArpReply, waitForEcmpRoute } from "../../../lab/actions.ts"
 import { setNeighborTimers } from "../../../lab/network.ts"
 import { systemNamespace } from "../../../lab/objects.ts"
 import { pollUntil } from "../../../lab/wait.ts"
-import { createTroupeRunner, holdConnections } from "./client.ts"
+import { countTables, createTroupeRunner, holdConnections } from "./client.ts"
 
 const stopped = new AbortController()
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => stopped.abort())
@@ -27,18 +26,17 @@ const { client, nodes } = cluster.layout
 
 const run = createTroupeRunner(cluster)
 
-const turn = (isOn: boolean) =>
-  installTroupe(cluster, `--set=chaos.enabled=true,speaker.connectionDraining.enabled=${isOn}`)
+const turn = (isOn: boolean | "by default") =>
+  installTroupe(
+    cluster,
+    "--set=chaos.enabled=true",
+    ...(isOn === "by default" ? [] : [`--set=speaker.connectionDraining.enabled=${isOn}`]),
+  )
 const waitForActive = () =>
   pollUntil("waiting for connection draining", 60_000, async () => {
     const { out } = await run("status")
     return out.match(/ yes$/gm)?.length === nodes.length && !out.includes("connection draining")
   })
-
-async function countTables(): Promise<number> {
-  const lists = await Promise.all(nodes.map((node) => runShellOnHost(node, "nft list tables")))
-  return lists.join("").match(/ troupe$/gm)?.length ?? 0
-}
 
 async function holding(title: string, ips: readonly string[], work: () => Promise<unknown>): Promise<void> {
   const reports = await holdConnections(cluster, title, ips, work)
@@ -64,13 +62,13 @@ try {
     )
   for (const ip of ips) await waitForService(cluster, ip)
   const leader = await waitForArpReply(cluster, web.ipv4)
-  assert.equal(await countTables(), 0)
+  assert.equal(await countTables(cluster), 0)
 
   await holding("on, a drain, an upgrade, chaos and an undrain", ips, async () => {
-    await turn(true)
+    await turn("by default")
     await waitForActive()
     const { code, out } = await run("drain", leader, "--wait", "--timeout=5s")
-    assert.equal(code, 2)
+    assert.equal(code, 0, "connections fail a drain only if somebody has asked for draining")
     assert.match(out, /\d\d connections would break/)
     await restartSpeakers(cluster)
     assert.equal((await run("chaos", "web", "shop", "--namespace=default", "--duration=30s")).code, 0)
@@ -84,13 +82,17 @@ try {
   await setTimeout(5_000)
 
   await holding("off", ips, () => turn(false))
-  assert.equal(await countTables(), 0, "a table is left after the feature was turned off")
+  assert.equal(await countTables(cluster), 0, "a table is left after the feature was turned off")
 
   await turn(true)
   await waitForActive()
-  assert.equal(await countTables(), 2 * nodes.length)
+  assert.equal(await countTables(cluster), 2 * nodes.length)
   await cluster.helm(["uninstall", "metallb", `--namespace=${systemNamespace}`])
-  await pollUntil("waiting for the uninstall to remove the tables", 60_000, async () => (await countTables()) === 0)
+  await pollUntil(
+    "waiting for the uninstall to remove the tables",
+    60_000,
+    async () => (await countTables(cluster)) === 0,
+  )
   assert.deepEqual(await listDenied(cluster.layout), [])
   console.log("passed")
 } finally {

@@ -21,6 +21,7 @@ import { buildLabConfiguration, buildService } from "../../../lab/objects.ts"
 import { getRouterLogPath, readKernelNextHops } from "../../../lab/router.ts"
 import { runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
+import { countTables } from "./client.ts"
 import { importMetallbImages, setOwnFrr } from "./metallb-images.ts"
 import { countSessions, editRouter, listRouteLosses, watchControllers, watchWrites } from "./migration-watch.ts"
 import { adapt, metallb, namespace, readManifest, releaseName } from "./metallb-source.ts"
@@ -303,7 +304,9 @@ const scenarios: Record<string, () => Promise<void>> = {
       await paste(findings.find(({ subject }) => subject === "BFD ports")?.command)
       await apply(manifest, frrK8s)
     })
+    assert((await countTables(cluster)) >= cluster.layout.nodes.length, "the plain manifests drain no connections")
     await step("back to MetalLB", () => paceSpeakers("speaker", 150).then(() => apply(manifest)))
+    assert.equal(await countTables(cluster), 0)
     await paceSpeakers("speaker", 0)
     await paste(`${process.execPath} ${project}/command/cli/main.ts cleanup --yes`)
     assert.doesNotMatch(await kubectl("get", "configmaps"), /troupe/)
@@ -330,7 +333,9 @@ const scenarios: Record<string, () => Promise<void>> = {
     assert.equal(await listFrrPods(), frrPods)
     await toggleStep("frr-k8s is removed", false, () => upgrade("--set=frrk8s.enabled=false", "--wait"))
     await toggleStep("frr-k8s is restored", true, () => helm("rollback", "4", "--wait"))
+    assert((await countTables(cluster)) >= cluster.layout.nodes.length, "the chart drains no connections")
     await step("back to MetalLB", () => paste(rollback))
+    assert.equal(await countTables(cluster), 0)
 
     const spec = { nodeSelectors: [{ matchLabels: { "kubernetes.io/hostname": "node-1" } }] }
     await kubectl("patch", "bgpadvertisement/routed", "--type=merge", `--patch=${JSON.stringify({ spec })}`)

@@ -4,6 +4,7 @@ import fs from "node:fs"
 import { setTimeout } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
 import ava, { type ExecutionContext } from "ava"
+import { parse } from "yaml"
 import type { TrafficReport } from "../../../command/admin/chaos/traffic.ts"
 import { fetchSpeakerStatus, killActor, requestDrain } from "../../../command/admin/connect/debug-client.ts"
 import { getDebugSocketPath } from "../../../command/admin/connect/local-labs.ts"
@@ -15,7 +16,7 @@ import type { LabObject } from "../../../lab/kube.ts"
 import { runProgram } from "../../../lab/run.ts"
 import { getTestLabNode, startTestLab, type TestLab } from "../../../lab/lab.ts"
 import { createLabLayout, type Host } from "../../../lab/layout.ts"
-import { buildEndpointSlice, buildLayer2Pool, buildService } from "../../../lab/objects.ts"
+import { buildEndpointSlice, buildLabConfiguration, buildLayer2Pool, buildService } from "../../../lab/objects.ts"
 import { trafficInNamespace } from "../../../command/admin/chaos/namespace.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { getProbePort, probeAddresses } from "../../../common/pass-table.ts"
@@ -586,6 +587,41 @@ test("path MTU discovery works for a connection that has stayed behind", async (
     `for ip in ${wan.client} ${wan6.client}; do ip route add $ip dev wan mtu lock 1300; done`,
   )
   t.deepEqual(await echo(), ["whole", "whole"])
+})
+
+test("the BGP guide's way to change a password breaks no connection", async (t) => {
+  const page = fs.readFileSync("docs/guides/bgp.md", "utf8")
+  const [oldNodes, newNodes] = page
+    .matchAll(/^ +nodeSelectors: .*bgp-password.*/gm)
+    .map(([line]) => parse(line) as object)
+  const [, key = "", value] =
+    /kubectl label node \S+ (\S+)=(\S+)/.exec(page.slice(page.indexOf("## Change the password"))) ?? []
+  const peer = buildLabConfiguration(layout).find(({ kind }) => kind === "BGPPeer") as LabObject
+  const withSpec = (name: string, spec: object) => ({
+    ...peer,
+    metadata: { ...peer.metadata, name },
+    spec: { ...(peer["spec"] as object), ...spec },
+  })
+  const file = `${layout.directory}/bird.conf`
+  const reports = await holding([shop.ipv4, shop.ipv6], async () => {
+    await lab.kube.apply(withSpec("router", { ...oldNodes }))
+    await lab.kube.apply(withSpec("second", { ...newNodes, password: "second" }))
+    for (const node of names) {
+      await lab.kube.apply({
+        apiVersion: "v1",
+        kind: "Node",
+        metadata: { name: node, labels: { [key]: value } },
+      } as LabObject)
+      await waitForRoutes(names.filter((other) => other !== node))
+      const start = `protocol bgp ${node.replace("-", "")} {`
+      fs.writeFileSync(file, fs.readFileSync(file, "utf8").replace(start, `${start} password "second";`))
+      await runShellOnHost(layout.router, `birdc -s ${layout.directory}/bird.ctl configure`)
+      await waitForRoutes(names)
+    }
+    await lab.kube.remove(peer)
+    await lab.kube.apply(withSpec("second", { password: "second" }))
+  })
+  t.deepEqual(countBroken(reports), [0, 0])
 })
 
 // The leader is held down afterwards, so this test comes last.

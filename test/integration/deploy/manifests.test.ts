@@ -22,7 +22,16 @@ const objects = (): readonly Manifest[] => manifestsIn(built.stdout)
 withKubectl("the kustomize base holds every manifest, and the image of this version", (t) => {
   t.is(built.status, 0, built.stderr)
   const files = [...generateFiles().keys()].filter((file) => file.startsWith("crds/"))
-  const ours = ["namespace", "rbac", "user-roles", "exclude-interfaces", "webhooks", "controller", "speaker"]
+  const ours = [
+    "namespace",
+    "rbac",
+    "connection-draining",
+    "user-roles",
+    "exclude-interfaces",
+    "webhooks",
+    "controller",
+    "speaker",
+  ]
   const written = [...files, ...ours.map((name) => `${name}.yaml`)].flatMap((file) =>
     manifestsIn(readFileSync(new URL(file, deploy), "utf8")),
   )
