@@ -1,6 +1,7 @@
 import type { BlockedFamily, SessionFailure } from "../protocols/bgp/failure.ts"
 import type {
   ConfigResources,
+  OtherHosts,
   ServiceEndpoints,
   ParsedNode,
   ServiceCondition,
@@ -29,6 +30,8 @@ export interface ClusterApi {
    */
   writePoolStatus(status: PoolStatus): void
   reportConfiguration(report: ConfigurationReport): void
+  /** Lists addresses of other hosts in the ConfigurationState of a node's speaker or, without a node, of the controller. */
+  reportOtherHosts(hosts: OtherHosts, nodeName?: string): void
   /**
    * Sets a node's desired ServiceL2Status or ServiceBGPStatus objects, and deletes its other objects of that kind. No objects are
    * written or deleted before the first call.

@@ -158,9 +158,16 @@ export interface NodeGateways {
   readonly node: string
   /** At most `maxGateways`. */
   readonly addresses: readonly Ip[]
+  /** At most `maxOtherHosts`. Absent if there are none. */
+  readonly otherHosts?: OtherHosts
 }
 
 export const maxGateways = 4
+
+/** Addresses of pools that something outside the cluster uses. Each value is the MAC that answers, or `api-server`. */
+export type OtherHosts = ReadonlyMap<Ip, string>
+
+export const maxOtherHosts = 64
 
 /** The input of `compileConfiguration`. The lists can be in any order. */
 export interface ConfigResources {
@@ -176,4 +183,6 @@ export interface ConfigResources {
   readonly namespaces: readonly ParsedNamespace[]
   /** Absent if no speaker has reported one, and in the speakers themselves. */
   readonly gateways?: readonly NodeGateways[]
+  /** The addresses at which the API server is known. Only the controller has them. */
+  readonly apiAddresses?: readonly Ip[]
 }

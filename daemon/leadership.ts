@@ -192,6 +192,9 @@ export function restrictToLeader(
     writePoolStatus(status) {
       if (isLeader()) api.writePoolStatus(status)
     },
+    reportOtherHosts(hosts) {
+      if (isLeader()) api.reportOtherHosts(hosts)
+    },
     reportConfiguration(report) {
       if (isLeader()) api.reportConfiguration(report)
     },

@@ -82,6 +82,7 @@ metrics:
   troupe_member_up: gauge member
   troupe_node_deaths_total: counter
   troupe_node_returns_total: counter
+  troupe_pool_retiring: gauge pool
   troupe_renumbered_addresses_total: counter host_part
   troupe_services: gauge state
   troupe_speaker_info: gauge node

@@ -2,7 +2,8 @@ import { quoteText } from "../common/plain-text.ts"
 import type { ParsedService } from "../config/objects.ts"
 import { validateName } from "../config/name-syntax.ts"
 import { hostnameAnnotation } from "../decisions/address-source/demand.ts"
-import { legacyAnnotationPrefix } from "../decisions/allocation/request.ts"
+import { legacyAnnotationPrefix, parseCurrentAddresses } from "../decisions/allocation/request.ts"
+import { parseIp } from "../protocols/ip.ts"
 
 const names = ["loadBalancerIPs", "address-pool", "allow-shared-ip", "ip-allocated-from-pool"]
 const supported = new Set(
@@ -13,11 +14,9 @@ const supported = new Set(
 export const hasAddressRequest = ({ annotations }: ParsedService): boolean =>
   Object.keys(annotations).some((key) => supported.has(key))
 
-/** Returns warnings for a Service's misspelled MetalLB annotations, and for annotations that were mistakenly set as labels. */
-export function findAnnotationWarnings(
-  { annotations, labels }: ParsedService,
-  prefix = "metallb.io",
-): readonly string[] {
+/** Returns warnings for a Service's misspelled MetalLB annotations, those that were set as labels, and those of other load balancers. */
+export function findAnnotationWarnings(service: ParsedService, prefix = "metallb.io"): readonly string[] {
+  const { annotations, labels } = service
   const misspelt = Object.keys(annotations).filter(
     (key) =>
       !supported.has(key) && (names.includes(key) || measureSimilarity(key.split(/[./]/)[0] ?? "", "metallb") > 0.6),
@@ -33,7 +32,41 @@ export function findAnnotationWarnings(
       .slice(0, 5)
       .map((key) => `the annotation ${quoteText(key)} is unknown and has no effect${suggestAnnotation(key, prefix)}`),
     ...misplaced.map((key) => `the label ${quoteText(key)} has no effect. It must be an annotation`),
+    ...findForeignRequests(service)
+      .slice(0, 5)
+      .map(
+        ([key, own]) =>
+          `the annotation ${quoteText(key)} is another load balancer's, and has no effect. Use "${prefix}/${own}"`,
+      ),
   ]
+}
+
+/** The annotations by which other load balancers choose a pool or share an address, and their counterparts. */
+const foreignAnnotations: Readonly<Record<string, string>> = {
+  "purelb.io/service-group": "address-pool",
+  "eip.openelb.kubesphere.io/v1alpha2": "address-pool",
+  "service.antrea.io/external-ip-pool": "address-pool",
+  "purelb.io/allow-shared-ip": "allow-shared-ip",
+  "lbipam.cilium.io/sharing-key": "allow-shared-ip",
+  "io.cilium/lb-ipam-sharing-key": "allow-shared-ip",
+}
+
+/** Finds the unmet requests in other programs' annotations. One for addresses is known by its value, whoever has defined it. */
+function findForeignRequests(service: ParsedService): readonly (readonly [key: string, own: string])[] {
+  const { annotations } = service
+  const has = parseCurrentAddresses(service)
+  return Object.entries(annotations).flatMap(([key, value]) => {
+    const own = Object.hasOwn(foreignAnnotations, key) ? foreignAnnotations[key] : undefined
+    if (own !== undefined) return Object.hasOwn(annotations, `metallb.io/${own}`) ? [] : [[key, own] as const]
+    if (/metallb|troupe|source|allow|whitelist|trusted|dns/i.test(key) || !/ip|addr/i.test(key)) return []
+    const addresses = value
+      .slice(0, 200)
+      .replaceAll(/["[\]\s]/g, "")
+      .split(",")
+      .map((text) => parseIp(text))
+    const isUnmet = addresses.every(Boolean) && addresses.some((address) => address && !has.includes(address))
+    return isUnmet ? [[key, "loadBalancerIPs"] as const] : []
+  })
 }
 
 function suggestAnnotation(key: string, prefix: string): string {

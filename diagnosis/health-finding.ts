@@ -27,6 +27,7 @@ type FindingKind =
   | "witness-down"
   | "split-brain"
   | "address-conflict"
+  | "address-in-use"
   | "address-source"
   | "service-waiting"
   | "service-broken"

@@ -89,6 +89,7 @@ function toLogLines(reason: AllocationReason): readonly LogLine[] {
       const fields = { op: "allocateIPs", ip: reason.to }
       return [{ level: reason.isKept ? "info" : "warn", message: describeAllocationReason(reason), fields }]
     }
+    case "choice-taken":
     case "claim-unmet":
       return [{ level: "warn", message: describeAllocationReason(reason), fields: { op: "allocateIPs" } }]
     case "reserved-for-other":

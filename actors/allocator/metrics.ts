@@ -1,7 +1,9 @@
 import type { PoolStatus } from "../../config/cluster-api.ts"
 import type { AllocatorState } from "./allocator-state.ts"
 import type { AllocatorMetrics } from "./messages.ts"
+import { listAssignableRanges } from "../../decisions/allocation/capacity.ts"
 import type { PoolCounters } from "../../decisions/allocation/pool-allocator.ts"
+import { findPool } from "../../decisions/allocation/pool-index.ts"
 import { parseCurrentAddresses } from "../../decisions/allocation/request.ts"
 
 const emptyCounters: PoolCounters = { assigned: { ipv4: 0n, ipv6: 0n }, available: { ipv4: 0n, ipv6: 0n } }
@@ -41,6 +43,9 @@ export function collectAllocatorMetrics(state: AllocatorState): AllocatorMetrics
   const { byAddress, evictions } = state.claims.retention
   const pools = [...state.pools].sort(([a], [b]) => (a < b ? -1 : 1))
   return {
+    retiring: pools.flatMap(([name, { pool }]) =>
+      pool.excluded && listAssignableRanges(pool).length === 0 ? name : [],
+    ),
     pools: pools.map(([pool, { counters = emptyCounters }]) => {
       const { ipv4, ipv6 } = counters.available
       const total = countAddressesInUse(counters) + ipv4 + ipv6
@@ -48,6 +53,10 @@ export function collectAllocatorMetrics(state: AllocatorState): AllocatorMetrics
     }),
     services,
     addresses,
+    otherHosts: state.otherHosts
+      .values()
+      .filter((ip) => findPool(state.directory.definitions, [ip]))
+      .toArray().length,
     reconciles: state.reconciles,
     retention: { addresses: byAddress.size, evictions, errors: state.retentionSync?.errors ?? 0 },
     renumbered: { ...state.renumbered },

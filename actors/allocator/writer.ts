@@ -98,6 +98,9 @@ export const statusWriterActor: Actor<StatusWriterConfig, WriterState, Message> 
       case "configuration-report":
         state.api.reportConfiguration({ component: "controller", condition: message.condition })
         break
+      case "other-hosts":
+        state.api.reportOtherHosts(message.hosts)
+        break
       case "metrics":
         context.send(message.replyTo, { writing: state.writing.read(), workers: maxInFlight })
         break

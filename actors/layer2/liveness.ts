@@ -340,6 +340,7 @@ class LivenessState implements SegmentEnvironment {
 
   #onClaim(claim: AddressClaim): void {
     this.#config.activity.receivedMs = this.nowMs()
+    if (!claim.gratuitous && this.#config.resources.isSearchAnswer(claim.ip, claim.mac)) return
     if (!this.#config.isOwnMac(claim.mac)) this.#segment.onClaim(claim)
   }
 

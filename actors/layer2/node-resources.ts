@@ -16,6 +16,8 @@ const checkIntervalMs = 1000
  * is reserved for replies to clients.
  */
 const unsolicitedShare = 2 / 3
+/** The search for other hosts gives way to all other packets. */
+const inquiryShare = 0.25
 
 /**
  * The lowest usable ARP and NDP rate limit.
@@ -36,6 +38,8 @@ export class SharedLayer2Resources {
   gossipLink: GossipLink | undefined
   /** True once the kernel has denied a packet socket, because the process lacks NET_RAW. */
   isDenied = false
+  /** See `HostSearch.isAnswer`. */
+  isSearchAnswer: (ip: Ip, mac: string) => boolean = () => false
   /** One callback per monitored interface. Each is called when any interface has seen an address's successor. */
   readonly handoverListeners = new Set<(ip: Ip) => void>()
   readonly #clock: Environment["clock"]
@@ -92,7 +96,7 @@ export class SharedLayer2Resources {
    * Checks whether the interface with this MAC may send `count` ARP or NDP packets now, and counts them toward the rate limits.
    * Returns false if sending them would exceed a limit.
    */
-  trySend(kind: "reply" | "announcement" | "request", mac: string, count = 1): boolean {
+  trySend(kind: "reply" | "announcement" | "request" | "inquiry", mac: string, count = 1): boolean {
     if (kind === "request" && !this.#requests.tryAdd(this.#clock.monotonicMs(), maxRequestsPerSecond)) return false
     const limit = this.#maxPacketsPerSecond
     if (limit === undefined) return true
@@ -100,7 +104,7 @@ export class SharedLayer2Resources {
     this.#ports.set(mac, port)
     return port.tryAdd(
       this.#clock.monotonicMs(),
-      kind === "reply" ? limit : Math.floor(limit * unsolicitedShare),
+      kind === "reply" ? limit : Math.floor(limit * (kind === "inquiry" ? inquiryShare : unsolicitedShare)),
       count,
     )
   }

@@ -35,9 +35,21 @@ export function exportControllerClient(exporter: MetricsExporter, active: Leader
 /** Exports the allocator's metrics. As in MetalLB, values above 2⁵³ are rounded. */
 export function exportAllocatorMetrics(
   exporter: MetricsExporter,
-  { pools, services, addresses, retention, renumbered }: AllocatorMetrics,
+  { pools, retiring, otherHosts, services, addresses, retention, renumbered }: AllocatorMetrics,
 ): void {
   exportPoolMetrics(exporter, pools)
+  exporter.gauge(
+    "troupe_pool_retiring",
+    `1 if ${apiGroup}/exclude lists all addresses of the pool, and otherwise 0`,
+    ["pool"],
+    pools.map(({ pool }) => [[pool], Number(retiring.includes(pool))]),
+  )
+  exporter.gauge(
+    "troupe_other_host_addresses",
+    "Addresses in pools that a host outside the cluster answers for, or that the API server has",
+    [],
+    toSingleSample(otherHosts),
+  )
 
   exporter.gauge(
     "troupe_retained_addresses",

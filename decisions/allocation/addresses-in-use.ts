@@ -7,15 +7,26 @@ import { getSourceText } from "../../config/peer-sources.ts"
 /** What else uses an address. */
 export interface AddressUse {
   /**
-   * `router`: never assigned. `host`: assigned only if no pool has another address. `external-ip`: assigned last among pools of
-   * equal rank. Any tenant can list external IPs, so they must not push other Services into another pool.
+   * `router`: never assigned. `host` and `api-server`: assigned only if no pool has another address. `external-ip` and `answered`:
+   * assigned last among pools of equal rank. Any tenant can list external IPs, and any host can answer ARP, so these must not push
+   * other Services into another pool.
    */
-  readonly kind: "router" | "host" | "external-ip"
+  readonly kind: "router" | "host" | "api-server" | "answered" | "external-ip"
   /** A sentence such as "10.0.0.1 is also the address of node n1". */
   readonly text: string
 }
 
 export type AddressesInUse = ReadonlyMap<Ip, AddressUse>
+
+/** Returns true if a Service does not get its previous address back because of this use. The others may be the Service itself. */
+export const barsReturn = (use: AddressUse | undefined): boolean => use?.kind === "router" || use?.kind === "host"
+
+/** Returns true if a host outside the cluster has the address, so that some clients will not reach a Service there. */
+export const isOtherHost = (use: AddressUse | undefined): boolean =>
+  use?.kind === "answered" || use?.kind === "api-server"
+
+/** Stands for the API server in `OtherHosts`. */
+export const apiServerUser = "api-server"
 
 function addUse(
   uses: Map<Ip, AddressUse>,
@@ -29,12 +40,18 @@ function addUse(
   }
 }
 
-/** Finds the addresses of nodes, gateways and BGP peers, and the network and broadcast addresses of their subnets. */
+/** Finds the addresses of nodes, gateways, BGP peers and other hosts, and the network and broadcast addresses of their subnets. */
 export function findConfiguredAddresses(resources: ConfigResources): AddressesInUse {
-  const { nodes, peers, pools, gateways = [] } = resources
+  const { nodes, peers, pools, gateways = [], apiAddresses } = resources
   const uses = new Map<Ip, AddressUse>()
-  for (const { node, addresses } of gateways.toSorted((a, b) => (a.node < b.node ? 1 : -1)))
-    addUse(uses, "router", addresses, `the gateway of node ${node}`)
+  const reports = gateways.toSorted((a, b) => (a.node < b.node ? 1 : -1))
+  const hosts = reports.flatMap(({ otherHosts = [] }) => [...otherHosts])
+  for (const [address, mac] of hosts)
+    if (mac !== apiServerUser) addUse(uses, "answered", [address], `in use by the host with the MAC address ${mac}`)
+  // A command knows these from the controller's report.
+  const reported = hosts.flatMap(([address, user]) => (user === apiServerUser ? address : []))
+  addUse(uses, "api-server", apiAddresses ?? reported, "an address of the API server")
+  for (const { node, addresses } of reports) addUse(uses, "router", addresses, `the gateway of node ${node}`)
 
   for (const peer of peers) {
     // The speakers report the routers that only they know with their gateways.

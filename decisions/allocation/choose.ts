@@ -1,6 +1,7 @@
 import { err, ok, type Result } from "../../common/result.ts"
 import { type IpFamily, getIpFamily, type Ip } from "../../protocols/ip.ts"
 import type { AddressCandidate } from "./address-candidate.ts"
+import { barsReturn } from "./addresses-in-use.ts"
 import {
   type AllocationSteps,
   assignAddresses,
@@ -108,7 +109,7 @@ function* findRestorable(context: DecisionContext, options: FamilyOptions): Allo
     for (const address of successors.length > 0 ? successors : [previous]) {
       const pool = findPool(pools, [address])
       const use = hints.knownUses?.get(address)
-      let cause: string | AllocationRefusal | undefined = use?.kind === "external-ip" ? undefined : use?.text
+      let cause: string | AllocationRefusal | undefined = barsReturn(use) ? use?.text : undefined
       if (pool === undefined || !isEligible(pool, service))
         cause ??= `${address} is in no pool that the Service can use`
       else if (cause === undefined) {
@@ -245,7 +246,7 @@ function* chooseFromAnyPool(
           if (response.ok) return ok({ addresses: response.value, pool, method: getMethod(pool) })
           reasons.push({ kind: "pool-skipped", pool, cause: response.error })
           const offer = listFallbackCandidates(response.error)
-          if (offer?.some(({ use }) => use?.kind === "host")) lastResorts.set(pool, offer)
+          if (offer?.some(({ use }) => use?.kind === "host" || use?.kind === "api-server")) lastResorts.set(pool, offer)
           else if (offer !== undefined) offers.push(offer)
         }
 

@@ -6,8 +6,8 @@ import type { Pool } from "../../config/snapshot.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import type { AddressClaims, PoolClaims } from "./address-candidate.ts"
 import type { SharingConstraints } from "./sharing-constraints.ts"
-import type { AddressesInUse, AddressUse } from "./addresses-in-use.ts"
-import { claimMs, graceMs, type OwnClaim, restoreQuietMs } from "./claim.ts"
+import { type AddressesInUse, type AddressUse, barsReturn, isOtherHost } from "./addresses-in-use.ts"
+import { claimMs, graceMs, type OwnClaim, restoreQuietMs, tentativeMs } from "./claim.ts"
 import { readNote } from "./note.ts"
 import type { AllocationHints, AllocationVerdict } from "./outcome.ts"
 import { findPool } from "./pool-index.ts"
@@ -42,6 +42,8 @@ export class ClaimTable {
   readonly #origins = new Map<Ip, Set<Ip>>()
   /** When each Service was first seen with an address that is in no pool. */
   readonly #strandedAt = new Map<ServiceKey, number>()
+  /** When Troupe first chose an address for each Service that had neither a request nor a claim. */
+  readonly #chosenAt = new Map<ServiceKey, number>()
   /** The volatile pools of the configuration before the current one. */
   #formerPools: readonly Pool[] = []
   #restoreEndMs = 0
@@ -134,8 +136,13 @@ export class ClaimTable {
     const addresses = decision.ingress.flatMap((ip) => parseIp(ip) ?? [])
     this.retention.update(service, addresses, pools, nowMs)
     // Other Services may share a reserved address from now on.
-    const isNew = reasons.some(({ kind }) => kind === "assigned")
-    if (isNew && listReserved(service.key, pools).some((ip) => addresses.includes(ip))) this.retention.hasNews = true
+    const assigned = reasons.find((reason) => reason.kind === "assigned")
+    if (assigned === undefined) return
+    if (listReserved(service.key, pools).some((ip) => addresses.includes(ip))) this.retention.hasNews = true
+
+    if (!["automatic", "pool-selects-service", "requested-pool"].includes(assigned.method))
+      this.#chosenAt.delete(service.key)
+    else if (!reasons.some(({ kind }) => kind === "choice-taken")) this.#chosenAt.set(service.key, nowMs)
   }
 
   /** Records that a Service is gone. Returns true if that frees an address that it held without having it assigned. */
@@ -145,6 +152,7 @@ export class ClaimTable {
     this.retention.release(service.key, nowMs)
     this.#strandedAt.delete(service.key)
     this.#restored.delete(service.key)
+    this.#chosenAt.delete(service.key)
     return this.unhold(service.key)
   }
 
@@ -188,8 +196,12 @@ export class ClaimTable {
     const wanted = [...(requested.ok ? requested.value : []), ...listReserved(service.key, pools)]
     for (const address of [...previous, ...successors, ...wanted])
       setOrDelete(knownUses, address, this.#findKnownUse(address, service.key))
+
+    const isTentative = nowMs < (this.#chosenAt.get(service.key) ?? Number.NEGATIVE_INFINITY) + tentativeMs
+    const takenChoice = isTentative ? previous.find((ip) => knownUses.get(ip)?.kind === "answered") : undefined
     return omitUndefined({
-      claims: claims.length > 0 ? claims : undefined,
+      takenChoice,
+      claims: claims.length > 0 && takenChoice === undefined ? claims : undefined,
       restoreEndMs: nowMs < restoreEndMs ? restoreEndMs : undefined,
       knownUses: knownUses.size > 0 ? knownUses : undefined,
     })
@@ -251,6 +263,6 @@ export class ClaimTable {
     const uses = [...(this.#sourcesByAddress.get(address) ?? [])].flatMap((source) =>
       source === exceptSource ? [] : (this.#usesBySource.get(source)?.get(address) ?? []),
     )
-    return uses.find(({ kind }) => kind === "router") ?? uses.find(({ kind }) => kind === "host") ?? uses[0]
+    return uses.find(({ kind }) => kind === "router") ?? uses.find(barsReturn) ?? uses.find(isOtherHost) ?? uses[0]
   }
 }

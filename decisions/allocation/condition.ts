@@ -3,6 +3,7 @@ import type { ServiceCondition, ParsedService } from "../../config/objects.ts"
 import { escapeControlCharacters } from "../../common/plain-text.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { type Ip, type IpFamily, parseIp } from "../../protocols/ip.ts"
+import { isOtherHost } from "./addresses-in-use.ts"
 import { checkPoolAccess, isPinnedTo } from "./compatibility.ts"
 import { getOtherFamily } from "./families.ts"
 import {
@@ -91,6 +92,12 @@ export function needsConditionWrite(
   return (["status", "reason", "message"] as const).some((field) => present[field] !== wanted[field])
 }
 
+/** Returns true for what is wrong with a Service's addresses although it keeps them. */
+export const isLastingWarning = (reason: AllocationReason): boolean =>
+  reason.kind === "reserved-for-other" ||
+  reason.kind === "claim-unmet" ||
+  (reason.kind === "address-in-use" && isOtherHost(reason.use))
+
 function buildAssigned(
   service: ParsedService,
   pool: Pool,
@@ -99,7 +106,7 @@ function buildAssigned(
   reasons: readonly AllocationReason[],
 ): ServiceCondition {
   const rule = findAssignmentRule(service, pool, ingress)
-  const warnings = reasons.filter(({ kind }) => kind === "reserved-for-other" || kind === "claim-unmet")
+  const warnings = reasons.filter(isLastingWarning)
   const [address] = ingress.flatMap((ip) => parseIp(ip) ?? [])
   const missing =
     canAddFamily(service, ingress) && address !== undefined

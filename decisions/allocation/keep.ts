@@ -70,6 +70,12 @@ export function* keepAddresses(context: DecisionContext): AllocationSteps<KeepAd
     return settle({ state: "assigned", ingress: requested.value, pool: kept.value.pool, isWaitingForRelease: false })
   }
 
+  const { takenChoice } = context.hints
+  if (takenChoice !== undefined && requested.value.length === 0 && current.includes(takenChoice)) {
+    reasons.push({ kind: "choice-taken", address: takenChoice })
+    return { kind: "allocate-new-ips" }
+  }
+
   const [families = []] = listFamilyOptions(wanted.value, service)
   const better = requested.value.length > 0 ? undefined : findBetterAddresses(context, families, current)
   const moved = better && (yield* moveTo(context, better))

@@ -55,6 +55,8 @@ export interface AllocationHints {
   readonly claims?: readonly OwnClaim[]
   /** Set for a restored Service while a restore is running that has no records: until when, in Unix milliseconds. */
   readonly restoreEndMs?: number
+  /** An address that Troupe has just chosen for the Service, and that another host has since answered for. */
+  readonly takenChoice?: Ip
   /** Set if the Service's addresses are to be noted in its annotation (`note.ts`). */
   readonly isNoted?: true
   /** The Service's previous, current or requested addresses that are also used by something else, such as a node. */

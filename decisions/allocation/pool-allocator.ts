@@ -12,6 +12,7 @@ import {
   type PoolClaims,
   type AddressClaims,
 } from "./address-candidate.ts"
+import { isOtherHost } from "./addresses-in-use.ts"
 import { countPoolCapacity, isBuggyAddress, listAssignableRanges } from "./capacity.ts"
 import { type Claim, findWinningClaim, isBinding } from "./claim.ts"
 import { FreeAddressIndex } from "./free-space.ts"
@@ -316,8 +317,9 @@ export class PoolAllocator {
         if (getIpFamily(address) !== family) continue
         const number = ipToNumber(address)
         if (number < block.first || number > block.last || (lowest !== undefined && number > lowest)) continue
-        const isRouter = this.#claims.get(address)?.use?.kind === "router"
-        if (!isRouter && this.#checkUsers(terms, address) === undefined) lowest = number
+        const { use } = this.#claims.get(address) ?? {}
+        if (use?.kind !== "router" && !isOtherHost(use) && this.#checkUsers(terms, address) === undefined)
+          lowest = number
       }
       if (lowest !== undefined) return ipFromNumber(lowest, family)
     }

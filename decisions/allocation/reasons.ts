@@ -111,6 +111,8 @@ export type AllocationReason =
   | { readonly kind: "replaced"; readonly from: Ip; readonly to: Ip }
   | { readonly kind: "renumbered"; readonly from: Ip; readonly to: Ip; readonly isKept: boolean }
   | { readonly kind: "address-in-use"; readonly address: Ip; readonly use: AddressUse }
+  /** Another host has answered for the address that was just chosen, so the Service chooses again. */
+  | { readonly kind: "choice-taken"; readonly address: Ip }
   | { readonly kind: "retention-overridden"; readonly address: Ip; readonly service: ServiceKey }
   /** The Service keeps an address that is reserved for `service`. */
   | { readonly kind: "reserved-for-other"; readonly address: Ip; readonly service: ServiceKey }
@@ -275,6 +277,8 @@ export function describeAllocationReason(reason: AllocationReason): string {
         : `${reason.from} is renumbered to ${reason.to}, because its host part is not available in the pool`
     case "address-in-use":
       return reason.use.text
+    case "choice-taken":
+      return `another host answers for ${reason.address}, which was just chosen for the Service`
     case "retention-overridden":
       return `${reason.address} is reassigned because no equally good address is free. The address was retained for Service ${reason.service}, which had it before`
     case "reserved-for-other":
@@ -304,7 +308,14 @@ export const describeRetention = (reasons: readonly AllocationReason[]): readonl
   reasons.flatMap((reason) => {
     if (reason.kind === "assigned" && reason.method === "previous-addresses")
       return "the Service's previous address was restored"
-    return ["not-restored", "replaced", "renumbered", "address-in-use", "retention-overridden"].includes(reason.kind)
+    return [
+      "not-restored",
+      "choice-taken",
+      "replaced",
+      "renumbered",
+      "address-in-use",
+      "retention-overridden",
+    ].includes(reason.kind)
       ? describeAllocationReason(reason)
       : []
   })

@@ -1,5 +1,6 @@
 import { err } from "../../common/result.ts"
 import { getIpFamily, type Ip, type IpFamily } from "../../protocols/ip.ts"
+import { barsReturn } from "./addresses-in-use.ts"
 import { type AllocationSteps, assignAddresses, assignFromPool, type GrantResult, listOwned } from "./assign.ts"
 import { isBinding, type OwnClaim } from "./claim.ts"
 import { checkPoolAccess, rankPools } from "./compatibility.ts"
@@ -97,8 +98,7 @@ export function* redeemPrevious(
 
   const wanted = claim.addresses.filter((address) => families.includes(getIpFamily(address)))
   const addresses = pickFirstPerFamily(wanted.filter((address) => findPool(pools, [address])))
-  const isUsable = (address: Ip) =>
-    isWanted(context, families, address) && !["router", "host"].includes(hints.knownUses?.get(address)?.kind ?? "")
+  const isUsable = (address: Ip) => isWanted(context, families, address) && !barsReturn(hints.knownUses?.get(address))
   const isWhole = addresses.length === pickFirstPerFamily(wanted).length && addresses.every(isUsable)
   if (isWhole && options.some(({ length }) => length === addresses.length)) {
     const granted = yield* assignAddresses(context, addresses, isBinding(claim) ? listOwned(context) : [])

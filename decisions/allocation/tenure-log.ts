@@ -5,7 +5,7 @@ import { getNamespace, type ServiceKey } from "../../config/objects.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
 /** How long an ended tenure is remembered. */
-const historyMs = 30 * 86_400_000
+export const historyMs = 30 * 86_400_000
 const maxEnded = 3_000
 
 const toSecond = (ms: number): number => ms - (ms % 1_000)

@@ -240,6 +240,7 @@ function explainReason(
     case "replaced":
     case "renumbered":
     case "address-in-use":
+    case "choice-taken":
     case "retention-overridden":
     case "reserved-for-other":
     case "claim-unmet":

@@ -119,6 +119,7 @@ export function createClusterApi(cluster: ApiClient, options: ClusterApiOptions)
     recordNodeEvent: (event) => events.recordOnNode(event),
     writePoolStatus: (status) => poolStatuses.write(status),
     reportConfiguration: (report) => states.report(report),
+    reportOtherHosts: (hosts, nodeName) => states.reportOtherHosts(hosts, nodeName),
     setServiceStatuses: (desired) => statuses[desired.kind].desire(desired),
     setDesiredSessionStates: (desired) => sessions.desire(desired),
     setServiceConditions: (desired) => conditions.desire(desired),

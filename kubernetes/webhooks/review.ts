@@ -27,7 +27,10 @@ export type ReviewResult =
   | { readonly decision: "denied"; readonly text: string }
 
 /** A kind of resource, such as `pools`, whose existing objects the admission webhook may have to list to validate a request. */
-export type NeededKind = Exclude<keyof ConfigResources, "bfdProfiles" | "passwordSecrets" | "namespaces" | "gateways">
+export type NeededKind = Exclude<
+  keyof ConfigResources,
+  "bfdProfiles" | "passwordSecrets" | "namespaces" | "gateways" | "apiAddresses"
+>
 
 const allowed: ReviewResult = { decision: "allowed", warnings: [] }
 const deny = (text: string): ReviewResult => ({ decision: "denied", text })

@@ -19,6 +19,7 @@ import type {
 } from "../../config/cluster-api.ts"
 import type {
   ConfigResources,
+  OtherHosts,
   ServiceEndpoints,
   ParsedNode,
   ParsedService,
@@ -45,6 +46,7 @@ export class MemoryClusterApi implements ClusterApi {
   /** The latest desired state of each object. */
   readonly poolStatuses = new Map<string, PoolStatus>()
   readonly configurationReports = new Map<string, ConfigurationReport>()
+  readonly otherHosts = new Map<string, OtherHosts>()
   readonly serviceStatuses = new Map<string, DesiredServiceStatuses>()
   /** Every desired set of Service statuses, oldest first. */
   readonly serviceStatusSets: DesiredServiceStatuses[] = []
@@ -169,6 +171,10 @@ export class MemoryClusterApi implements ClusterApi {
   reportConfiguration(report: ConfigurationReport): void {
     const { component, nodeName, source = component } = report
     this.configurationReports.set(component === "speaker" ? `${source}-${nodeName}` : component, report)
+  }
+
+  reportOtherHosts(hosts: OtherHosts, nodeName = "controller"): void {
+    this.otherHosts.set(nodeName, hosts)
   }
 
   /** By `<kind> <node>`. */

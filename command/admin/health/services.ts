@@ -1,4 +1,5 @@
 import type { ServiceKey } from "../../../config/objects.ts"
+import { findAddressWarnings } from "../../../diagnosis/address-warnings.ts"
 import { diagnose } from "../../../diagnosis/diagnose.ts"
 import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
 import { findIgnoredRequests } from "../../../diagnosis/ignored.ts"
@@ -38,15 +39,26 @@ export function findServiceFaults({ getInput }: DiagnosisIndex, keys: readonly S
         : [],
     )
 
-    if (cause === "no-endpoint") return [toIdleFault(service), ...ignored]
+    if (cause === "no-endpoint") return [toIdleFault(service), ...findContested(input), ...ignored]
     // A crash loop has a finding of its own.
     if (state === "broken" && cause !== "speaker-crashes") {
       const kind = listServiceAddresses(input).length === 0 ? "service-waiting" : "service-broken"
       return [{ kind, result: "failed", service, line, reason, fix }, ...ignored]
     }
-    return [...(state === "unknown" ? findDoubts(input) : []), ...findUnused(input), ...ignored]
+    return [
+      ...(state === "unknown" ? findDoubts(input) : []),
+      ...findUnused(input),
+      ...findContested(input),
+      ...ignored,
+    ]
   })
 }
+
+const findContested = (input: DiagnosisInput): readonly ServiceFault[] =>
+  findAddressWarnings(input).map(({ message: reason, fix }) => {
+    const service = input.service.key
+    return { kind: "address-in-use", result: "warning", service, line: `${service}: ${reason}`, reason, fix }
+  })
 
 /** Only a probe can show that a client needs the advertisement. */
 function findUnused(input: DiagnosisInput): readonly ServiceFault[] {

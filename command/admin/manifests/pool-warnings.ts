@@ -1,6 +1,6 @@
 import { describeHostBits, findHostBits } from "../../../config/host-bits.ts"
 import type { ConfigResources } from "../../../config/objects.ts"
-import { excludeAnnotation, listBlocks, parsePools, splitExcluded } from "../../../config/pools.ts"
+import { collectReservations, excludeAnnotation, listBlocks, parsePools, splitExcluded } from "../../../config/pools.ts"
 import { isBuggyAddress } from "../../../decisions/allocation/capacity.ts"
 import { findConfiguredAddresses } from "../../../decisions/allocation/addresses-in-use.ts"
 import { getIpFamily, type Ip, ipToNumber } from "../../../protocols/ip.ts"
@@ -10,9 +10,16 @@ const maxListed = 5
 
 const contains = (prefixes: readonly Prefix[], ip: Ip) => prefixes.some((prefix) => prefixContains(prefix, ip))
 
-/** Warns of a CIDR with host bits, a node's or router's address in a pool, and `troupe.dev/exclude` outside the pool. */
+/** Warns of a bad reservation, a CIDR with host bits, a node's or router's address in a pool, and `troupe.dev/exclude` outside the pool. */
 export function* findPoolWarnings(resources: ConfigResources) {
   const uses = [...findConfiguredAddresses(resources)]
+  for (const { pool, text } of collectReservations(resources.pools).skipped.slice(0, maxListed))
+    yield {
+      object: { kind: "IPAddressPool", name: pool } as const,
+      field: "metadata.annotations",
+      text: `${text}, and is skipped`,
+    }
+
   const exclusions = new Map(resources.pools.map(({ name, annotations }) => [name, annotations?.[excludeAnnotation]]))
   for (const pool of parsePools(resources.pools, resources.namespaces, []).values()) {
     const { name, entries, excluded = [], avoidBuggyIPs } = pool

@@ -2,8 +2,6 @@ import { isDeepStrictEqual } from "node:util"
 import { orderAdoptions } from "../../../actors/allocator/allocator-state.ts"
 import { needsReconcile } from "../../../actors/allocator/allocator.ts"
 import { readAssignment } from "../../../actors/allocator/service.ts"
-import { parseDurationMs } from "../../../common/duration.ts"
-import { parseAddressRecords, retentionConfigMap } from "../../../config/address-records.ts"
 import { compileConfiguration, omitSpeakerConfig } from "../../../config/compile.ts"
 import type { ConfigResources, ParsedService, ServiceKey } from "../../../config/objects.ts"
 import type { ValidationError } from "../../../config/validation-error.ts"
@@ -17,9 +15,10 @@ import { findConfiguredAddresses, findServiceAddresses } from "../../../decision
 import type { AllocationVerdict } from "../../../decisions/allocation/outcome.ts"
 import { ReconcileQueue } from "../../../decisions/allocation/reconcile-queue.ts"
 import { parseCurrentAddresses } from "../../../decisions/allocation/request.ts"
-import { ClaimTable } from "../../../decisions/allocation/claim-table.ts"
-import { asStringMap } from "../../../common/json.ts"
-import { toObjectKey, type ObjectSet } from "../manifests/objects.ts"
+import type { ClaimTable } from "../../../decisions/allocation/claim-table.ts"
+import { listOpenClaims, type OpenClaim } from "../../../decisions/allocation/open-claims.ts"
+import { loadClaims } from "../claims.ts"
+import type { ObjectSet } from "../manifests/objects.ts"
 
 /** The controller's allocation decision from one simulated reconcile of a Service. */
 export interface SimulatedReconcile {
@@ -60,22 +59,9 @@ export class AllocationSimulator {
   #table = new AllocationTable(new Map())
 
   constructor(options: SimulationOptions) {
-    const { namespace, objects } = options
-    const stored = asStringMap(
-      objects?.get(toObjectKey({ kind: "ConfigMap", namespace, name: retentionConfigMap }))?.["data"],
-    )
-    // Read the controller's address records.
-    // `troupe addresses import` stores no retention period, so assume the controller's default of 7 days.
-    const { assignments = "", retention = assignments === "" ? "0" : "168h" } = stored
     this.#options = options
-    this.#claims = new ClaimTable(parseDurationMs(retention) ?? 0, stored["retention"] !== "0s")
     this.#nowMs = options.nowMs ?? Date.now()
-    this.#claims.retention.merge(new Map(), parseAddressRecords(assignments).records, this.#nowMs)
-    this.#claims.retention.mergeDisplaced(
-      new Map(),
-      parseAddressRecords(stored["displaced"] ?? "").records,
-      this.#nowMs,
-    )
+    this.#claims = loadClaims(options.objects, options.namespace, this.#nowMs)
     this.#queue = new ReconcileQueue(this.#claims.retention)
   }
 
@@ -164,6 +150,12 @@ export class AllocationSimulator {
   /** The active pools by name. Undefined until a configuration is valid. */
   get pools(): ReadonlyMap<string, Pool> | undefined {
     return this.#pools
+  }
+
+  /** Lists the addresses that no Service uses, but that one has a claim on. */
+  listOpenClaims(): readonly OpenClaim[] {
+    const shown = new Map(this.#services.entries().map(([key, { service }]) => [key, parseCurrentAddresses(service)]))
+    return listOpenClaims(this.#table.pools, this.#claims.retention, shown)
   }
 
   keys(): Iterable<ServiceKey> {

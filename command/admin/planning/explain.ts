@@ -15,6 +15,7 @@ import {
   getSharingConstraints,
   getRequestedPools,
 } from "../../../decisions/allocation/request.ts"
+import { describeOpenClaims } from "../../../decisions/allocation/open-claims.ts"
 import { describeBgpReason } from "../../../decisions/announcement/bgp.ts"
 import { describeLayer2Reason } from "../../../decisions/announcement/layer2-reasons.ts"
 import { describeServiceReason, type ServiceVerdict } from "../../../decisions/announcement/service.ts"
@@ -26,6 +27,7 @@ import { type ParsedCluster, parseClusterObjects } from "../manifests/parse-obje
 import type { ObjectSet } from "../manifests/objects.ts"
 import { type ReportedStatus, readReportedStatus } from "../manifests/reported-status.ts"
 import { findAnnotationWarnings } from "../../../diagnosis/annotations.ts"
+import { findSharingWarnings } from "../../../diagnosis/sharing.ts"
 import { listCandidates, listLayer2Reasons } from "../../../diagnosis/steps/unannounced/reasons.ts"
 import type { NodeSession, ServiceAnnouncers } from "../../../diagnosis/input.ts"
 import type { SourceObject } from "../../../config/address-source/source.ts"
@@ -56,6 +58,8 @@ export interface ServiceExplanation {
     readonly rule?: string
     /** Whether each pool could give the Service an address, in the order in which the allocator tries the pools. */
     readonly pools: readonly { readonly pool: string; readonly result: string }[]
+    /** The reserved, awaited and retained addresses that are the Service's, or in pools that it may use. Absent if there are none. */
+    readonly claims?: readonly string[]
     /** Messages about address changes that the controller has yet to make to the Service. Absent if none is due. */
     readonly due?: readonly string[]
   }
@@ -155,7 +159,9 @@ function explainOne(service: ParsedService, context: ExplainContext, options: Ex
     pool,
     request: [
       ...describeRequest(service).map(toSingleLine),
-      ...findAnnotationWarnings(service).map((text) => `warning: ${text}`),
+      ...[...findAnnotationWarnings(service), ...findSharingWarnings(service, parsedObjects.services.values())].map(
+        (text) => `warning: ${text}`,
+      ),
     ],
     allocation: explainAllocation(service, allocation, options),
     sharesWith: [...parsedObjects.services.values()]
@@ -210,6 +216,8 @@ export function describeRequest(service: ParsedService): readonly string[] {
   return [...lines, `ports ${ports.join(", ") || "none"}, externalTrafficPolicy ${externalTrafficPolicy || "Cluster"}`]
 }
 
+const maxClaims = 10
+
 function explainAllocation(
   service: ParsedService,
   allocation: AllocationSimulator,
@@ -234,8 +242,14 @@ function explainAllocation(
   const verdict = allocation.preview(service)
   const { state, hasChanged, ingress } = verdict.decision
   const rule = verdict.decision.condition?.status === "True" ? verdict.decision.condition.message : undefined
+  const { own = [], others = [] } = Object.groupBy(allocation.listOpenClaims(), (claim) =>
+    claim.service === service.key ? "own" : "others",
+  )
+  const isUsable = (pool: Pool | undefined) => pool !== undefined && checkPoolAccess(pool, service) === undefined
+  const claims = describeOpenClaims([...own, ...others.filter(({ pool }) => isUsable(pools.get(pool)))], maxClaims)
   return omitUndefined({
     state,
+    claims: claims.length > 0 ? claims : undefined,
     reasons: verdict.reasons.map(describeAllocationReason),
     rule,
     pools: explainPools(service, pools, allocation.preview({ ...service, ingress: [] }).reasons),
@@ -278,6 +292,8 @@ function explainPools(service: ParsedService, pools: ReadonlyMap<string, Pool>, 
       if (assigned?.method === "previous-addresses")
         return "this pool is skipped because the Service gets its previous address back"
       if (assigned?.method === "host-part") return `this pool is skipped because ${assignmentMethodText["host-part"]}`
+      if (assigned?.method === "reserved")
+        return `this pool is skipped because pool ${assigned.pool} reserves an address`
       if (assigned !== undefined) return `this pool is skipped because the controller prefers pool ${assigned.pool}`
       return refusal === undefined ? noNewAddress : describeAllocationReason(refusal)
     }

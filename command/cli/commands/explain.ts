@@ -192,6 +192,9 @@ export function describeExplanation(explanation: FullExplanation, cluster: Clust
   if (allocation.pools.length > 0) lines.push("", "Candidate pools")
   for (const { pool, result } of allocation.pools) addItem(`${pool}: ${result}`)
 
+  if (allocation.claims !== undefined) lines.push("", "Claimed addresses")
+  allocation.claims?.forEach(addItem)
+
   const { layer2, election, nodes } = announcements
   lines.push("", `Layer 2 announcer: ${layer2 ?? "none"}`)
   election.forEach(addItem)

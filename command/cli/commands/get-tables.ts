@@ -56,21 +56,32 @@ const listServices: Listing = (model, couldRead) =>
   })
 
 const listPools: Listing = (model, couldRead) =>
-  model.pools.map(({ name, autoAssign, keepHostBits, ranges, usage: counted }) => {
+  model.pools.map(({ name, autoAssign, keepHostBits, ranges, usage: counted, claims = [] }) => {
     const usage = couldRead("Service") ? counted : undefined
     const addresses = ranges.map(({ text }) => text)
+    const listed = claims.slice(0, 3).map(({ address, service }) => `${service}=${address}`)
+    if (claims.length > listed.length) listed.push("…")
+    const recorded = couldRead("ConfigMap") ? usage : undefined
     return {
-      item: { name, autoAssign, keepHostBits, addresses, usage },
+      item: {
+        name,
+        autoAssign,
+        keepHostBits,
+        addresses,
+        usage: recorded ?? usage?.map(({ awaited: _awaited, retained: _retained, ...known }) => known),
+        claims: recorded && claims,
+      },
       columns: {
         NAME: name,
         FAMILY: counted.map(({ family }) => family).join(),
         ASSIGNED: usage?.map(({ assigned }) => assigned).join(),
-        FREE: usage
-          ?.map(({ size, assigned }) => (size < 1e9 ? Math.max(0, size - assigned) : size.toExponential(1)))
-          .join(),
+        FREE: usage?.map(({ free }) => (free < 1e9 ? free : free.toExponential(1))).join(),
         "AUTO-ASSIGN": String(autoAssign),
+        RESERVED: usage?.map(({ reserved }) => reserved).join(),
+        AWAITED: recorded?.map(({ awaited }) => awaited).join(),
+        RETAINED: recorded?.map(({ retained }) => retained).join(),
       },
-      wide: { ADDRESSES: addresses.join(), "KEEP-HOST-BITS": keepHostBits ?? "" },
+      wide: { ADDRESSES: addresses.join(), "KEEP-HOST-BITS": keepHostBits ?? "", CLAIMS: recorded && listed.join() },
     }
   })
 

@@ -24,6 +24,7 @@ import {
   sessionStateCollection,
   silentNodeCollection,
 } from "../../../kubernetes/client/connection/collections.ts"
+import { controllerConfigMaps } from "../../../kubernetes/client/writers/config-map-store.ts"
 import { configurationCollections } from "../../../kubernetes/client/watch/parse/configuration.ts"
 import type { JsonObject } from "../../../common/json.ts"
 import { parseIp } from "../../../protocols/ip.ts"
@@ -184,7 +185,7 @@ async function read(cluster: ApiClient, type: ResourceType, name: string | undef
   ]
   const related: readonly Collection[] = {
     service: statuses,
-    pool: [serviceCollection, podCollection(installNamespace)],
+    pool: [serviceCollection, podCollection(installNamespace), controllerConfigMaps(installNamespace)],
     source: [],
     peer: statuses,
     node: [serviceCollection, ...statuses],

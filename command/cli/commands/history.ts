@@ -12,6 +12,7 @@ import {
 } from "../../admin/history.ts"
 import { followHistories } from "../history/follow.ts"
 import { describeGap, describeHistoricalState, describeHistoryStart, formatHistoryEntries } from "../history/text.ts"
+import { formatTenures, readTenures, toTenureEntry } from "../history/tenures.ts"
 import { parseTimeMs, parseSinceMs, formatLocalTime } from "../history/time.ts"
 import { printError, print } from "../../../common/output.ts"
 import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
@@ -59,6 +60,10 @@ async function showHistory(
 ): Promise<number> {
   const { name } = target
   const names = await resolveSubjects(target, options)
+  const address = atMs === undefined ? parseIp(name ?? "") : undefined
+  const tenures = address === undefined ? [] : await readTenures(address, options)
+  if (tenures.length > 0 && !isStructuredOutput(options.output)) print(`${formatTenures(tenures)}\n`)
+
   return withDaemons(options, async ({ daemons, missing }) => {
     if (daemons.length + missing.length === 0) throw new UserError("No controller or speaker found.")
     // With --at, fetch the whole history, because the state at that time is rebuilt from all earlier entries.
@@ -76,8 +81,9 @@ async function showHistory(
       return printHistoricalState(entries, atMs, responses, errors.length > 0, options.output)
     }
 
-    if (isStructuredOutput(options.output) && options.follow !== true) printStructured(options.output, entries)
-    else if (isStructuredOutput(options.output)) for (const entry of entries) printStreamItem(options.output, entry)
+    const items = [...tenures.map(toTenureEntry), ...entries]
+    if (isStructuredOutput(options.output) && options.follow !== true) printStructured(options.output, items)
+    else if (isStructuredOutput(options.output)) for (const entry of items) printStreamItem(options.output, entry)
     else if (entries.length > 0) print(formatHistoryEntries(entries))
     else printError(`No entries${name === undefined ? "" : ` for ${name}`} since ${formatLocalTime(fromMs)}`)
 

@@ -23,6 +23,7 @@ import type { Ip } from "../../../protocols/ip.ts"
 import { getAddressBits, parsePrefix, prefixContains } from "../../../protocols/prefix.ts"
 import type { Layer2Announcer } from "./takeovers.ts"
 import type { ViewModel, NodeModel, PoolModel, RouterModel, ServiceModel, SessionModel } from "./view-model.ts"
+import { findRecords, loadClaims } from "../../admin/claims.ts"
 import { buildPoolModels } from "./pools.ts"
 import { assessHealth, isLarge, listFindings, markFaults } from "./health.ts"
 import type { PolledHealth } from "./poll.ts"
@@ -126,8 +127,10 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
     atMs,
     ...parts,
     nodes: markFaults(nodes, findings),
-    pools: getPoolModels(objects, [...configuration, ...all.map(({ addresses }) => addresses)], () =>
-      buildPoolModels(parsedObjects.configuration, all),
+    pools: getPoolModels(
+      objects,
+      [...configuration, findRecords(objects, installNamespace), ...all.map(({ addresses }) => addresses)],
+      () => buildPoolModels(parsedObjects.configuration, all, loadClaims(objects, installNamespace, atMs).retention),
     ),
     health: assessHealth(parts, findings),
   }

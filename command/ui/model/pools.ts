@@ -1,17 +1,25 @@
-import { countPoolCapacity } from "../../../decisions/allocation/capacity.ts"
+import type { Pool } from "../../../config/snapshot.ts"
+import { countPoolCapacity, listAssignableRanges } from "../../../decisions/allocation/capacity.ts"
+import { type ClaimKind, isBinding } from "../../../decisions/allocation/claim.ts"
+import { listOpenClaims, type OpenClaim } from "../../../decisions/allocation/open-claims.ts"
+import { findPool } from "../../../decisions/allocation/pool-index.ts"
+import type { RetentionTable } from "../../../decisions/allocation/retention-table.ts"
 import { findConfigWarnings } from "../../admin/manifests/warnings.ts"
 import type { ConfigResources } from "../../../config/objects.ts"
 import type { ValidationError } from "../../../config/validation-error.ts"
-import { type ParsedPool, parsePools } from "../../../config/pools.ts"
-import { type Ip, ipToNumber, parseIp } from "../../../protocols/ip.ts"
+import { listBlocks, type ParsedPool, parsePools } from "../../../config/pools.ts"
+import { getIpFamily, type Ip, type IpFamily, ipToNumber, parseIp } from "../../../protocols/ip.ts"
 import { listPrefixes } from "../../../protocols/ip-range.ts"
-import { getAddressBits, type Prefix } from "../../../protocols/prefix.ts"
+import { getAddressBits, type Prefix, prefixContains } from "../../../protocols/prefix.ts"
 import type { PoolModel, RangeModel, ServiceModel } from "./view-model.ts"
 
-/** Returns the pools with their assigned addresses, in name order. */
+const maxClaims = 256
+
+/** Returns the pools with their assigned and claimed addresses, in name order. */
 export function buildPoolModels(
   configuration: ConfigResources,
   services: readonly ServiceModel[],
+  retention: RetentionTable,
 ): readonly PoolModel[] {
   const errors: ValidationError[] = []
   const drafts = [...parsePools(configuration.pools, configuration.namespaces, errors).values()]
@@ -20,6 +28,14 @@ export function buildPoolModels(
     const address = parseIp(ip)
     if (address !== undefined) recordAssignment(ranges, address)
   }
+  const pools = new Map(
+    drafts.map((draft) => [
+      draft.name,
+      { ...draft, blocks: listBlocks(draft), l2Advertisements: [], bgpAdvertisements: [] },
+    ]),
+  )
+  const shown = new Map(services.map(({ key, addresses }) => [key, addresses]))
+  const claims = Map.groupBy(listOpenClaims(pools, retention, shown), ({ pool }) => pool)
   const invalid = Map.groupBy(errors, ({ object }) => object.name)
   const warnings = Map.groupBy(
     [...findConfigWarnings(configuration)].filter(({ object }) => object.kind === "IPAddressPool"),
@@ -31,7 +47,16 @@ export function buildPoolModels(
     ...describeHostBits(drafts.find((draft) => draft.name === name)),
     autoAssign: drafts.find((draft) => draft.name === name)?.autoAssign ?? true,
     ranges: ranges.filter(({ pool }) => pool === name).map(({ model }) => model),
-    usage: sumUsage(ranges.filter(({ pool }) => pool === name)),
+    usage: sumUsage(
+      ranges.filter(({ pool }) => pool === name),
+      claims.get(name) ?? [],
+      pools.get(name),
+    ),
+    ...(claims.has(name) && {
+      claims: (claims.get(name) ?? [])
+        .slice(0, maxClaims)
+        .map(({ address, kind, service }) => ({ address, kind, service })),
+    }),
     notes: [...(invalid.get(name) ?? []), ...(warnings.get(name) ?? [])].map(({ text }) => text),
   }))
 }
@@ -43,12 +68,37 @@ function describeHostBits(pool: ParsedPool | undefined): Pick<PoolModel, "keepHo
   return bits.length > 0 ? { keepHostBits: bits.join() } : {}
 }
 
-const sumUsage = (ranges: readonly RangeUsage[]): PoolModel["usage"] =>
-  [...Map.groupBy(ranges, ({ family }) => family)].map(([family, all]) => ({
-    family: family === "ipv4" ? "IPv4" : "IPv6",
-    size: all.reduce((sum, { model }) => sum + model.size, 0),
-    assigned: all.reduce((sum, { model }) => sum + model.taken.length, 0),
-  }))
+function sumUsage(
+  ranges: readonly RangeUsage[],
+  claims: readonly OpenClaim[],
+  pool: Pool | undefined,
+): PoolModel["usage"] {
+  if (pool === undefined) return []
+  const only = new Map([[pool.name, pool]])
+  const isOffered = (ip: Ip) => findPool(only, [ip]) && !pool.excluded?.some((prefix) => prefixContains(prefix, ip))
+  return [...Map.groupBy(ranges, ({ family }) => family)].map(([family, all]) => {
+    const taken = all.flatMap(({ model }) => model.taken.flatMap(({ ip }) => parseIp(ip) ?? []))
+    const own = claims.filter(({ address }) => getIpFamily(address) === family)
+    const count = (...kinds: readonly ClaimKind[]) => own.filter(({ kind }) => kinds.includes(kind)).length
+    const unavailable = [...taken, ...own.filter(isBinding).map(({ address }) => address)].filter(isOffered)
+    return {
+      family: family === "ipv4" ? "IPv4" : "IPv6",
+      size: all.reduce((sum, { model }) => sum + model.size, 0),
+      assigned: taken.length,
+      free: countOffered(pool, family) - unavailable.length,
+      reserved: count("reserved"),
+      awaited: count("awaited", "displaced"),
+      retained: count("retained"),
+    }
+  })
+}
+
+/** `countPoolCapacity` caps its result at the int64 maximum, which IPv6 ranges exceed. */
+function countOffered(pool: Pool, family: IpFamily): number {
+  if (family === "ipv4") return Number(countPoolCapacity(pool).ipv4)
+  const ranges = listAssignableRanges(pool).filter((range) => range.family === family)
+  return Number(ranges.reduce((sum, { first, last }) => sum + last - first + 1n, 0n))
+}
 
 interface RangeUsage {
   readonly pool: string

@@ -107,9 +107,23 @@ export interface PoolModel {
   readonly keepHostBits?: string
   readonly ranges: readonly RangeModel[]
   /** Totals over all ranges, for each address family that the pool has. */
-  readonly usage: readonly { readonly family: "IPv4" | "IPv6"; readonly size: number; readonly assigned: number }[]
+  readonly usage: readonly PoolUsage[]
+  /** The first of the addresses that are reserved, awaited or retained. Absent if there are none. */
+  readonly claims?: readonly { readonly address: string; readonly kind: string; readonly service: string }[]
   /** The validation errors and warnings for this pool. */
   readonly notes: readonly string[]
+}
+
+export interface PoolUsage {
+  readonly family: "IPv4" | "IPv6"
+  readonly size: number
+  readonly assigned: number
+  /** The addresses that a new Service can get: not assigned, excluded, reserved or awaited. Retained ones count. */
+  readonly free: number
+  readonly reserved: number
+  /** Those of displaced Services count too. */
+  readonly awaited: number
+  readonly retained: number
 }
 
 /** One address range of an IPAddressPool: an entry of its `spec.addresses`. */

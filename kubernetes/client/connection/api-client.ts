@@ -8,6 +8,8 @@ import type { HttpResponse, HttpRequest } from "./exchange.ts"
 import { createConnectionPool } from "./http.ts"
 import { parseJson } from "../../../common/json.ts"
 import type { ClusterLogin, PodPort } from "./login.ts"
+import { withoutBrackets } from "./proxy.ts"
+import { type Ip, parseIp } from "../../../protocols/ip.ts"
 import { sleep, type Time } from "./time.ts"
 import { httpMethodsByVerb, type Verb } from "./verbs.ts"
 
@@ -25,6 +27,8 @@ export interface ApiClient {
   forward(podPort: PodPort): Promise<Result<Duplex, ApiFailure>>
   /** Pings the API server, and fails over to a new connection if it is unresponsive. Has no effect over HTTP/1.1. */
   checkConnection(): void
+  /** Returns the addresses in the server's URL and certificate. A virtual address must be there, or kubectl would refuse it. */
+  listServerAddresses(): readonly Ip[]
   counters(): readonly RequestCounter[]
   /** Closes all connections. Pending requests fail. */
   close(): Promise<void>
@@ -142,6 +146,10 @@ export function createApiClient(login: ClusterLogin, time: Time, maxRetries = 0)
         return credentials.ok ? forwardPort(server, credentials.value, time, podPort) : credentials
       }),
     checkConnection: () => connections.check(),
+    listServerAddresses() {
+      const texts = [withoutBrackets(URL.parse(server)?.hostname ?? ""), ...connections.listCertified()]
+      return [...new Set(texts.flatMap((text) => parseIp(text) ?? []))]
+    },
     counters: () => counters.read(),
     close: async () => connections.close(),
   }

@@ -19,6 +19,8 @@ export interface Credentials {
 export interface ConnectionPool {
   /** Sends a request, and resolves when the response headers arrive. Rejects with Node's network or TLS error. */
   send(request: HttpRequest, credentials: Credentials): Promise<HttpResponse>
+  /** Returns the IP addresses in the server's certificate. Empty before the first request, and with a proxy. */
+  listCertified(): readonly string[]
   /** Starts a health check of the HTTP/2 connection, if there is one. */
   check(): void
   /** Closes all connections. Pending requests fail. */
@@ -59,6 +61,7 @@ export function createConnectionPool(time: Time): ConnectionPool {
       const { shared, agent } = getTransport(request.url, credentials)
       return (await shared?.send(request, headers)) ?? sendHttp1(request, headers, agent)
     },
+    listCertified: () => transport?.shared?.altNames.match(/(?<=IP Address:)[^,]+/g) ?? [],
     check: () => transport?.shared?.check(),
     close() {
       transport?.agent.destroy()

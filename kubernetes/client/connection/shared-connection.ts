@@ -23,6 +23,8 @@ const connectionWindowBytes = 1024 * streamWindowBytes
 
 /** Multiplexes all requests over one HTTP/2 connection. HTTP/1.1 would need one for each of a speaker's 17 or more watches. */
 export class SharedConnection {
+  /** The subject alternative names in the certificate of the server that was reached last. */
+  altNames = ""
   readonly #server: URL
   readonly #tls: ClientTls
   readonly #time: Time
@@ -127,6 +129,7 @@ export class SharedConnection {
   }
 
   #open(socket: TLSSocket): Session | undefined {
+    this.altNames = socket.getPeerCertificate().subjectaltname ?? ""
     if (socket.alpnProtocol !== "h2") return void socket.destroy()
     const session = new Session(this.#server.origin, socket, this.#time)
     this.#sessions.add(session)

@@ -213,7 +213,7 @@ export class SharedClusterWatches {
     const secrets = hasSecrets ? this.#getSecretInformer() : undefined
     const nodes = this.#getNodeInformer()
     const namespaces = this.#getNamespaceInformer()
-    const { isSpeaker, namespace } = this.#options
+    const { cluster, isSpeaker, namespace } = this.#options
     const gateways = isSpeaker ? undefined : this.startInformer(configStateCollection(namespace), parseGateways)
     return createDebouncedFeed(
       [
@@ -227,7 +227,8 @@ export class SharedClusterWatches {
         const configuration = this.#ownAnnotations.addTo(
           collectResources(resources, nodes, namespaces, secrets, gateways),
         )
-        return (on) => on.configuration?.(configuration)
+        const apiAddresses = isSpeaker ? [] : cluster.listServerAddresses()
+        return (on) => on.configuration?.(apiAddresses.length > 0 ? { ...configuration, apiAddresses } : configuration)
       },
       this.#options.time,
     )

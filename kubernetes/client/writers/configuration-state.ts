@@ -5,7 +5,8 @@ import { ok } from "../../../common/result.ts"
 import { configStateCollection, selectByName } from "../connection/collections.ts"
 import { type JsonObject, getObjectAt, asString, asObjectArray } from "../../../common/json.ts"
 import { getUid, getResourceVersion } from "../connection/metadata.ts"
-import { gatewayConditionType } from "../watch/parse/cluster.ts"
+import { maxOtherHosts, type OtherHosts } from "../../../config/objects.ts"
+import { gatewayConditionType, otherHostsConditionType } from "../watch/parse/cluster.ts"
 import { type Reconciler, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import { pickReconciledFields, reconcileOwnedObject, type SendRequest, type WriterContext } from "./writer.ts"
 import type { ApiObject } from "../../objects.ts"
@@ -20,6 +21,7 @@ const reporters = {
   frr: { type: "frrConfigurationValid", fieldManager: "troupe-frr" },
   // Not an annotation, because MetalLB's test suite compares the metadata.
   gateways: { type: gatewayConditionType, fieldManager: "troupe-gateways" },
+  hosts: { type: otherHostsConditionType, fieldManager: "troupe-other-hosts" },
 } as const
 type Reporter = keyof typeof reporters
 
@@ -34,6 +36,7 @@ interface DesiredState {
 interface ConfigStateWriter {
   readonly reconciler: Reconciler
   report(report: ConfigurationReport): void
+  reportOtherHosts(hosts: OtherHosts, nodeName: string | undefined): void
   /** Ensures that the controller's ConfigurationState object exists, without writing a validation result to it. */
   keepWithoutReport(): void
   reportValuesError(error: string | undefined): void
@@ -70,10 +73,12 @@ export function createConfigStateWriter(dependencies: WriterContext): ConfigStat
     let latest = object
     for (const [reporter, report] of desired.reports) {
       const { type, fieldManager } = reporters[reporter]
-      const merged = addValuesError(report.condition, valuesError)
+      const merged = reporter === "hosts" ? report.condition : addValuesError(report.condition, valuesError)
       const message = merged.message.slice(0, messageLimit)
       const condition = { type, ...merged, message, lastTransitionTime: report.reported }
       const present = getConditions(latest).find((entry) => entry["type"] === type)
+      // An empty list of hosts only clears an earlier one.
+      if (reporter === "hosts" && message === "" && asString(present?.["message"]) === "") continue
       if (Object.entries(condition).every(([field, value]) => present?.[field] === value)) continue
       const written = await send({
         verb: "patch",
@@ -132,6 +137,12 @@ export function createConfigStateWriter(dependencies: WriterContext): ConfigStat
       if (message === undefined || message === listed) return
       const found = { status: "True", reason: "Reconciled", message } as const
       setDesired(component, nodeName, new Map([["gateways", { condition: found, reported }]]))
+    },
+    reportOtherHosts(hosts, nodeName): void {
+      const entries = [...hosts].slice(0, maxOtherHosts).map(([address, user]) => `${address}=${user}`)
+      const condition = { status: "True", reason: "Reconciled", message: entries.sort().join() } as const
+      const report = { condition, reported: formatTimestamp(time.wallMs()) }
+      setDesired(nodeName === undefined ? "controller" : "speaker", nodeName ?? "", new Map([["hosts", report]]))
     },
     keepWithoutReport(): void {
       setDesired("controller", "", new Map())

@@ -355,6 +355,19 @@ tests:
           - {labels: 'ALERTS{alertname="TroupeBGPSessionFlaps", alertstate="firing", peer="a", severity="warning"}', value: 1}
           - {labels: 'ALERTS{alertname="TroupeNodeStarved", alertstate="firing", instance="a", severity="warning"}', value: 1}
           - {labels: 'ALERTS{alertname="TroupeActorsRestart", alertstate="firing", instance="a", severity="warning"}', value: 1}
+  - name: a pool that is being retired alerts only while a Service waits
+    interval: 1m
+    input_series:
+      - {series: 'troupe_leader', values: "1x20"}
+      - {series: 'metallb_allocator_addresses_in_use_total{pool="old"}', values: "2x20"}
+      - {series: 'metallb_allocator_addresses_total{pool="old"}', values: "2x20"}
+      - {series: 'troupe_pool_retiring{pool="old"}', values: "1x20"}
+      - {series: 'troupe_services{state="waiting"}', values: "0x10 1x9"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname=~"MetalLBAddressPool.*"}', eval_time: 9m}
+      - expr: count by (pool) (ALERTS{alertname=~"MetalLBAddressPool.*", alertstate="firing"})
+        eval_time: 15m
+        exp_samples: [{labels: '{pool="old"}', value: 4}]
   - name: MetalLB's alerts
     interval: 1m
     input_series:

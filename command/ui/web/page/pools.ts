@@ -1,5 +1,5 @@
 import { html } from "htm/preact"
-import type { ViewModel, PoolModel, RangeModel } from "../../model/view-model.ts"
+import type { ViewModel, PoolModel, PoolUsage, RangeModel } from "../../model/view-model.ts"
 
 import { useRequest } from "./use-request.ts"
 import { toHref } from "./route.ts"
@@ -25,7 +25,7 @@ interface PoolProps {
   readonly fullInMs?: number
 }
 
-function Pool({ pool: { name, autoAssign, ranges, usage, notes }, owners, fullInMs }: PoolProps) {
+function Pool({ pool: { name, autoAssign, ranges, usage, claims = [], notes }, owners, fullInMs }: PoolProps) {
   return html`
     <article class="card pool">
       <h3>${name}</h3>
@@ -34,6 +34,7 @@ function Pool({ pool: { name, autoAssign, ranges, usage, notes }, owners, fullIn
       ${usage.map((family) => html`<${Usage} pool=${name} ...${family} />`)}
       ${fullInMs !== undefined && html`<p>At the current rate, the pool is full in about <b>${formatTimeSpan(fullInMs)}</b>.</p>`}
       ${ranges.map((range) => html`<${Range} key=${range.text} range=${range} owners=${owners} />`)}
+      ${claims.length > 0 && html`<${Claims} claims=${claims} isOpen=${claims.length <= maxOpenAddresses} />`}
     </article>
   `
 }
@@ -45,17 +46,38 @@ const maxCells = 256
 const maxLength = 64
 
 /** Shows the usage of one address family of a pool, summed over all its ranges. */
-function Usage({ pool, family, size, assigned }: PoolModel["usage"][number] & { readonly pool: string }) {
-  const share = size === 0 ? 1 : Math.min(1, assigned / size)
+function Usage({
+  pool,
+  family,
+  size,
+  assigned,
+  free,
+  reserved,
+  awaited,
+  retained,
+}: PoolUsage & { readonly pool: string }) {
+  const share = free <= 0 ? 1 : assigned / (assigned + free)
+  const claimed = Object.entries({ reserved, awaited, retained }).map(([kind, count]) =>
+    count > 0 ? `, ${count.toLocaleString("en")} ${kind}` : "",
+  )
   const severity = share === 1 ? "bad" : share >= 0.8 ? "warn" : "good"
   return html`
     <p class="usage">
-      <span>${family}: ${assigned.toLocaleString("en")} of ${formatPoolSize(size)} assigned</span>
-      <b class=${severity}>${share === 1 ? "full" : `${formatPoolSize(size - assigned)} free`}</b>
+      <span>${family}: ${assigned.toLocaleString("en")} of ${formatPoolSize(size)} assigned${claimed.join("")}</span>
+      <b class=${severity}>${share === 1 ? "full" : `${formatPoolSize(free)} free`}</b>
     </p>
     <div class="bar" role="meter" aria-valuenow=${Math.round(100 * share)} aria-label=${`${pool} ${family}`}>
       <i class=${severity} style=${{ width: `${100 * share}%` }}></i>
     </div>
+  `
+}
+
+function Claims({ claims, isOpen }: Required<Pick<PoolModel, "claims">> & { readonly isOpen: boolean }) {
+  return html`
+    <details class="range" open=${isOpen}>
+      <summary>Reserved, awaited and retained</summary>
+      ${claims.map(({ address, kind, service }) => html`<p><span class="mono">${address}</span> ${kind}: ${service}</p>`)}
+    </details>
   `
 }
 

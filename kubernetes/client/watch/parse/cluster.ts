@@ -2,6 +2,7 @@ import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { apiGroup } from "../../../../common/api-group.ts"
 import {
   maxGateways,
+  maxOtherHosts,
   type NodeGateways,
   type NodeDeparture,
   type ParsedNamespace,
@@ -82,10 +83,20 @@ export function parseSpeakerPod(pod: Pod): ParsedSpeakerPod | undefined {
 /** The condition of a speaker's ConfigurationState whose message lists its node's gateways, separated by commas. */
 export const gatewayConditionType = `${apiGroup}/Gateways`
 
-/** Reads the gateways from a ConfigurationState. Returns undefined if it lists none. */
+/** The condition of a ConfigurationState whose message lists `OtherHosts`, as `ADDRESS=USER` separated by commas. */
+export const otherHostsConditionType = `${apiGroup}/OtherHosts`
+
+/** Reads the gateways and other hosts from a ConfigurationState. Returns undefined if it lists neither. */
 export function parseGateways(state: ApiObject): NodeGateways | undefined {
-  const condition = findCondition({ status: getObjectAt(state.status) }, gatewayConditionType)
-  const listed = asString(condition?.message).split(",", maxGateways)
-  const addresses = listed.flatMap((text) => parseIp(text) ?? [])
-  return addresses.length === 0 ? undefined : { node: getName(state).replace(/^speaker-/, ""), addresses }
+  const readList = (type: string, limit: number) =>
+    asString(findCondition({ status: getObjectAt(state.status) }, type)?.message).split(",", limit)
+  const addresses = readList(gatewayConditionType, maxGateways).flatMap((text) => parseIp(text) ?? [])
+  const hosts = readList(otherHostsConditionType, maxOtherHosts).flatMap((entry) => {
+    const [, text = "", user = ""] = /^([^=]+)=([\w:-]{1,32})(?: |$)/.exec(entry) ?? []
+    const address = parseIp(text)
+    return address === undefined ? [] : [[address, user] as const]
+  })
+  if (addresses.length + hosts.length === 0) return undefined
+  const node = getName(state).replace(/^speaker-/, "")
+  return omitUndefined({ node, addresses, otherHosts: hosts.length > 0 ? new Map(hosts) : undefined })
 }

@@ -4,6 +4,8 @@ import { summarizeConditions } from "../../../../kubernetes/client/writers/confi
 import { asArray, getObjectAt, asString } from "../../../../common/json.ts"
 import type { EmbeddedApi } from "../../../../lab/api-server/index.ts"
 import { custom, customPath, embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
+import type { ConfigResources } from "../../../../config/objects.ts"
+import { ip } from "../../../support/arp/frames.ts"
 import { until } from "../../../support/until.ts"
 
 const fine: ConfigurationCondition = { status: "True", reason: "Reconciled", message: "" }
@@ -58,6 +60,19 @@ test("the controller learns a speaker's gateways from its ConfigurationState", a
   t.is(state(server, "speaker-node-1")?.metadata.annotations, undefined)
   speaker.api.reportConfiguration({ ...report, gateways: [] })
   await until(() => known === "[]", "no gateway")
+})
+
+test("the controller learns of other hosts from a speaker's ConfigurationState, and of the API server's address", async (t) => {
+  const { client } = await embeddedCluster(t)
+  const [speaker, controller] = [await client(), await client()]
+  let known: ConfigResources | undefined
+  controller.api.watch({ configuration: true }, { configuration: (all) => void (known = all), synced() {} })
+  const otherHosts = new Map([[ip("2001:db8::5"), "02:00:00:00:00:99"]])
+  speaker.api.reportOtherHosts(otherHosts, "node-1")
+  await until(() => known?.gateways !== undefined, "the host")
+  t.like(known, { gateways: [{ node: "node-1", otherHosts }], apiAddresses: ["127.0.0.1"] })
+  speaker.api.reportOtherHosts(new Map(), "node-1")
+  await until(() => known?.gateways === undefined, "no host")
 })
 
 test("a deleted or edited object is restored", async (t) => {

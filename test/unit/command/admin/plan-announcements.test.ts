@@ -141,12 +141,12 @@ test("an object that an API server rejects is not applied", (t) => {
 })
 
 test("a result that depends on the order of changes gets a note", (t) => {
-  const present = [...machines, wide, pool("z", ["10.9.0.0/24"]), web]
-  const planned = change(present, pool("a", ["10.0.0.128/25"]), pool("b", ["10.0.0.0/25"]))
-  t.deepEqual(only(t, planned.services).addresses.after, ["10.0.0.128"])
-  t.deepEqual(planned.notes, [
-    "the address of Service default/web depends on timing. It gets 10.0.0.128 if the controller sees your manifests one by one, and 10.0.0.1 if it sees them all at once",
-  ])
+  const planned = change([...machines, pool("z", ["10.9.0.0/24"])], service("web"), wide)
+  t.deepEqual(only(t, planned.services).addresses.after, ["10.9.0.0"])
+  t.is(
+    planned.notes.at(-1),
+    "the address of Service default/web depends on timing. It gets 10.9.0.0 if the controller sees your manifests one by one, and 10.0.0.0 if it sees them all at once",
+  )
 })
 
 test("a new Service shows its address and announcing node", (t) => {

@@ -148,16 +148,15 @@ test("the webhook refuses a pool that overlaps until a later manifest, and the p
   t.deepEqual(plan([], [fixed]).notes, [], "no order helps")
 })
 
-test("a Service is at risk if it loses its address between two manifests", (t) => {
-  const pinned = (spec: JsonObject) => service("web", { ip: "10.0.0.1", pool: "lan", spec })
-  const requesting = pinned({ loadBalancerIP: "10.0.0.1" })
-  const lost = ["one manifest takes 10.0.0.1 away, and the Service gets it back only if a later one is admitted"]
-  t.deepEqual(risks([requesting], [smaller, fixed]), lost, "it waits")
-  t.deepEqual(risks([], [smaller, requesting, fixed]), lost, "it has another address meanwhile")
-  t.deepEqual(risks([requesting], [smaller, lan]), lost, "the files have the pool twice")
+test("a Service is at risk if it loses its address between two manifests, but not while its pool is split", (t) => {
+  const requesting = service("web", { ip: "10.0.0.1", pool: "lan", spec: { loadBalancerIP: "10.0.0.1" } })
+  const closed = pool("lan", ["10.0.0.0/24"], { serviceAllocation: { namespaces: ["shop"] } })
+  t.deepEqual(risks([requesting], [closed, lan]), [
+    "one manifest takes 10.0.0.1 away, and the Service gets it back only if a later one is admitted",
+  ])
+  t.deepEqual(risks([requesting], [smaller, lan]), [], "the files have the pool twice")
 
-  const others = [pool("lan", ["10.0.0.0/25"]), pool("upper", ["10.0.0.128/25"])]
-  t.deepEqual(risks([requesting], others), [], "only unused addresses are split off")
+  for (const present of [[], [requesting]]) t.deepEqual(plan(present, [smaller, fixed]).services, [])
 })
 
 test("one note names the kinds that are not judged, and their objects are not called new", (t) => {

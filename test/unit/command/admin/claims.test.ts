@@ -1,0 +1,120 @@
+// What the commands show of the claims on addresses.
+import test from "ava"
+import { listTenures } from "../../../../command/admin/claims.ts"
+import { createObjectSet } from "../../../../command/admin/manifests/objects.ts"
+import { explainService } from "../../../../command/admin/planning/explain.ts"
+import { planChanges } from "../../../../command/admin/planning/plan.ts"
+import { resourceListings } from "../../../../command/cli/commands/get-tables.ts"
+import { buildViewModel } from "../../../../command/ui/model/build-view-model.ts"
+import type { JsonObject } from "../../../../common/json.ts"
+import { ip } from "../../../support/arp/frames.ts"
+import { manifest } from "../../../support/cli/small-cluster.ts"
+
+const installNamespace = "metallb-system"
+const options = { installNamespace, loadBalancerClass: "" }
+const dayMs = 86_400_000
+const ago = (ms: number) => new Date(Date.now() - ms).toISOString()
+
+const pool = (annotations: Readonly<Record<string, string>>, spec = {}) => ({
+  apiVersion: "metallb.io/v1beta1",
+  kind: "IPAddressPool",
+  metadata: { name: "lan", namespace: installNamespace, annotations },
+  spec: { addresses: ["10.0.0.0-10.0.0.7"], ...spec },
+})
+const service = (name: string, address = "", annotations = {}, port = 80) => ({
+  apiVersion: "v1",
+  kind: "Service",
+  metadata: { name, namespace: "ns", annotations },
+  spec: { type: "LoadBalancer", clusterIP: "10.96.0.9", clusterIPs: ["10.96.0.9"], ports: [{ port, protocol: "TCP" }] },
+  status: { loadBalancer: { ingress: address === "" ? [] : [{ ip: address }] } },
+})
+const records = {
+  apiVersion: "v1",
+  kind: "ConfigMap",
+  metadata: { name: "troupe-address-retention", namespace: installNamespace },
+  data: { assignments: `ns/web 10.0.0.1\nns/back 10.0.0.2 awaited:${ago(1_000)}\nns/gone 10.0.0.3 ${ago(dayMs)}\n` },
+}
+const lan = pool({ "troupe.dev/reservations": "ns/dns=10.0.0.4", "troupe.dev/exclude": "10.0.0.0-10.0.0.1" })
+const present = createObjectSet([lan, records, service("web", "10.0.0.1")], installNamespace)
+const claimed = [
+  /10.0.0.2 in pool lan is kept for Service ns.back/,
+  /0.3 .* retained for Service ns.gone/,
+  /0.4 .* reserved for Service ns.dns/,
+]
+
+const explain = (objects: readonly JsonObject[], name: string) =>
+  explainService(createObjectSet(objects, installNamespace), `ns/${name}`, options)
+
+test("`get pools` counts the claims, and neither them nor excluded addresses as free", (t) => {
+  const context = {
+    cluster: "",
+    ...options,
+    atMs: Date.now(),
+    isListing: true,
+    answering: new Map(),
+    subnets: new Map(),
+  }
+  const model = buildViewModel(present, context)
+  const [row] = resourceListings.pool(model, () => true, [])
+  t.like(row?.columns, { ASSIGNED: "1", FREE: "4", RESERVED: "1", AWAITED: "1", RETAINED: "1" })
+  t.is(row?.wide["CLAIMS"], "ns/back=10.0.0.2,ns/gone=10.0.0.3,ns/dns=10.0.0.4")
+  const [blind] = resourceListings.pool(model, (kind) => kind !== "ConfigMap", [])
+  t.like(blind?.columns, { AWAITED: undefined, RETAINED: undefined })
+})
+
+test("`explain` and `plan` name the claims", (t) => {
+  const plan = planChanges(present, [manifest(service("new"))], { ...options, hasSecrets: false })
+  t.deepEqual(plan.services[0]?.addresses.after, ["10.0.0.5"])
+  for (const lines of [plan.notes, explainService(present, "ns/web", options)?.allocation.claims ?? []])
+    for (const pattern of claimed) t.regex(lines.join("\n"), pattern)
+})
+
+test("the history of an address has its logged and its recorded Services, for 30 days", (t) => {
+  const history = `10.0.0.1 ns/ancient - ${ago(31 * dayMs)}\n10.0.0.1 ns/old ${ago(9 * dayMs)} ${ago(8 * dayMs)}\n`
+  const list = (address: string) => listTenures({ ...records.data, history }, ip(address), Date.now())
+  t.deepEqual(
+    list("10.0.0.1").map(({ service: key, untilMs }) => [key, untilMs === undefined]),
+    [
+      ["ns/old", false],
+      ["ns/web", true],
+    ],
+  )
+  t.deepEqual([list("10.0.0.2").length, list("10.0.0.3").length], [0, 1])
+})
+
+test("a sharing key that shares nothing is named, with the Service that has it too", (t) => {
+  const key = { "metallb.io/allow-shared-ip": "k" }
+  const warn = (...others: readonly JsonObject[]) =>
+    explain([pool({}), service("git", "10.0.0.2", key, 22), ...others], "git")?.request.join("\n") ?? ""
+  t.regex(warn(), /shares nothing/)
+  t.regex(warn(service("door", "10.0.0.3", key)), /ns.door has the sharing key "k" too.*request the same address/)
+  t.regex(warn(service("door", "10.0.0.3", key, 22)), /cannot share it: port TCP.22/)
+  t.notRegex(warn(service("door", "10.0.0.2", key)), /warning/)
+})
+
+test("another load balancer's request is named, unless the Service has that address", (t) => {
+  const warn = (annotations: Readonly<Record<string, string>>) =>
+    explain([pool({}), service("web", "10.0.0.2", annotations)], "web")?.request.join("\n") ?? ""
+  for (const key of [
+    "kube-vip.io/loadbalancerIPs",
+    "lbipam.cilium.io/ips",
+    "purelb.io/addresses",
+    "purelb.io/service-group",
+  ])
+    t.true(warn({ [key]: "10.0.0.5" }).includes(`"${key}" is another load balancer's`), key)
+  t.regex(warn({ "projectcalico.org/loadBalancerIPs": '["10.0.0.5"]' }), /another load balancer/)
+  t.notRegex(
+    warn({ "kube-vip.io/loadbalancerIPs": "10.0.0.2", "external-dns.alpha.kubernetes.io/target": "10.0.0.5" }),
+    /warning/,
+  )
+})
+
+test("reasons name neither a manual pool that is for others, nor hide avoidBuggyIPs", (t) => {
+  const others = pool({}, { autoAssign: false, serviceAllocation: { namespaces: ["ingress"] } })
+  t.regex(
+    explain([others, service("web")], "web")?.allocation.reasons[0] ?? "",
+    /restricted to Services in namespace ingress/,
+  )
+  const first = service("web", "", { "metallb.io/loadBalancerIPs": "10.0.0.0" })
+  t.regex(explain([pool({}, { avoidBuggyIPs: true }), first], "web")?.allocation.reasons.join() ?? "", /avoidBuggyIPs/)
+})
