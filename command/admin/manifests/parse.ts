@@ -63,8 +63,9 @@ export function parseManifests(sources: readonly ManifestSource[]): ParsedManife
     const { apiVersion, kind, items } = value
     if (typeof kind !== "string" || kind === "") return add(errors, "the object has no kind")
     if (typeof apiVersion !== "string" || apiVersion === "") return add(errors, `the ${kind} has no apiVersion`)
-    // To kubectl, any object with items is a List.
     if (!Array.isArray(items)) return void manifests.push({ file, object: value, findLine })
+    // kubectl would apply the items in place of the object, or refuse its kind.
+    if (!kind.endsWith("List")) return add(errors, `the ${kind} has items, so its kind must be List`)
 
     for (const [index, item] of items.entries()) {
       // The items of a typed list, such as a ServiceList, may omit `kind` and `apiVersion`.

@@ -55,6 +55,8 @@ export function parseYaml(
     if (!(thrown instanceof YAMLException)) throw thrown
     const line = thrown.mark?.line ?? 0
     if (thrown.reason === "duplicated mapping key") return { ...parseYaml(text, listener, true), repeated: line }
+    if (thrown.reason.startsWith("expected a single document"))
+      return { line, reason: "kubectl would skip a document. Put --- before each, and end the lines with LF or CRLF" }
     // Only these reasons quote the text, which may be a password.
     const isQuoting = /\b(?:tag|alias|handle)\b/.test(thrown.reason)
     return {

@@ -37,3 +37,8 @@ test("the parser stops at the limit of values, before it reaches a later error",
   t.true(read(80).some((document) => "error" in document))
   t.throws(() => read(110), { message: /keys and values/ })
 })
+
+test("documents that kubectl would skip are an error that names the line ends", (t) => {
+  const text = `${asYaml("1")}---\n${asYaml("2")}`.replaceAll("\n", "\r")
+  t.regex(readInput([{ name: "f", text }]).errors[0]?.text ?? "", /would skip a document.*LF or CRLF/)
+})
