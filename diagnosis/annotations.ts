@@ -36,7 +36,7 @@ export function findAnnotationWarnings(service: ParsedService, prefix = "metallb
       .slice(0, 5)
       .map(
         ([key, own]) =>
-          `the annotation ${quoteText(key)} is another load balancer's, and has no effect. Use "${prefix}/${own}"`,
+          `the annotation ${quoteText(key)} has no effect here. To make such a request, use "${prefix}/${own}"`,
       ),
   ]
 }

@@ -101,8 +101,8 @@ test("another load balancer's request is named, unless the Service has that addr
     "purelb.io/addresses",
     "purelb.io/service-group",
   ])
-    t.true(warn({ [key]: "10.0.0.5" }).includes(`"${key}" is another load balancer's`), key)
-  t.regex(warn({ "projectcalico.org/loadBalancerIPs": '["10.0.0.5"]' }), /another load balancer/)
+    t.true(warn({ [key]: "10.0.0.5" }).includes(`"${key}" has no effect`), key)
+  t.regex(warn({ "projectcalico.org/loadBalancerIPs": '["10.0.0.5"]' }), /has no effect.*metallb.io.loadBalancerIPs/)
   t.notRegex(
     warn({ "kube-vip.io/loadbalancerIPs": "10.0.0.2", "external-dns.alpha.kubernetes.io/target": "10.0.0.5" }),
     /warning/,
