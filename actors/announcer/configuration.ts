@@ -3,13 +3,11 @@ import type { Log } from "../../common/log.ts"
 import type { ConfigurationCondition } from "../../config/cluster-api.ts"
 import { compileUsable, type Omissions, type UsableConfiguration } from "../../config/compile.ts"
 import { type BgpMode, findModeWarnings } from "../../config/modes.ts"
-import type { ConfigResources, ServiceKey } from "../../config/objects.ts"
+import type { ConfigResources, ParsedService } from "../../config/objects.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { ConfigSnapshot } from "../../config/snapshot.ts"
 import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-meter.ts"
-import type { Announcements } from "./cache.ts"
-import { poolAnnotation } from "../../decisions/allocation/request.ts"
-import { findServicePool } from "../../decisions/announcement/service-pool.ts"
+import { keepStranded } from "../../decisions/announcement/stranded.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import type { Keepers } from "./keepers.ts"
 
@@ -33,15 +31,10 @@ export interface SpeakerConfiguration {
   readonly errors: readonly string[]
   /** The errors of stored objects that run all the same. */
   readonly tolerated?: readonly string[] | undefined
-  /** The announced Service that the rejected configuration would leave without a pool. */
-  readonly refusedFor: ServiceKey | undefined
+  /** The Services' addresses that have left all pools, and that `snapshot` still has. */
+  readonly stranded: readonly Ip[]
   /** The condition last written to the ConfigurationState. */
   readonly reported: ConfigurationCondition | undefined
-  /**
-   * Counts the configurations that were rejected because no IPAddressPool contained the address of an announced
-   * Service.
-   */
-  readonly updateErrors: number
   readonly meter: WorkQueueMeter
 }
 
@@ -55,55 +48,40 @@ export const createConfiguration = (getNowMs: () => number): SpeakerConfiguratio
   omissions: undefined,
   isStale: false,
   errors: [],
-  refusedFor: undefined,
+  stranded: [],
   reported: undefined,
-  updateErrors: 0,
   meter: createWorkQueueMeter(getNowMs),
 })
 
 /** The verdict on new resources. `snapshot` is set only if it replaces the active configuration. */
 export interface ReloadResult extends UsableConfiguration {
-  /** A Service that this node announces, and for whose address the new resources have no IPAddressPool. */
-  readonly refusedFor?: ServiceKey
+  readonly stranded: readonly Ip[]
   /** Describes the settings of a valid configuration that have no effect. */
   readonly notes: readonly string[]
 }
 
-/**
- * Decides whether this speaker activates what is usable of a new configuration. Its IPAddressPools must contain the addresses of
- * all Services that this node announces.
- */
+/** Decides what this speaker activates of a new configuration. */
 function decideConfiguration(
   resources: ConfigResources,
   { nodeName, mode = "native" }: { readonly nodeName: string; readonly mode?: BgpMode },
   active: SpeakerConfiguration,
-  announcements: Announcements,
+  services: Iterable<ParsedService>,
 ): ReloadResult {
   const { snapshot, ...usable } = compileUsable(resources, { nodeName, mode }, active.lastValid, active.snapshot)
   const warnings = usable.errors.length > 0 ? [] : [...(usable.tolerated ?? []), ...findModeWarnings(mode, resources)]
   const notes = warnings.map(({ text }) => text)
-  const unchanged = { ...usable, notes }
-  if (snapshot === undefined || isDeepStrictEqual(active.snapshot, snapshot)) return unchanged
+  if (snapshot === undefined) return { ...usable, notes, stranded: active.stranded }
 
-  for (const [service, { ips, pool }] of announcements) {
-    const annotations = { [poolAnnotation]: pool }
-    if (findServicePool(ips, snapshot, { labels: {}, annotations }) === undefined)
-      return { ...unchanged, refusedFor: service }
-  }
-  return { ...unchanged, snapshot }
+  const { stranded, snapshot: kept } = keepStranded(snapshot, active.snapshot, services)
+  return { ...usable, notes, stranded, ...(!isDeepStrictEqual(active.snapshot, kept) && { snapshot: kept }) }
 }
 
-/**
- * Returns the condition for the ConfigurationState resource. A configuration that would leave an announced Service without a
- * pool is reported as an error.
- */
+/** Returns the condition for the ConfigurationState resource. */
 function toConfigurationCondition(verdict: ReloadResult): ConfigurationCondition {
-  const texts = [...verdict.errors.map(({ text }) => text), ...describeRefusal(verdict)]
+  const texts = verdict.errors.map(({ text }) => text)
   if (texts.length === 0) return { status: "True", reason: "Reconciled", message: verdict.notes.join("\n") }
   return { status: "False", reason: "ConfigurationError", message: `configuration error: ${texts.join("\n")}` }
 }
-
-const refusalMessage = "service has no configuration under new config"
 
 const formatConfigurationError = ({ object, field, text }: ValidationError): string =>
   `${object.kind} ${object.name}${field === undefined ? "" : `, ${field}`}: ${text}`
@@ -114,23 +92,20 @@ export function storePending(configuration: SpeakerConfiguration, resources: Con
   return { ...configuration, resources, peerNames: isSame ? configuration.peerNames : names }
 }
 
-/**
- * Activates what is usable of the configuration resources, unless that would leave an announced Service without a pool. Returns
- * the new state and the verdict.
- */
+/** Activates what is usable of the configuration resources. Returns the new state and the verdict. */
 export function tryReload(
   configuration: SpeakerConfiguration,
   resources: ConfigResources,
   options: { readonly nodeName: string; readonly mode?: BgpMode },
-  announcements: Announcements,
+  services: Iterable<ParsedService>,
 ): { readonly next: SpeakerConfiguration; readonly verdict: ReloadResult } {
-  const { lastValid, reported, refusedFor, meter } = configuration
+  const { lastValid, reported, meter } = configuration
   meter.begin("configuration")
-  const verdict = decideConfiguration(resources, options, configuration, announcements)
-  const { snapshot = configuration.snapshot, refusedFor: refused } = verdict
-  meter.end("configuration", refused === undefined ? "success" : "error")
+  const verdict = decideConfiguration(resources, options, configuration, services)
+  const { snapshot = configuration.snapshot, stranded } = verdict
+  meter.end("configuration", "success")
 
-  const errors = [...verdict.errors.map(formatConfigurationError), ...describeRefusal(verdict)]
+  const errors = verdict.errors.map(formatConfigurationError)
   const condition = toConfigurationCondition(verdict)
   const next: SpeakerConfiguration = {
     ...configuration,
@@ -140,26 +115,21 @@ export function tryReload(
     isStale: errors.length > 0,
     errors,
     tolerated: verdict.tolerated?.map(({ text }) => text),
-    refusedFor: refused,
-    updateErrors: configuration.updateErrors + (refused === undefined || refused === refusedFor ? 0 : 1),
+    stranded,
     reported: isDeepStrictEqual(condition, reported) ? reported : condition,
   }
   return { next, verdict }
 }
 
-const describeRefusal = ({ refusedFor }: ReloadResult): readonly string[] =>
-  refusedFor === undefined ? [] : [`${refusedFor}: ${refusalMessage}`]
-
-export function logConfigurationReload(verdict: ReloadResult, before: SpeakerConfiguration, log: Log): void {
-  const { snapshot, refusedFor: service, notes } = verdict
-  // A refused configuration is tried again after each decision, so log it once for each Service.
-  if (service !== undefined && service === before.refusedFor) return
+export function logConfigurationReload(verdict: ReloadResult, log: Log): void {
+  const { snapshot, stranded, notes } = verdict
+  if (snapshot !== undefined && stranded.length > 0) {
+    const fields = { op: "setConfig", ip: stranded[0], count: stranded.length }
+    log.warn("addresses of Services are in no pool, and stay announced until the controller moves them", fields)
+  }
 
   const errors = verdict.errors.map(formatConfigurationError)
-  if (errors.length > 0) log.error("failed to parse the configuration", { error: errors[0], errors })
-  if (service !== undefined)
-    log.error("new configuration rejected", { op: "setConfig", service, error: refusalMessage })
-  if (errors.length > 0 || service !== undefined) return
+  if (errors.length > 0) return log.error("failed to parse the configuration", { error: errors[0], errors })
 
   if (snapshot === undefined) return log.debug("configuration did not change, ignoring")
   log.info("config reloaded", { event: "config reloaded" })

@@ -68,7 +68,8 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
 
   exportClientMetrics(exporter, {
     updates: metrics.updates,
-    updateErrors: metrics.updateErrors,
+    // In MetalLB, this counts configurations that lack the pool of an announced Service, which Troupe accepts.
+    updateErrors: 0,
     configuration: { loaded: metrics.isConfigurationLoaded, stale: metrics.isConfigurationStale },
   })
 }

@@ -91,7 +91,6 @@ const metrics: SpeakerMetrics = {
   sessions: [],
   bfd: [],
   updates: 0,
-  updateErrors: 0,
   isConfigurationLoaded: true,
   isConfigurationStale: false,
 }

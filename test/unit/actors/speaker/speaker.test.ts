@@ -327,7 +327,7 @@ test("an invalid configuration changes nothing and is reported as stale", async 
   const { configuration } = await speaker.status()
   t.like(configuration, { loaded: true, stale: true })
   t.regex(configuration.errors[0] ?? "", /IPAddressPool first/)
-  t.like(await speaker.metrics(), { isConfigurationStale: true, isConfigurationLoaded: true, updateErrors: 0 })
+  t.like(await speaker.metrics(), { isConfigurationStale: true, isConfigurationLoaded: true })
 
   await speaker.change((cluster) => put(cluster, "new", "192.0.2.20"))
   t.true(prefixes(speaker)?.[0]?.includes("192.0.2.20/32"), "the last valid one goes on deciding")
@@ -335,23 +335,22 @@ test("an invalid configuration changes nothing and is reported as stale", async 
   t.false((await speaker.status()).configuration.stale)
 })
 
-test("a configuration without the pool of an announced Service is held back until the Service is elsewhere", async (t) => {
+test("an address that leaves all pools stays announced until its Service has moved, and holds nothing back", async (t) => {
   const speaker = await announcing()
+  await speaker.members("charlie")
   await speaker.change((cluster) => {
     for (const name of ["api", "mail", "dns"]) cluster.deleteService(`default/${name}`)
   })
   const moved = { ...plain, pools: [poolNamed("second", { addresses: ["198.51.100.0/24"] })] }
   await speaker.change((cluster) => cluster.configure(moved))
-  t.deepEqual(speaker.addresses(), ["192.0.2.10"])
-  t.deepEqual(
-    speaker.logged("new configuration rejected").map(({ op, error }) => [op, error]),
-    [["setConfig", "service has no configuration under new config"]],
-  )
-  t.true((await speaker.metrics()).isConfigurationStale)
+  await speaker.change((cluster) => put(cluster, "new", "198.51.100.2"))
+  t.deepEqual(speaker.addresses(), ["192.0.2.10", "198.51.100.2"])
+  t.true(prefixes(speaker)?.[0]?.includes("192.0.2.10/32"))
+  t.false((await speaker.metrics()).isConfigurationStale)
 
   await speaker.change((cluster) => put(cluster, "web", "198.51.100.1"))
-  t.false((await speaker.metrics()).isConfigurationStale)
-  t.deepEqual(prefixes(speaker), [["router", "198.51.100.1/32"]])
+  await speaker.change((cluster) => put(cluster, "late", "192.0.2.10"))
+  t.deepEqual(speaker.addresses(), ["198.51.100.1", "198.51.100.2"])
 })
 
 test("a broken peer blocks no new layer 2 pool, and lets no announced Service lose its pool", async (t) => {
@@ -370,7 +369,6 @@ test("a broken peer blocks no new layer 2 pool, and lets no announced Service lo
   await speaker.change((cluster) => cluster.configure({ pools: [extra] }))
   t.true(speaker.addresses()?.includes("192.0.2.10"))
   t.deepEqual(prefixes(speaker), before)
-  t.is(speaker.logged("new configuration rejected").length, 1)
   t.like((await speaker.status()).configuration, { loaded: true, stale: true, omissions: { peers: ["router"] } })
 })
 

@@ -140,17 +140,6 @@ test("the ConfigurationState lists all configuration errors", async (t) => {
   })
   await speaker.change((cluster) => cluster.configure(plain))
   t.deepEqual(report()?.condition, fine)
-
-  await speaker.change((cluster) => cluster.deleteService("default/dns"))
-  const moved = [poolNamed("second", { addresses: ["198.51.100.0/24"] })]
-  await speaker.change((cluster) => cluster.configure({ ...plain, pools: moved }))
-  t.is(
-    report()?.condition.message,
-    "configuration error: default/web: service has no configuration under new config",
-    "held back for the sake of a Service",
-  )
-  await speaker.change((cluster) => put(cluster, "web", "198.51.100.1"))
-  t.deepEqual(report()?.condition, fine)
 })
 
 test("a password from a Secret reaches only its own session", async (t) => {
