@@ -54,7 +54,10 @@ test("without a cluster, only frrk8s.enabled grants the FRRConfigurations of all
 function plainNames(object: Manifest): Manifest {
   const text = JSON.stringify(object)
     .replaceAll(/"metallb:/g, '"metallb-system:')
-    .replaceAll(/"metallb-(controller|speaker|memberlist|pod-lister|take-over-frr-k8s|viewer|debugger)"/g, '"$1"')
+    .replaceAll(
+      /"metallb-(controller|speaker|connection-draining-speaker|memberlist|pod-lister|take-over-frr-k8s|viewer|debugger)"/g,
+      '"$1"',
+    )
     .replaceAll("app.kubernetes.io/name", "app")
     .replaceAll("app.kubernetes.io/component", "component")
     .replaceAll('"app.kubernetes.io/instance":"metallb",', "")

@@ -96,6 +96,7 @@ export function predictSettings(
   const own = getObjectAt(chart?.values, component)
   const hasGossip = getObjectAt(chart?.values, "speaker", "memberlist")["enabled"] !== false
   const replacesFrrK8s = chart === undefined || (readValue("frrk8s.enabled") && !readValue("frrk8s.external"))
+  const draining = getObjectAt(own, "connectionDraining")["enabled"]
   const secretKey = `${component}MetricsTLSSecret`
   const defaults = {
     "--node-name": "spec.nodeName",
@@ -113,6 +114,7 @@ export function predictSettings(
           "--ml-labels": labels,
           "--frrk8s-namespace": replacesFrrK8s ? "metadata.namespace" : "",
           "--ml-secret-key-path": "/etc/ml_secret_key",
+          "--connection-draining": hasGossip ? (typeof draining === "boolean" ? String(draining) : "auto") : "",
         }),
   }
 
