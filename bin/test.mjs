@@ -90,11 +90,13 @@ const nightlyStages = {
   frr: () => runScript("test/e2e/cluster/frr-nightly.ts"),
   "hand-over": () => runScript("test/e2e/cluster/hand-over-nightly.ts"),
   "roll-out": () => runScript("test/e2e/cluster/roll-out-nightly.ts"),
+  addresses: () => runScript("test/e2e/cluster/addresses-nightly.ts"),
   newest: runWithNewestPeers,
   "late-events": () => runScript("test/e2e/cluster/nightly.ts"),
   ...(process.env.TROUPE_TEST_METALLB_SOURCE && {
     "real-metallb": () => runScript("test/e2e/cluster/real-metallb.ts"),
     "diagnose-metallb": () => runScript("test/e2e/metallb/nightly.ts"),
+    "allocate-metallb": () => runScript("test/e2e/metallb/allocation-nightly.ts"),
   }),
   ...(process.env.TROUPE_TEST_METALLB_OPERATOR && {
     operator: () => runScript("test/e2e/cluster/metallb-operator.ts"),
