@@ -1,14 +1,17 @@
 // The ConfigMap `troupe-address-retention` and its export. The samples are never written again.
-import { readFileSync } from "node:fs"
 import ava from "ava"
 import { formatTenure, parseAddressHistory } from "../../../config/address-history.ts"
 import { formatAddressRecords, parseAddressRecords, readBackup } from "../../../config/address-records.ts"
 import type { ConfigMapData } from "../../../config/config-map-store.ts"
 import { graceMs } from "../../../decisions/allocation/claim.ts"
+import { readNote } from "../../../decisions/allocation/note.ts"
+import { parseGateways } from "../../../kubernetes/client/watch/parse/cluster.ts"
+import { parseService } from "../../../kubernetes/client/watch/parse/service.ts"
+import type { ApiObject, Service } from "../../../kubernetes/objects.ts"
 import { startSimulatedController as start } from "../../support/allocator/simulated.ts"
+import { readSample } from "../../support/formats/samples.ts"
 
 const test = ava.serial
-const readSample = (name: string) => readFileSync(new URL(`../../support/formats/v1/${name}`, import.meta.url), "utf8")
 const { data } = JSON.parse(readSample("address-records.configmap")) as { data: ConfigMapData }
 const lan = { lan: ["198.51.100.1-198.51.100.9"] }
 
@@ -24,6 +27,30 @@ test("the ConfigMap of version 1 opens whole, and is written back byte for byte"
   t.deepEqual<object, object>(Object.fromEntries(records), expected)
   t.deepEqual(rest, { unknown: [], damagedLines: [] })
   t.is(formatAddressRecords(records), data["assignments"] ?? "")
+})
+
+test("the displaced Services, the history, a note and the other hosts open whole as they were first written", (t) => {
+  const { items } = JSON.parse(readSample("address-claims.json")) as {
+    items: [{ data: ConfigMapData }, Service, ApiObject, ApiObject]
+  }
+  const [{ data: stored }, service, ...states] = items
+  const at = (time: string) => Date.parse(`2027-01-05T08:22:${time}Z`)
+  t.deepEqual<object, object>(Object.fromEntries(parseAddressRecords(stored["displaced"] ?? "").records), {
+    "default/db": { addresses: ["203.0.113.1"], releasedAtMs: at("45.462") },
+  })
+  t.deepEqual<object, object>(parseAddressHistory(stored["history"] ?? "").tenures, [
+    { address: "198.51.100.1", service: "default/old", fromMs: at("21"), untilMs: at("25") },
+    { address: "198.51.100.2", service: "default/web", fromMs: at("21") },
+    { address: "203.0.113.1", service: "default/db", fromMs: at("22"), untilMs: at("45") },
+  ])
+  t.is(readNote(parseService({ ...service, status: {} }))?.join(), "198.51.100.2")
+  const printer = "0a:c3:f9:8f:d8:fb"
+  t.deepEqual(Object.fromEntries(states.flatMap((state) => [...(parseGateways(state)?.otherHosts ?? [])])), {
+    "192.0.2.160": printer,
+    "192.0.2.161": printer,
+    "2001:db8:1::160": printer,
+    "192.0.2.1": "api-server",
+  })
 })
 
 test("the export of version 1 opens whole, also with Windows' line ends and a line twice", (t) => {

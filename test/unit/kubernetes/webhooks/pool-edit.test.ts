@@ -53,6 +53,11 @@ for (const [entry, cause] of Object.entries({
     t.deepEqual(review(lan(stored), lan(`${stored}, a/ok=10.0.0.99`)), [`${text}, and is skipped`])
   })
 
+test("a pool with the annotation of a later release can be edited", (t) => {
+  const annotations = { "troupe.dev/of-a-later-release": "?" }
+  t.deepEqual(review({ ...lan(), annotations }, { ...lan("", [range, "10.0.1.0/24"]), annotations }), [])
+})
+
 test("a new reservation names the Service that it moves, and the one that has its address", (t) =>
   t.deepEqual(review(lan(), lan("a/web=10.0.0.200")), [
     "Service a/web moves from 10.0.0.0 to its reserved address 10.0.0.200, unless it requests another",
