@@ -90,6 +90,7 @@ function toLogLines(reason: AllocationReason): readonly LogLine[] {
       return [{ level: reason.isKept ? "info" : "warn", message: describeAllocationReason(reason), fields }]
     }
     case "choice-taken":
+    case "pool-renamed":
     case "claim-unmet":
       return [{ level: "warn", message: describeAllocationReason(reason), fields: { op: "allocateIPs" } }]
     case "reserved-for-other":

@@ -25,6 +25,10 @@ export const barsReturn = (use: AddressUse | undefined): boolean => use?.kind ==
 export const isOtherHost = (use: AddressUse | undefined): boolean =>
   use?.kind === "answered" || use?.kind === "api-server"
 
+/** A Service on the API server's usual port is its front end, whose address is in the certificate for that reason. */
+export const isOwnUse = (use: AddressUse, { ports }: ParsedService): boolean =>
+  use.kind === "api-server" && ports.some(({ port }) => port === 6443)
+
 /** Stands for the API server in `OtherHosts`. */
 export const apiServerUser = "api-server"
 

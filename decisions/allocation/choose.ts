@@ -24,7 +24,7 @@ import {
 import type { DecisionContext } from "./outcome.ts"
 import { findPool, groupByPool } from "./pool-index.ts"
 import type { AssignmentMethod, AllocationRefusal, StackFamily } from "./reasons.ts"
-import { hasReservation, redeemPrevious, redeemReserved, waitsToShare } from "./redeem.ts"
+import { hasReservation, listProven, redeemPrevious, redeemReserved, waitsToShare } from "./redeem.ts"
 import { isOwnPool, listSuccessors, needsRenumbering, rebase, resolveRequest } from "./renumber.ts"
 import { getRequestedPool, getRequestedPools, parseCurrentAddresses } from "./request.ts"
 
@@ -55,7 +55,7 @@ function* choose(context: DecisionContext): AllocationSteps<Choice> {
     const pool = pools.get(name)
     return pool ? (checkPoolAccess(pool, service) ?? []) : { kind: "pool-unknown", pool: name }
   })
-  if (refusal?.kind === "pool-unknown") return err(refusal)
+  if (refusal?.kind === "pool-unknown" && listProven(context).length === 0) return err(refusal)
 
   const options = listFamilyOptions(family.value, service)
   const redeemed = hasReservation(context, options) ? undefined : yield* redeemPrevious(context, options)
@@ -85,7 +85,8 @@ function* assignRequested(
   if (!isEnough) return err({ kind: "request-family", addresses })
   const byPool = findPools(service, pools, addresses, listOwned(context))
   const names = getRequestedPools(service)
-  if (byPool.ok && names.length > 0 && byPool.value.keys().some(({ name }) => !names.includes(name)))
+  const isProven = addresses.every((address) => listProven(context).includes(address))
+  if (byPool.ok && names.length > 0 && !isProven && byPool.value.keys().some(({ name }) => !names.includes(name)))
     return err({ kind: "request-pool", addresses, pool: getRequestedPool(service) })
   return yield* assignAddresses(context, addresses)
 }

@@ -6,7 +6,7 @@ import type { Pool } from "../../config/snapshot.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import type { AddressClaims, PoolClaims } from "./address-candidate.ts"
 import type { SharingConstraints } from "./sharing-constraints.ts"
-import { type AddressesInUse, type AddressUse, barsReturn, isOtherHost } from "./addresses-in-use.ts"
+import { type AddressesInUse, type AddressUse, barsReturn, isOtherHost, isOwnUse } from "./addresses-in-use.ts"
 import { claimMs, graceMs, type OwnClaim, restoreQuietMs, tentativeMs } from "./claim.ts"
 import { readNote } from "./note.ts"
 import type { AllocationHints, AllocationVerdict } from "./outcome.ts"
@@ -194,8 +194,10 @@ export class ClaimTable {
     const previous = [...claims.flatMap(({ addresses }) => addresses), ...parseCurrentAddresses(service)]
     const successors = previous.flatMap((address) => listSuccessors(service, address, pools))
     const wanted = [...(requested.ok ? requested.value : []), ...listReserved(service.key, pools)]
-    for (const address of [...previous, ...successors, ...wanted])
-      setOrDelete(knownUses, address, this.#findKnownUse(address, service.key))
+    for (const address of [...previous, ...successors, ...wanted]) {
+      const use = this.#findKnownUse(address, service.key)
+      if (use !== undefined && !isOwnUse(use, service)) knownUses.set(address, use)
+    }
 
     const isTentative = nowMs < (this.#chosenAt.get(service.key) ?? Number.NEGATIVE_INFINITY) + tentativeMs
     const takenChoice = isTentative ? previous.find((ip) => knownUses.get(ip)?.kind === "answered") : undefined

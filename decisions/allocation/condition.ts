@@ -96,6 +96,7 @@ export function needsConditionWrite(
 export const isLastingWarning = (reason: AllocationReason): boolean =>
   reason.kind === "reserved-for-other" ||
   reason.kind === "claim-unmet" ||
+  reason.kind === "pool-renamed" ||
   (reason.kind === "address-in-use" && isOtherHost(reason.use))
 
 function buildAssigned(

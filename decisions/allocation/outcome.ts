@@ -6,7 +6,13 @@ import { addressConditionType, needsConditionWrite, buildAddressCondition } from
 import { formatNote, noteAnnotation } from "./note.ts"
 import type { SharingConstraints } from "./sharing-constraints.ts"
 import { type AllocationReason, describeAllocationReason } from "./reasons.ts"
-import { getRequestedPools, isPoolRequestMet, legacyAnnotationPrefix, poolAnnotation } from "./request.ts"
+import {
+  getRequestedPool,
+  getRequestedPools,
+  isPoolRequestMet,
+  legacyAnnotationPrefix,
+  poolAnnotation,
+} from "./request.ts"
 import type { AddressesInUse } from "./addresses-in-use.ts"
 import type { OwnClaim } from "./claim.ts"
 
@@ -111,8 +117,12 @@ export function buildVerdict(context: DecisionContext, result: AllocationResult)
   const hasMoved = !isUntouched && (present.length !== ingress.length || present.some((ip, i) => ip !== ingress[i]))
   const annotations: Record<string, string | undefined> = {}
   // The annotation is the proof that a request for a pool was met before that pool was renamed or split.
-  const isProof =
+  const isRenamed =
     isPoolRequestMet(service) && pool?.split(",").some((name) => !getRequestedPools(service).includes(name))
+  if (isRenamed && pool !== undefined && result.state === "assigned")
+    reasons.push({ kind: "pool-renamed", requested: getRequestedPool(service), pool })
+  const isRestoring = result.state === "waiting" && context.hints.claims?.[0]?.waitsUntilMs !== undefined
+  const isProof = isRenamed || (isRestoring && isPoolRequestMet(service))
   if (!isUntouched && !isProof && service.annotations[poolAnnotation] !== pool) annotations[poolAnnotation] = pool
   const condition = buildAddressCondition(service, pools, reasons, result)
   const isWritten =
@@ -147,6 +157,8 @@ function chooseNote({ service, hints }: DecisionContext, { state, ingress }: All
 function toWarningEvents(reason: AllocationReason): readonly PendingEvent[] {
   if (reason.kind === "reserved-for-other")
     return [{ type: "Warning", reason: "AddressReserved", message: describeAllocationReason(reason) }]
+  if (reason.kind === "pool-renamed")
+    return [{ type: "Warning", reason: "PoolRenamed", message: describeAllocationReason(reason) }]
   if (reason.kind === "address-in-use")
     return [{ type: "Warning", reason: "AddressInUse", message: describeAllocationReason(reason) }]
   if (reason.kind === "renumbered" && !reason.isKept)

@@ -111,6 +111,8 @@ export type AllocationReason =
   | { readonly kind: "replaced"; readonly from: Ip; readonly to: Ip }
   | { readonly kind: "renumbered"; readonly from: Ip; readonly to: Ip; readonly isKept: boolean }
   | { readonly kind: "address-in-use"; readonly address: Ip; readonly use: AddressUse }
+  /** The Service keeps an address that has moved from the pool that it requests to `pool`. */
+  | { readonly kind: "pool-renamed"; readonly requested: string; readonly pool: string }
   /** Another host has answered for the address that was just chosen, so the Service chooses again. */
   | { readonly kind: "choice-taken"; readonly address: Ip }
   | { readonly kind: "retention-overridden"; readonly address: Ip; readonly service: ServiceKey }
@@ -277,6 +279,8 @@ export function describeAllocationReason(reason: AllocationReason): string {
         : `${reason.from} is renumbered to ${reason.to}, because its host part is not available in the pool`
     case "address-in-use":
       return reason.use.text
+    case "pool-renamed":
+      return `the Service requests pool ${reason.requested}, but its address is now in pool ${reason.pool}, so it would not get the address if it were created again`
     case "choice-taken":
       return `another host answers for ${reason.address}, which was just chosen for the Service`
     case "retention-overridden":

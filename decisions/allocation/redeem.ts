@@ -9,16 +9,26 @@ import type { DecisionContext } from "./outcome.ts"
 import { findPool } from "./pool-index.ts"
 import type { AllocationRefusal } from "./reasons.ts"
 import { listSuccessors } from "./renumber.ts"
-import { getRequestedPools } from "./request.ts"
+import { getRequestedPools, isPoolRequestMet } from "./request.ts"
 import { listReserved } from "./reserved.ts"
 
 /* A Service that requests no address gets those that it has a claim on (`claim.ts`), however the pools rank. */
 
 /** Returns true unless the Service's owner has asked for another pool, or the Service lacks the address's family. */
-function isWanted({ service, pools }: DecisionContext, families: readonly IpFamily[], address: Ip): boolean {
+function isWanted(context: DecisionContext, families: readonly IpFamily[], address: Ip): boolean {
+  const { service, pools } = context
   const names = getRequestedPools(service)
   const isRequested = names.length === 0 || names.includes(findPool(pools, [address])?.name ?? "")
-  return isRequested && families.includes(getIpFamily(address))
+  return (isRequested || listProven(context).includes(address)) && families.includes(getIpFamily(address))
+}
+
+/**
+ * Returns the previous addresses of a restored Service whose annotations show that these met its request for a pool. They still do
+ * if that pool was renamed or split. Without this proof, the owner may have asked for another pool since the backup.
+ */
+export function listProven({ service, hints }: DecisionContext): readonly Ip[] {
+  const [claim] = hints.claims ?? []
+  return (claim?.kind === "awaited" || claim?.kind === "noted") && isPoolRequestMet(service) ? claim.addresses : []
 }
 
 const listWantedReserved = (context: DecisionContext, families: readonly IpFamily[]): readonly Ip[] =>
@@ -123,7 +133,8 @@ export const waitsToShare = ({ terms, hints }: DecisionContext, refusal: Allocat
 /** Returns an address whose pool the Service waits for. A restore may create the pool, or the Namespace's labels, later. */
 function findMissingPool(context: DecisionContext, claim: OwnClaim, families: readonly IpFamily[]): Ip | undefined {
   const { service, pools } = context
-  if (claim.waitsUntilMs === undefined || getRequestedPools(service).length > 0) return undefined
+  const mayWantOther = getRequestedPools(service).length > 0 && !isPoolRequestMet(service)
+  if (claim.waitsUntilMs === undefined || mayWantOther) return undefined
   const isMissing = (address: Ip) => {
     const pool = findPool(pools, [address])
     if (pool === undefined) return listSuccessors(service, address, pools).length === 0

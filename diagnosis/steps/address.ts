@@ -241,6 +241,7 @@ function explainReason(
     case "renumbered":
     case "address-in-use":
     case "choice-taken":
+    case "pool-renamed":
     case "retention-overridden":
     case "reserved-for-other":
     case "claim-unmet":

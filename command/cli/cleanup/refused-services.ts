@@ -2,11 +2,14 @@ import { compileConfiguration, omitSpeakerConfig } from "../../../config/compile
 import type { ClusterOptions } from "../../admin/connect/cluster.ts"
 import { scopeCommand } from "../../admin/connect/scope.ts"
 import type { ParsedCluster } from "../../admin/manifests/parse-objects.ts"
+import { findPool } from "../../../decisions/allocation/pool-index.ts"
 import { isHostPart, resolveRequest } from "../../../decisions/allocation/renumber.ts"
 import {
   getRequestedIps,
   getRequestedPools,
+  isPoolRequestMet,
   legacyAnnotationPrefix,
+  parseCurrentAddresses,
   poolAnnotation,
 } from "../../../decisions/allocation/request.ts"
 
@@ -18,6 +21,7 @@ export function listRefusedServices(
   const compiled = compileConfiguration(omitSpeakerConfig(configuration))
   const commands: string[] = []
   const split: string[] = []
+  const renamed: string[] = []
 
   for (const service of services.values()) {
     const { key, namespace, name, annotations, loadBalancerIP } = service
@@ -27,6 +31,10 @@ export function listRefusedServices(
     // A tenant can write anything into these annotations.
     if (pools.length === 2 && pools.every((pool) => /^[a-z0-9.-]{1,253}$/.test(pool)))
       split.push(`  ${key} (${pools.join(", ")})`)
+
+    const pool = compiled.ok ? findPool(compiled.value.pools, parseCurrentAddresses(service)) : undefined
+    if (pool !== undefined && isPoolRequestMet(service) && !getRequestedPools(service).includes(pool.name))
+      renamed.push(`  ${key} (${pool.name})`)
 
     if (!compiled.ok || !getRequestedIps(service).some(isHostPart)) continue
     const addresses = resolveRequest(service, compiled.value.pools)
@@ -47,5 +55,9 @@ export function listRefusedServices(
   return [
     ...section("MetalLB refuses a request for a host part. Request the whole addresses:", commands),
     ...section("MetalLB refuses a Service with two pools. Merge the pools of these Services:", split),
+    ...section(
+      "MetalLB moves a Service whose pool was renamed or split. Request the pool that has its address:",
+      renamed,
+    ),
   ]
 }

@@ -16,6 +16,7 @@ import { describeHistoryStart } from "../../../command/cli/history/text.ts"
 import { err } from "../../../common/result.ts"
 import { excludeLabel } from "../../../decisions/announcement/node-eligibility.ts"
 import type { ServiceVerdict } from "../../../decisions/announcement/service.ts"
+import { findAddressWarnings } from "../../../diagnosis/address-warnings.ts"
 import { diagnose } from "../../../diagnosis/diagnose.ts"
 import { judgeFindings } from "../../../diagnosis/findings.ts"
 import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
@@ -190,6 +191,11 @@ test("a Pod's warning Event is quoted as its last Event, and not as the cause", 
   t.is(describeUnready("speaker", ...nodes), `no speaker is ready ${event}`)
   t.is(describeUnready("controller", "n1"), `no controller is ready ${event}`)
   t.is(describeUnready("controller", "n2"), `the controller controller-n2 is not healthy ${event}`)
+})
+
+test("a Service whose address has left its pool is named while it keeps the address", (t) => {
+  const { input } = assess([...healthy, pool("routed", ["203.0.113.0/24"])])
+  t.regex(findAddressWarnings(input)[0]?.message ?? "", /about to move the Service, because no pool has 198.51.100.1/)
 })
 
 test("a viewer learns what a restart will cost, and after the restart sees one cause", (t) => {

@@ -122,6 +122,33 @@ for (const [kind, facts] of Object.entries({
       t.deepEqual(new Set(api.writes.flatMap(({ ingress }) => ingress.join())), new Set(["10.0.0.1"]))
     })
 
+test("a Service that requests a renamed pool is warned until it requests the new name", async (t) => {
+  const { api, create, setPools, advance, addressOf, why } = await start(t, { old: three })
+  for (const name of ["first", "db"]) await create(name, inPool("old"))
+  await setPools({ renamed: three })
+  t.regex(why("db"), /requests pool old, but its address is now in pool renamed/)
+  const { annotations } = api.services.get("ns/db") ?? {}
+  api.changeService("ns/db", { annotations: { ...annotations, ...inPool("renamed").annotations } })
+  await advance()
+  t.is(addressOf("db"), "10.0.0.2")
+  t.notRegex(why("db"), /pool old/)
+})
+
+for (const [edit, first] of Object.entries({ renamed: open, split: { old: ["10.0.1.1/32"] } }))
+  for (const facts of [{}, { loadBalancerIP: "10.0.0.2" }])
+    test(`a backup tool restores a Service whose requested pool was ${edit}: ${JSON.stringify(facts)}`, async (t) => {
+      const { create, setPools, advance, addressOf, environment } = await start(t, first)
+      const annotations = {
+        ...inPool("old").annotations,
+        "metallb.io/ip-allocated-from-pool": "old",
+        "troupe.dev/last-addresses": "ns/db 10.0.0.2",
+      }
+      await create("db", { ...facts, annotations, createdAtMs: environment.clock.wallMs() })
+      await advance(2 * restoreQuietMs)
+      await setPools({ ...first, other: three }, 2 * graceMs)
+      t.is(addressOf("db"), "10.0.0.2")
+    })
+
 test("a Service that asks for another pool leaves at once, also while its range is gone", async (t) => {
   const { api, create, setPools, advance, addressOf } = await start(t, { old: three })
   await create("db", inPool("old"))

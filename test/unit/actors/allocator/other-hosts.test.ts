@@ -71,3 +71,11 @@ test("the API server's address is avoided, is given on request with a warning, a
   t.deepEqual(warnings(), ["AddressInUse: 10.0.0.1 is also an address of the API server"])
   t.deepEqual(api.otherHosts.get("controller"), new Map([[ip("10.0.0.1"), "api-server"]]))
 })
+
+test("the Service through which the API server is reached gets no warning", async (t) => {
+  const { create, api, advance, warnings } = await start(t)
+  api.configure({ apiAddresses: [ip("10.0.0.1")] })
+  await advance()
+  t.is(await create("api", { loadBalancerIP: "10.0.0.1", ports: [{ protocol: "TCP", port: 6443 }] }), "10.0.0.1")
+  t.deepEqual(warnings(), [])
+})

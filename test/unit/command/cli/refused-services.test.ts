@@ -11,3 +11,13 @@ test("a host part is replaced under the old prefix too, because an old MetalLB r
   const cluster = parseClusterObjects(createObjectSet(objects, installNamespace), installNamespace)
   t.regex(listRefusedServices(cluster).join("\n"), /service dns metallb.universe.tf\/loadBalancerIPs=fc00::53$/m)
 })
+
+test("a Service that requests a pool by its former name is listed", (t) => {
+  const annotations = { "metallb.io/address-pool": "old" }
+  const list = (name: string) => {
+    const objects = [pool(name, ["10.0.0.0/24"]), service("db", { ip: "10.0.0.1", pool: "old", annotations })]
+    return listRefusedServices(parseClusterObjects(createObjectSet(objects, installNamespace), installNamespace))
+  }
+  t.true(list("new").includes("  default/db (new)"))
+  t.deepEqual(list("old"), [])
+})
