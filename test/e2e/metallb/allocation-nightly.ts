@@ -147,7 +147,7 @@ const differences: Readonly<Record<string, Difference>> = {
 const controllers = {
   async metallb() {
     const flags = [`--namespace=${installNamespace}`, "--webhook-mode=disabled", "--disable-cert-rotation"]
-    const env = { KUBECONFIG: cluster.server.kubeconfig }
+    const env = { KUBECONFIG: cluster.server.kubeconfig, METALLB_POD_NAME: "controller" }
     const child = spawn(path.join(metallb.programs, "controller"), flags, { env, stdio: "ignore" })
     return () => killAndWait(child)
   },
@@ -163,6 +163,13 @@ const controllers = {
 
 try {
   await daemons.stopController()
+  // MetalLB needs a Pod to own its status objects.
+  await cluster.apply({
+    apiVersion: "v1",
+    kind: "Pod",
+    metadata: { name: "controller", namespace: installNamespace },
+    spec: { serviceAccountName: "controller", containers: [{ name: "controller", image: "unused" }] },
+  })
   for (const [title, difference] of Object.entries(differences)) {
     for (const side of ["metallb", "troupe"] as const) {
       const stop = await controllers[side]()
