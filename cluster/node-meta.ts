@@ -13,13 +13,13 @@ const types = {
   addresses: 6,
   passGroup: 7,
   replaced: 8,
-  startId: 9,
+  keptPools: 9,
 } as const
 /** The index of a reason is its code on the wire, so add new ones at the end. */
 const lastResortReasons = ["not-ready", "warming-up", "hold-down"] as const
 /** Why a speaker reports its own node as last resort (`decisions/announcement/last-resort.ts`). */
 export type ReportedLastResort = (typeof lastResortReasons)[number]
-const flags = { drained: 1, isLivenessOff: 2, isRestarting: 4, isStarting: 8 } as const
+const flags = { drained: 1, isLivenessOff: 2, isRestarting: 4, isStarting: 8, lacksKeptPool: 16 } as const
 const flagNames = Object.keys(flags) as (keyof typeof flags)[]
 /** Each section of the gossip metadata starts with a type byte and a two-byte big-endian length. */
 const headBytes = 3
@@ -30,14 +30,14 @@ const maxSubnetBytes = 180
  * Peers still notice an unlisted link failure, because heartbeats on that link stop.
  */
 const maxDown = { interfaces: 16, subnets: 8 } as const
-const maxReplaced = 8
+const maxTags = 8
 const ipv6From = 64
 
 type Sections = Omit<NodeMeta, "version" | "macs">
 
 /** Encodes the optional sections of a node's gossip metadata. Omits list entries that do not fit into `budgetBytes`. */
 function encodeMetaSections(sections: Sections, budgetBytes: number): readonly number[] {
-  const { subnets, addresses, downLinks, lastResort, missingInterfaces, passGroup, replaced, startId } = sections
+  const { subnets, addresses, downLinks, lastResort, missingInterfaces, passGroup, replaced, keptPools } = sections
   const bytes: number[] = []
   const add = (type: number, content: readonly number[]) =>
     void bytes.push(type, content.length >> 8, content.length & 255, ...content)
@@ -50,8 +50,8 @@ function encodeMetaSections(sections: Sections, budgetBytes: number): readonly n
     add(types.missingInterfaces, encodeTags(missingInterfaces.slice(0, maxDown.interfaces)))
   if (downLinks !== undefined) add(types.downLinks, encodeDownLinks(downLinks))
   if (passGroup !== undefined) add(types.passGroup, encodeTags([passGroup]))
-  if (replaced !== undefined) add(types.replaced, encodeTags(replaced.slice(0, maxReplaced)))
-  if (startId !== undefined) add(types.startId, encodeTags([startId]))
+  if (replaced !== undefined) add(types.replaced, encodeTags(replaced.slice(0, maxTags)))
+  if (keptPools !== undefined) add(types.keptPools, encodeTags(keptPools.slice(0, maxTags)))
 
   if (subnets !== undefined) add(types.subnets, encodeSubnets(subnets, budgetBytes - bytes.length - headBytes))
   const encoded = encodeAddresses(addresses ?? [], budgetBytes - bytes.length - headBytes)
@@ -101,8 +101,8 @@ function decodeMetaSections(bytes: Uint8Array): Sections | undefined {
       sections = { ...sections, passGroup: decodeTags(content)[0] ?? noPassGroup }
     } else if (bytes[at] === types.replaced) {
       sections = { ...sections, replaced: decodeTags(content) }
-    } else if (bytes[at] === types.startId) {
-      sections = { ...sections, startId: decodeTags(content)[0] ?? 0 }
+    } else if (bytes[at] === types.keptPools) {
+      sections = { ...sections, keptPools: decodeTags(content) }
     } else if (bytes[at] === types.lastResort) {
       // A newer speaker's reason must still count, or the speakers would elect different nodes.
       sections = { ...sections, lastResort: lastResortReasons[content[0] ?? 0] ?? "not-ready" }
@@ -224,8 +224,10 @@ export interface NodeMeta {
   readonly isStarting?: true
   /** The silent nodes that this one would tell by heartbeat that they were replaced, from `hashInterfaceName`. */
   readonly replaced?: readonly number[]
-  /** 16 bits that change when the speaker loses its memory of earlier configurations. */
-  readonly startId?: number
+  /** The pools that stay in layer 2 until their BGP resources are valid, from `hashInterfaceName`. */
+  readonly keptPools?: readonly number[]
+  /** True if another speaker keeps a pool that this one has in no L2Advertisement. */
+  readonly lacksKeptPool?: true
 }
 
 export const noPassGroup = 0

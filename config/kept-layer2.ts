@@ -1,4 +1,5 @@
 // A pool that moves from layer 2 to BGP stays in layer 2 while a BGP resource is invalid. Only running speakers know that it was there.
+import { memoize } from "../common/collections.ts"
 import type { ConfigSnapshot, L2Advertisement, Pool } from "./snapshot.ts"
 
 /**
@@ -21,18 +22,14 @@ export function withKeptLayer2(
   )
 }
 
-export const listKeptPools = ({ pools }: ConfigSnapshot): readonly string[] =>
-  [...pools.values()].filter(({ l2Advertisements }) => l2Advertisements[0]?.isKept).map(({ name }) => name)
+export const listKeptPools = memoize(({ pools }: ConfigSnapshot): readonly string[] =>
+  [...pools.values()].filter(({ l2Advertisements }) => l2Advertisements[0]?.isKept).map(({ name }) => name),
+)
 
-/** Lets the kept L2Advertisements of each pool select only the nodes whose speakers keep them too. */
-export const limitKeptLayer2 = (
-  snapshot: ConfigSnapshot,
-  keeps: (pool: string, node: string) => boolean,
-): ConfigSnapshot =>
-  mapAdvertisements(snapshot, ({ name, l2Advertisements }) =>
-    l2Advertisements.map((one) =>
-      one.isKept ? { ...one, nodes: new Set(one.nodes.values().filter((node) => keeps(name, node))) } : one,
-    ),
+/** Lets the kept L2Advertisements select only the nodes whose speakers keep them too. */
+export const limitKeptLayer2 = (snapshot: ConfigSnapshot, keeps: (node: string) => boolean): ConfigSnapshot =>
+  mapAdvertisements(snapshot, ({ l2Advertisements }) =>
+    l2Advertisements.map((one) => (one.isKept ? { ...one, nodes: new Set(one.nodes.values().filter(keeps)) } : one)),
   )
 
 const mapAdvertisements = (

@@ -9,7 +9,6 @@ import type { ConfigSnapshot } from "../../config/snapshot.ts"
 import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-meter.ts"
 import { keepStranded } from "../../decisions/announcement/stranded.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
-import type { Keepers } from "./keepers.ts"
 
 /** The speaker's active configuration, and the newest custom resources, which may have been rejected. */
 export interface SpeakerConfiguration {
@@ -21,9 +20,6 @@ export interface SpeakerConfiguration {
   readonly snapshot: ConfigSnapshot | undefined
   /** The last active configuration that had no errors. Its BGP part stays active while a BGP resource is invalid. */
   readonly lastValid: ConfigSnapshot | undefined
-  readonly keepers: Keepers
-  /** See `NodeMeta.startId`. */
-  readonly startId: number
   /** What a speaker leaves out of the newest resources if it has no `lastValid`. Undefined if they are valid. */
   readonly omissions: Omissions | undefined
   /** True if the newest custom resources were rejected, wholly or in part. */
@@ -43,8 +39,6 @@ export const createConfiguration = (getNowMs: () => number): SpeakerConfiguratio
   peerNames: new Set(),
   snapshot: undefined,
   lastValid: undefined,
-  keepers: new Map(),
-  startId: 0,
   omissions: undefined,
   isStale: false,
   errors: [],

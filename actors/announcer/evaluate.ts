@@ -29,8 +29,7 @@ import type { AnnouncerMessage } from "./wiring.ts"
 /** Collects the nodes, speakers and configuration that announcement decisions use. Undefined while one is unknown. */
 function buildView(state: AnnouncerState): ClusterView | undefined {
   const { config, configuration, cache, members, layer2, drain, health, spreadPolicy } = state
-  const snapshot =
-    configuration.snapshot && limitToKeepers(configuration.snapshot, configuration.keepers, members.byName)
+  const snapshot = configuration.snapshot && limitToKeepers(configuration.snapshot, members.byName)
   if (snapshot === undefined || health === undefined || health.phase === "unknown") return undefined
 
   const { drained, withoutDrainSupport } = findDrainedNodes(drain, members, config.nodeName)

@@ -1,30 +1,31 @@
 // A speaker that starts while a pool is kept in layer 2 (`config/kept-layer2.ts`) knows nothing of that, and must not be elected.
+// The keepers name the pool in gossip, and that speaker replies with a flag. So all exclude the same nodes.
 import type { Member } from "../../cluster/messages.ts"
+import { hashInterfaceName, type NodeMeta } from "../../cluster/node-meta.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { limitKeptLayer2, listKeptPools } from "../../config/kept-layer2.ts"
 import type { ConfigSnapshot } from "../../config/snapshot.ts"
+import { isLiveMember } from "./members.ts"
 
-/** For each kept pool, the `NodeMeta.startId` of each speaker at the time at which it lost its L2Advertisement. */
-export type Keepers = ReadonlyMap<string, ReadonlyMap<string, number | undefined>>
+type Members = ReadonlyMap<string, Member>
 
-export function updateKeepers(
-  before: Keepers,
-  snapshot: ConfigSnapshot,
-  members: ReadonlyMap<string, Member>,
-): Keepers {
-  const listStarts = () => new Map(members.values().map(({ name, nodeMeta }) => [name, nodeMeta?.startId]))
-  return new Map(listKeptPools(snapshot).map((pool) => [pool, before.get(pool) ?? listStarts()]))
+export function buildKeeperMeta(
+  snapshot: ConfigSnapshot | undefined,
+  members: Members,
+): Pick<NodeMeta, "keptPools" | "lacksKeptPool"> {
+  if (snapshot === undefined) return {}
+  const kept = listKeptPools(snapshot).map(hashInterfaceName)
+  const named = new Set(members.values().flatMap((one) => (isLiveMember(one) && one.nodeMeta?.keptPools) || []))
+  const inLayer2 = snapshot.pools.values().filter(({ l2Advertisements }) => l2Advertisements.length > 0)
+  const isLacking = named.size > 0 && !named.isSubsetOf(new Set(inLayer2.map(({ name }) => hashInterfaceName(name))))
+  return omitUndefined({ keptPools: kept.length > 0 ? kept : undefined, lacksKeptPool: isLacking || undefined })
 }
 
-export function limitToKeepers(
-  snapshot: ConfigSnapshot,
-  keepers: Keepers,
-  members: ReadonlyMap<string, Member>,
-): ConfigSnapshot {
-  // Without gossip, nobody can tell who has restarted.
-  if (keepers.size === 0 || members.size === 0) return snapshot
-  return limitKeptLayer2(snapshot, (pool, node) => {
-    const [starts, meta] = [keepers.get(pool), members.get(node)?.nodeMeta]
-    // MetalLB's speakers have no metadata, and keep their whole configuration. Those of 0.1.0 have no ID, and keep none of it.
-    return meta === undefined || (meta.startId !== undefined && meta.startId === starts?.get(node))
+export function limitToKeepers(snapshot: ConfigSnapshot, members: Members): ConfigSnapshot {
+  if (listKeptPools(snapshot).length === 0) return snapshot
+  return limitKeptLayer2(snapshot, (node) => {
+    const meta = members.get(node)?.nodeMeta
+    // MetalLB's speakers have no metadata, and keep their whole configuration. Those of 0.1.0 have no group, and keep none of it.
+    return meta === undefined || (meta.passGroup !== undefined && !meta.lacksKeptPool)
   })
 }

@@ -1,8 +1,10 @@
 import { nodeMetaVersion, type NodeMeta } from "../../cluster/node-meta.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
+import type { ConfigSnapshot } from "../../config/snapshot.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { selectDownLinks } from "../../decisions/announcement/down-links.ts"
 import type { Layer2Report } from "../layer2/messages.ts"
+import { buildKeeperMeta } from "./keepers.ts"
 import type { KnownMembers } from "./members.ts"
 import { listReplaced } from "./replaced.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
@@ -13,7 +15,7 @@ interface MetaInput {
   readonly layer2: { readonly report: Layer2Report | undefined }
   readonly drain: { readonly isPublished: boolean }
   readonly members: Pick<KnownMembers, "membership" | "byName">
-  readonly configuration: { readonly startId: number }
+  readonly configuration: { readonly snapshot: ConfigSnapshot | undefined }
   readonly passGroup: number
 }
 
@@ -39,6 +41,6 @@ export function buildOwnNodeMeta(state: MetaInput): NodeMeta | undefined {
     passGroup,
     isStarting: members.membership.speakers === "unknown" || undefined,
     replaced: listReplaced(layer2Status, config.nodeName, members.byName),
-    startId: configuration.startId,
+    ...buildKeeperMeta(configuration.snapshot, members.byName),
   })
 }

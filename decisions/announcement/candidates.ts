@@ -84,7 +84,8 @@ export function buildElectionContext(
     preferred: {
       isMixedRing: view.isMixedRing,
       local,
-      leavesEarly: local && (view.hasEagerSpeaker === true || canPassBetween(local.byNode.keys(), view)),
+      leavesEarly:
+        local && (view.hasEagerSpeaker === true || (local.isTcp && canPassBetween(local.byNode.keys(), view))),
       getLastResort: (node) => findLayer2LastResort(view, node, advertisements),
     },
     policies,

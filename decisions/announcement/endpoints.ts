@@ -25,7 +25,12 @@ export interface LocalEndpoints {
   readonly byNode: ReadonlyMap<string, { readonly serving: number; readonly ready: number }>
   /** True if a node needs a local endpoint to be elected, because all Services on the address have the traffic policy `Local`. */
   readonly isRequired: boolean
+  /** True if `hasOnlyTcp` holds for all Services on the address. */
+  readonly isTcp: boolean
 }
+
+/** Connection draining follows only TCP. */
+export const hasOnlyTcp = ({ ports }: ParsedService): boolean => ports.every(({ protocol }) => protocol === "TCP")
 
 /** Counts, per node, the Services with `externalTrafficPolicy: Local` that it can serve. */
 export function countLocalEndpoints(
@@ -42,5 +47,6 @@ export function countLocalEndpoints(
       byNode.set(node, { serving: serving + 1, ready: ready + Number(readyNodes.has(node)) })
     }
   }
-  return { services: local.length, byNode, isRequired: local.length === group.length }
+  const isTcp = group.every(({ service }) => hasOnlyTcp(service))
+  return { services: local.length, byNode, isRequired: local.length === group.length, isTcp }
 }

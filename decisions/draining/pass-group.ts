@@ -15,17 +15,14 @@ export const initialPassGroup: PassGroup = { id: noPassGroup, barredMs: 0 }
 /** A problem of a further interface shows only while this node announces there. Without a wait, the address would swing. */
 const barMs = 600_000
 
-/**
- * Returns the node's group after a round of probes. Silent peers do not count: each reports its own problem, and all nodes would
- * otherwise change their gossip whenever one boots.
- */
+/** Returns the node's group after a round of probes. One silent peer ends the membership, because it may have the next Pod. */
 export function updatePassGroup(
   before: PassGroup,
   links: readonly LinkStatus[],
   subnet: string | undefined,
   nowMs: number,
 ): PassGroup {
-  const faulty = links.filter(({ problem }) => problem !== undefined && problem.rule !== "starting")
+  const faulty = links.filter(({ problem, silent }) => (problem ? problem.rule !== "starting" : silent.length > 0))
   const barredMs = faulty.some(({ addresses }) => addresses !== undefined) ? nowMs + barMs : before.barredMs
   if (subnet === undefined || faulty.length > 0 || nowMs < barredMs) return { id: noPassGroup, barredMs }
   return links.some(({ problem }) => problem !== undefined) ? before : { id: hashInterfaceName(subnet) || 1, barredMs }

@@ -2,7 +2,8 @@
 import test from "ava"
 import { bgpNamed, l2Named, peerNamed } from "../../../support/configuration.ts"
 import { type Cluster, cluster, web } from "../../../support/liveness/cluster.ts"
-import { plain } from "../../../support/speaker/harness.ts"
+import { MemoryClusterApi } from "../../../support/memory-cluster-api.ts"
+import { plain, pods, put } from "../../../support/speaker/harness.ts"
 
 /** Returns who answers in turn. An empty name is a request without an answer. */
 async function listTurns(it: Cluster, forMs: number): Promise<readonly string[]> {
@@ -59,7 +60,7 @@ for (const [whose, selection] of Object.entries({ "each node": {}, "only one nod
     it.sim.network.killProcess("charlie")
     await it.sim.runFor(1_000)
     it.start("charlie")
-    await it.sim.runFor(15_000)
+    t.deepEqual(await listTurns(it, 15_000), ["charlie", "bravo"])
     t.deepEqual(await listTurns(it, 40_000), ["bravo"])
 
     it.api.configure(moveToBgp(selection))
@@ -72,4 +73,24 @@ test("a pool that only loses its L2Advertisement is withdrawn, also while a BGPP
   await it.settled()
   it.api.configure({ ...moveToBgp({ bfdProfile: "missing" }), bgpAdvertisements: [] })
   t.is((await listTurns(it, 15_000)).at(-1), "")
+})
+
+test("a speaker that sees the move late knows who has restarted since", async (t) => {
+  const late = new MemoryClusterApi()
+  const it = cluster(1, { speakerOf: (host) => (host === "bravo" ? { api: late } : {}) })
+  for (const host of it.hosts) late.putNode(it.nodeOf(host))
+  late.putSpeakerPods(pods(...it.hosts.map(it.addressOf)))
+  put(late, "web-0", web)
+  for (const api of [late, it.api]) api.configure(onLayer2)
+  await it.settled()
+
+  it.api.configure(moveToBgp({ bfdProfile: "missing" }))
+  await it.sim.runFor(500)
+  it.sim.network.killProcess("charlie")
+  await it.sim.runFor(1_000)
+  it.start("charlie")
+  await it.sim.runFor(2_000)
+  late.configure(moveToBgp({ bfdProfile: "missing" }))
+  await it.sim.runFor(70_000)
+  t.deepEqual(await listTurns(it, 5_000), ["bravo"])
 })

@@ -142,6 +142,14 @@ for (const [family, addressOf] of Object.entries(families)) {
       t.deepEqual(speaker.answering(address), [second])
     })
 
+  for (const protocols of [["UDP"], ["TCP", "UDP"], ["SCTP"]] as const)
+    test(`${family}: an address with ${protocols.join(" and ")} stays as long as its Pod serves, since only TCP would follow`, async (t) => {
+      const speaker = await ring("troupe", terminating, draining)
+      const ports = protocols.map((protocol) => ({ protocol, port: 443 }))
+      await speaker.change((cluster) => put(cluster, "a", address, { ...local, ports }))
+      t.deepEqual([speaker.answering(address), speaker.preferred()], [[first], [first, second].sort()])
+    })
+
   test(`${family}: a node without an endpoint needs no connection draining, and one with an endpoint is heard when it gets it`, async (t) => {
     t.deepEqual((await ring("troupe", terminating, (name) => Number(name !== third))).answering(address), [second])
 

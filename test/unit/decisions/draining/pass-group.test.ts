@@ -7,9 +7,9 @@ const active: LinkStatus = { family: "ipv4", interface: "eth0", reachable: 2, si
 const subnet = "192.0.2.0/24"
 const joined = updatePassGroup(initialPassGroup, [active], subnet, 0)
 
-test("the nodes of a subnet have the same group, also while another node is silent", (t) => {
+test("the nodes of a subnet have the same group, unless they do not reach each other", (t) => {
   t.not(joined.id, noPassGroup)
-  t.is(updatePassGroup(initialPassGroup, [{ ...active, silent: ["booting"] }], subnet, 0).id, joined.id)
+  t.is(updatePassGroup(initialPassGroup, [{ ...active, silent: ["far"] }], subnet, 0).id, noPassGroup)
   t.not(updatePassGroup(initialPassGroup, [active], "198.51.100.0/24", 0).id, joined.id)
 })
 
