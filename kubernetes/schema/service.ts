@@ -8,8 +8,9 @@ import {
   unsupportedValue,
   requiredField,
 } from "./causes.ts"
+import { serviceSchema } from "./built-in.ts"
 import { formatValue, isJsonEqual, isJsonObject } from "./json.ts"
-import { parseIp } from "../../protocols/ip.ts"
+import { isLinkLocal, parseIp } from "../../protocols/ip.ts"
 import { parsePrefix } from "../../protocols/prefix.ts"
 
 const IP_TEXT = "must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)"
@@ -48,6 +49,7 @@ export function validateService(
   checkEnum(service, "sessionAffinity", ["ClientIP", "None"], out)
   checkEnum(service, "type", ["ClusterIP", "ExternalName", "LoadBalancer", "NodePort"], out)
   checkEnum(service, "ipFamilyPolicy", ["PreferDualStack", "RequireDualStack", "SingleStack"], out)
+  checkEnum(service, "trafficDistribution", ["PreferClose", "PreferSameZone", "PreferSameNode"], out)
   checkPolicies(service, type, out)
   checkAddresses(service, type, out)
   checkLoadBalancer(service, type, out)
@@ -63,9 +65,11 @@ export function validateService(
  */
 export function validateServiceManifest(manifest: JsonObject, present?: JsonObject): StatusCause[] {
   const old = getSpec(present ?? {})
-  // To Go, an empty text and 0 are the same as no value.
+  // To Go, an empty text and 0 are the same as no value, unless the field is a pointer.
   const omitZeros = (value: unknown) =>
-    Object.fromEntries(Object.entries(getObjectAt(value)).filter(([, one]) => one !== "" && one !== 0))
+    Object.fromEntries(
+      Object.entries(getObjectAt(value)).filter(([key, one]) => (one !== "" && one !== 0) || specFields[key]?.nullable),
+    )
   // The API server drops an unchanged field that a new type or traffic policy does not allow.
   const isKept = ([key, value]: [string, unknown]) =>
     !["ports", "externalIPs"].includes(key) && isJsonEqual(old[key], value)
@@ -85,11 +89,30 @@ export function validateServiceManifest(manifest: JsonObject, present?: JsonObje
   const policy = isExposed({ spec }) ? { externalTrafficPolicy: old["externalTrafficPolicy"] ?? "Cluster" } : {}
   const causes = validateService({ spec: { ...policy, ...spec } }, undefined, "", [1, 65_535])
 
+  checkFamilies(spec, old, causes)
+
   // An omitted field stays as it is.
   const clusterIPs = written["clusterIP"] === undefined ? old["clusterIPs"] : [written["clusterIP"]]
   const next = { spec: { ...old, clusterIPs, ...written } }
   if (present !== undefined) checkUpdate(next, present, asString(spec.type), causes)
   return causes
+}
+
+const specFields = serviceSchema.properties?.["spec"]?.properties ?? {}
+
+/** `spec` has only the fields that differ from `old`. */
+function checkFamilies(spec: JsonObject, old: JsonObject, out: StatusCause[]): void {
+  // A Service without a cluster IP may have any families.
+  if (spec["type"] === "ExternalName" || spec["clusterIP"] === "None") return
+  const families = asArray(spec["ipFamilies"])
+  const policy = spec["ipFamilyPolicy"] ?? old["ipFamilyPolicy"] ?? "SingleStack"
+  if (families.length === 2 && policy === "SingleStack") {
+    const text = "must be 'RequireDualStack' or 'PreferDualStack' when multiple IP families are specified"
+    out.push(invalidValue("spec.ipFamilyPolicy", policy, text))
+  }
+  const [before] = asArray(old["ipFamilies"])
+  if (families.length > 0 && before !== undefined && families[0] !== before)
+    out.push(invalidValue("spec.ipFamilies[0]", families, "may not change once set"))
 }
 
 function checkEnum(service: JsonObject, field: string, allowed: readonly string[], out: StatusCause[]): void {
@@ -123,10 +146,16 @@ function checkPorts(
 
     const target = port["targetPort"]
     if (typeof target === "number" && !isPort(target)) out.push(invalidValue(`${path}.targetPort`, target, portText))
-    if (typeof target === "string" && !/^(?=.*[a-z])[a-z0-9](?:-?[a-z0-9]){0,14}$/.test(target)) {
+    if (typeof target === "string" && target.length > 15)
+      out.push(invalidValue(`${path}.targetPort`, target, "must be no more than 15 characters"))
+    else if (typeof target === "string" && !/^(?=.*[a-z])[a-z0-9](?:-?[a-z0-9]){0,14}$/.test(target)) {
       const text = "must contain only alpha-numeric characters (a-z, 0-9), and hyphens (-)"
       out.push(invalidValue(`${path}.targetPort`, target, text))
     }
+
+    const { appProtocol } = port
+    const wrong = appProtocol === undefined ? undefined : validateLabelKey(asString(appProtocol))
+    if (wrong !== undefined) out.push(invalidValue(`${path}.appProtocol`, appProtocol, wrong))
 
     const key = `${protocol}/${formatValue(port["port"])}`
     if (seen.has(key)) out.push(duplicateValue(path, { protocol, port: port["port"] }))
@@ -134,6 +163,8 @@ function checkPorts(
 
     const node = port["nodePort"]
     if (typeof node !== "number") continue
+    if (seen.has(`node ${protocol}/${node}`)) out.push(duplicateValue(`${path}.nodePort`, node))
+    seen.add(`node ${protocol}/${node}`)
     if (type === "ClusterIP" || type === "ExternalName") {
       out.push(forbiddenField(`${path}.nodePort`, `may not be used when \`type\` is '${type}'`))
     } else if (node < range[0] || node > range[1]) {
@@ -185,7 +216,10 @@ function checkAddresses(service: JsonObject, type: string, out: StatusCause[]): 
       out.push(unsupportedValue(`spec.ipFamilies[${i}]`, family, ["IPv4", "IPv6"]))
   }
   for (const [i, address] of asArray(getSpec(service)["externalIPs"]).entries()) {
-    if (parseIp(formatValue(address)) === undefined) out.push(invalidValue(`spec.externalIPs[${i}]`, address, IP_TEXT))
+    const ip = parseIp(formatValue(address))
+    if (ip === undefined) out.push(invalidValue(`spec.externalIPs[${i}]`, address, IP_TEXT))
+    else if (isLinkLocal(ip) || /^(?:0\.0\.0\.0|::1?|127\..*)$/.test(ip))
+      out.push(invalidValue(`spec.externalIPs[${i}]`, address, "may not be unspecified, loopback or link-local"))
   }
 }
 

@@ -37,13 +37,17 @@ export function readInput(sources: readonly ManifestSource[], isWhole = false): 
   return { ...parsed, manifests, unchecked }
 }
 
-/** Returns true for a kustomization that changes nothing, and adds nothing to the sources. */
+/** Returns true for a kustomization that changes nothing, and lists exactly the sources in its folder. */
 function isPlainList({ name, text }: ManifestSource, sources: readonly ManifestSource[]): boolean {
   const { apiVersion: _, kind: __, resources, ...rest } = getObjectAt(parseYaml(text), "value")
   const read = new Set(sources.map((one) => path.resolve(one.name)))
   const isRead = (file: string) => read.has(file) || read.has(path.join(file, "kustomization.yaml"))
   const files = asStringArray(resources).map((file) => path.resolve(name, "..", file))
-  return Object.keys(rest).length === 0 && files.length > 0 && files.every(isRead)
+  const own = path.resolve(name)
+  const isListed = (file: string) =>
+    file === own || files.some((one) => `${file}${path.sep}`.startsWith(one + path.sep))
+  const inside = [...read].filter((file) => file.startsWith(path.dirname(own) + path.sep))
+  return Object.keys(rest).length === 0 && files.length > 0 && files.every(isRead) && inside.every(isListed)
 }
 
 /** A password may have any characters, and the annotations of others do not matter. */

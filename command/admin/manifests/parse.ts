@@ -116,7 +116,14 @@ const isPatch = (value: unknown): boolean =>
   [value].flat().some((one) => isObject(one) && ("op" in one || "$patch" in one)) ||
   asString(getObjectAt(value)["apiVersion"]).startsWith("kustomize.config.k8s.io/")
 
-/** A manifest that lacks one of these fields still has another. */
+/** A manifest that lacks one of these fields still has another. A Chart.yaml has an `apiVersion` too, but with a `name`. */
 const isOtherData = (document: Document): boolean =>
   "value" in document &&
-  [document.value].flat().every((one) => isObject(one) && !["kind", "metadata", "spec", "op"].some((key) => key in one))
+  [document.value]
+    .flat()
+    .every(
+      (one) =>
+        isObject(one) &&
+        !["kind", "metadata", "spec", "op"].some((key) => key in one) &&
+        (!("apiVersion" in one) || "name" in one),
+    )

@@ -18,9 +18,10 @@ export type DryRun =
       /**
        * - `denied`: only Troupe's webhook objects, which has judged the cluster without the earlier manifests.
        * - `unasked`: the user may not write the object, or the answer would say nothing about it.
+       * - `doubted`: the refusal of a kind that the plan does not judge, which the real sync may not get.
        * - `failed`: the API server could not decide.
        */
-      readonly outcome: "refused" | "denied" | "unasked" | "failed"
+      readonly outcome: "refused" | "denied" | "unasked" | "doubted" | "failed"
       readonly reason: string
     }
 
@@ -97,7 +98,16 @@ export async function dryRunAll(
     if (isNotFound(answer.error) && namespaces.has(scope)) return unasked("its Namespace is among the manifests")
     const result = toDryRun(answer.error, object)
     if (result.outcome === "unasked" && present.ok) forbidden.set(collection.path, result)
-    return result
+    if (isOurs || result.outcome !== "refused") return result
+
+    // Each tool merges lists and alternatives in its own way, and the object may need one that is among the manifests.
+    const { message } = answer.error
+    const isOfMerge = present.ok && message.includes(" is invalid: ") && !/patch: Invalid/.test(message)
+    const words = new Set(/(?:not|was) found/.test(message) ? message.split(/[^\w.-]+/) : [])
+    const needsOther = manifests.some(
+      (other) => other.object !== object && words.has(asString(getObjectAt(other.object, "metadata")["name"])),
+    )
+    return isOfMerge || needsOther ? { ...result, outcome: "doubted" } : result
   }
 
   const answers = new Map<Manifest, DryRun>()

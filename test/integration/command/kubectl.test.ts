@@ -128,6 +128,7 @@ test("a change of a Service gets kubectl's verdict, also without a dry run", asy
     [spec.replace("Local", "Cluster"), 0],
     [`${spec}, loadBalancerClass: example.com/lan`, 2],
     [`${spec}, clusterIP: 10.96.255.254`, 2],
+    [`${spec}, ipFamilies: [IPv6]`, 2],
   ] as const) {
     const file = save(service("web", change))
     const [real, live, saved] = await Promise.all([
@@ -163,6 +164,27 @@ test("plan reports what only the API server knows, for any kind, and quotes no s
     t.is(code, 2, out)
     t.regex(out, reason)
     t.notRegex(out, /Hunter/)
+  }
+})
+
+test("manifests that depend on each other, or on kubectl's merge, get kubectl's verdict", async (t) => {
+  const deployment = (strategy: string) =>
+    `---\n{apiVersion: apps/v1, kind: Deployment, metadata: {name: app}, spec: {${strategy} selector: {matchLabels: {a: b}},
+      template: {metadata: {labels: {a: b}}, spec: {containers: [{name: c, image: x}]}}}}\n`
+  const withPort = (name: string, port: number) =>
+    service(name, `type: NodePort, ports: [{port: 80, nodePort: ${port}}]`)
+  await apply(t, deployment("") + withPort("first", 30090))
+  const pod = `---\n{apiVersion: v1, kind: ServiceAccount, metadata: {name: robot}}
+---\n{apiVersion: v1, kind: Pod, metadata: {name: p}, spec: {serviceAccountName: robot, containers: [{name: c, image: x}]}}\n`
+  for (const [text, code] of [
+    [deployment("strategy: {type: Recreate},"), 0],
+    [pod, 0],
+    [withPort("first", 30091) + withPort("second", 30090), 0],
+    [withPort("third", 30092) + withPort("fourth", 30092), 2],
+  ] as const) {
+    const planned = await plan(text)
+    const real = await kubectl(await getKubeconfig(), "apply", "-f", save(text))
+    t.deepEqual([real.ok ? 0 : 2, planned.code], [code, code], real.out + planned.out)
   }
 })
 

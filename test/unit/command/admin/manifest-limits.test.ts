@@ -42,3 +42,18 @@ test("documents that kubectl would skip are an error that names the line ends", 
   const text = `${asYaml("1")}---\n${asYaml("2")}`.replaceAll("\n", "\r")
   t.regex(readInput([{ name: "f", text }]).errors[0]?.text ?? "", /would skip a document.*LF or CRLF/)
 })
+
+test("a file with only an apiVersion is a broken manifest, and a chart's description is none", (t) => {
+  const read = (text: string) => readInput([{ name: "f", text, isFound: true }])
+  t.like(read("apiVersion: metallb.io/v1beta1\nKind: L2Advertisement\n").errors, [{ text: "the object has no kind" }])
+  t.like(read("apiVersion: v2\nname: shop\n"), { skipped: ["f"] })
+})
+
+test("a folder needs -k if its kustomization does not list one of its files", (t) => {
+  const check = (resources: string) =>
+    readInput([
+      { name: "d/kustomization.yaml", text: `resources: [${resources}]` },
+      ...["d/a.yaml", "d/b.yaml"].map((name) => ({ name, text: asYaml("1") })),
+    ]).unchecked.length
+  t.deepEqual([check("a.yaml, b.yaml"), check("a.yaml")], [0, 1])
+})
