@@ -33,7 +33,7 @@ export async function startCounting(): Promise<(run: () => unknown) => Promise<n
   return async (run) => {
     await session.post("Profiler.takePreciseCoverage")
     items = 0
-    run()
+    await run()
     const builtIn = items
     const { result } = await session.post("Profiler.takePreciseCoverage")
     const functions = result.filter(({ url }) => url.startsWith("file:")).flatMap((script) => script.functions)

@@ -1,0 +1,58 @@
+// A speaker's work in a large cluster.
+import test from "ava"
+import { startCounting } from "../../../support/count-work.ts"
+
+const countWork = await startCounting()
+const { createAnnouncerCache, pruneDeleted, withNode } = await import("../../../../actors/announcer/cache.ts")
+const { ip, node } = await import("../../../support/announcer/objects.ts")
+const { bgpNamed, peerNamed, poolNamed } = await import("../../../support/configuration.ts")
+const { plain, put, speaker } = await import("../../../support/speaker/harness.ts")
+const { nodeNames } = await import("../../../support/speaker/large-cluster.ts")
+
+test.serial("the first list of Nodes is not copied for each Node", (t) => {
+  const cache = createAnnouncerCache()
+  for (const name of ["a", "b", "gone"]) t.is(withNode(cache, name, node(name)).nodes, cache.nodes)
+  const listed = { services: new Set<string>(), endpoints: new Set<string>(), nodes: new Set(["a", "b"]) }
+  t.deepEqual([...pruneDeleted(cache, { kind: "synced", ...listed }).nodes.keys()], ["a", "b"])
+})
+
+test.serial("the start among ten times the Nodes costs at most twelve times as much", async (t) => {
+  const start = (nodes: number) =>
+    countWork(() =>
+      speaker({
+        nodeWatch: { gossipPort: 7946 },
+        before: (cluster) =>
+          nodeNames(nodes).forEach((name, i) =>
+            cluster.putNode(node(name, { internalIPs: [ip(`10.1.${i >> 8}.${i & 255}`)] })),
+          ),
+      }),
+    )
+  const [small, large] = [await start(100), await start(1_000)]
+  t.true(large <= 12 * small, `${small} steps became ${large}`)
+})
+
+test.serial("a scrape costs no more with a BGPPeer for each node than with one for all", async (t) => {
+  const names = [...new Set([...nodeNames(50), "charlie"])]
+  const asns = { myASN: 64500, peerASN: 64501, peerAddress: "10.0.0.254" }
+  async function scrape(peers: typeof plain.peers): Promise<number> {
+    const pools = names.map((name, i) => poolNamed(name, { addresses: [`192.0.2.${i}/32`] }))
+    const running = await speaker({
+      gossip: "off",
+      before(cluster) {
+        for (const name of names) cluster.putNode(node(name))
+        cluster.configure({ pools, l2Advertisements: [], bgpAdvertisements: [bgpNamed("all", {})], peers })
+        names.forEach((name, i) => put(cluster, name, `192.0.2.${i}`))
+      },
+    })
+    await running.pass(1_000)
+    const { announced, unannounced } = await running.metrics()
+    t.deepEqual([announced.length, unannounced], [names.length, []])
+    return countWork(() => running.metrics())
+  }
+
+  const forAll = await scrape([peerNamed("all", asns)])
+  const forEach = await scrape(
+    names.map((name) => peerNamed(name, { ...asns, nodeSelectors: [{ matchLabels: node(name).labels }] })),
+  )
+  t.true(forEach <= 1.5 * forAll, `${forAll} steps became ${forEach}`)
+})
