@@ -20,11 +20,11 @@ export function takeSetValues<Value>(set: Set<Value>): readonly Value[] {
 }
 
 /** Returns the index of the first element of a sorted array that is not less than `value`. */
-export function lowerBound(sorted: readonly string[], value: string): number {
+export function lowerBound<Value extends string | bigint>(sorted: readonly Value[], value: Value): number {
   let [low, high] = [0, sorted.length]
   while (low < high) {
     const middle = (low + high) >>> 1
-    if ((sorted[middle] ?? "") < value) low = middle + 1
+    if ((sorted[middle] ?? value) < value) low = middle + 1
     else high = middle
   }
   return low

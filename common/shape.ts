@@ -2,6 +2,7 @@
  * Checks JSON from another process against a TypeScript type. The compiler keeps the two in step. That process may be of a newer
  * version, with words that the type lacks.
  */
+import { memoize } from "./collections.ts"
 import { isObject, type JsonObject } from "./json.ts"
 import { quoteName } from "./plain-text.ts"
 
@@ -44,6 +45,7 @@ export type AnyShape =
 const maxDepth = 64
 /** A longer list overflows the stack when it is spread into a call. */
 const maxItems = 100_000
+const tooMany = ` has more than ${maxItems} items`
 /** Sums of a few such numbers are still valid dates. */
 const maxNumber = 1e15
 
@@ -57,32 +59,58 @@ export function findMismatch(shape: AnyShape, value: unknown, walk: Walk = { dep
     return typeof value === "number" && Math.abs(value) > maxNumber ? " is out of range" : undefined
   }
   if (Array.isArray(shape))
-    return Array.isArray(value) ? checkMembers((shape as [AnyShape])[0], value, walk) : " is not a list"
+    return Array.isArray(value) ? checkItems((shape as [AnyShape])[0], value, walk) : " is not a list"
   if (!isObject(value)) return " is not an object"
-  const inner = { ...walk, depth: walk.depth + 1 }
-  for (const [key, field] of Object.entries(shape)) {
-    const name = key.replace("?", "")
-    const mismatch = name !== key && value[name] === undefined ? undefined : findMismatch(field, value[name], inner)
+  const inner = descend(walk)
+  const fields = getFields(shape)
+  for (const { name, field, isOptional } of fields.values()) {
+    const mismatch = isOptional && value[name] === undefined ? undefined : findMismatch(field, value[name], inner)
     if (mismatch === undefined) continue
-    if (name === key || !skip(name + mismatch, walk)) return `.${name}${mismatch}`
+    if (!isOptional || !skip(name + mismatch, walk)) return `.${name}${mismatch}`
     Reflect.deleteProperty(value, name)
   }
-  const others = Object.entries(value).filter(([name]) => !Object.hasOwn(shape, name) && !(`${name}?` in shape))
-  return checkMembers(anything, Object.fromEntries(others), walk)
+  const others = Object.keys(value).filter((name) => !fields.has(name))
+  return others.length === 0 ? undefined : checkMembers(anything, value, walk, others)
 }
 
-function checkMembers(shape: AnyShape, members: JsonObject | unknown[], walk: Walk): string | undefined {
-  const isList = Array.isArray(members)
-  if ((isList ? members : Object.keys(members)).length > maxItems) return ` has more than ${maxItems} items`
-  const inner = { ...walk, depth: walk.depth + 1 }
-  let kept = 0
-  for (const [key, member] of Object.entries(members)) {
-    const mismatch = findMismatch(shape, member, inner)
-    if (mismatch === undefined) {
-      if (isList) members[kept++] = member
-    } else if (!isList || !skip(mismatch, walk)) return `${isList ? `[${key}]` : `.${quoteName(key)}`}${mismatch}`
+const descend = ({ depth, skipped }: Walk): Walk => ({ depth: depth + 1, skipped })
+
+/** A status has the same few shapes a million times. */
+const getFields = memoize(
+  (shape: object) =>
+    new Map(
+      Object.entries(shape).map(([key, field]: [string, AnyShape]) => {
+        const name = key.replace("?", "")
+        return [name, { name, field, isOptional: name !== key }]
+      }),
+    ),
+)
+
+function checkMembers(
+  shape: AnyShape,
+  members: JsonObject,
+  walk: Walk,
+  keys = Object.keys(members),
+): string | undefined {
+  if (keys.length > maxItems) return tooMany
+  const inner = descend(walk)
+  for (const key of keys) {
+    const mismatch = findMismatch(shape, members[key], inner)
+    if (mismatch !== undefined) return `.${quoteName(key)}${mismatch}`
   }
-  if (isList) members.length = kept
+  return undefined
+}
+
+function checkItems(shape: AnyShape, items: unknown[], walk: Walk): string | undefined {
+  if (items.length > maxItems) return tooMany
+  const inner = descend(walk)
+  let kept = 0
+  for (let i = 0; i < items.length; i++) {
+    const mismatch = findMismatch(shape, items[i], inner)
+    if (mismatch === undefined) items[kept++] = items[i]
+    else if (!skip(mismatch, walk)) return `[${i}]${mismatch}`
+  }
+  if (kept < items.length) items.length = kept
   return undefined
 }
 
@@ -95,7 +123,11 @@ function skip(mismatch: string, { skipped }: Walk): boolean {
 
 /** Any JSON within the limits on depth and length. */
 const anything: Check = (value, walk) =>
-  isObject(value) || Array.isArray(value) ? checkMembers(anything, value, walk) : undefined
+  Array.isArray(value)
+    ? checkItems(anything, value, walk)
+    : isObject(value)
+      ? checkMembers(anything, value, walk)
+      : undefined
 
 /** An object with arbitrary keys. */
 export const mapOf =

@@ -1,3 +1,4 @@
+import { memoize } from "../common/collections.ts"
 import type { LabelSelector, ParsedNode } from "./objects.ts"
 import type { AddError } from "./validation-error.ts"
 import { quoteGoString, formatSelector } from "./go-text.ts"
@@ -39,14 +40,18 @@ export function selectNodes(
   spec: AdvertisementSelectors,
   nodes: readonly ParsedNode[],
   addError: AddError,
-): Set<string> {
+): ReadonlySet<string> {
   const selectors = spec.nodeSelectors ?? []
   for (const selector of selectors) {
     const error = describeInvalidSelector(selector)
     if (error !== undefined) addError("nodeSelectors", `${error}\nfailed to parse node selector for ${name}`)
   }
+  if (selectors.length === 0) return getAllNames(nodes)
   return new Set(nodes.filter(({ labels }) => selectorsAllow(selectors, labels)).map((node) => node.name))
 }
+
+/** The advertisements that select all nodes share one set. */
+const getAllNames = memoize((nodes: readonly ParsedNode[]) => new Set(nodes.map(({ name }) => name)))
 
 /** Returns an advertisement's `serviceSelectors` in canonical order, and adds an error for each invalid selector. */
 export function parseServiceSelectors(
@@ -80,6 +85,7 @@ export function selectPools(
     if (error !== undefined) addError("ipAddressPoolSelectors", error)
   }
   const named = ipAddressPools.flatMap((name) => pools.get(name) ?? [])
+  if (ipAddressPoolSelectors.length === 0) return [...new Set(named)]
   const labelled = [...pools.values()].filter(({ labels }) => matchesAnySelector(ipAddressPoolSelectors, labels))
   return [...new Set([...named, ...labelled])]
 }

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
+import { lowerBound } from "../common/collections.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { err, ok, type Result } from "../common/result.ts"
 import { parseBfdProfiles } from "./bfd-profiles.ts"
@@ -280,9 +281,11 @@ function readPeersAndReferences(
 }
 
 function* findDuplicates(advertisements: ConfigResources["bgpAdvertisements"]): Iterable<ValidationError> {
+  const names = advertisements.map(({ name }) => name)
+  // They are sorted by name.
   for (const [j, later] of advertisements.entries())
-    for (const [i, earlier] of advertisements.entries()) {
-      if (i >= j || later.name !== earlier.name || !isDeepStrictEqual(later, earlier)) continue
+    for (let i = lowerBound(names, later.name); i < j; i++) {
+      if (!isDeepStrictEqual(later, advertisements[i])) continue
       const text = `duplicate definition of bgpadvertisements. advertisement ${i + 1} and ${j + 1} are equal`
       yield { object: { kind: "BGPAdvertisement", name: later.name }, text }
     }

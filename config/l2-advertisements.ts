@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
+import { lowerBound } from "../common/collections.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import {
   checkDuplicates,
@@ -26,17 +27,13 @@ export function parseL2Advertisements(
   errors: ValidationError[],
 ): ReadonlyMap<string, readonly L2Advertisement[]> {
   const attached = new Map<string, L2Advertisement[]>([...pools.keys()].map((name) => [name, []]))
-  const addresses = nodes.flatMap(({ name, internalIPs }) =>
-    internalIPs.map((ip) => ({ ip, number: ipToNumber(ip), node: name })),
-  )
-  // Sort by node name, so that all speakers choose the same Node if two Nodes have the same internal IP address.
-  addresses.sort((a, b) => (a.node < b.node ? -1 : 1))
+  const findNodeAddresses = createAddressFinder(objects.length > 0 ? nodes : [])
   for (const resource of objects) {
     const { addError, isValid } = collectErrors(errors, "L2Advertisement", resource.name)
     const advertisement = readAdvertisement(resource, nodes, addError)
     const targets = selectPools(resource.spec, pools, addError)
     if (!isValid()) continue
-    const nodeAddresses = new Map([...targets].flatMap((pool) => findNodeAddresses(pool, addresses)))
+    const nodeAddresses = new Map(targets.flatMap(findNodeAddresses))
     for (const { name } of targets) {
       const present = attached.get(name)
       if (present !== undefined && !present.some((other) => isEquivalent(other, advertisement)))
@@ -46,11 +43,20 @@ export function parseL2Advertisements(
   return attached
 }
 
-const findNodeAddresses = ({ entries }: ParsedPool, addresses: readonly { ip: Ip; number: bigint; node: string }[]) =>
-  entries.flatMap(({ family, first, last }) => {
-    const inside = addresses.filter(({ ip, number }) => first <= number && number <= last && getIpFamily(ip) === family)
-    return inside.map(({ ip, node }) => [ip, node] as const)
-  })
+function createAddressFinder(nodes: readonly ParsedNode[]) {
+  const addresses = nodes.flatMap(({ name, internalIPs }) =>
+    internalIPs.map((ip) => ({ ip, number: ipToNumber(ip), node: name })),
+  )
+  // The node's name comes second, so that all speakers choose the same Node if two Nodes have the same internal IP address.
+  addresses.sort((a, b) => ((a.number === b.number ? a.node < b.node : a.number < b.number) ? -1 : 1))
+  const numbers = addresses.map(({ number }) => number)
+  return ({ entries }: ParsedPool): readonly (readonly [Ip, string])[] =>
+    entries.flatMap(({ family, first, last }) =>
+      addresses
+        .slice(lowerBound(numbers, first), lowerBound(numbers, last + 1n))
+        .flatMap(({ ip, node }) => (getIpFamily(ip) === family ? [[ip, node] as const] : [])),
+    )
+}
 
 function readAdvertisement(
   { name, spec, annotations = {} }: L2AdvertisementResource,

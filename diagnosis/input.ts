@@ -191,7 +191,7 @@ export interface ServiceAnnouncers {
   readonly layer2?: { readonly node: string; readonly interfaces: "all" | readonly string[] }
   /** True if `layer2.node` answers with the MAC of a node whose speaker is gone, so that the traffic goes there. */
   readonly isStandIn?: true
-  /** The advertised routes, sorted by node. */
+  /** The advertised routes, sorted by node. Their readers rely on that order. */
   readonly bgp: readonly { readonly node: string; readonly prefix: string; readonly peers: readonly string[] }[]
   /** By node name, whether and why the node announces the Service. Nodes without a speaker or a configuration are omitted. */
   readonly verdicts: ReadonlyMap<string, ServiceVerdict>

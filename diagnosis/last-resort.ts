@@ -7,15 +7,16 @@ const maxListed = 3
 /** Describes the first few last-resort nodes of a Service, faults first. `isFault` is false for a planned or passing state. */
 export function listLastResorts({ announced: { layer2, verdicts }, nodes }: DiagnosisInput) {
   const election = listLayer2Reasons(layer2 && verdicts.get(layer2.node)).find((reason) => reason.rule === "election")
-  const ranked = new Map(election?.candidates.map(({ node, lastResort }) => [node, lastResort]))
-  return [...verdicts]
-    .flatMap(([node, verdict]) => {
-      const reason = ranked.get(node) ?? findBgpLastResort(verdict)
-      if (reason === undefined) return []
-      const condition = reason === "not-ready" ? nodes.get(node)?.notReady : undefined
-      const text = `${node} is the last resort because ${describeLastResort(reason)}${condition ? ` (${condition})` : ""}`
-      return { node, text, isFault: reason === "not-ready" }
-    })
-    .sort((a, b) => Number(b.isFault) - Number(a.isFault))
-    .slice(0, maxListed)
+  const ranked = new Map(
+    election?.candidates.filter((one) => one.lastResort).map(({ node, lastResort }) => [node, lastResort]),
+  )
+  const found: { readonly node: string; readonly text: string; readonly isFault: boolean }[] = []
+  verdicts.forEach((verdict, node) => {
+    const reason = ranked.get(node) ?? findBgpLastResort(verdict)
+    if (reason === undefined) return
+    const condition = reason === "not-ready" ? nodes.get(node)?.notReady : undefined
+    const text = `${node} is the last resort because ${describeLastResort(reason)}${condition ? ` (${condition})` : ""}`
+    found.push({ node, text, isFault: reason === "not-ready" })
+  })
+  return found.sort((a, b) => Number(b.isFault) - Number(a.isFault)).slice(0, maxListed)
 }

@@ -33,18 +33,20 @@ export const isAnnounced = ({ leader, announcers }: ProbePlan): boolean => leade
 
 /** Selects the nodes that probe a Service, and the probes that each of them runs. */
 export function planProbes(input: DiagnosisInput): ProbePlan {
-  const { announced, endpoints, sessions = [], silentSpeakers } = input
+  const { announced, sessions = [], silentSpeakers } = input
   const speakers = input.speakers.filter((node) => !silentSpeakers.has(node))
-  const probeNames = new Map<string, readonly ProbeName[]>()
-  const add = (node: string, ...more: readonly ProbeName[]) =>
-    probeNames.set(node, deduplicate([...(probeNames.get(node) ?? []), ...more]))
 
-  const down = sessions.filter(({ state }) => state !== "established")
-  const isUp = (node: string, peer: string) => !down.some((session) => session.node === node && session.peer === peer)
-  // A node does not count as a next hop if its BGP sessions are all known to be down.
-  const connected = deduplicate(
-    announced.bgp.flatMap(({ node, peers }) => (peers.some((peer) => isUp(node, peer)) ? node : [])),
+  const down = Map.groupBy(
+    sessions.filter(({ state }) => state !== "established"),
+    ({ node }) => node,
   )
+  const isUp = (node: string, peer: string) => !down.get(node)?.some((session) => session.peer === peer)
+  // A node does not count as a next hop if its BGP sessions are all known to be down.
+  const connected = announced.bgp
+    .filter(({ node, peers }) => peers.some((peer) => isUp(node, peer)))
+    .map(({ node }) => node)
+    // The routes are sorted by node.
+    .filter((node, i, all) => node !== all[i - 1])
   // The router uses a last-resort node only if it has no other.
   const usual = connected.filter((node) => findBgpLastResort(announced.verdicts.get(node)) === undefined)
   const routed = usual.length > 0 ? usual : connected
@@ -52,22 +54,10 @@ export function planProbes(input: DiagnosisInput): ProbePlan {
     node,
     prober: routed.length > 1 ? routed.at(i - 1) : speakers.find((other) => other !== node),
   }))
-  for (const { node, prober } of nextHops) {
-    add(node, "routers")
-    if (prober !== undefined) add(prober, "routers", "nextHop")
-  }
-  if (routed.length === 0) for (const { node } of announced.bgp.slice(0, 1)) add(node, "sessions")
 
   const leader = announced.layer2?.node
-  const resolvers = leader === undefined ? routed.slice(0, 1) : selectResolvers(input, leader, speakers)
-  for (const node of resolvers) add(node, "answerers", "interfaces")
-  if (leader !== undefined) {
-    add(leader, "clients")
-    for (const node of resolvers) add(node, "ingress")
-  }
-
-  const announcers = deduplicate([...(leader === undefined || announced.isStandIn ? [] : [leader]), ...routed])
-  for (const node of announcers) add(node, "interfaces", "returnPath", "endpoints")
+  const announcers =
+    leader === undefined || announced.isStandIn ? routed : [leader, ...routed.filter((node) => node !== leader)]
 
   const canProbe = (node: string) => !input.metallb?.speakers.has(node)
   const all = [...(leader === undefined ? [] : [leader]), ...announced.bgp.map(({ node }) => node)]
@@ -86,11 +76,47 @@ export function planProbes(input: DiagnosisInput): ProbePlan {
     }
   }
 
+  const resolvers = leader === undefined ? routed.slice(0, 1) : selectResolvers(input, leader, speakers)
+  const roles = { leader, resolvers, nextHops, announcers }
+  let probeNames: ProbePlan["probeNames"] | undefined
+  return {
+    ...roles,
+    watchers: announcers,
+    isClientOnly: false,
+    // `troupe status` plans for each Service, and sends no probe.
+    get probeNames() {
+      return (probeNames ??= assignProbes(input, roles, speakers))
+    },
+  }
+}
+
+function assignProbes(
+  { announced, endpoints }: DiagnosisInput,
+  { leader, resolvers, nextHops, announcers }: Pick<ProbePlan, "leader" | "resolvers" | "nextHops" | "announcers">,
+  speakers: readonly string[],
+): ProbePlan["probeNames"] {
+  const probeNames = new Map<string, readonly ProbeName[]>()
+  const add = (node: string, ...more: readonly ProbeName[]) =>
+    probeNames.set(node, deduplicate([...(probeNames.get(node) ?? []), ...more]))
+
+  for (const { node, prober } of nextHops) {
+    add(node, "routers")
+    if (prober !== undefined) add(prober, "routers", "nextHop")
+  }
+  if (nextHops.length === 0) for (const { node } of announced.bgp.slice(0, 1)) add(node, "sessions")
+
+  for (const node of resolvers) add(node, "answerers", "interfaces")
+  if (leader !== undefined) {
+    add(leader, "clients")
+    for (const node of resolvers) add(node, "ingress")
+  }
+  for (const node of announcers) add(node, "interfaces", "returnPath", "endpoints")
+
   const hosts = deduplicate(endpoints.flatMap(({ nodeName }) => nodeName ?? [])).filter((node) =>
     speakers.includes(node),
   )
   if (announcers.length > 0) for (const node of hosts.slice(0, maxEndpointNodes)) add(node, "endpoints")
-  return { leader, resolvers, nextHops, announcers, watchers: announcers, probeNames, isClientOnly: false }
+  return probeNames
 }
 
 /**
@@ -102,8 +128,11 @@ function selectResolvers(
   leader: string,
   speakers: readonly string[],
 ): readonly string[] {
-  const selected = pool?.l2Advertisements.flatMap(({ nodes }) => [...nodes]) ?? []
-  return deduplicate([...listCandidates(announced.verdicts.get(leader)), ...selected, ...speakers])
-    .filter((node) => node !== leader && speakers.includes(node))
-    .slice(0, resolverCount)
+  const advertised = pool?.l2Advertisements.map(({ nodes }) => nodes) ?? []
+  const resolvers = new Set<string>()
+  for (const nodes of [listCandidates(announced.verdicts.get(leader)), ...advertised, speakers])
+    for (const node of nodes)
+      if (node !== leader && speakers.includes(node) && resolvers.add(node).size === resolverCount)
+        return [...resolvers]
+  return [...resolvers]
 }

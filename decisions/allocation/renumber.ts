@@ -1,3 +1,4 @@
+import { memoize } from "../../common/collections.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { ParsedService } from "../../config/objects.ts"
 import type { Pool } from "../../config/snapshot.ts"
@@ -21,11 +22,15 @@ export function rebase(address: Ip, { networks, replaced }: Pool): Ip | undefine
   return ipFromNumber(ipToNumber(network.address) + host, network.family)
 }
 
+const listRebasingPools = memoize((pools: Pools) =>
+  [...pools.values()].filter((pool) => pool.networks ?? pool.replaced),
+)
+
 /** Returns the rebased address for each pool that contains it. The map is empty for an address that is in a pool itself. */
 export function listRebased(address: Ip, pools: Pools): ReadonlyMap<Pool, Ip> {
   const rebased = new Map<Pool, Ip>()
   if (findPool(pools, [address]) !== undefined) return rebased
-  for (const pool of pools.values()) {
+  for (const pool of listRebasingPools(pools)) {
     const result = rebase(address, pool)
     if (result !== undefined && findPool(pools, [result]) === pool) rebased.set(pool, result)
   }

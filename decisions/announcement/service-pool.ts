@@ -2,7 +2,7 @@ import type { ParsedService } from "../../config/objects.ts"
 import { selectorsAllow } from "../../config/selector.ts"
 import type { Pool, ConfigSnapshot } from "../../config/snapshot.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
-import { prefixContains } from "../../protocols/prefix.ts"
+import { findRange } from "../allocation/pool-index.ts"
 import { isOwnPool, rebase } from "../allocation/renumber.ts"
 
 /** The pool of a Service. If the Service has addresses from pools `a` and `b`, this is a merged pool named `a,b`. */
@@ -23,9 +23,7 @@ export function findServicePool(
 ): ServicePool | undefined {
   const { labels } = service
   const parts = ips.flatMap((ip) => {
-    const pool =
-      pools.values().find(({ blocks }) => blocks.some((block) => prefixContains(block, ip))) ??
-      pools.values().find((own) => rebase(ip, own) && isOwnPool(service, own))
+    const pool = findRange(pools, ip) ?? pools.values().find((own) => rebase(ip, own) && isOwnPool(service, own))
     return pool === undefined ? [] : { ip, pool }
   })
   const [first] = parts

@@ -8,7 +8,8 @@ import type { DiagnosisInput, ServiceAnnouncers } from "../../../diagnosis/input
 import { listServiceAddresses } from "../../../diagnosis/text.ts"
 import type { BalancerView } from "../health/balancer-view.ts"
 import type { ReportedAnnouncements, ReportedStatus } from "../manifests/reported-status.ts"
-import { type SpeakerContext, predictAnnouncements } from "../planning/announcements.ts"
+import { predictAnnouncements } from "../planning/announcements.ts"
+import type { SpeakerContext } from "../planning/roster.ts"
 import { withObservedLeader } from "./speaker-views.ts"
 
 /** What is known about the speakers, for all Services. */
@@ -37,7 +38,7 @@ export function findAnnouncers(
   const { key } = service
   const elected = predictAnnouncements(service, view.forSpeakers.endpoints.get(key), view.active, context)
 
-  const isByReports = prefersReports && !statuses.some(({ node }) => context.live?.getVerdict(node, key))
+  const isByReports = prefersReports && context.live?.getVerdicts(key) === undefined
   // The metrics come first, because the status objects of the same versions can be out of date.
   const measured = isByReports ? undefined : view.getAnnouncers(key)
   const { layer2 = [], bgp = [] } = measured ?? reported.announced.get(key) ?? {}
@@ -67,7 +68,7 @@ function trustReports(
   const [prefix = ""] = listServiceAddresses({ service })
   return omitUndefined<ServiceAnnouncers>({
     layer2: node === undefined ? undefined : { node, interfaces: "all" },
-    bgp: bgp.map((route) => ({ ...route, prefix })),
+    bgp: bgp.map((route) => ({ ...route, prefix })).sort((a, b) => (a.node < b.node ? -1 : 1)),
     verdicts: isSilent ? new Map() : predicted.verdicts,
   })
 }

@@ -52,8 +52,8 @@ export const troupeBalancer: Balancer = {
 }
 
 /** Troupe reads the objects as they are written, and its daemons answer for themselves. */
-export function buildTroupeView({ objects, installNamespace }: ClusterState): BalancerView {
-  const cluster = parseClusterObjects(objects, installNamespace)
+export function buildTroupeView({ objects, parsed, installNamespace }: ClusterState): BalancerView {
+  const cluster = parsed ?? parseClusterObjects(objects, installNamespace)
   const active = compileActiveConfig(cluster, installNamespace)
   return {
     balancer: troupeBalancer,

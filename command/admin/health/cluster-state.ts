@@ -5,12 +5,15 @@ import type { JsonObject } from "../../../common/json.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import type { LeaderState } from "../history.ts"
 import type { ObjectSet } from "../manifests/objects.ts"
+import type { ParsedCluster } from "../manifests/parse-objects.ts"
 import type { MetallbReports } from "../metallb/read.ts"
 import type { SpeakerAnswers } from "./speakers.ts"
 
 /** The objects of a cluster and the reports of its daemons. */
 export interface ClusterState extends SpeakerAnswers {
   readonly objects: ObjectSet
+  /** `objects`, if the caller has parsed them already. */
+  readonly parsed?: ParsedCluster
   /** True if `objects` has all Pods of a live cluster. Otherwise, without any speaker Pod, each node is assumed to run one. */
   readonly hasAllPods?: boolean
   /** The objects from `readWorkloads` and `readRefusedWrites`. */

@@ -110,8 +110,8 @@ function readResources(objects: ObjectSet, installNamespace: string): Resources 
     const all: ParsedResource[] = []
     found[list] = all
     for (const object of objects.values()) {
-      const id = getObjectId(object, installNamespace)
-      if (!isMetalLBResource(object) || id.kind !== kind || id.namespace !== installNamespace) continue
+      if (object["kind"] !== kind || !isMetalLBResource(object)) continue
+      if (getObjectId(object, installNamespace).namespace !== installNamespace) continue
       const current = kind === "BGPPeer" ? convertBGPPeer(object, "v1beta2") : object
       all.push(parseResource(current, kind))
     }

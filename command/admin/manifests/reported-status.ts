@@ -41,17 +41,14 @@ export const listHealthCollections = (installNamespace: string): readonly Collec
 /** Collects sessions and announcements from status objects. Other kinds are ignored. */
 export function readReportedStatus(objects: Iterable<JsonObject>): ReportedStatus {
   const sessions: NodeSession[] = []
-  const announced = new Map<ServiceKey, ReportedAnnouncements>()
+  const entries: ServiceEntry[] = []
   for (const object of objects) {
     const { kind } = object
     if (kind === "BGPSessionState") sessions.push(parseSessionState(object))
-    else if (kind === "ServiceL2Status" || kind === "ServiceBGPStatus") {
-      const { key, reported } = readAnnouncement(object)
-      const others = announced.get(key)
-      announced.set(key, others === undefined ? reported : mergeAnnouncements(others, reported))
-    }
+    else if (kind === "ServiceL2Status" || kind === "ServiceBGPStatus") entries.push(readAnnouncement(object))
   }
-  return { sessions, announced }
+  const byService = Map.groupBy(entries, ({ key }) => key)
+  return { sessions, announced: new Map(byService.entries().map(([key, own]) => [key, mergeAnnouncements(own)])) }
 }
 
 interface ServiceEntry {
@@ -76,7 +73,8 @@ function readAnnouncement(object: JsonObject): ServiceEntry {
   return entry
 }
 
-const mergeAnnouncements = (a: ReportedAnnouncements, b: ReportedAnnouncements): ReportedAnnouncements => ({
-  layer2: [...a.layer2, ...b.layer2].sort(),
-  bgp: [...a.bgp, ...b.bgp],
-})
+const mergeAnnouncements = (entries: readonly ServiceEntry[]): ReportedAnnouncements =>
+  (entries.length === 1 && entries[0]?.reported) || {
+    layer2: entries.flatMap(({ reported }) => reported.layer2).sort(),
+    bgp: entries.flatMap(({ reported }) => reported.bgp),
+  }

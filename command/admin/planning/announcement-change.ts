@@ -1,7 +1,9 @@
+import { isDeepStrictEqual } from "node:util"
+import { memoize } from "../../../common/collections.ts"
 import { describeBgpReason } from "../../../decisions/announcement/bgp.ts"
 import { describeLastResort } from "../../../decisions/announcement/last-resort-reason.ts"
 import { describeLayer2Reason, type Layer2Reason } from "../../../decisions/announcement/layer2-reasons.ts"
-import { describeServiceReason } from "../../../decisions/announcement/service.ts"
+import { describeServiceReason, type ServiceVerdict } from "../../../decisions/announcement/service.ts"
 import type { ServiceAnnouncers } from "../../../diagnosis/input.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { findBgpLastResort, listBgpReasons, listLayer2Reasons } from "../../../diagnosis/steps/unannounced/reasons.ts"
@@ -29,11 +31,14 @@ export interface PlannedRoute {
 
 /** Compares the announcements of one Service before and after a change, and gives the reasons for each difference. */
 export function compareAnnouncements(before: ServiceAnnouncers, after: ServiceAnnouncers): AnnouncementChange {
-  const starts = subtractRoutes(after.bgp, before.bgp)
-  const stops = subtractRoutes(before.bgp, after.bgp)
+  const altered = findAlteredNodes(before, after)
+  const selectAltered = (all: ServiceAnnouncers) => ({ ...all, bgp: all.bgp.filter(({ node }) => altered.has(node)) })
+  const [was, is] = [selectAltered(before), selectAltered(after)]
+  const starts = subtractRoutes(is.bgp, was.bgp)
+  const stops = subtractRoutes(was.bgp, is.bgp)
   const [oldLeader, newLeader] = [before.layer2?.node, after.layer2?.node]
   const hasMoved = oldLeader !== newLeader
-  const preferences = comparePreferences(before, after)
+  const preferences = comparePreferences(was, is)
   const changed = new Set([...starts, ...stops, ...preferences].map(({ node }) => node))
 
   return {
@@ -55,6 +60,32 @@ export function compareAnnouncements(before: ServiceAnnouncers, after: ServiceAn
     },
   }
 }
+
+/** Finds the nodes whose routes, peers or reasons differ. Most changes concern few nodes, and only those need a closer look. */
+export function findAlteredNodes(before: ServiceAnnouncers, after: ServiceAnnouncers): ReadonlySet<string> {
+  // The nodes of a class share their verdict.
+  const isSameBgp = memoize((was: ServiceVerdict) =>
+    memoize((is: ServiceVerdict) => isDeepStrictEqual(getBgpVerdict(was), getBgpVerdict(is))),
+  )
+  function isSameRoute(was: Routes[number], is: Routes[number]): boolean {
+    const [old, next] = [before.verdicts.get(was.node), after.verdicts.get(is.node)]
+    const hasSamePeers = was.peers.length === is.peers.length && was.peers.every((peer, i) => peer === is.peers[i])
+    return was.prefix === is.prefix && hasSamePeers && old !== undefined && next !== undefined && isSameBgp(old)(next)
+  }
+
+  // Both lists are sorted by node.
+  const altered = new Set<string>()
+  let at = 0
+  for (const was of before.bgp) {
+    for (let is = after.bgp[at]; is !== undefined && is.node < was.node; is = after.bgp[++at]) altered.add(is.node)
+    const is = after.bgp[at]?.node === was.node ? after.bgp[at++] : undefined
+    if (is === undefined || !isSameRoute(was, is)) altered.add(was.node)
+  }
+  for (const { node } of after.bgp.slice(at)) altered.add(node)
+  return altered
+}
+
+const getBgpVerdict = ({ decision }: ServiceVerdict) => (decision.kind === "considered" ? decision.bgp : undefined)
 
 function comparePreferences(before: ServiceAnnouncers, after: ServiceAnnouncers) {
   const getPreference = ({ verdicts }: ServiceAnnouncers, node: string): "usual" | "lowest" =>

@@ -1,4 +1,6 @@
 import type { ClusterView } from "../../../decisions/announcement/cluster-view.ts"
+import { hasLocalTrafficPolicy, listEndpointNodes } from "../../../decisions/announcement/endpoints.ts"
+import { findLayer2Leader } from "../../../decisions/announcement/layer2.ts"
 import { coversPeer } from "../../../decisions/announcement/route.ts"
 import { decideService, type ServiceVerdict } from "../../../decisions/announcement/service.ts"
 import {
@@ -11,14 +13,14 @@ import { type Ip, parseIp } from "../../../protocols/ip.ts"
 import { compileConfiguration, compileUsable, type Omissions } from "../../../config/compile.ts"
 import type { ConfigResources, ServiceEndpoints, ParsedNode, ParsedService } from "../../../config/objects.ts"
 import type { ValidationError } from "../../../config/validation-error.ts"
-import { selectorsAllow } from "../../../config/selector.ts"
 import type { ConfigSnapshot } from "../../../config/snapshot.ts"
 import type { ServiceAnnouncers } from "../../../diagnosis/input.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { ParsedCluster } from "../manifests/parse-objects.ts"
-import type { LiveSpeakerState } from "./live-state.ts"
+import { createPartialCompiler, narrowSnapshots } from "./node-snapshots.ts"
+import { getRoster, type RosterEntry, type SpeakerContext } from "./roster.ts"
 import { listCandidates } from "../../../diagnosis/steps/unannounced/reasons.ts"
-import { dependsOnHost, hasSources } from "../../../config/peer-sources.ts"
+import { dependsOnHost } from "../../../config/peer-sources.ts"
 import { resolvePeers } from "../../../config/resolve-peers.ts"
 import { deduplicate, formatList } from "../../../diagnosis/text.ts"
 
@@ -27,7 +29,7 @@ export interface ActiveConfiguration
   extends Pick<ParsedCluster, "ignoresExcludeLabel" | "lastResortTaints" | "sharesWithSelectors"> {
   readonly snapshots: ReadonlyMap<string, ConfigSnapshot>
   /** A guess for speakers that were not asked: connection draining works between all nodes if it is on. */
-  readonly passGroups?: ClusterView["passGroups"]
+  readonly passGroups?: NonNullable<ClusterView["passGroups"]>
   /** Returns the other Services that share an IP address, and therefore a layer 2 election, with this Service. */
   readonly listSharers: (service: ParsedService) => readonly ServiceWithEndpoints[]
   /**
@@ -65,18 +67,22 @@ export function compileActiveConfig(
   // Only the speakers know the configuration that they keep. The valid resources are the best guess.
   const guess = everywhere.snapshot === undefined ? compileValidSubset(configuration, namespace) : undefined
 
-  const { peers, bgpAdvertisements } = configuration
-  const { errors, omissions } = everywhere
-  const variesByNode =
-    (errors.length > 0 && before !== undefined) ||
-    peers.some(hasSources) ||
-    [...peers, ...bgpAdvertisements].some(({ spec }) => (spec.nodeSelectors ?? []).length > 0)
+  const { errors, omissions, tolerated } = everywhere
+  const valid = errors.length === 0 && tolerated === undefined ? everywhere.snapshot : undefined
+  const narrowed = valid && narrowSnapshots(valid, configuration.nodes)
+  const compilePartial = createPartialCompiler(configuration, namespace)
+  function compileFor(node: ParsedNode): ConfigSnapshot | undefined {
+    const previous = before?.snapshots.get(node.name)
+    if (narrowed !== undefined) return narrowed.get(node.name)
+    if (omissions === "all") return previous
+    if (previous === undefined && !hasMetallbRules) return compilePartial(node)
+    return compile(node.name, previous).snapshot
+  }
+
   const snapshots = new Map<string, ConfigSnapshot>()
-  for (const nodeName of parsedObjects.nodes.keys()) {
-    const { snapshot = guess?.snapshot } = variesByNode
-      ? compile(nodeName, before?.snapshots.get(nodeName))
-      : everywhere
-    if (snapshot !== undefined) snapshots.set(nodeName, snapshot)
+  for (const node of parsedObjects.nodes.values()) {
+    const snapshot = compileFor(node) ?? guess?.snapshot
+    if (snapshot !== undefined) snapshots.set(node.name, snapshot)
   }
 
   const invalid = deduplicate(errors.map(({ object }) => `${object.kind} ${object.name}`))
@@ -163,21 +169,13 @@ function compileValidSubset(configuration: ConfigResources, namespace: string) {
   }
 }
 
-/** The cluster state that is needed to predict which nodes announce a Service. */
-export interface SpeakerContext {
-  readonly nodes: ReadonlyMap<string, ParsedNode>
-  readonly speakers: ReadonlySet<string> | "off"
-  readonly loadBalancerClass: string
-  /** The state that running speakers reported. Absent if none was queried. */
-  readonly live?: LiveSpeakerState
-}
-
 /** An empty result, in which no node announces the Service. It is used for a Service that does not exist. */
 export const noAnnouncements: ServiceAnnouncers = { bgp: [], verdicts: new Map() }
 
 /**
  * Predicts which nodes announce a Service, by computing each speaker's decision. All speakers elect the same layer 2
- * node, so by default the election is not repeated for each of them. Set `electsOnEveryNode` to repeat it.
+ * node, so by default only the leader's verdict has the election. Set `electsOnEveryNode` to have it in each.
+ * What the Services have in common is cached by the identity of `configurations` and `clusterState`.
  */
 export function predictAnnouncements(
   service: ParsedService,
@@ -186,85 +184,83 @@ export function predictAnnouncements(
   clusterState: SpeakerContext,
   electsOnEveryNode = false,
 ): ServiceAnnouncers {
-  const { snapshots, listSharers } = configurations
-  // Those speakers of MetalLB read no annotation of a Service, not even `allow-shared-ip`.
-  const seen = configurations.sharesWithSelectors ? { ...service, annotations: {} } : service
-  const group = [{ service: seen, endpoints }, ...listSharers(service)]
-  const decide = (on: ClusterView) =>
-    decideService(seen, endpoints, on, {
-      shared: on.speakers === "unknown" ? undefined : buildSharedAddress(group, on),
-    })
-  const decideOn = (nodeName: string, snapshot: ConfigSnapshot, shouldElect: boolean) =>
-    clusterState.live?.getVerdict(nodeName, service.key) ??
-    decide(buildClusterView(nodeName, snapshot, clusterState, shouldElect, configurations))
+  const roster = getRoster(configurations)(clusterState)
+  const decider = createDecider(service, endpoints, configurations)
+  const reported = clusterState.live?.getVerdicts(service.key)
 
   const verdicts = new Map<string, ServiceVerdict>()
   const bgp: ServiceAnnouncers["bgp"][number][] = []
-  let leader: string | undefined
-  const speakers = listSpeakerNodes(clusterState, snapshots)
-  for (const node of speakers) {
-    const snapshot = snapshots.get(node)
-    if (snapshot === undefined) continue
-    const verdict = decideOn(node, snapshot, electsOnEveryNode || leader === undefined || leader === node)
+  let order: readonly string[] = []
+  let isOrderReported = false
+  for (const speaker of roster) {
+    const { node } = speaker
+    const own = reported?.get(node)
+    const verdict = own ?? decider.decideAlike(speaker, electsOnEveryNode || order.length === 0)
     verdicts.set(node, verdict)
 
     const { decision } = verdict
     if (decision.kind !== "considered") continue
-    leader ??= listCandidates(verdict)[0]
+    if (order.length === 0 && findLayer2Leader(decision.layer2) !== undefined) {
+      order = listCandidates(verdict)
+      isOrderReported = own !== undefined
+    }
     if (decision.bgp.decision.kind !== "announce") continue
     for (const route of decision.bgp.decision.routes) {
-      const active = clusterState.live?.getPeers(node) ?? listNodePeers(snapshot, clusterState.nodes.get(node))
-      const peers = active.filter((name) => coversPeer(route, name))
+      const peers = route.peers.length === 0 ? speaker.peers : speaker.peers.filter((name) => coversPeer(route, name))
       if (peers.length > 0) bgp.push({ node, prefix: route.prefix, peers })
     }
   }
 
-  // Look up the configuration of the node that won the layer 2 election, to predict which interfaces it announces on.
-  const own = leader === undefined ? undefined : snapshots.get(leader)
-  let layer2: ServiceAnnouncers["layer2"]
-  if (leader !== undefined && own !== undefined) {
-    const verdict = decideOn(leader, own, true)
-    verdicts.set(leader, verdict)
-    const decision = verdict.decision.kind === "considered" ? verdict.decision.layer2.decision : undefined
-    // The elected node does not announce the address if it has none of the interfaces that the L2Advertisements list.
-    if (decision?.kind === "announce" && !decision.interfacesMissing)
-      layer2 = { node: leader, interfaces: decision.interfaces }
+  const leader = roster.find(({ node }) => node === order[0])
+  if (leader === undefined) return { bgp, verdicts }
+  // A speaker that was asked has ranked all nodes already. The diagnosis also names those that are the last resort.
+  const shortlist =
+    isOrderReported && !electsOnEveryNode
+      ? [...new Set([...order, ...roster.flatMap(({ node, isLastResort }) => (isLastResort ? node : []))])].sort()
+      : undefined
+  const verdict = reported?.get(leader.node) ?? decider.decide(leader.view, shortlist)
+  verdicts.set(leader.node, verdict)
+
+  const decision = verdict.decision.kind === "considered" ? verdict.decision.layer2.decision : undefined
+  // The elected node does not announce the address if it has none of the interfaces that the L2Advertisements list.
+  if (decision?.kind !== "announce" || decision.interfacesMissing) return { bgp, verdicts }
+  return { layer2: { node: leader.node, interfaces: decision.interfaces }, bgp, verdicts }
+}
+
+/** Runs the speakers' decision on one Service. `decideAlike` runs it once for each class of nodes. */
+function createDecider(service: ParsedService, endpoints: ServiceEndpoints | undefined, active: ActiveConfiguration) {
+  // Those speakers of MetalLB read no annotation of a Service, not even `allow-shared-ip`.
+  const seen = active.sharesWithSelectors ? { ...service, annotations: {} } : service
+  const decide = (view: ClusterView, nodes?: readonly string[]) =>
+    decideService(seen, endpoints, view, {
+      shared:
+        view.speakers === "unknown"
+          ? undefined
+          : buildSharedAddress([{ service: seen, endpoints }, ...active.listSharers(service)], view),
+      shortlist: nodes && { nodes },
+    })
+
+  const local = hasLocalTrafficPolicy(service) ? endpoints : undefined
+  const hosts = new Set([...listEndpointNodes(local?.endpoints ?? []), ...(local?.waitingNodes ?? [])])
+  const withoutElection: ServiceVerdict[] = []
+  const withElection: ServiceVerdict[] = []
+
+  function decideAlike({ node, view, classId }: RosterEntry, shouldElect: boolean): ServiceVerdict {
+    const isAlike = !hosts.has(node)
+    const plain = (isAlike ? withoutElection[classId] : undefined) ?? decide({ ...view, speakers: "unknown" })
+    if (isAlike) withoutElection[classId] = plain
+    if (!shouldElect || getLayer2(plain)?.decision.kind !== "undecided") return plain
+
+    const isLeader = (verdict: ServiceVerdict) => {
+      const layer2 = getLayer2(verdict)
+      return layer2 !== undefined && findLayer2Leader(layer2) === node
+    }
+    const known = isAlike ? withElection[classId] : undefined
+    const elected = known === undefined || isLeader(known) ? decide(view) : known
+    if (isAlike && !isLeader(elected)) withElection[classId] = elected
+    return elected
   }
-  return omitUndefined({ layer2, bgp, verdicts })
+  return { decide, decideAlike }
 }
 
-/** Returns the nodes with a speaker, or all nodes if no speaker Pod is known. */
-function listSpeakerNodes(
-  { nodes, speakers, live }: SpeakerContext,
-  snapshots: ActiveConfiguration["snapshots"],
-): readonly string[] {
-  const all = live?.speakers ?? speakers
-  return [...(all === "off" ? nodes.keys() : all)].filter((node) => snapshots.has(node)).sort()
-}
-
-function buildClusterView(
-  nodeName: string,
-  snapshot: ConfigSnapshot,
-  clusterState: SpeakerContext,
-  shouldElect: boolean,
-  { ignoresExcludeLabel, lastResortTaints, passGroups }: ActiveConfiguration,
-): ClusterView {
-  const { nodes, loadBalancerClass, live } = clusterState
-  const speakers = live?.speakers ?? clusterState.speakers
-  return omitUndefined({
-    nodeName,
-    snapshot,
-    nodes,
-    speakers: shouldElect ? speakers : "unknown",
-    loadBalancerClass: loadBalancerClass || undefined,
-    ignoreExcludeLoadBalancer: ignoresExcludeLabel,
-    lastResortTaints,
-    passGroups,
-  })
-}
-
-/** Returns the names of the BGPPeers that select the node. */
-const listNodePeers = (snapshot: ConfigSnapshot, node: ParsedNode | undefined): readonly string[] =>
-  snapshot.peers
-    .filter(({ nodeSelectors }) => selectorsAllow(nodeSelectors, node?.labels ?? {}))
-    .map(({ name }) => name)
+const getLayer2 = ({ decision }: ServiceVerdict) => (decision.kind === "considered" ? decision.layer2 : undefined)

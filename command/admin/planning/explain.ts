@@ -36,6 +36,7 @@ import { indexByKind } from "../../../kubernetes/objects.ts"
 import { findMetallb, applyInstalledRules } from "../metallb/installation.ts"
 import { AllocationSimulator } from "./allocation.ts"
 import { predictAnnouncements, type ActiveConfiguration, compileActiveConfig } from "./announcements.ts"
+import type { SpeakerContext } from "./roster.ts"
 import { checkConfiguration, findPartialSpeakers, readCost } from "../health/configuration.ts"
 import { readPodHealth } from "../health/pods.ts"
 import { listSessions } from "../status/node-sessions.ts"
@@ -106,8 +107,8 @@ export const explainService = (
 export function createExplainer(
   objects: ObjectSet,
   options: ExplainOptions,
+  asWritten = parseClusterObjects(objects, options.installNamespace),
 ): (key: ServiceKey) => ServiceExplanation | undefined {
-  const asWritten = parseClusterObjects(objects, options.installNamespace)
   const listKind = indexByKind(objects.values())
   const { forSpeakers, forController } = applyInstalledRules(
     asWritten,
@@ -128,7 +129,14 @@ export function createExplainer(
   const { statuses = [] } = options
   const live = collectLiveState(statuses)
   const sessions = listSessions(statuses, reported.sessions)
-  const context = { parsedObjects, allocation, errors, active, reported, sources, live, sessions }
+  const { nodes, speakers: running } = parsedObjects
+  const speakerContext = omitUndefined<SpeakerContext>({
+    nodes,
+    speakers: running,
+    loadBalancerClass: options.loadBalancerClass,
+    live,
+  })
+  const context = { parsedObjects, allocation, errors, active, reported, sources, live, sessions, speakerContext }
 
   return (key) => {
     const service = parsedObjects.services.get(key)
@@ -145,6 +153,7 @@ interface ExplainContext {
   readonly sources: readonly SourceObject[]
   readonly live: LiveSpeakerState | undefined
   readonly sessions: readonly NodeSession[]
+  readonly speakerContext: SpeakerContext
 }
 
 function explainOne(service: ParsedService, context: ExplainContext, options: ExplainOptions): ServiceExplanation {
@@ -167,7 +176,7 @@ function explainOne(service: ParsedService, context: ExplainContext, options: Ex
     sharesWith: [...parsedObjects.services.values()]
       .filter((other) => other.key !== key && other.ingress.some(({ ip }) => addresses.includes(ip)))
       .map((other) => other.key),
-    announcements: explainAnnouncements(service, context, options),
+    announcements: explainAnnouncements(service, context),
     notes: listNotes(service, context, options),
   })
 }
@@ -303,15 +312,14 @@ function explainPools(service: ParsedService, pools: ReadonlyMap<string, Pool>, 
 
 function explainAnnouncements(
   service: ParsedService,
-  { parsedObjects, active, reported, live, sessions }: ExplainContext,
-  { loadBalancerClass }: ExplainOptions,
+  { parsedObjects, active, reported, live, sessions, speakerContext }: ExplainContext,
 ): ServiceExplanation["announcements"] {
-  const { nodes, speakers, endpoints } = parsedObjects
+  const { nodes, endpoints } = parsedObjects
   const { layer2, bgp, verdicts } = predictAnnouncements(
     service,
     endpoints.get(service.key),
     active,
-    omitUndefined({ nodes, speakers, loadBalancerClass, live }),
+    speakerContext,
     true,
   )
 

@@ -4,11 +4,8 @@ import type { ServiceKey } from "../../../config/objects.ts"
 
 /** The live state, as reported by the speakers. It takes precedence over predictions from the API objects. */
 export interface LiveSpeakerState {
-  /**
-   * Returns whether a node's speaker announces a Service, and why. Returns undefined if the speaker was not queried or does not
-   * know the Service.
-   */
-  readonly getVerdict: (node: string, service: ServiceKey) => ServiceVerdict | undefined
+  /** Returns, by node, whether the speakers that were asked about a Service announce it, and why. */
+  readonly getVerdicts: (service: ServiceKey) => ReadonlyMap<string, ServiceVerdict> | undefined
   /** Returns the names of the node's BGPPeers. */
   readonly getPeers: (node: string) => readonly string[] | undefined
   /** The nodes whose speakers are alive according to the gossip protocol (memberlist). Undefined if gossip is disabled. */
@@ -18,19 +15,20 @@ export interface LiveSpeakerState {
 /** Indexes speaker statuses by node. Returns undefined if there are none. */
 export function collectLiveState(statuses: readonly SpeakerStatus[]): LiveSpeakerState | undefined {
   if (statuses.length === 0) return undefined
-  const byNode = new Map(
-    statuses.map(({ node, services, sessions, sessionsUnknown }) => [
+  const peers = new Map(
+    statuses.map(({ node, sessions, sessionsUnknown }) => [
       node,
-      {
-        verdicts: new Map(services.map(({ key, verdict }) => [key, verdict])),
-        peers: sessionsUnknown ? undefined : sessions.map(({ name }) => name),
-      },
+      sessionsUnknown ? undefined : sessions.map(({ name }) => name),
     ]),
   )
+  const verdicts = new Map<ServiceKey, Map<string, ServiceVerdict>>()
+  for (const { node, services } of statuses)
+    for (const { key, verdict } of services) verdicts.set(key, (verdicts.get(key) ?? new Map()).set(node, verdict))
+
   const liveMembers = statuses.flatMap(({ gossip }) => (typeof gossip === "string" ? [] : gossip.speakers))
   return {
-    getVerdict: (node, service) => byNode.get(node)?.verdicts.get(service),
-    getPeers: (node) => byNode.get(node)?.peers,
-    speakers: liveMembers.length === 0 ? undefined : new Set([...liveMembers, ...byNode.keys()]),
+    getVerdicts: (service) => verdicts.get(service),
+    getPeers: (node) => peers.get(node),
+    speakers: liveMembers.length === 0 ? undefined : new Set([...liveMembers, ...peers.keys()]),
   }
 }

@@ -13,6 +13,7 @@ import { deduplicate, formatList } from "../../../diagnosis/text.ts"
 import { parseIp } from "../../../protocols/ip.ts"
 import type { SourceObject } from "../../../config/address-source/source.ts"
 import type { ParsedCluster } from "../manifests/parse-objects.ts"
+import { findAlteredNodes } from "./announcement-change.ts"
 import type { omitUnresolvedPeers } from "./announcements.ts"
 
 // The changes whose outcome only the nodes, the routers or the DHCP server know.
@@ -38,7 +39,10 @@ export function createRiskFinder(
   after: ClusterSide,
 ): (old: ServiceSide, next: ServiceSide) => readonly string[] {
   const changedPeers = new Map(
-    before.active.snapshots.keys().map((node) => [node, listChangedPeers(node, before, after)]),
+    before.active.snapshots
+      .keys()
+      .map((node) => [node, listChangedPeers(node, before, after)] as const)
+      .filter(([, peers]) => peers.size > 0),
   )
   const sourceRisks = findSourceRisks(before, after)
 
@@ -50,11 +54,15 @@ export function createRiskFinder(
       risks.push(...compareLayer2(oldPool?.layer2 ?? [], newPool?.layer2 ?? []))
 
     // The plan itself lists a node that stops sending to a peer, so only the pairs that stay can be at risk.
-    const kept = new Set(next.announcers.bgp.flatMap(({ node, peers }) => peers.map((peer) => `${node} ${peer}`)))
-    for (const { node, prefix, peers } of old.announcers.bgp)
+    const altered = findAlteredNodes(old.announcers, next.announcers)
+    const listSuspects = ({ announcers: { bgp } }: ServiceSide) =>
+      bgp.filter(({ node }) => altered.has(node) || changedPeers.has(node))
+    const kept = new Set(listSuspects(next).flatMap(({ node, peers }) => peers.map((peer) => `${node} ${peer}`)))
+    for (const { node, prefix, peers } of listSuspects(old))
       for (const name of peers.filter((peer) => kept.has(`${node} ${peer}`))) {
         const changed = changedPeers.get(node)?.get(name)
         if (changed && canCarry(changed.peer, prefix.includes(":") ? "ipv6" : "ipv4")) risks.push(changed.risk)
+        if (!altered.has(node)) continue
         const was = mergeAttributes(old.announcers, node, prefix, name)
         const is = mergeAttributes(next.announcers, node, prefix, name)
         if (was && is && !isDeepStrictEqual(was, is))
@@ -83,7 +91,8 @@ function compareLayer2(before: readonly L2Advertisement[], after: readonly L2Adv
     const lists = advertisements.filter(({ nodes }) => nodes.has(node)).map(({ interfaces }) => interfaces)
     return lists.includes("all") ? "all" : deduplicate(lists.flat())
   }
-  const risks = [...new Set(after.flatMap(({ nodes }) => [...nodes]))].flatMap((node) => {
+  const mayNarrow = after.some(({ interfaces }) => interfaces !== "all")
+  const risks = [...new Set(mayNarrow ? after.flatMap(({ nodes }) => [...nodes]) : [])].flatMap((node) => {
     const was = listInterfaces(before, node)
     const is = listInterfaces(after, node)
     if (is === "all" || (was !== "all" && was.every((name) => is.includes(name)))) return []

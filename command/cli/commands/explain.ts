@@ -5,15 +5,23 @@ import { quoteName, shell } from "../../../common/plain-text.ts"
 import { UserError } from "../../../common/user-error.ts"
 import { fetchSpeakerStatus } from "../../admin/connect/debug-client.ts"
 import type { ClusterState } from "../../admin/health/cluster-state.ts"
+import type { ObjectSet } from "../../admin/manifests/objects.ts"
+import { parseClusterObjects } from "../../admin/manifests/parse-objects.ts"
+import { indexByKind } from "../../../kubernetes/objects.ts"
 import { buildDiagnosisIndex } from "../../admin/diagnose/diagnosis-index.ts"
 import { readRefusedWrites } from "../../admin/health/read.ts"
 import { exitCode } from "../../../common/exit-code.ts"
 import { print } from "../../../common/output.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 import { listStatusCollections } from "../../admin/manifests/reported-status.ts"
-import { explainService, type ServiceExplanation } from "../../admin/planning/explain.ts"
+import { createExplainer, type ServiceExplanation } from "../../admin/planning/explain.ts"
 import { type ClusterOptions, selectCluster, withCluster } from "../../admin/connect/cluster.ts"
-import { type ServiceScope, selectServices, getServiceKey } from "../../admin/connect/select-services.ts"
+import {
+  type ServiceScope,
+  selectServices,
+  getIngressAddresses,
+  getServiceKey,
+} from "../../admin/connect/select-services.ts"
 import { type Daemon, withDaemons } from "../../admin/connect/daemons.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { type CurrentObjects, readCurrentObjects, type SourceOptions } from "./plan.ts"
@@ -56,58 +64,55 @@ export async function runExplainServiceCommand(
   if (present instanceof ListsForbiddenError) return explainAsTeam(name, options, present)
   const keys = selectServices(present.objects.values(), name, options, present.namespace).map(getServiceKey)
   if (keys.length === 0) throw new UserError(`No LoadBalancer Service matches -l ${options.selector}.`)
+  const workloads = await readRefusals(present.objects, keys, options)
+  // Unless a speaker answers, all Services share one analysis of the cluster.
+  let shared: ReturnType<typeof analyze> | undefined
   const all: FullExplanation[] = []
-  for (const key of keys) all.push(await explainOne(key, present, options))
+  for (const key of keys) {
+    const responses = await querySpeakers(options, key)
+    const statuses = responses.flatMap((response) => ("status" in response ? [response.status] : []))
+    const analyzeNow = () => analyze(present, { workloads, statuses }, options)
+    const explanation = (statuses.length > 0 ? analyzeNow() : (shared ??= analyzeNow()))(key)
+    const reports = responses.map((one) => ("status" in one ? toSpeakerReport(one.status, key) : one))
+    all.push(reports.length > 0 ? { ...explanation, live: reports } : explanation)
+  }
   if (isStructuredOutput(output)) printStructured(output, name !== undefined && all.length === 1 ? all[0] : all)
   else print(all.map((one) => describeExplanation(one, options)).join("\n\n"))
   return all.every(isServed) ? exitCode.ok : exitCode.failed
 }
 
-async function explainOne(
-  key: string,
-  { objects, warnings, hasAllPods = false }: CurrentObjects,
-  options: ExplainCommandOptions,
-): Promise<FullExplanation> {
-  const { troupeNamespace: installNamespace } = options
-  const responses = await querySpeakers(options, key)
-  const loadBalancerClass = options.lbClass ?? findLoadBalancerClass(objects.values(), installNamespace)
-  const statuses = responses.flatMap((response) => ("status" in response ? [response.status] : []))
-  const explanation = explainService(objects, key, { installNamespace, loadBalancerClass, statuses, hasAllPods })
-  if (explanation === undefined) throw new UserError(`Service ${key} not found.`)
-
-  const reports = responses.map((response) => ("status" in response ? toSpeakerReport(response.status, key) : response))
-  const isPending = explanation.addresses.length === 0 && options.state === undefined
-  const workloads = isPending
-    ? (await withCluster(options, (cluster) => readRefusedWrites(cluster, objects.values()))).events
-    : []
-  const problem = findProblem(key, { objects, workloads, installNamespace, loadBalancerClass, statuses, hasAllPods })
-
-  return omitUndefined({
-    problem,
-    ...explanation,
-    notes: [...warnings, ...explanation.notes],
-    live: reports.length > 0 ? reports : undefined,
-  })
+/** Reads the Events about refused writes of those of the Services that have no address. */
+async function readRefusals(objects: ObjectSet, keys: readonly string[], options: ExplainCommandOptions) {
+  const wanted = new Set(keys)
+  const pending = indexByKind(objects.values())("Service").filter(
+    (service) => wanted.has(getServiceKey(service)) && getIngressAddresses(service).length === 0,
+  )
+  if (pending.length === 0 || options.state !== undefined) return []
+  return (await withCluster(options, (cluster) => readRefusedWrites(cluster, pending))).events
 }
 
-/** Returns the failure that `troupe diagnose --no-probe` would report, if any. */
-function findProblem(
-  key: string,
-  gathered: Pick<
-    ClusterState,
-    "objects" | "workloads" | "installNamespace" | "loadBalancerClass" | "statuses" | "hasAllPods"
-  >,
-) {
-  const index = buildDiagnosisIndex({
-    ...gathered,
-    // `explain` gives the decisions that the controller would make, whether one runs or not.
-    hasController: true,
-    silent: new Map(),
-    nowMs: Date.now(),
-  })
-  const input = index.getInput(key)
-  const found = input && diagnose(input)
-  return found?.state === "broken" ? found.line : undefined
+/** Returns a function that explains a Service, with the failure that `troupe diagnose --no-probe` would report. */
+function analyze(
+  { objects, warnings, hasAllPods = false }: CurrentObjects,
+  gathered: Required<Pick<ClusterState, "workloads" | "statuses">>,
+  { troupeNamespace: installNamespace, lbClass }: ExplainCommandOptions,
+): (key: string) => FullExplanation {
+  const loadBalancerClass = lbClass ?? findLoadBalancerClass(objects.values(), installNamespace)
+  const state = { ...gathered, installNamespace, loadBalancerClass, hasAllPods }
+  const parsed = parseClusterObjects(objects, installNamespace)
+  const explain = createExplainer(objects, state, parsed)
+  // `explain` gives the decisions that the controller would make, whether one runs or not.
+  const assumed = { hasController: true, silent: new Map(), nowMs: Date.now() }
+  const index = buildDiagnosisIndex({ ...state, ...assumed, objects, parsed })
+
+  return (key) => {
+    const explanation = explain(key)
+    if (explanation === undefined) throw new UserError(`Service ${key} not found.`)
+    const input = index.getInput(key)
+    const found = input && diagnose(input)
+    const problem = found?.state === "broken" ? found.line : undefined
+    return omitUndefined({ problem, ...explanation, notes: [...warnings, ...explanation.notes] })
+  }
 }
 
 /** Returns true if the Service is announced, or needs no address from Troupe. */

@@ -1,0 +1,132 @@
+// Large clusters of several shapes, for the tests that count work and for the benchmark of the commands.
+import type { LabObject } from "../../../lab/kube.ts"
+import { installNamespace } from "./small-cluster.ts"
+
+export interface ClusterShape {
+  readonly protocols: readonly ("layer2" | "bgp")[]
+  readonly servicesPerPool: number
+  /** The nodes that one BGPPeer selects. */
+  readonly nodesPerPeer?: number
+  readonly isLocal?: true
+  /** The Services that have the same address. */
+  readonly sharers?: number
+  /** If set, each advertisement selects one of so many zones. */
+  readonly zones?: number
+}
+
+export const shapes = {
+  bgp: { protocols: ["bgp"], servicesPerPool: 10, nodesPerPeer: 1 },
+  layer2: { protocols: ["layer2"], servicesPerPool: 10 },
+  local: { protocols: ["bgp"], servicesPerPool: 2_000, nodesPerPeer: 20, isLocal: true },
+  shared: { protocols: ["layer2"], servicesPerPool: 2_000, sharers: 4 },
+  zones: { protocols: ["layer2", "bgp"], servicesPerPool: 100, nodesPerPeer: 10, zones: 3 },
+} as const satisfies Record<string, ClusterShape>
+
+const times = <T>(count: number, build: (index: number) => T): T[] => Array.from({ length: count }, (_, i) => build(i))
+const toAddress = (first: number, index: number) =>
+  `10.${first + (index >> 15)}.${(index >> 7) & 255}.${1 + (index & 127)}`
+
+const own = (kind: string, name: string, fields: object, version = "metallb.io/v1beta1"): LabObject => ({
+  apiVersion: version,
+  kind,
+  metadata: { name, namespace: installNamespace },
+  ...fields,
+})
+
+/** Returns a healthy cluster, with a namespace for each ten Services. It has no status objects of speakers. */
+export function buildLargeCluster(shape: ClusterShape, services: number, nodes: number): readonly LabObject[] {
+  const { protocols, servicesPerPool, nodesPerPeer = 1, zones } = shape
+  const peers = protocols.includes("bgp") ? Math.ceil(nodes / nodesPerPeer) : 0
+  return [
+    ...times(Math.ceil(services / 10), (i) => ({
+      apiVersion: "v1",
+      kind: "Namespace",
+      metadata: { name: `team-${i}` },
+    })),
+    ...times(nodes, (i) =>
+      buildNode(i, { rack: `${Math.floor(i / nodesPerPeer)}`, zone: `${i % (zones ?? 1)}` }),
+    ).flat(),
+    ...times(peers, (i) => {
+      const nodeSelectors = [{ matchLabels: { rack: `${i}` } }]
+      const spec = { myASN: 64512, peerASN: 64513, peerAddress: toAddress(8, i), nodeSelectors }
+      return own("BGPPeer", `tor-${i}`, { spec }, "metallb.io/v1beta2")
+    }),
+    ...times(Math.ceil(services / servicesPerPool), (i) => {
+      const name = `pool-${i}`
+      const range = [i * servicesPerPool, (i + 1) * servicesPerPool - 1].map((index) => toAddress(100, index))
+      const spec = {
+        ipAddressPools: [name],
+        ...(zones && { nodeSelectors: [{ matchLabels: { zone: `${i % zones}` } }] }),
+      }
+      return [
+        own("IPAddressPool", name, { spec: { addresses: [range.join("-")] } }),
+        ...protocols.map((one) => own(one === "bgp" ? "BGPAdvertisement" : "L2Advertisement", name, { spec })),
+      ]
+    }).flat(),
+    ...times(services, (i) => buildService(shape, i, nodes)).flat(),
+  ]
+}
+
+function buildNode(index: number, labels: Readonly<Record<string, string>>): readonly LabObject[] {
+  const name = `node-${index}`
+  const address = toAddress(0, index)
+  const conditions = [{ type: "Ready", status: "True" }]
+  return [
+    {
+      apiVersion: "v1",
+      kind: "Node",
+      metadata: { name, labels },
+      status: { addresses: [{ type: "InternalIP", address }], conditions },
+    },
+    {
+      apiVersion: "v1",
+      kind: "Pod",
+      metadata: { name: `speaker-${index}`, namespace: installNamespace, labels: { component: "speaker" } },
+      spec: { nodeName: name, containers: [{ name: "speaker", image: "registry.example/troupe:1" }] },
+      status: { phase: "Running", podIP: address, conditions },
+    },
+  ]
+}
+
+function buildService(shape: ClusterShape, index: number, nodes: number): readonly LabObject[] {
+  const { servicesPerPool, sharers = 1, isLocal } = shape
+  const identity = { name: `app-${index}`, namespace: `team-${Math.floor(index / 10)}` }
+  const first = index - (index % sharers)
+  const annotations = {
+    "metallb.io/ip-allocated-from-pool": `pool-${Math.floor(first / servicesPerPool)}`,
+    ...(sharers > 1 && { "metallb.io/allow-shared-ip": `key-${first}` }),
+  }
+  const ports = [{ name: "http", protocol: "TCP", port: 80 + index - first }]
+  const clusterIP = toAddress(96, 4_096 + index)
+  return [
+    {
+      apiVersion: "v1",
+      kind: "Service",
+      metadata: { ...identity, annotations },
+      spec: {
+        type: "LoadBalancer",
+        selector: { app: identity.name },
+        ports,
+        clusterIP,
+        clusterIPs: [clusterIP],
+        ipFamilies: ["IPv4"],
+        ipFamilyPolicy: "SingleStack",
+        allocateLoadBalancerNodePorts: false,
+        externalTrafficPolicy: isLocal ? "Local" : "Cluster",
+      },
+      status: { loadBalancer: { ingress: [{ ip: toAddress(100, first) }] } },
+    },
+    {
+      apiVersion: "discovery.k8s.io/v1",
+      kind: "EndpointSlice",
+      metadata: { ...identity, labels: { "kubernetes.io/service-name": identity.name } },
+      addressType: "IPv4",
+      ports,
+      endpoints: times(3, (replica) => ({
+        addresses: [toAddress(200 + replica, index)],
+        nodeName: `node-${(index + replica) % nodes}`,
+        conditions: { ready: true, serving: true, terminating: false },
+      })),
+    },
+  ]
+}
