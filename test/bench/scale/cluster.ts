@@ -2,6 +2,7 @@
 import fs from "node:fs"
 import { dirname, join } from "node:path"
 import { findApiServerBinaries, startKubeApiServer } from "../../dev-cluster/programs/api-server.ts"
+import { asString, getObjectAt } from "../../../common/json.ts"
 import type { ApiRequest } from "../../../kubernetes/client/connection/api-client.ts"
 import { loadApiClient } from "../../../kubernetes/client/connection/load.ts"
 import { crds } from "../../../kubernetes/resources/definitions.ts"
@@ -15,6 +16,9 @@ export const readToken = (kubeconfig: string): string =>
   /token"?: *"?(\w+)/.exec(fs.readFileSync(kubeconfig, "utf8"))?.[1] ?? ""
 
 const range = (from: number, to: number): readonly number[] => Array.from({ length: to - from }, (_, i) => from + i)
+
+/** The kinds that etcd does not have under their plural. */
+const etcdPrefixes: Readonly<Record<string, string>> = { Node: "minions", Service: "services/specs" }
 
 export type BenchCluster = Awaited<ReturnType<typeof startBenchCluster>>
 
@@ -93,6 +97,20 @@ export async function startBenchCluster() {
     create,
     patch,
 
+    /** Stores objects with their status, kind by kind. A Namespace must precede its objects. */
+    async store(objects: readonly LabObject[]): Promise<void> {
+      for (const [first, ...others] of Map.groupBy(objects, ({ kind }) => kind).values()) {
+        if (first === undefined) continue
+        await create(first)
+        if (first.kind === "Node") await patch(pathOf(first), { spec: { taints: null } })
+        if ("status" in first) await patch(`${pathOf(first)}/status`, { status: first["status"] })
+        if (first.kind === "Service") await putObjects(etcdSocket, "ipaddresses", others.map(toIpAddress))
+        const plural = pathOf(first).split("/").at(-2) ?? ""
+        const group = first.apiVersion.startsWith("metallb.io/") ? "metallb.io/" : ""
+        await storeCopies(etcdPrefixes[first.kind] ?? group + plural, [first, ...others])
+      }
+    },
+
     /** Counts the objects of one of MetalLB's resources. */
     async count(resource: string): Promise<number> {
       const path = `/apis/metallb.io/v1beta1/${resource}`
@@ -135,7 +153,7 @@ export async function startBenchCluster() {
     async addPods(from: number, to: number, ring: string): Promise<void> {
       if (from < to) await addPod(from, ring)
       await storeCopies(
-        `pods/${systemNamespace}`,
+        "pods",
         range(from, to).map((index) => podObject(index, ring)),
       )
     },
@@ -145,11 +163,11 @@ export async function startBenchCluster() {
       await addService(from)
       await putObjects(etcdSocket, "ipaddresses", range(from + 1, to).map(ipAddressObject))
       await storeCopies(
-        "endpointslices/default",
+        "endpointslices",
         range(from, to).map((index) => sliceObject(index)),
       )
       await storeCopies(
-        "services/specs/default",
+        "services/specs",
         range(from, to).map((index) => serviceObject(index)),
       )
     },
@@ -160,8 +178,8 @@ export async function startBenchCluster() {
       const services = range(from, to).map(clusterIpObject)
       for (const object of [...slices.slice(0, 1), ...services.slice(0, 1)]) await create(object)
       await putObjects(etcdSocket, "ipaddresses", range(from + 1, to).map(ipAddressObject))
-      await storeCopies("endpointslices/default", slices)
-      await storeCopies("services/specs/default", services)
+      await storeCopies("endpointslices", slices)
+      await storeCopies("services/specs", services)
     },
 
     async stop(): Promise<void> {
@@ -197,16 +215,18 @@ function clusterIpObject(index: number): LabObject {
 }
 
 /** The API server's record of a cluster IP. It would repair each missing one. */
-const ipAddressObject = (index: number) => ({
+const toIpAddress = ({ metadata: { name, namespace }, spec }: LabObject) => ({
   apiVersion: "networking.k8s.io/v1",
   kind: "IPAddress",
   metadata: {
-    name: clusterIpOf(index),
+    name: asString(getObjectAt(spec)["clusterIP"]),
     creationTimestamp: new Date().toISOString(),
     labels: { "ipaddress.kubernetes.io/ip-family": "IPv4", "ipaddress.kubernetes.io/managed-by": "ipallocator.k8s.io" },
   },
-  spec: { parentRef: { group: "", resource: "services", namespace: "default", name: nameOf(index) } },
+  spec: { parentRef: { group: "", resource: "services", namespace, name } },
 })
+
+const ipAddressObject = (index: number) => toIpAddress(serviceObject(index))
 
 const sliceObject = (index: number, onlyOn?: number, size = 3): LabObject => ({
   apiVersion: "discovery.k8s.io/v1",

@@ -14,16 +14,17 @@ function field(number: number, ...parts: readonly Buffer[]): Buffer {
   return Buffer.concat([Buffer.from([...head, length]), ...parts])
 }
 
-/** Stores each object as JSON under `/registry/PREFIX/NAME`, by the gRPC call `KV.Txn`. */
+/** Stores each object as JSON under `/registry/PREFIX/[NAMESPACE/]NAME`, by the gRPC call `KV.Txn`. */
 export async function putObjects(
   socket: string,
   prefix: string,
-  objects: readonly { readonly metadata: { readonly name: string } }[],
+  objects: readonly { readonly metadata: { readonly name: string; readonly namespace?: string } }[],
 ): Promise<void> {
   const session = http2.connect("http://etcd", { createConnection: () => net.connect(socket) })
   for (let from = 0; from < objects.length; from += batchSize) {
     const puts = objects.slice(from, from + batchSize).map((object) => {
-      const key = Buffer.from(`/registry/${prefix}/${object.metadata.name}`)
+      const { namespace, name } = object.metadata
+      const key = Buffer.from(["/registry", prefix, namespace, name].filter(Boolean).join("/"))
       return field(2, field(2, field(1, key), field(2, Buffer.from(JSON.stringify(object)))))
     })
     const message = Buffer.concat([Buffer.alloc(5), ...puts])

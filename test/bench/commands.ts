@@ -1,0 +1,89 @@
+// Times the commands in large clusters of several shapes, in turns with `kubectl get` of the same objects. Needs root, etcd and GNU time.
+//
+//   node bin/with-node.mjs test/bench/commands.ts [--shapes bgp,layer2] [--services 50,500,5000] [--only status,plan] [--runs 5]
+//
+// There are three nodes for each 50 Services. The API server is real, and the daemons are stand-ins.
+import { spawn, spawnSync } from "node:child_process"
+import { once } from "node:events"
+import fs from "node:fs"
+import path from "node:path"
+import { getProgramPath } from "../dev-cluster/programs/build.ts"
+import { bundledTroupe } from "../support/bundled/program.ts"
+import { buildLargeCluster, shapes } from "../support/cli/large-cluster.ts"
+import { peer, pool } from "../support/cli/small-cluster.ts"
+import { describeMachine, median, printTable } from "./bgp/statistics.ts"
+import { startLargeCluster } from "./commands/cluster.ts"
+import { parseBenchOptions } from "./support/arguments.ts"
+
+const commands = {
+  status: "status",
+  plan: "plan -f /run/pool.json",
+  "plan-peer": "plan -f /run/peer.json",
+  explain: "explain service team-1/app-12",
+  diagnose: "diagnose --no-probe team-1/app-12",
+  history: "history",
+  get: "get services -A",
+  collect: "collect --out /run/archive.tar.gz",
+}
+const options = parseBenchOptions({
+  shapes: Object.keys(shapes),
+  services: [50, 500, 5000],
+  only: Object.keys(commands),
+  runs: 5,
+  isolated: false,
+})
+if (!options.isolated) {
+  const script = ["sh", "-c", 'mount -t tmpfs none /run && ip link set lo up && exec "$@" --isolated', "sh"]
+  process.exit(spawnSync("unshare", ["--net", "--mount", ...script, ...process.argv], { stdio: "inherit" }).status ?? 1)
+}
+
+async function measure(command: readonly string[], kubeconfig: string) {
+  const child = spawn("time", ["--output=/run/time", "--format=%U %S %M", ...command], {
+    env: { PATH: process.env["PATH"], HOME: "/run", KUBECONFIG: kubeconfig },
+    stdio: ["ignore", "ignore", "pipe"],
+  })
+  const [errors] = await Promise.all([child.stderr.toArray(), once(child, "close")])
+  if (/^troupe: |Error/m.test(errors.join(""))) throw new Error(`${command.join(" ")}: ${errors.join("")}`)
+  const line = fs.readFileSync("/run/time", "utf8").trim().split("\n").at(-1) ?? ""
+  const [user = 0, system = 0, peakKib = 0] = line.split(" ").map(Number)
+  return { cpuSeconds: user + system, peakMib: peakKib / 1024, code: child.exitCode }
+}
+
+await bundledTroupe("Troupe", path.resolve(import.meta.dirname, "../.."), "/run/bundle")
+fs.writeFileSync("/run/pool.json", JSON.stringify(pool("new", ["192.0.2.0/24"])))
+fs.writeFileSync("/run/peer.json", JSON.stringify(peer("new", { nodeSelectors: [{ matchLabels: { rack: "0" } }] })))
+const programs = [
+  ["kubectl", [await getProgramPath("kubectl"), ..."get svc,endpointslices,nodes -A -o yaml".split(" ")]] as const,
+  ...Object.entries(commands)
+    .filter(([name]) => options.only.includes(name))
+    .map(([name, words]) => [name, [process.execPath, "/run/bundle/troupe", ...words.split(" ")]] as const),
+]
+
+for (const [name, shape] of Object.entries(shapes).filter(([one]) => options.shapes.includes(one)))
+  for (const services of options.services) {
+    const nodes = Math.ceil((3 * services) / 50)
+    const cluster = await startLargeCluster(buildLargeCluster(shape, services, nodes))
+    const samples = programs.map(() => [] as Awaited<ReturnType<typeof measure>>[])
+    try {
+      for (let run = 0; run < options.runs; run++)
+        for (const [i, [, command]] of programs.entries()) samples[i]?.push(await measure(command, cluster.kubeconfig))
+    } finally {
+      await cluster.stop()
+    }
+
+    const format = (i: number, field: "cpuSeconds" | "peakMib", digits: number) => {
+      const [own = 0, baseline = 0] = [i, 0].map((at) => median(samples[at]?.map((sample) => sample[field]) ?? []))
+      return [own.toFixed(digits), (own / baseline).toFixed(2)]
+    }
+    console.log(`\n${name}, ${services} Services, ${nodes} nodes; ${describeMachine()}; medians of ${options.runs}`)
+    printTable(
+      ["", "CPU s", "ratio", "peak MiB", "ratio", "exit code"],
+      programs.map(([row], i) => [
+        row,
+        ...format(i, "cpuSeconds", 2),
+        ...format(i, "peakMib", 0),
+        `${samples[i]?.[0]?.code}`,
+      ]),
+    )
+  }
+process.exit()
