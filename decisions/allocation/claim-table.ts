@@ -203,10 +203,17 @@ export class ClaimTable {
     const takenChoice = isTentative ? previous.find((ip) => knownUses.get(ip)?.kind === "answered") : undefined
     return omitUndefined({
       takenChoice,
+      isUnshared: parseCurrentAddresses(service).some((ip) => this.#lacksOwner(ip, service.key, pools)) || undefined,
       claims: claims.length > 0 && takenChoice === undefined ? claims : undefined,
       restoreEndMs: nowMs < restoreEndMs ? restoreEndMs : undefined,
       knownUses: knownUses.size > 0 ? knownUses : undefined,
     })
+  }
+
+  #lacksOwner(address: Ip, user: ServiceKey, pools: Pools): boolean {
+    const owner = findPool(pools, [address])?.reservations?.get(address) ?? user
+    const { retentionMs, records } = this.retention
+    return owner !== user && retentionMs > 0 && !records.get(owner)?.addresses.includes(address)
   }
 
   /** A record is the controller's own word, so a note counts only without one. */

@@ -1,6 +1,8 @@
 import type { ParsedService } from "../../config/objects.ts"
 import { matchesAnySelector } from "../../config/selector.ts"
 import type { Pool } from "../../config/snapshot.ts"
+import type { Ip } from "../../protocols/ip.ts"
+import { findPool } from "./pool-index.ts"
 import type { AllocationReason, AllocationRefusal } from "./reasons.ts"
 import { getRequestedPools } from "./request.ts"
 
@@ -24,6 +26,13 @@ export function checkPoolAccess(
     return { kind: "pool-incompatible", pool: name, cause: "labels", allocation }
   return undefined
 }
+
+/** Returns true if one of the addresses is in a pool that does not admit the Service. */
+export const isForOthers = (addresses: readonly Ip[], service: ServiceIdentity, pools: Pools): boolean =>
+  addresses.some((address) => {
+    const pool = findPool(pools, [address])
+    return pool !== undefined && checkPoolAccess(pool, service) !== undefined
+  })
 
 /** The pools from which a Service that names no pool can get an address, in the order in which they are tried. */
 export interface CandidatePools {

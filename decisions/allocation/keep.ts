@@ -102,11 +102,11 @@ function* moveTo(context: DecisionContext, addresses: readonly Ip[]): Allocation
   return settle({ state: "assigned", ingress: addresses, pool, isWaitingForRelease: false })
 }
 
-/** Warns of each address that is reserved for another Service, unless this one can share it. Returns true if there is one. */
-function addReservationWarnings({ pools, terms, reasons }: DecisionContext, addresses: readonly Ip[]): boolean {
+/** Warns of each address that is reserved for another Service, unless the two share it. Returns true if there is one. */
+function addReservationWarnings({ pools, terms, hints, reasons }: DecisionContext, addresses: readonly Ip[]): boolean {
   const found = addresses.flatMap((address) => {
     const service = findPool(pools, [address])?.reservations?.get(address) ?? terms.key
-    return service === terms.key || terms.sharing !== ""
+    return service === terms.key || (terms.sharing !== "" && !hints.isUnshared)
       ? []
       : { kind: "reserved-for-other" as const, address, service }
   })

@@ -63,6 +63,8 @@ export interface AllocationHints {
   readonly restoreEndMs?: number
   /** An address that Troupe has just chosen for the Service, and that another host has since answered for. */
   readonly takenChoice?: Ip
+  /** Set if the Service has an address that is reserved for another, which the records show does not share it. */
+  readonly isUnshared?: true
   /** Set if the Service's addresses are to be noted in its annotation (`note.ts`). */
   readonly isNoted?: true
   /** The Service's previous, current or requested addresses that are also used by something else, such as a node. */

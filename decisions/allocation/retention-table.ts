@@ -12,6 +12,7 @@ import type { Pool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { AddressRetention } from "./address-candidate.ts"
 import { type ClaimKind, claimMs, type OwnClaim } from "./claim.ts"
+import { isForOthers } from "./compatibility.ts"
 import { findPool } from "./pool-index.ts"
 import { isVolatile } from "./renumber.ts"
 import { getRequestedIps, getSharingConstraints, parseCurrentAddresses } from "./request.ts"
@@ -115,8 +116,10 @@ export class RetentionTable {
     const { key } = service
     const isSettled = has.length > 0 && (getRequestedIps(service).length > 0 || has.some((ip) => isVolatile(ip, pools)))
     const displaced = this.#displaced.get(key)
-    if (service.type !== "LoadBalancer" || isSettled || displaced?.addresses.every((ip) => has.includes(ip)))
-      this.#setDisplaced(key, undefined)
+    const isOver =
+      displaced &&
+      (displaced.addresses.every((ip) => has.includes(ip)) || isForOthers(displaced.addresses, service, pools))
+    if (service.type !== "LoadBalancer" || isSettled || isOver) this.#setDisplaced(key, undefined)
     // A Service that is displaced again still wants its first address back.
     else if (displaced === undefined && had.some((ip) => !has.includes(ip) && !findPool(pools, [ip])))
       this.#setDisplaced(key, { addresses: had, releasedAtMs: nowMs })

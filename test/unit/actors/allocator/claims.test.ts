@@ -195,6 +195,27 @@ test("a displaced Service stays after an hour, or if its owner pins the new addr
   t.deepEqual(["pinned", "late"].map(addressOf), before)
 })
 
+for (const serviceAllocation of [{ namespaces: ["team"] }, { namespaceSelectors: [{ matchLabels: { a: "b" } }] }])
+  test(`a range that returns for others ends the claim of its Service: ${Object.keys(serviceAllocation).join()}`, async (t) => {
+    const { api, create, setPools, advance, addressOf, store } = await start(t, { p: three })
+    api.configure({ namespaces: [{ name: "ns", labels: {} }] })
+    await create("web")
+    await setPools(open, graceMs + 100)
+    await setPools({ ...open, team: { addresses: three, serviceAllocation } })
+    await advance(2_000)
+    t.is(addressOf("web"), "203.0.113.1")
+    t.falsy(store.stored?.data["displaced"])
+  })
+
+test("a sharing key spares the holder of a reserved address the warning only once the owner shares it", async (t) => {
+  const { create, setPools, why } = await start(t, { p: three })
+  await create("old", sharing(1))
+  await setPools({ p: reserving("ns/dns=10.0.0.1") })
+  t.regex(why("old"), /reserved for Service ns\/dns/)
+  t.is(await create("dns", sharing(2)), "10.0.0.1")
+  t.notRegex(why("old"), /reserved/)
+})
+
 test("a pool whose namespace selectors match nothing is closed, but takes no address away", async (t) => {
   const { api, create, setPools, restart, addressOf, why } = await start(t, { team: three })
   api.configure({ namespaces: [{ name: "ns", labels: {} }] })
