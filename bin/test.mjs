@@ -85,6 +85,7 @@ const nightlyStages = {
   release: () => runScript("test/e2e/operator/release-nightly.ts"),
   flood: () => runScript("test/e2e/cluster/flood-nightly.ts"),
   draining: () => runScript("test/e2e/cluster/draining-nightly.ts"),
+  dashboard: () => runScript("test/e2e/page/cluster-nightly.ts"),
   "power-cut": () => runScript("test/e2e/cluster/power-cut-nightly.ts"),
   recovery: () => runScript("test/e2e/cluster/recovery-nightly.ts"),
   frr: () => runScript("test/e2e/cluster/frr-nightly.ts"),

@@ -20,7 +20,7 @@ export function describeEntry(
 }
 
 /** Describes the start or end of an election that `markStandIns` has marked. */
-export const describeStandIn = (type: HistoryEntry["type"], nodes: string, services: string): string =>
+const describeStandIn = (type: HistoryEntry["type"], nodes: string, services: string): string =>
   `${nodes} ${type === "announcement-started" ? "won" : "lost"} the election for ${services} while standing in`
 
 /** The entries whose `reason` adds a detail rather than a cause. */
@@ -87,6 +87,10 @@ function describeAction(entry: HistoryEntry, daemonName: string): string {
       return `${daemonName} ${entry.trigger === "start" ? "loads the existing" : "activates a new"} configuration`
     case "configuration-refused":
       return `${daemonName} rejects ${entry.trigger === "start" ? "the existing configuration" : "a new configuration and keeps the last valid one"}`
+    case "node-silent":
+      return `${daemonName} gets no response from ${entry.node}`
+    case "node-responds":
+      return `${daemonName} gets responses from ${entry.node} again`
     case "actor-crashed":
       return `${daemonName} restarts its actor ${entry.actor}, which crashed`
   }

@@ -156,6 +156,8 @@ function getSubject(entry: HistoryEntry): string | undefined {
     case "conflict":
     case "split-brain":
     case "routes-sent":
+    case "node-silent":
+    case "node-responds":
     case "actor-crashed":
       return undefined
   }

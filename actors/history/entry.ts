@@ -11,6 +11,8 @@ export type HistoryEntry = {
   | Layer2HistoryEntry
   | SessionEntry
   | ConfigurationEntry
+  /** The machine of `node` has stopped responding to this speaker, or responds again. */
+  | { readonly type: "node-silent" | "node-responds"; readonly node: string }
   /** An actor crashed and will be restarted. */
   | { readonly type: "actor-crashed"; readonly actor: string }
   /** The controller or speaker started. Any announcement that it recorded before this event counts as ended. */
@@ -105,6 +107,8 @@ const fields: Readonly<Record<HistoryEntry["type"], readonly string[]>> = {
   "path-down": ["address"],
   "configuration-adopted": [],
   "configuration-refused": [],
+  "node-silent": ["node"],
+  "node-responds": ["node"],
   "actor-crashed": ["actor"],
 }
 
@@ -126,7 +130,7 @@ export function parseHistoryEntry(value: unknown): HistoryEntry | undefined {
 }
 
 /** Returns the addresses, Services, nodes and peers that an entry mentions. */
-const listMentionedNames = (entry: HistoryEntry): readonly string[] => [
+export const listMentionedNames = (entry: HistoryEntry): readonly string[] => [
   ...("ips" in entry ? entry.ips : []),
   ...Object.entries(entry).flatMap(([field, value]) => (nameFields.has(field) ? String(value) : [])),
 ]

@@ -47,7 +47,7 @@ const maxSkewMs = 100
 
 /**
  * Reorders handover events that clock skew has swapped.
- * A handover is make-before-break, so the new node's start belongs before the old node's stop.
+ * A handover is make-before-break, so the new node's start belongs before the old node's stop, and gets its time.
  */
 function sortCausesFirst(entries: readonly SourcedHistoryEntry[]): readonly SourcedHistoryEntry[] {
   const ordered = [...entries]
@@ -60,7 +60,7 @@ function sortCausesFirst(entries: readonly SourcedHistoryEntry[]): readonly Sour
     const claim = ordered[cause]
     if (claim === undefined || !isClaim(claim, effect)) continue
     ordered.splice(cause, 1)
-    ordered.splice(i++, 0, claim)
+    ordered.splice(i++, 0, { ...claim, atMs: effect.atMs })
   }
   return ordered
 }

@@ -7,6 +7,7 @@ import { formatList, listServiceAddresses } from "../../../diagnosis/text.ts"
 import type { DiagnosisIndex } from "../diagnose/diagnosis-index.ts"
 import type { DiagnosisInput } from "../../../diagnosis/input.ts"
 import { findLeftover } from "../../../diagnosis/steps/announced.ts"
+import { explainUnbackedPort } from "../../../diagnosis/steps/ingress.ts"
 import { hasUnknownSessions, suggestMetricsAccess } from "../../../diagnosis/steps/metallb/reports.ts"
 import { findAbsence } from "../../../diagnosis/steps/troupe.ts"
 
@@ -47,6 +48,7 @@ export function findServiceFaults({ getInput }: DiagnosisIndex, keys: readonly S
     }
     return [
       ...(state === "unknown" ? findDoubts(input) : []),
+      ...findUnbacked(input),
       ...findUnused(input),
       ...findContested(input),
       ...ignored,
@@ -59,6 +61,17 @@ const findContested = (input: DiagnosisInput): readonly ServiceFault[] =>
     const service = input.service.key
     return { kind: "address-in-use", result: "warning", service, line: `${service}: ${reason}`, reason, fix }
   })
+
+/** Such a Service is announced, because it has endpoints, and kube-proxy refuses every connection. */
+function findUnbacked(input: DiagnosisInput): readonly ServiceFault[] {
+  const { key: service, ports } = input.service
+  const [address] = listServiceAddresses(input)
+  if (input.endpoints.length === 0 || input.backedPorts.length > 0 || !address || !ports[0]) return []
+  const { reason = "", fix } = explainUnbackedPort(input, { address, ...ports[0] }) ?? {}
+  return [
+    { kind: "service-idle", result: "warning", service, line: `${service}: ${reason}`, reason, ...(fix && { fix }) },
+  ]
+}
 
 /** Only a probe can show that a client needs the advertisement. */
 function findUnused(input: DiagnosisInput): readonly ServiceFault[] {

@@ -124,6 +124,7 @@ const speakerStates = {
   silent: "Unreachable",
   none: "None",
   "not-known": "Unknown",
+  "no-records": "Unknown",
 }
 
 const listNodes: Listing = (model, couldRead) =>

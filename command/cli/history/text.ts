@@ -40,7 +40,7 @@ export function describeGap(atMs: number, late: readonly string[], isAnyKnown: b
 }
 
 /** Formats which nodes announced each address, and which BGP sessions had failed, at one time in the past. */
-export function describeHistoricalState({ addresses, sessions }: HistoricalState, gap?: string): string {
+export function describeHistoricalState({ addresses, sessions, silent }: HistoricalState, gap?: string): string {
   const rows = [...addresses].flatMap(([ip, { services, layer2, bgp }]) =>
     services.length === 0 && layer2 === undefined && bgp.length === 0
       ? []
@@ -49,5 +49,6 @@ export function describeHistoricalState({ addresses, sessions }: HistoricalState
   const down = sessions.filter(({ isUp }) => !isUp).map(({ node, peer }) => `${node} had no BGP session with ${peer}`)
   const none = gap === undefined ? "nothing was announced" : "The records that reach back show no announcement."
   const found = rows.length === 0 ? none : formatTable([["ADDRESS", "SERVICE", "LAYER 2", "BGP"], ...rows])
-  return [found, down.join("\n"), gap].filter(Boolean).join("\n\n")
+  const unheard = silent.map((node) => `${node} did not respond, so its BGP sessions and routes are unknown`)
+  return [found, [...unheard, ...down].join("\n"), gap].filter(Boolean).join("\n\n")
 }

@@ -25,7 +25,7 @@ import type { Layer2Announcer } from "./takeovers.ts"
 import type { ViewModel, NodeModel, PoolModel, RouterModel, ServiceModel, SessionModel } from "./view-model.ts"
 import { findRecords, loadClaims } from "../../admin/claims.ts"
 import { buildPoolModels } from "./pools.ts"
-import { assessHealth, isLarge, listFindings, markFaults } from "./health.ts"
+import { assessHealth, isLarge, listFindings, markFaults, markServiceFaults } from "./health.ts"
 import type { PolledHealth } from "./poll.ts"
 import { getIngressAddresses } from "../../admin/connect/select-services.ts"
 import { memoize } from "../../../common/collections.ts"
@@ -106,7 +106,15 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
     hasStatuses,
   ])
   const standIns = findStandIns(options.health)
-  const context: ServiceContext = { answering: options.answering, standIns, mayRun, down, hasStatuses, cacheKey }
+  const context: ServiceContext = {
+    answering: options.answering,
+    standIns,
+    silent,
+    mayRun,
+    down,
+    hasStatuses,
+    cacheKey,
+  }
 
   const { announced } = readReportedStatus([...listKind("ServiceL2Status"), ...listKind("ServiceBGPStatus")])
   const buildServiceModels = (services: readonly Service[]) =>
@@ -127,6 +135,8 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
     atMs,
     ...parts,
     nodes: markFaults(nodes, findings),
+    services: markServiceFaults(services, findings),
+    ...findOtherClasses(listKind("Service"), options.loadBalancerClass),
     pools: getPoolModels(
       objects,
       [...configuration, findRecords(objects, installNamespace), ...all.map(({ addresses }) => addresses)],
@@ -134,6 +144,13 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
     ),
     health: assessHealth(parts, findings),
   }
+}
+
+function findOtherClasses(services: readonly Service[], own: string): Pick<ViewModel, "otherClasses"> {
+  const others = services.map(readServiceFields).filter((one) => one.isLoadBalancer && one.loadBalancerClass !== own)
+  return others.length === 0
+    ? {}
+    : { otherClasses: Object.fromEntries(others.map((one) => [one.key, one.loadBalancerClass])) }
 }
 
 function readConfiguration(listKind: KindLister, installNamespace: string) {
@@ -217,7 +234,7 @@ function getFindings(
   const canDiagnose = listCollectionsToRead(installNamespace, "everything").essential.every(
     ({ kind }) => !readErrors.has(kind),
   )
-  const keys = canDiagnose ? (isLarge(parts) ? suspects : inScope).map(({ key }) => key).toSorted() : []
+  const keys = canDiagnose ? (isLarge(parts) ? suspects : inScope).map(({ key }) => key).toSorted() : undefined
 
   const findings = listFindings(state, keys, parts)
   findingCache.set(objects, { from, findings })
@@ -326,6 +343,7 @@ interface ServiceContext {
   readonly answering: ReadonlyMap<string, Layer2Announcer>
   /** The node that stood in for each address when the speakers were last asked. */
   readonly standIns: ReadonlyMap<string, string>
+  readonly silent: ReadonlySet<string>
   /** Returns false if the node's speaker is known to be down. */
   readonly mayRun: (node: string) => boolean
   /** False if the ServiceL2Status or ServiceBGPStatus objects cannot be read, or the speakers write none. */
@@ -373,7 +391,10 @@ function buildServiceModel(
   // Find recent failovers of the Service's addresses, which the ServiceL2Status objects may not show yet.
   const moved = addresses.flatMap((ip) => answering.get(ip) ?? [])
   const standIns = addresses.flatMap((ip) => context.standIns.get(ip) ?? [])
-  const layer2 = [...new Set([moved.map(({ node }) => node), written, standIns].find(({ length }) => length > 0))]
+  // A node that is cut off believes that it answers, and cannot delete its ServiceL2Status.
+  const sources = [moved.map(({ node }) => node), written, standIns]
+  const heard = sources.map((nodes) => nodes.filter((node) => !context.silent.has(node)))
+  const layer2 = [...new Set([...heard, ...sources].find(({ length }) => length > 0))]
   const takeoverReason = moved[0]?.reason
 
   const connected = bgp

@@ -4,6 +4,8 @@ import type { ClusterSelection } from "../../admin/connect/cluster.ts"
 import { findDaemons, type FoundDaemons } from "../../admin/connect/daemons.ts"
 import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
 import { type JsonObject, getObjectAt, asString } from "../../../common/json.ts"
+import { type LostContact, watchContact } from "./contact.ts"
+import { toStaleHealth } from "./health.ts"
 import { TakeoverTracker } from "./takeovers.ts"
 import { watchObjects } from "./follow.ts"
 import { watchHistory, type MergedHistory } from "./history.ts"
@@ -72,6 +74,12 @@ export function watchCluster(
     onChange()
   }
   void pollHealth(cluster, installNamespace, objects, daemons, onPolled, polling.signal)
+  let lost: LostContact | undefined
+  const onContact = (next: LostContact | undefined) => {
+    lost = next
+    onChange()
+  }
+  void watchContact(cluster, onContact, polling.signal)
 
   return {
     title,
@@ -91,7 +99,8 @@ export function watchCluster(
         subnets: past.subnets,
         health,
       })
-      return buildViewModel(objects, options)
+      const model = buildViewModel(objects, options)
+      return lost === undefined ? model : { ...model, health: toStaleHealth(lost.sinceMs, lost.reason) }
     },
     past,
     daemons,

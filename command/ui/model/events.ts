@@ -1,6 +1,9 @@
 import type { SourcedHistoryEntry } from "../../../actors/history/merge.ts"
-import { describeEntry, describeStandIn, formatEntrySource } from "../../../actors/history/describe.ts"
+import { describeEntry, formatEntrySource } from "../../../actors/history/describe.ts"
+import { listMentionedNames } from "../../../actors/history/entry.ts"
+import { listMoves, type Move } from "../../../actors/history/moves.ts"
 import { markStandIns } from "../../../actors/history/stand-ins.ts"
+import { memoize } from "../../../common/collections.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { formatList, pluralize } from "../../../diagnosis/text.ts"
 import type { TimelineEvent } from "./view-model.ts"
@@ -13,6 +16,7 @@ const maxDetails = 50
 const good = new Set<SourcedHistoryEntry["type"]>([
   "address-assigned",
   "announcement-started",
+  "node-responds",
   "session-up",
   "path-up",
   "configuration-adopted",
@@ -21,57 +25,114 @@ const bad = new Set<SourcedHistoryEntry["type"]>([
   "address-refused",
   "conflict",
   "split-brain",
+  "node-silent",
   "session-down",
   "path-down",
   "configuration-refused",
   "actor-crashed",
 ])
 
-type Group = [SourcedHistoryEntry, ...SourcedHistoryEntry[]]
+type Item = SourcedHistoryEntry | Move
+type Group<T = SourcedHistoryEntry> = [T, ...T[]]
 
-/** Converts history entries to timeline events, oldest first. All entries of one failover become a single event. */
-export function toTimelineEvents(entries: readonly SourcedHistoryEntry[]): readonly TimelineEvent[] {
-  const groups: Group[] = []
-  const open = new Map<string, Group>()
-  for (const entry of markStandIns(entries)) {
-    const key = [
-      entry.type,
-      entry.isStandIn,
-      "from" in entry && entry.from,
-      "peer" in entry && entry.peer,
-      "protocol" in entry && entry.protocol,
-    ].join()
+/** The entries that are parts of a `Move`. */
+const isLayer2Step = (entry: SourcedHistoryEntry): boolean =>
+  ["taken-over", "handed-back", "handed-over"].includes(entry.type) ||
+  ("protocol" in entry && entry.protocol === "layer2")
+
+/** Returns the moves and the other entries, oldest first. */
+export const listTimelineItems = memoize((entries: readonly SourcedHistoryEntry[]): readonly Item[] =>
+  [...entries.filter((entry) => !isLayer2Step(entry)), ...listMoves(markStandIns(entries))].sort(
+    (a, b) => a.atMs - b.atMs,
+  ),
+)
+
+const listNames = (item: Item): readonly string[] =>
+  item.type === "move"
+    ? [item.ip, ...item.services, item.from ?? "", item.to ?? ""]
+    : [item.by, formatEntrySource(item), ...listMentionedNames(item)]
+
+/** Selects what is about the address, Service, node or router with this name. If there is none, a part of a name counts. */
+export function filterTimelineItems(items: readonly Item[], text: string): readonly Item[] {
+  const wanted = text.toLowerCase()
+  const exact = items.filter((item) => listNames(item).includes(wanted))
+  // A Service's key never stands for a longer one, such as default/web for default/web-2.
+  if (exact.length > 0 || /^[^/]+\/[^/]+$/.test(wanted)) return exact
+  return items.filter((item) => listNames(item).some((name) => name.includes(wanted)))
+}
+
+/** Converts history entries to timeline events, oldest first. */
+export const toTimelineEvents = (entries: readonly SourcedHistoryEntry[]): readonly TimelineEvent[] =>
+  groupTimelineItems(listTimelineItems(entries))
+
+/** Makes one event of similar items that are close in time, such as the moves of one failover. */
+export function groupTimelineItems(items: readonly Item[]): readonly TimelineEvent[] {
+  const groups: Group<Item>[] = []
+  const open = new Map<string, Group<Item>>()
+  for (const item of items) {
+    const key = getGroupKey(item)
     const group = open.get(key)
-    const isRecent = group !== undefined && entry.atMs - group[0].atMs <= groupWithinMs
-    if (isRecent && !group.some((other) => isRival(entry, other))) group.push(entry)
+    if (group !== undefined && item.atMs - group[0].atMs <= groupWithinMs) group.push(item)
     else {
-      const next: Group = [entry]
+      const next: Group<Item> = [item]
       groups.push(next)
       open.set(key, next)
     }
   }
-  return groups.map(toEvent).sort((a, b) => a.atMs - b.atMs)
+  return groups
+    .map((group) => (group[0].type === "move" ? toMoveEvent(group as Group<Move>) : toEvent(group as Group)))
+    .sort((a, b) => a.atMs - b.atMs)
 }
 
-/** Two nodes that announce one Service by layer 2 do so in turn. In one line, they would read like a split brain. */
-const isRival = (entry: SourcedHistoryEntry, other: SourcedHistoryEntry): boolean =>
-  "protocol" in entry &&
-  "protocol" in other &&
-  entry.protocol === "layer2" &&
-  entry.service === other.service &&
-  entry.by !== other.by
+const getGroupKey = (item: Item): string =>
+  (item.type === "move"
+    ? [item.from, item.to === undefined, item.isFailover]
+    : [item.type, "node" in item && item.node, "peer" in item && item.peer]
+  ).join()
+
+/** What all events have. A group gets the time of its last item, so that a click shows the cluster after all of them. */
+const summarize = <T extends Item>(group: Group<T>, describeItem: (item: T) => string) => ({
+  atMs: (group.at(-1) ?? group[0]).atMs,
+  reason: (group.every(({ reason }) => reason === group[0].reason) && group[0].reason) || undefined,
+  details: group.length === 1 ? undefined : group.slice(0, maxDetails).map(describeItem),
+})
+
+function toMoveEvent(group: Group<Move>): TimelineEvent {
+  const { from, to, isFailover } = group[0]
+  const [service, ...others] = new Set(group.flatMap(({ services }) => services))
+  return omitUndefined({
+    ...summarize(group, (move) => `${describeMoves([move])} (${move.services.join(", ") || "unknown Service"})`),
+    severity: isFailover ? "warn" : to !== undefined && from === undefined ? "good" : "plain",
+    text: describeMoves(group),
+    service: others.length === 0 ? service : undefined,
+  })
+}
+
+function describeMoves(group: Group<Move>): string {
+  const { from, to, isFailover } = group[0]
+  const addresses = nameOrCount(
+    group.map(({ ip }) => ip),
+    "addresses",
+  )
+  const nodes = [...new Set(group.map((move) => move.to ?? ""))].sort()
+  const targets = nodes.length < 3 ? formatList(nodes) : `${nodes.length} nodes`
+  if (from === undefined) return `${targets} began to announce ${addresses} by layer 2`
+  if (to === undefined) return `${from} stopped announcing ${addresses} by layer 2`
+  return `${addresses} ${isFailover ? "failed over" : "moved"} from ${from} to ${targets}`
+}
+
+function nameOrCount(names: readonly string[], plural: string): string {
+  const { size } = new Set(names)
+  return size === 1 ? (names[0] ?? "") : `${size} ${plural}`
+}
 
 function toEvent(group: Group): TimelineEvent {
   const [first] = group
   const isSingle = group.length === 1
   return omitUndefined({
-    // Date a group of history entries by its last entry. A click on the event then shows the cluster after all of them.
-    atMs: (group.at(-1) ?? first).atMs,
-    severity:
-      first.type === "taken-over" ? "warn" : good.has(first.type) ? "good" : bad.has(first.type) ? "bad" : "plain",
-    text: isSingle && first.type !== "taken-over" ? describe({ ...first, reason: "" }) : describeGroup(group),
-    reason: (group.every(({ reason }) => reason === first.reason) && first.reason) || undefined,
-    details: isSingle ? undefined : group.slice(0, maxDetails).map(describe),
+    ...summarize(group, describe),
+    severity: good.has(first.type) ? "good" : bad.has(first.type) ? "bad" : "plain",
+    text: isSingle ? describe({ ...first, reason: "" }) : describeGroup(group),
     service: isSingle && "service" in first ? first.service : undefined,
   })
 }
@@ -83,19 +144,21 @@ function describeGroup(group: Group): string {
   const names = [...new Set(group.map(formatEntrySource))].sort()
   const sources =
     names.length < 3 ? formatList(names) : pluralize(names.length, names.includes("controller") ? "daemon" : "node")
-  const ips = [...new Set(group.flatMap((entry) => ("ips" in entry ? entry.ips : [])))]
-  const addresses = ips.length === 1 ? ips.join() : `${ips.length} addresses`
-  const keys = [...new Set(group.flatMap((entry) => ("service" in entry ? entry.service : [])))]
-  const services = keys.length === 1 ? keys.join() : pluralize(keys.length, "Service")
-  if (first.isStandIn) return describeStandIn(first.type, sources, services)
-  const protocol = "protocol" in first && first.protocol === "bgp" ? "BGP" : "layer 2"
+  const addresses = nameOrCount(
+    group.flatMap((entry) => ("ips" in entry ? entry.ips : [])),
+    "addresses",
+  )
+  const services = nameOrCount(
+    group.flatMap((entry) => ("service" in entry ? entry.service : [])),
+    "Services",
+  )
   const peer = "peer" in first ? first.peer : ""
+  const node = "node" in first ? first.node : ""
   const texts: Partial<Record<SourcedHistoryEntry["type"], string>> = {
-    "taken-over": `${addresses} failed over from ${"from" in first ? first.from : ""} to ${sources}`,
-    "handed-back": `${sources} returned ${addresses}`,
-    "handed-over": `${sources} handed over ${addresses}`,
-    "announcement-started": `${sources} began to announce ${services} by ${protocol}`,
-    "announcement-ended": `${sources} stopped announcing ${services} by ${protocol}`,
+    "node-silent": `${sources} got no response from ${node}`,
+    "node-responds": `${sources} got responses from ${node} again`,
+    "announcement-started": `${sources} began to announce ${services} by BGP`,
+    "announcement-ended": `${sources} stopped announcing ${services} by BGP`,
     "address-assigned": `${addresses} assigned to ${services}`,
     "address-kept": `${addresses} kept by ${services}`,
     "address-released": `${addresses} released by ${services}`,

@@ -16,18 +16,19 @@ const maxDecisions = 5_000
 export const isLarge = ({ nodes, services }: HealthInput): boolean => services.length * nodes.length > maxDecisions
 
 /**
- * Lists the findings that `troupe status` would list. `keys` selects the Services to diagnose, as far as time allows. Each
- * other Service counts with the problem that its status objects show.
+ * Lists the findings that `troupe status` would list. It diagnoses the Services of `keys`, and then other suspects, as far
+ * as time allows. Each other Service counts with the problem that its status objects show.
+ * @param keys Undefined if an object that a diagnosis needs cannot be read.
  */
 export function listFindings(
   state: ClusterState,
-  keys: readonly string[],
+  keys: readonly string[] | undefined,
   { nodes, services }: HealthInput,
 ): readonly HealthFinding[] {
   const index = buildDiagnosisIndex(state)
-  const diagnosed = new Set(keys.slice(0, maxDecisions / Math.max(1, nodes.length)))
-  // Without keys, the endpoints may be unknown.
-  const isIdle = (key: string) => keys.length > 0 && !index.hasEndpoints(key)
+  const wanted = new Set(keys && [...keys, ...services.map(({ key }) => key).filter(index.isSuspect)])
+  const diagnosed = new Set(wanted.values().take(maxDecisions / Math.max(1, nodes.length)))
+  const isIdle = (key: string) => keys !== undefined && !index.hasEndpoints(key)
   const others = services.flatMap((service) => (diagnosed.has(service.key) ? [] : toFault(service, isIdle)))
   return [...index.findings, ...groupServiceFaults([...findServiceFaults(index, [...diagnosed]), ...others])]
 }
@@ -50,6 +51,32 @@ export const markFaults = (nodes: readonly NodeModel[], findings: readonly Healt
     const found = findings.find(({ kind, nodes: names }) => kind in nodeFaults && names?.includes(node.name))
     return found === undefined ? node : omitUndefined({ ...node, fault: nodeFaults[found.kind] })
   })
+
+/** Adds to each announced Service the worst of its findings. The others stay the same objects. */
+export function markServiceFaults(
+  services: readonly ServiceModel[],
+  findings: readonly HealthFinding[],
+): readonly ServiceModel[] {
+  const listFaults = (wanted: HealthFinding["result"]) =>
+    findings.flatMap((one) => (one.result === wanted && one.services?.map((key) => [key, one] as const)) || [])
+  const faults = new Map([...listFaults("warning"), ...listFaults("failed")])
+  return services.map((service) => {
+    const finding = faults.get(service.key)
+    if (finding === undefined || service.problem !== undefined) return service
+    const { text, severity } = toItem(finding)
+    return { ...service, fault: { text, severity } }
+  })
+}
+
+/** Replaces the verdict while the API server does not answer. Its watches stay silent then, as if nothing had changed. */
+export const toStaleHealth = (staleSinceMs: number, reason: string): ClusterHealth => ({
+  headline: "Unknown",
+  severity: "warn",
+  scope: `Stale since ${new Date(staleSinceMs).toLocaleTimeString("en-GB")}, when the API server last answered.`,
+  counts: [],
+  problems: [{ text: toSentence(reason).replace(/\.$/, ""), severity: "warn", view: "map" }],
+  staleSinceMs,
+})
 
 const severities = { works: "good", broken: "bad", unknown: "warn" } as const
 const maxProblems = 200

@@ -1,16 +1,10 @@
-import { mentionsAny } from "../../../actors/history/entry.ts"
 import { mergeHistories, type SourcedHistoryEntry } from "../../../actors/history/merge.ts"
 import { reconstructState } from "../../../actors/history/historical-state.ts"
-import { toTimelineEvents } from "./events.ts"
-import {
-  expandSubjectToAddresses,
-  tryFetchHistory,
-  type HistoryResponse,
-  filterByService,
-} from "../../admin/history.ts"
+import { filterTimelineItems, groupTimelineItems, listTimelineItems } from "./events.ts"
+import { assessCoverage, tryFetchHistory, type HistoryResponse } from "../../admin/history.ts"
 import { type Daemon, type FoundDaemons, OnlyMetallbError } from "../../admin/connect/daemons.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import { estimatePoolExhaustionMs } from "./forecast.ts"
+import { estimateExhaustionMs } from "./forecast.ts"
 import type { Timeline, ViewModel, BgpSessionHistory } from "./view-model.ts"
 import { buildPastViewModel } from "./past-view-model.ts"
 
@@ -18,7 +12,7 @@ import { buildPastViewModel } from "./past-view-model.ts"
 export interface MergedHistory {
   /** Returns the latest `count` entries of the event history, oldest first. */
   readonly newest: (count: number) => readonly SourcedHistoryEntry[]
-  /** Returns the events that concern the named address, Service, node or router. If the name is empty, returns all events. */
+  /** Returns the events about the address, Service, node or router with this name, or a part of it. An empty one selects all. */
   readonly getTimeline: (name: string) => Timeline
   /** Returns the cluster's view model as it was at `atMs`, a past time in Unix milliseconds. */
   readonly model: (atMs: number, now: ViewModel) => ViewModel
@@ -53,6 +47,8 @@ export function watchHistory(
   const following = new Set<string>()
   /** For each daemon, the cursor from which its next history request continues. */
   const next = new Map<string, string>()
+  /** Without its entries. It tells how far back the daemon's records reach. */
+  const firstResponses = new Map<string, HistoryResponse>()
   const errors = new Map<string, string>()
   const subnets = new Map<string, readonly string[]>()
   let missing: readonly string[] = []
@@ -102,6 +98,8 @@ export function watchHistory(
         break
       }
       errors.delete(name)
+      if (!firstResponses.has(name))
+        firstResponses.set(name, { ...response, history: { ...response.history, entries: [] } })
       next.set(name, response.history.next)
       subnets.set(name, response.history.subnets)
       if (response.history.entries.length === 0) continue
@@ -122,31 +120,29 @@ export function watchHistory(
   return {
     newest: (count) => entries.slice(-count),
     getTimeline(name) {
-      const found = name === "" ? entries : findEntries(name, entries)
-      const events = toTimelineEvents(found.slice(-maxGrouped))
+      const found = name === "" ? listTimelineItems(entries) : filterTimelineItems(listTimelineItems(entries), name)
+      const events = groupTimelineItems(found.slice(-maxGrouped))
       return {
         events: events.slice(-maxShown).toReversed(),
         count: events.length + Math.max(0, found.length - maxGrouped),
         errors: [...missing, ...errors.values()],
+        hasRecords: firstResponses.values().some(({ history }) => history.component === "speaker"),
       }
     },
-    model: (atMs, now) => buildPastViewModel(reconstructState(entries, atMs), atMs, now),
+    model(atMs, now) {
+      const { late } = assessCoverage([...firstResponses.values()], atMs)
+      const isKept = entries.length < maxKept || (entries[0]?.atMs ?? 0) <= atMs
+      const recorded = new Set(isKept ? firstResponses.keys() : []).difference(new Set(late))
+      return buildPastViewModel(reconstructState(entries, atMs), recorded, atMs, now)
+    },
     sessions: () => buildSessionHistories(entries),
     subnets,
-    fullInMs: ({ pools, atMs }) =>
-      omitUndefined(
-        Object.fromEntries(pools.map((pool) => [pool.name, estimatePoolExhaustionMs(pool, entries, atMs)])),
-      ),
+    fullInMs: (now) => estimateExhaustionMs(now, entries),
     stop() {
       stopped.abort()
       clearTimeout(timer)
     },
   }
-}
-
-function findEntries(name: string, entries: readonly SourcedHistoryEntry[]): readonly SourcedHistoryEntry[] {
-  const names = expandSubjectToAddresses(name, entries)
-  return filterByService(name, entries).filter((entry) => entry.by === name || mentionsAny(entry, names))
 }
 
 function buildSessionHistories(entries: readonly SourcedHistoryEntry[]): readonly BgpSessionHistory[] {

@@ -1,9 +1,28 @@
 import type { HistoricalState } from "../../../actors/history/historical-state.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import type { ViewModel, ServiceModel } from "./view-model.ts"
+import type { NodeModel, ViewModel, ServiceModel, SessionModel } from "./view-model.ts"
 
-/** Builds a view model of the cluster as it was at `atMs`. Nodes and routers have no history, so the current ones are used. */
-export function buildPastViewModel({ addresses, sessions }: HistoricalState, atMs: number, now: ViewModel): ViewModel {
+/**
+ * Builds a view model of the cluster as it was at `atMs`. Nodes and routers have no history, so the current ones are used.
+ * @param recorded The nodes whose records reach back that far.
+ */
+export function buildPastViewModel(
+  { addresses, sessions, silent }: HistoricalState,
+  recorded: ReadonlySet<string>,
+  atMs: number,
+  now: ViewModel,
+): ViewModel {
+  const getSpeakerState = ({ name, speaker }: NodeModel): NodeModel["speaker"] =>
+    silent.includes(name) ? "silent" : recorded.has(name) ? "not-known" : speaker === "none" ? "none" : "no-records"
+  const nodes = now.nodes.map((node) =>
+    omitUndefined<NodeModel>({
+      name: node.name,
+      addresses: node.addresses,
+      segment: node.segment,
+      speaker: getSpeakerState(node),
+    }),
+  )
+  const isComplete = nodes.every(({ speaker }) => speaker !== "no-records")
   const services = new Map<string, ServiceModel>()
   const pools = new Map(now.services.map(({ key, pool }) => [key, pool]))
   for (const [ip, { services: keys, layer2, bgp }] of addresses)
@@ -18,7 +37,7 @@ export function buildPastViewModel({ addresses, sessions }: HistoricalState, atM
           pool: pools.get(key),
           layer2: answering,
           bgp,
-          problem: answering.length + bgp.length === 0 ? "no node announced this Service" : undefined,
+          problem: isComplete && answering.length + bgp.length === 0 ? "no node announced this Service" : undefined,
         }),
       )
     }
@@ -26,16 +45,21 @@ export function buildPastViewModel({ addresses, sessions }: HistoricalState, atM
   return {
     ...now,
     atMs,
-    nodes: now.nodes.map(({ name, addresses, segment }) =>
-      omitUndefined({ name, addresses, segment, speaker: "not-known" as const }),
-    ),
+    nodes,
     services: [...services.values()].sort((a, b) => (a.key < b.key ? -1 : 1)),
-    sessions: sessions.map(({ node, peer, isUp }) => ({
-      node,
-      router: peer,
-      up: isUp,
-      state: isUp ? "Established" : "down",
-      bfd: "",
-    })),
+    sessions: [
+      ...sessions.map(({ node, peer, isUp }) => toSession(node, peer, isUp, isUp ? "Established" : "down")),
+      ...now.sessions.flatMap(({ node, router }) =>
+        silent.includes(node) ? toSession(node, router, false, "unknown") : [],
+      ),
+    ],
   }
 }
+
+const toSession = (node: string, router: string, up: boolean, state: string): SessionModel => ({
+  node,
+  router,
+  up,
+  state,
+  bfd: "",
+})

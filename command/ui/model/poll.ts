@@ -8,6 +8,7 @@ import { readMetallbReports } from "../../admin/metallb/read.ts"
 import { readSpeakerStatuses } from "../../admin/status/read.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { UserError } from "../../../common/user-error.ts"
+import { flappingWindowMs } from "../../../diagnosis/flapping.ts"
 import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
 
 /** The part of the installation's health that no watch delivers. */
@@ -17,7 +18,7 @@ export type PolledHealth = Pick<
 >
 
 const minIntervalMs = 10_000
-/** Each speaker costs one connection through the API server. */
+/** Each speaker costs two connections through the API server. */
 const perSpeakerMs = 1_000
 /** While the webhook works, it is tested only in every sixth round, because dry runs appear in audit logs. */
 const webhookRounds = 6
@@ -42,7 +43,7 @@ export async function pollHealth(
 
     const [{ answers, silent, isForbidden }, { responses }, workloads, refusals, metallbReports] = await Promise.all([
       readSpeakerStatuses(speakers),
-      fetchHistories(controller, { subjects: [], sinceMs: Date.now() }),
+      fetchHistories([...controller, ...speakers], { subjects: [], sinceMs: Date.now() - flappingWindowMs }),
       readWorkloads(cluster, installNamespace),
       readRefusedWrites(cluster, objects.values()),
       readMetallbReports(cluster, [...objects.values()], installNamespace),
@@ -50,7 +51,10 @@ export async function pollHealth(
 
     const polled = { statuses: answers.map(({ status }) => status), silent, isForbidden }
     // If no daemon answers at all, the fault may be this connection's, so nothing is known about the controller.
-    const hasController = responses.length + answers.length > 0 ? responses.length > 0 : undefined
+    const hasController =
+      responses.length + answers.length > 0
+        ? responses.some(({ history }) => history.component === "controller")
+        : undefined
     const histories = responses.map(({ history }) => history)
 
     if (!signal.aborted)

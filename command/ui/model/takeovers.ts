@@ -54,7 +54,10 @@ export class TakeoverTracker {
   onStatusDeleted(ips: readonly string[], node: string): void {
     const previous = { node }
     this.#set(
-      ips.filter((ip) => !this.#answering.has(ip)),
+      // A hand-over can be recorded after the status was written, and nothing else would end it.
+      ips.filter(
+        (ip) => [undefined, node].includes(this.#answering.get(ip)?.node) && !this.#answering.get(ip)?.standIn,
+      ),
       previous,
     )
     setTimeout(() => {

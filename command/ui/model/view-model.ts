@@ -12,6 +12,8 @@ export interface ViewModel {
   readonly sessions: readonly SessionModel[]
   /** Set if `sessions` is incomplete, because MetalLB writes no BGPSessionStates, or the user may not read them. */
   readonly sessionsUnknown?: true
+  /** The `spec.loadBalancerClass` of each Service that another load balancer manages, by key. Absent if there are none. */
+  readonly otherClasses?: Readonly<Record<string, string>>
   readonly health: ClusterHealth
   /** The faults that the user can inject from the dashboard. Present only in `troupe lab`. */
   readonly experiments?: readonly InjectableFault[]
@@ -28,6 +30,8 @@ export interface ClusterHealth {
   readonly counts: readonly HealthItem[]
   /** The cluster health checks that failed, followed by the checks that could not be completed. */
   readonly problems: readonly HealthItem[]
+  /** Set while the API server does not answer: the time of its last answer. All else in the view model may be that old. */
+  readonly staleSinceMs?: number
 }
 
 /** One line of the health summary: a count such as "21/24 BGP sessions up", or a problem. It links to the details. */
@@ -69,6 +73,8 @@ export interface NodeModel {
     | "none"
     // The speaker's state is unknown, because its Pod cannot be read or the dashboard shows a past time.
     | "not-known"
+    // The dashboard shows a time before the records of the node's speaker begin.
+    | "no-records"
   /** The reason why the node is not allowed to announce Service addresses. Absent if it is allowed to. */
   readonly problem?: string
   /** A fault that keeps traffic from the Pods, although the speaker runs. */
@@ -97,6 +103,8 @@ export interface ServiceModel {
   readonly routers?: readonly string[]
   /** The reason why the Service is pending or not announced. */
   readonly problem?: string
+  /** What `troupe status` finds wrong with a Service that is announced. */
+  readonly fault?: Pick<HealthItem, "text" | "severity">
 }
 
 /** An IPAddressPool with its assigned addresses. */
@@ -184,6 +192,8 @@ export interface Timeline {
   readonly count: number
   /** One error for each daemon whose history could not be read. */
   readonly errors: readonly string[]
+  /** False if no speaker's history could be read, as with MetalLB or without the right to forward ports. */
+  readonly hasRecords: boolean
 }
 
 /** The state changes of one BGP session. */

@@ -67,7 +67,7 @@ function renderBody(content: ScreenContent, state: ViewState, size: TerminalSize
 
 function renderHeader({ model, client }: ScreenContent, width: number): readonly string[] {
   if (model === undefined) return [styleText("bold", "troupe top"), ""]
-  const { headline, severity, scope, counts } = model.health
+  const { headline, severity, scope, counts, staleSinceMs } = model.health
   const titleWidth = Math.max(0, width - headline.length - 2)
   const title = truncateLine(`troupe top  ${model.cluster}`, titleWidth).padEnd(titleWidth)
   const fitting = counts.filter(
@@ -81,7 +81,7 @@ function renderHeader({ model, client }: ScreenContent, width: number): readonly
     styleText("bold", `${title}  ${paint(severity, headline)}`),
     fitting.map((item) => paint(item.severity, item.text)).join("   "),
     // The scope says that traffic was not tested, which the lab's client does.
-    ...(client === undefined ? [dim(truncateLine(scope, width))] : []),
+    ...(client === undefined || staleSinceMs !== undefined ? [dim(truncateLine(scope, width))] : []),
   ]
 }
 
@@ -148,6 +148,8 @@ function renderEvent({ atMs, severity, text, reason }: TimelineEvent, width: num
   )
 }
 
+const isFaulty = ({ problem, fault }: ServiceModel): boolean => (problem ?? fault) !== undefined
+
 /** Renders one row for each address. Services with a problem come first. */
 function renderServiceTable(
   { client }: ScreenContent,
@@ -159,7 +161,7 @@ function renderServiceTable(
     .filter(({ key, addresses, layer2, bgp, pool }) =>
       matchesFilter(state, [key, ...addresses, ...layer2, ...bgp, pool].join(" ")),
     )
-    .sort((a, b) => Number(a.problem === undefined) - Number(b.problem === undefined))
+    .sort((a, b) => Number(isFaulty(b)) - Number(isFaulty(a)))
     .flatMap((service) =>
       (service.addresses.length === 0 ? ["<pending>"] : service.addresses).map((ip) => ({ service, ip })),
     )
@@ -176,7 +178,10 @@ function renderServiceTable(
   const [head = "", ...lines] = formatTable([titles, ...cells], { width: size.columns, columns }).split("\n")
 
   const painted = visible.map(({ service, ip }, i) =>
-    paint(service.problem !== undefined || client?.get(ip)?.ok === false ? "bad" : "plain", lines[i] ?? ""),
+    paint(
+      service.problem !== undefined || client?.get(ip)?.ok === false ? "bad" : (service.fault?.severity ?? "plain"),
+      lines[i] ?? "",
+    ),
   )
   return { lines: [dim(head), ...painted], from }
 }
@@ -202,7 +207,11 @@ function listServiceColumns(client: ScreenContent["client"], position: string, a
       minWidth: 11,
       hasNames: true,
       cell: (service) =>
-        getServiceStatus(service) === "Announced" ? formatAnnouncers(service) : getServiceStatus(service),
+        service.fault?.severity === "bad"
+          ? "Broken"
+          : getServiceStatus(service) === "Announced"
+            ? formatAnnouncers(service)
+            : getServiceStatus(service),
     },
     ...(client === undefined
       ? []

@@ -92,10 +92,11 @@ export async function startDashboardContent(
 
     session: (node, router) => fetchSession(followed, node, router),
 
-    async plan(text) {
-      const input = readInput([{ name: "the page", text }])
+    async plan(sources) {
+      const input = readInput(sources)
       const errors = [...input.errors, ...input.unchecked]
       if (errors.length > 0) return { errors }
+      if (input.manifests.length === 0) throw new UserError("No Kubernetes objects found.")
       const present = await readPlanObjects(cluster, installNamespace, input.manifests)
       return planInput(input, present, { installNamespace, lbClass, cluster })
     },

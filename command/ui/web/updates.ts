@@ -6,7 +6,7 @@ export interface ViewModelUpdates {
   /** Signals that the cluster has changed, which schedules a rebuild of the view model. */
   readonly touch: () => void
   /**
-   * Returns the changes since `version` as a `ViewModelUpdate` in JSON. If `version` is the current one, waits up to 20 s for
+   * Returns the changes since `version` as a `ViewModelUpdate` in JSON. If `version` is the current one, waits up to 4 s for
    * a change, and returns undefined if there is none.
    */
   readonly after: (version: string) => Promise<string | undefined>
@@ -15,7 +15,8 @@ export interface ViewModelUpdates {
 
 /** The debounce time. All changes within this time cause a single rebuild of the view model. */
 const debounceMs = 20
-const pollTimeoutMs = 20_000
+/** The empty answer after this time tells the page that the command still runs. */
+const pollTimeoutMs = 4_000
 
 /** Serves the dashboard's view model to long-polling clients. Calls `build` only after a cluster change has been signaled. */
 export function startViewModelUpdates(build: () => ViewModel): ViewModelUpdates {
@@ -30,7 +31,9 @@ export function startViewModelUpdates(build: () => ViewModel): ViewModelUpdates 
   function rebuild(): void {
     const startMs = performance.now()
     const snapshot = toSnapshot(build())
-    const changes = diffSnapshots(newest, snapshot)
+    // An update cannot say that a part is gone.
+    const isFull = newest === undefined || newest.parts.keys().some((name) => !snapshot.parts.has(name))
+    const changes = diffSnapshots(isFull ? undefined : newest, snapshot)
     // Pause for twice as long as this rebuild took, so that rebuilds use at most a third of the time.
     timer = setTimeout(endCooldown, Math.max(debounceMs, 2 * (performance.now() - startMs)))
     if (changes === undefined) return
@@ -38,7 +41,7 @@ export function startViewModelUpdates(build: () => ViewModel): ViewModelUpdates 
     newest = snapshot
     update = JSON.stringify({
       version: String(version),
-      isFull: version === 1,
+      isFull,
       ...changes,
     } satisfies ViewModelUpdate)
     for (const wake of waiting) wake()

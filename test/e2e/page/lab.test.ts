@@ -76,7 +76,7 @@ test("the page shows an address move with its history, explains a Service, and f
     }
     t.log(`the map shows a move after ${late.map((ms) => ms.toFixed(0)).join(", ")} ms`)
     t.true(Math.min(...late) < 1_000, `the map shows the move after ${late.join(", ")} ms`)
-    await page.getByText(`moved from ${leader}`).first().waitFor()
+    await page.getByText(`failed over from ${leader}`).first().waitFor()
     await page
       .getByText(/Failover of [\d.]+ to \S+ took \d+ ms/)
       .first()

@@ -80,7 +80,8 @@ test("with 150 Services, the problems and all 12 nodes fit the first screen, and
   const updates = startViewModelUpdates(() => model)
   updates.touch()
   const events = toTimelineEvents(productionHistory).toReversed()
-  const past = () => ({ events, count: events.length, errors: [] })
+  let hasRecords = true
+  const past = () => ({ events, count: events.length, errors: [], hasRecords })
   const dashboard = await serveDashboard({ ...noContent, model: updates.after, past }, 0)
   const browser = await startBrowser()
   t.teardown(async () => {
@@ -117,6 +118,7 @@ test("with 150 Services, the problems and all 12 nodes fit the first screen, and
       .map((one) => (one.pool === "office" ? { ...one, pool: longPool } : one)),
     sessions: model.sessions.map((one) => (one.router === "tor-b" ? { ...one, up: false } : one)),
   }
+  hasRecords = false
   updates.touch()
   await router.getByText("No BGP addresses").waitFor()
 

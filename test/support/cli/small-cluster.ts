@@ -71,6 +71,7 @@ export const endpoints = (name: string, ...nodes: string[]): JsonObject => ({
   kind: "EndpointSlice",
   addressType: "IPv4",
   metadata: { name: `${name}-1`, namespace: "default", labels: { "kubernetes.io/service-name": name } },
+  ports: [{ protocol: "TCP", port: 80 }],
   endpoints: nodes.map((nodeName) => ({ addresses: ["10.1.0.1"], nodeName, conditions: { ready: true } })),
 })
 

@@ -6,7 +6,7 @@ export const noContent: DashboardContent = {
   explanation: () => undefined,
   diagnosis: async () => undefined,
   plan: async () => ({ errors: [] }),
-  past: () => ({ events: [], count: 0, errors: [] }),
+  past: () => ({ events: [], count: 0, errors: [], hasRecords: false }),
   modelAt: () => {
     throw new Error("there is none")
   },

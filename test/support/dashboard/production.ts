@@ -96,7 +96,8 @@ export function* productionObjects(): Iterable<JsonObject> {
 }
 
 function* serviceObjects(i: number): Iterable<JsonObject> {
-  const [app, ports] = applications[Math.floor(i / 5) % 5] ?? applications[0]
+  const [app, numbers] = applications[Math.floor(i / 5) % 5] ?? applications[0]
+  const ports = numbers.map((port) => ({ name: `p${port}`, port, protocol: port === 53 ? "UDP" : "TCP" }))
   const [namespace = "", name] = [teams[i % 5], `${app}-${Math.floor(i / 25)}`]
   const [pool, ip] =
     i < 90 ? ["office", `192.0.2.${100 + i}`] : i < 140 ? ["routed", `198.51.100.${i}`] : ["dmz", `203.0.113.${i}`]
@@ -118,7 +119,7 @@ function* serviceObjects(i: number): Iterable<JsonObject> {
       type: "LoadBalancer",
       clusterIP: `10.96.0.${i + 10}`,
       clusterIPs: [`10.96.0.${i + 10}`],
-      ports: ports.map((port) => ({ name: `p${port}`, port, protocol: port === 53 ? "UDP" : "TCP" })),
+      ports,
     },
     status: isPending ? { conditions: [pending] } : { loadBalancer: { ingress: [{ ip }] } },
   }
@@ -126,7 +127,7 @@ function* serviceObjects(i: number): Iterable<JsonObject> {
 
   const metadata = { name, namespace, labels: { "kubernetes.io/service-name": name } }
   const endpoints = [{ addresses: [`10.244.0.${i + 1}`], nodeName: "worker-01", conditions: { ready: true } }]
-  yield { apiVersion: "discovery.k8s.io/v1", kind: "EndpointSlice", addressType: "IPv4", metadata, endpoints }
+  yield { apiVersion: "discovery.k8s.io/v1", kind: "EndpointSlice", addressType: "IPv4", metadata, endpoints, ports }
 
   const service = { serviceName: name, serviceNamespace: namespace }
   if (pool !== "routed")

@@ -1,12 +1,13 @@
 import { html } from "htm/preact"
-import { useEffect } from "preact/hooks"
+import { useEffect, useState } from "preact/hooks"
 import type { ViewModel } from "../../model/view-model.ts"
 import { ServiceDetailsPanel, useExplanation } from "./details.ts"
 import { useCluster } from "./follow.ts"
 import { RecentEvents } from "./events.ts"
+import { formatTimeOfDay } from "./format.ts"
 import { MapView } from "./map.ts"
-import { toHref, useRoute } from "./route.ts"
-import { PlanView } from "./plan.ts"
+import { goTo, toHref, useRoute } from "./route.ts"
+import { emptyDraft, PlanView } from "./plan.ts"
 import { PoolsView } from "./pools.ts"
 import { ServicesView } from "./services.ts"
 import { SessionsView } from "./sessions.ts"
@@ -24,12 +25,19 @@ const views = [
 
 /** The root component: header, navigation, the selected view, and the details of a Service. */
 export function App() {
-  const { model, changes, lost, report } = useCluster()
+  const { model, changes, reports, lost, answeredMs, report } = useCluster()
+  // It is kept here, so that it survives a change of the view. It may hold a Secret, so it is in no URL or storage.
+  const draft = useState(emptyDraft)
   const place = useRoute()
   const { service } = place
   const view = views.find(({ id }) => id === place.view)?.id ?? "map"
   const serviceModel = model?.services.find(({ key }) => key === service)
   const explanation = useExplanation(serviceModel)
+  const staleSinceMs = model?.health.staleSinceMs ?? (model && lost !== undefined ? answeredMs : undefined)
+  const isStale = staleSinceMs !== undefined
+  const freshness = isStale
+    ? `Stale since ${formatTimeOfDay(staleSinceMs)}. ${lost ?? "The API server does not answer."}`
+    : lost
   useKeys(view)
   useEffect(() => {
     document.title = `${model === undefined ? "" : `${model.cluster}: `}${view} · Troupe`
@@ -41,18 +49,18 @@ export function App() {
       case "map":
         return html`
           <${MapView} ...${{ model, report, view }} selected=${service} order=${explanation?.order} />
-          <${RecentEvents} changes=${changes} />
+          <${RecentEvents} ...${{ changes, reports }} />
         `
       case "services":
-        return html`<${ServicesView} model=${model} selected=${service} search=${place.search} />`
+        return html`<${ServicesView} model=${model} place=${place} />`
       case "pools":
         return html`<${PoolsView} model=${model} />`
       case "sessions":
         return html`<${SessionsView} model=${model} />`
       case "timeline":
-        return html`<${TimelineView} model=${model} selected=${service} />`
+        return html`<${TimelineView} model=${model} place=${place} />`
       case "plan":
-        return html`<${PlanView} model=${model} />`
+        return html`<${PlanView} model=${model} draft=${draft} />`
     }
   }
 
@@ -60,8 +68,8 @@ export function App() {
     <header>
       <h1><a class="name" href="#/map"><img src="/icon.svg" alt="" width="24" height="24" />Troupe</a></h1>
       <span class="cluster">${model?.cluster}</span>
-      ${model && lost === undefined && html`<${HealthSummary} health=${model.health} />`}
-      <span class=${lost === undefined ? "live" : "live lost"} role="status">${lost ?? (model && "live")}</span>
+      ${model && !isStale && html`<${HealthSummary} health=${model.health} />`}
+      <span class=${freshness === undefined ? "live" : "live lost"} role="status">${freshness ?? (model && "live")}</span>
     </header>
     <nav aria-label="Views">
       ${views.map(
@@ -71,12 +79,12 @@ export function App() {
           </a>`,
       )}
     </nav>
-    <main tabindex="0">
+    <main tabindex="0" class=${isStale ? "stale" : ""}>
       <h2 class="hidden">${views.find(({ id }) => id === view)?.name}</h2>
-      ${model && html`<${ProblemList} problems=${model.health.problems.filter((problem) => view === "map" || problem.severity === "warn")} />`}
+      ${model && lost === undefined && html`<${ProblemList} problems=${model.health.problems.filter((problem) => view === "map" || problem.severity === "warn")} />`}
       ${renderView()}
     </main>
-    ${service !== undefined && html`<${ServiceDetailsPanel} key=${service} ...${{ service, serviceModel, view, explanation }} />`}
+    ${service !== undefined && html`<${ServiceDetailsPanel} key=${service} ...${{ service, serviceModel, view, explanation, isStale }} model=${model} />`}
   `
 }
 
@@ -101,8 +109,8 @@ function useKeys(view: string): void {
       if (wanted !== undefined) location.hash = toHref({ view: wanted.id })
       if (event.key !== "/") return
       event.preventDefault()
-      if (view === "services") document.querySelector<HTMLInputElement>("input[type=search]")?.focus()
-      else location.hash = toHref({ view: "services" })
+      if (view !== "services" && view !== "timeline") goTo({ view: "services" })
+      setTimeout(() => document.querySelector<HTMLInputElement>("main input[type=search]")?.focus())
     }
     addEventListener("keydown", onKeyDown)
     return () => removeEventListener("keydown", onKeyDown)

@@ -4,7 +4,8 @@ import type { TimelineEvent, ViewModel, ServiceModel } from "../../model/view-mo
 export interface TimelineChange extends TimelineEvent {
   /** A summary such as "Services moved from node-1". Changes with the same summary are merged into one event. */
   readonly group?: string
-  readonly count?: number
+  /** The Services or sessions of a group. One that changes twice counts once. */
+  readonly members?: ReadonlySet<string>
 }
 
 type ChangeText = Omit<TimelineChange, "atMs" | "service">
@@ -24,11 +25,11 @@ export function mergeChanges(
     const index =
       group === undefined ? -1 : merged.findIndex((other) => other.group === group && atMs - other.atMs < mergeWithinMs)
     const earlier = merged[index]
-    if (earlier === undefined || group === undefined) merged.unshift(change)
+    const members = new Set(earlier?.members).add(change.service ?? text)
+    if (earlier === undefined || group === undefined || members.size === 1) merged.unshift({ ...change, members })
     else {
-      const count = (earlier.count ?? 1) + 1
       const details = [...(earlier.details ?? [earlier.text]), text].slice(0, maxDetails)
-      merged[index] = { atMs: earlier.atMs, severity, group, count, text: `${count} ${group}`, details }
+      merged[index] = { atMs: earlier.atMs, severity, group, members, text: `${members.size} ${group}`, details }
     }
   }
   return merged.slice(0, maxChanges)
@@ -70,12 +71,14 @@ function* diffService(
   if (freed.length > 0)
     yield { severity: "plain", group: "Services released addresses", text: `${key} released ${freed.join(", ")}` }
 
+  // Both nodes have a status object during a hand-over.
+  const arrived = layer2.filter((node) => !old?.layer2.includes(node))
   const from = old?.layer2.join(", ") ?? ""
-  const to = layer2.join(", ")
+  const to = arrived.join(", ")
   const ips = addresses.join(", ")
   if (from === "" && to !== "")
     yield { severity: "good", group: "Services are now announced in layer 2 mode", text: `${to} announces ${ips}` }
-  else if (from !== to && to !== "")
+  else if (to !== "")
     yield {
       severity: "warn",
       group: `Services moved from ${from}`,
@@ -85,7 +88,7 @@ function* diffService(
 
   // Add a Service's new problem to the dashboard's event list, unless a node is listed as its layer 2 announcer.
   // In that case, the problem is that the node's speaker is not ready, and the node gets its own event for that.
-  if (problem !== undefined && problem !== old?.problem && to === "")
+  if (problem !== undefined && problem !== old?.problem && layer2.length === 0)
     yield { severity: "bad", group: `Services: ${problem}`, text: `${key}: ${problem}` }
 }
 

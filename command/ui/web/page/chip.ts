@@ -32,7 +32,9 @@ const maxChips = 100
 /** Shows the Service addresses of a node or router. A collapsed list shows only the addresses of highlighted Services. */
 export function AddressChips({ services, focus, protocol, owner }: AddressesProps) {
   const [isExpanded, setExpanded] = useState(false)
-  const all = services.flatMap(({ key, addresses, problem }) => addresses.map((ip) => ({ key, ip, problem })))
+  const all = services.flatMap(({ key, addresses, problem, fault }) =>
+    addresses.map((ip) => ({ key, ip, problem: problem ?? (fault?.severity === "bad" ? fault.text : undefined) })),
+  )
   if (all.length === 0) return html`<p class="muted count">No ${protocol} addresses</p>`
 
   const count = new Set(all.map(({ ip }) => ip)).size

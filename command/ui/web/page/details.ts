@@ -1,10 +1,11 @@
 import { html } from "htm/preact"
-import { useState } from "preact/hooks"
+import { useEffect, useState } from "preact/hooks"
 import type { ServiceExplanation } from "../../../admin/planning/explain.ts"
 import type { Advice } from "../../../../diagnosis/advice.ts"
 import type { Diagnosis, DiagnosisStep } from "../../../../diagnosis/diagnosis.ts"
-import type { Timeline, ServiceModel } from "../../model/view-model.ts"
+import type { Timeline, ServiceModel, ViewModel } from "../../model/view-model.ts"
 
+import { slowTimeoutMs } from "./api.ts"
 import { useRequest } from "./use-request.ts"
 import { toHref } from "./route.ts"
 import { EventItem } from "./events.ts"
@@ -15,11 +16,12 @@ type RankedExplanation = ServiceExplanation & {
   readonly order: readonly string[]
 }
 
-/** Fetches the explanation of why a Service has its addresses and announcing nodes. Fetches it again when the Service changes. */
+/** Fetches the explanation of why a Service has its addresses and announcing nodes. Its reasons can change while the Service does not. */
 export function useExplanation(serviceModel: ServiceModel | undefined): RankedExplanation | undefined {
   const path = serviceModel && `explanation?service=${encodeURIComponent(serviceModel.key)}`
   const { answer: explained } = useRequest<ServiceExplanation | null>(path, {
     state: JSON.stringify(serviceModel),
+    everyMs: 5_000,
   })
   if (serviceModel === undefined || !explained) return undefined
   const others = explained.announcements.order.filter((node) => !serviceModel.layer2.includes(node))
@@ -32,21 +34,30 @@ interface DetailsProps {
   readonly serviceModel?: ServiceModel
   readonly view: string
   readonly explanation?: RankedExplanation
+  readonly model: ViewModel | undefined
+  readonly isStale: boolean
 }
 
 /** Shows the diagnosis, addresses, explanation and events of one Service. */
-export function ServiceDetailsPanel({ service, serviceModel, view, explanation }: DetailsProps) {
+export function ServiceDetailsPanel({ service, serviceModel, view, explanation, model, isStale }: DetailsProps) {
+  const state = JSON.stringify([serviceModel, model?.health.headline])
   return html`
-    <aside class="details" aria-label=${`Service ${service}`}>
+    <aside class=${isStale ? "details stale" : "details"} aria-label=${`Service ${service}`}>
       <a class="close" href=${toHref({ view })} aria-label="Close">✕</a>
       <h2>${service}</h2>
-      ${serviceModel === undefined && html`<p class="muted">There is no LoadBalancer Service with this name.</p>`}
-      ${serviceModel && html`<${DiagnosisPanel} service=${service} />`}
+      ${model && !serviceModel && html`<p class="muted">${describeAbsence(model, service)}</p>`}
+      ${serviceModel && !isStale && html`<${DiagnosisPanel} ...${{ service, state }} />`}
       ${serviceModel && html`<${ServiceSummary} serviceModel=${serviceModel} next=${explanation?.order.slice(serviceModel.layer2.length)} />`}
       ${explanation && html`<${ExplanationPanel} explanation=${explanation} />`}
       <${ServiceEvents} service=${service} />
     </aside>
   `
+}
+
+function describeAbsence({ otherClasses = {} }: ViewModel, service: string): string {
+  if (!Object.hasOwn(otherClasses, service)) return "There is no LoadBalancer Service with this name."
+  const name = otherClasses[service]
+  return `Another load balancer manages this Service, because it has ${name ? `the loadBalancerClass ${name}` : "no loadBalancerClass"}.`
 }
 
 const maxNamed = 6
@@ -135,13 +146,30 @@ const verdicts = {
   unmanaged: { text: "Not managed by Troupe", severity: "muted" },
 } as const
 
-/** Runs the diagnosis of a Service and shows its result. */
-function DiagnosisPanel({ service }: { readonly service: string }) {
+/** A fault of the network changes nothing in the view model. */
+const retestMs = 30_000
+/** A fix changes several objects in turn, and each diagnosis reads the whole cluster. */
+const settleMs = 1_000
+
+/** Runs the diagnosis of a Service and shows its result. When `state` changes, the result is void. */
+function DiagnosisPanel({ service, state }: { readonly service: string; readonly state: string }) {
   const [attempt, setAttempt] = useState(1)
+  const [tested, setTested] = useState(state)
+  useEffect(() => {
+    if (state === tested) return undefined
+    const timer = setTimeout(() => {
+      setTested(state)
+      setAttempt((before) => before + 1)
+    }, settleMs)
+    return () => clearTimeout(timer)
+  }, [state])
   const [from, setFrom] = useState("")
   const [client, setClient] = useState("")
   const query = new URLSearchParams({ service, from: client, attempt: String(attempt) })
-  const { answer: found, failure } = useRequest<Diagnosis | null>(`diagnosis?${query}`)
+  const { answer: found, failure } = useRequest<Diagnosis | null>(state === tested ? `diagnosis?${query}` : undefined, {
+    everyMs: retestMs,
+    timeoutMs: slowTimeoutMs,
+  })
   const isBusy = found === undefined && failure === undefined
 
   const submit = (event: Event) => {

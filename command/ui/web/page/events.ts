@@ -22,7 +22,8 @@ export function EventItem({
   onSelect,
   isDimmed,
 }: EventItemProps) {
-  const time = html`<time class="mono" title=${formatDate(atMs)}>${formatTimeOfDay(atMs)}</time>`
+  const day = formatDate(atMs) === formatDate(Date.now()) ? "" : `${formatDate(atMs)} `
+  const time = html`<time class="mono" title=${formatDate(atMs)}>${day}${formatTimeOfDay(atMs)}</time>`
   const title = service && view ? html`<a href=${toHref({ view, service })}>${text}</a>` : text
   return html`
     <li class=${isDimmed === true ? "muted" : ""}>
@@ -36,12 +37,17 @@ export function EventItem({
   `
 }
 
-/** Lists the changes since the page was opened, and then the daemons' history before that. */
-export function RecentEvents({ changes }: { readonly changes: readonly TimelineEvent[] }) {
-  // The history is read again, because the server may still be fetching it from the daemons.
-  const { answer: past } = useRequest<Timeline>("past?subject=", { everyMs: 5_000 })
-  const earlier = past?.events.filter(({ atMs }) => atMs < performance.timeOrigin) ?? []
-  const events = [...changes, ...earlier].slice(0, maxShown)
+interface RecentEventsProps {
+  /** What the page has seen change. It is only a guess, for a cluster whose history cannot be read. */
+  readonly changes: readonly TimelineEvent[]
+  readonly reports: readonly TimelineEvent[]
+}
+
+/** Lists the latest events. */
+export function RecentEvents({ changes, reports }: RecentEventsProps) {
+  const { answer: past } = useRequest<Timeline>("past?subject=", { everyMs: 2_000, state: changes[0]?.text ?? "" })
+  const known = past?.hasRecords ? past.events : changes
+  const events = [...reports, ...known].sort((a, b) => b.atMs - a.atMs).slice(0, maxShown)
   return html`
     <section class="card events" aria-label="Events">
       <h3>Events</h3>

@@ -1,7 +1,7 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
 import type { InjectableFault } from "../../model/view-model.ts"
-import { requestApi, type RequestError } from "./api.ts"
+import { requestApi, type RequestError, slowTimeoutMs } from "./api.ts"
 
 const names = {
   speaker: { break: "Kill speaker", restore: "Start speaker" },
@@ -21,7 +21,12 @@ export function ExperimentButtons({ experiments, report }: ExperimentsProps) {
   const change = async (experiment: InjectableFault) => {
     setBusy(true)
     const wanted = JSON.stringify({ ...experiment, isBroken: !experiment.isBroken })
-    report(await requestApi<string>("experiment", wanted).then(String, (thrown) => (thrown as RequestError).message))
+    report(
+      await requestApi<string>("experiment", { body: wanted, timeoutMs: slowTimeoutMs }).then(
+        String,
+        (thrown) => (thrown as RequestError).message,
+      ),
+    )
     setBusy(false)
   }
   return html`

@@ -1,6 +1,6 @@
 import { useEffect, useState } from "preact/hooks"
-import type { ViewModel, ViewModelUpdate } from "../../model/view-model.ts"
-import { requestApi, RequestError, describeRequestError } from "./api.ts"
+import type { TimelineEvent, ViewModel, ViewModelUpdate } from "../../model/view-model.ts"
+import { requestApi, describeRequestError } from "./api.ts"
 import { type TimelineChange, diffViewModels, mergeChanges } from "./changes.ts"
 
 interface DashboardState {
@@ -9,6 +9,10 @@ interface DashboardState {
   readonly changes: readonly TimelineChange[]
   /** The error message while the dashboard has no connection to its server. */
   readonly lost?: string
+  /** When the server last answered, in Unix milliseconds. */
+  readonly answeredMs?: number
+  /** The results of the user's experiments in a lab, newest first. */
+  readonly reports: readonly TimelineEvent[]
 }
 
 export interface LiveCluster extends DashboardState {
@@ -17,17 +21,18 @@ export interface LiveCluster extends DashboardState {
 }
 
 const retryMs = 1_000
+const maxReports = 30
 
 /** Keeps the view model up to date by long polling. */
 export function useCluster(): LiveCluster {
-  const [followed, setFollowed] = useState<DashboardState>({ changes: [] })
+  const [followed, setFollowed] = useState<DashboardState>({ changes: [], reports: [] })
   useEffect(() => {
     void run(setFollowed)
   }, [])
   const report = (text: string) =>
-    setFollowed(({ changes, ...rest }) => ({
-      ...rest,
-      changes: [{ atMs: Date.now(), severity: "plain", text }, ...changes],
+    setFollowed((before) => ({
+      ...before,
+      reports: [{ atMs: Date.now(), severity: "plain", text }, ...before.reports.slice(0, maxReports - 1)],
     }))
   return { ...followed, report }
 }
@@ -36,17 +41,21 @@ async function run(set: (change: (before: DashboardState) => DashboardState) => 
   let known = ""
   for (;;) {
     try {
+      if (document.hidden) {
+        set((before) => ({ ...before, lost: "Reconnecting …" }))
+        await waitUntilVisible()
+        known = ""
+      }
       const update = await requestApi<ViewModelUpdate>(`model?known=${known}`)
       if (update !== undefined) known = update.version
-      set(({ model: before, changes }) => {
-        if (update === undefined) return { changes, ...(before && { model: before }) }
-        const model = applyUpdate(before, update)
-        const added = before === undefined ? [] : diffViewModels(before, model)
-        return { model, changes: mergeChanges(changes, added) }
+      const answeredMs = Date.now()
+      set(({ model: before, changes, reports }) => {
+        const model = update === undefined ? before : applyUpdate(before, update)
+        const added = before && model && model !== before ? diffViewModels(before, model) : []
+        return { changes: mergeChanges(changes, added), reports, answeredMs, ...(model && { model }) }
       })
     } catch (thrown) {
       set((before) => ({ ...before, lost: describeRequestError(thrown) }))
-      if (thrown instanceof RequestError && thrown.isFinal) return
       // Forget the last known data version, because the server may have restarted.
       // The next request then fetches all data.
       known = ""
@@ -54,6 +63,10 @@ async function run(set: (change: (before: DashboardState) => DashboardState) => 
     }
   }
 }
+
+/** A browser opens six connections to a server, so the long polls of tabs in the background would starve the one in front. */
+const waitUntilVisible = (): Promise<unknown> =>
+  new Promise((resolve) => document.addEventListener("visibilitychange", resolve, { once: true }))
 
 /** Returns the view model with an update applied. The objects of unchanged parts are reused. */
 function applyUpdate(before: ViewModel | undefined, { isFull, model, services, removed }: ViewModelUpdate): ViewModel {

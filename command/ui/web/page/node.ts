@@ -23,6 +23,7 @@ function describeNode({ node: { speaker, problem, fault }, sessions }: NodeProps
   readonly sessionText?: string
 } {
   if (speaker === "none") return { severity: "idle", text: "No speaker" }
+  if (speaker === "no-records") return { severity: "idle", text: "No records" }
   if (speaker === "silent") return { severity: "bad", text: "Unreachable" }
   if (speaker === "not-ready") return { severity: "bad", text: "Speaker not ready" }
   if (fault !== undefined) return { severity: "bad", text: fault }
@@ -47,7 +48,7 @@ export function NodeCard(props: NodeCardProps) {
       <p class="muted mono session">${node.addresses.map((ip) => html`<span>${ip}</span>`)}</p>
       ${text !== undefined && html`<p class="state">${text}</p>`}
       <${ShareBar} ...${{ share, maxWeight }} />
-      <${AddressChips} services=${layer2Services} focus=${focus} protocol="layer 2" owner=${node.name} />
+      ${(node.speaker !== "no-records" || layer2Services.length > 0) && html`<${AddressChips} services=${layer2Services} focus=${focus} protocol="layer 2" owner=${node.name} />`}
       ${isStandby && html`<span class="chip next">Standby for this Service</span>`}
       ${children}
     </article>

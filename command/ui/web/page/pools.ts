@@ -8,7 +8,7 @@ import { formatTimeSpan, formatShortName } from "./format.ts"
 /** Shows the usage and the assigned addresses of each pool. */
 export function PoolsView({ model }: { readonly model: ViewModel }) {
   const { pools, services } = model
-  const { answer: full } = useRequest<Readonly<Record<string, number>>>("full-in-ms")
+  const { answer: full } = useRequest<Readonly<Record<string, number>>>("full-in-ms", { everyMs: 10_000 })
   const owners = new Map<string, readonly string[]>()
   for (const { key, addresses } of services)
     for (const ip of addresses) owners.set(ip, [...(owners.get(ip) ?? []), key])
@@ -98,7 +98,13 @@ function Range({ range, owners }: { readonly range: RangeModel; readonly owners:
 export const formatPoolSize = (size: number): string =>
   size < 1e9 ? size.toLocaleString("en") : size.toExponential(0).replace("e+", "·10^").replace(/^1·/, "")
 
-function Cells({ range: { first, length, taken }, owners }: { readonly range: RangeModel; readonly owners: Owners }) {
+function Cells({
+  range: { first, length, size, taken },
+  owners,
+}: {
+  readonly range: RangeModel
+  readonly owners: Owners
+}) {
   const byOffset = new Map(taken.map(({ offset, ip }) => [offset, ip]))
   const isWhole = length <= maxLength
   const cells = isWhole
@@ -107,7 +113,9 @@ function Cells({ range: { first, length, taken }, owners }: { readonly range: Ra
   return html`
     <div class="cells">
       ${cells.map(({ offset, ip }) => {
-        if (ip === undefined) return html`<span class="mono">${formatLastGroup(first, offset)}</span>`
+        const last = formatLastGroup(first, offset)
+        const isSkipped = size < length && (last === ".0" || last === ".255")
+        if (ip === undefined) return html`<span class="mono">${last}${isSkipped && " skipped"}</span>`
         const keys = owners.get(ip) ?? []
         return html`<a href=${keys[0] && toHref({ view: "pools", service: keys[0] })}>
           <b class="mono">${ip}</b>${keys.map(formatShortName).join(", ")}

@@ -1,35 +1,22 @@
 import { html } from "htm/preact"
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks"
 import type { ViewModel, ServiceModel } from "../../model/view-model.ts"
-import { toHref } from "./route.ts"
+import { goTo, type Route, toHref } from "./route.ts"
+import { columns, problemSearchTerm, selectServices } from "./search.ts"
 import { formatCount, formatTimeSpan } from "./format.ts"
 
-interface ServicesProps {
-  readonly model: ViewModel
-  readonly selected?: string
-  readonly search?: string
-}
-
-/** The search term for Services with a problem. */
-export const problemSearchTerm = "is:problem"
-
 /** Lists the Services. Only the visible rows are rendered. */
-export function ServicesView({ model: { services }, selected, search = "" }: ServicesProps) {
-  const found = services
-    .filter((service) => matches(service, search.trim().toLowerCase()))
-    .sort((a, b) => Number(a.problem === undefined) - Number(b.problem === undefined))
-  const find = (text: string) => {
-    // Replace the URL, so that typing in the search box does not add a browser history entry for each letter.
-    history.replaceState(null, "", toHref({ view: "services", search: text }))
-    dispatchEvent(new HashChangeEvent("hashchange"))
-  }
+export function ServicesView({ model: { services }, place }: { readonly model: ViewModel; readonly place: Route }) {
+  const { service: selected, search = "", sort = "" } = place
+  const found = useMemo(() => selectServices(services, search, sort), [services, search, sort])
+  const find = (text: string) => goTo({ ...place, search: text }, "replace")
   const widths = useMemo(() => measureColumns(services), [services])
   const keys = handleArrowKeys(found, selected, search)
   return html`
     <form class="search" role="search" onSubmit=${(event: Event) => event.preventDefault()}>
       <input
         type="search"
-        placeholder="Name, address, port, pool, node or router"
+        placeholder="Name, IP:port, state, pool, node or router"
         aria-label="Search Services"
         value=${search}
         onInput=${({ currentTarget }: { readonly currentTarget: HTMLInputElement }) => find(currentTarget.value)}
@@ -39,19 +26,8 @@ export function ServicesView({ model: { services }, selected, search = "" }: Ser
       </button>
       <span class="muted">${formatCount(found.length, "Service")}</span>
     </form>
-    ${found.length === 0 ? html`<p class="empty">No Service matches.</p>` : html`<${Rows} services=${found} selected=${selected} search=${search} widths=${widths} onKeyDown=${keys} />`}
+    ${found.length === 0 ? html`<p class="empty">No Service matches.</p>` : html`<${Rows} services=${found} place=${place} widths=${widths} onKeyDown=${keys} />`}
   `
-}
-
-function matches(
-  { key, addresses, pool, layer2, bgp, routers = [], ports = [], problem }: ServiceModel,
-  wanted: string,
-): boolean {
-  if (wanted === "") return true
-  if (wanted === problemSearchTerm) return problem !== undefined
-  return [key, ...addresses, pool ?? "", ...layer2, ...bgp, ...routers, ...ports].some((text) =>
-    text.toLowerCase().includes(wanted),
-  )
 }
 
 /** Returns CSS variables that give each column a width in proportion to its longest text. */
@@ -69,7 +45,8 @@ function measureColumns(services: readonly ServiceModel[]): Readonly<Record<stri
     "--ports": measure(({ ports = [] }) => 5 * ports.length + 6, 18),
     "--pool": measure(({ pool = "" }) => pool.length + 1, 32),
     "--by": measure(
-      ({ layer2: [node = ""], bgp, problem }) => (problem ? 22 : Math.max(node.length, bgp.length > 0 ? 18 : 0)),
+      ({ layer2: [node = ""], bgp, problem, fault }) =>
+        (problem ?? fault) ? 22 : Math.max(node.length, bgp.length > 0 ? 18 : 0),
       30,
     ),
   }
@@ -80,18 +57,18 @@ const getRowHeight = () => (matchMedia("(max-width: 700px)").matches ? 76 : 40)
 
 interface RowsProps {
   readonly services: readonly ServiceModel[]
-  readonly selected?: string
-  readonly search: string
+  readonly place: Route
   readonly widths: Readonly<Record<string, string>>
   readonly onKeyDown: (event: KeyboardEvent) => void
 }
 
-function Rows({ services, selected, search, widths, onKeyDown }: RowsProps) {
-  const { box, from, count, updateVisibleRows } = useVisibleRows(services, selected)
+function Rows({ services, place, widths, onKeyDown }: RowsProps) {
+  const { service: selected } = place
+  const { box, from, count, updateVisibleRows } = useVisibleRows(services, place)
   return html`
     <div class="rows" style=${widths} ref=${box} tabindex="0" role="table" aria-label="Services" aria-rowcount=${services.length} onScroll=${updateVisibleRows} onKeyDown=${onKeyDown}>
       <div class="row head" role="row">
-        ${["Namespace", "Name", "Address", "Ports", "Pool", "Announced by", "Age"].map((text) => html`<span role="columnheader">${text}</span>`)}
+        ${Object.keys(columns).map((name) => html`<${ColumnHeader} ...${{ name, place }} />`)}
       </div>
       <div class="all" style=${{ height: `${services.length * getRowHeight()}px` }}>
         <div style=${{ transform: `translateY(${from * getRowHeight()}px)` }}>
@@ -99,7 +76,7 @@ function Rows({ services, selected, search, widths, onKeyDown }: RowsProps) {
             .slice(from, from + count)
             .map(
               (service) =>
-                html`<${Row} key=${service.key} ...${{ service, search }} isSelected=${service.key === selected} />`,
+                html`<${Row} key=${service.key} service=${service} isSelected=${service.key === selected} />`,
             )}
         </div>
       </div>
@@ -107,8 +84,15 @@ function Rows({ services, selected, search, widths, onKeyDown }: RowsProps) {
   `
 }
 
+/** A click sorts by the column, a second one reverses that, and a third restores the usual order. */
+function ColumnHeader({ name, place }: { readonly name: string; readonly place: Route }) {
+  const order = place.sort === name ? "ascending" : place.sort === `-${name}` ? "descending" : "none"
+  const sort = { none: name, ascending: `-${name}`, descending: "" }[order]
+  return html`<span role="columnheader" aria-sort=${order}><button type="button" onClick=${() => goTo({ ...place, sort })}>${name}</button></span>`
+}
+
 /** Tracks which rows of the scrolling `box` are worth rendering, and scrolls the selected one into view. */
-function useVisibleRows(services: RowsProps["services"], selected: RowsProps["selected"]) {
+function useVisibleRows(services: RowsProps["services"], { service: selected, search, sort }: Route) {
   const box = useRef<HTMLDivElement>(null)
   const [visible, setVisible] = useState({ from: 0, count: 60 })
 
@@ -132,10 +116,10 @@ function useVisibleRows(services: RowsProps["services"], selected: RowsProps["se
     const at = services.findIndex(({ key }) => key === selected) * getRowHeight()
     const element = box.current
     if (at < 0 || element === null) return
-    if (at < element.scrollTop) element.scrollTop = at
-    else if (at + getRowHeight() > element.scrollTop + element.clientHeight)
-      element.scrollTop = at + getRowHeight() - element.clientHeight
-  }, [selected])
+    // The sticky head covers the height of one row.
+    const lowest = at + 2 * getRowHeight() - element.clientHeight
+    element.scrollTop = Math.min(at, Math.max(lowest, element.scrollTop))
+  }, [selected, search, sort, visible.count])
 
   return { box, ...visible, updateVisibleRows }
 }
@@ -143,17 +127,15 @@ function useVisibleRows(services: RowsProps["services"], selected: RowsProps["se
 interface RowProps {
   readonly service: ServiceModel
   readonly isSelected: boolean
-  readonly search: string
 }
 
 function Row({
-  service: { key, addresses, pool, layer2, bgp, ports = [], createdMs, problem },
+  service: { key, addresses, pool, layer2, bgp, ports = [], createdMs, problem, fault },
   isSelected,
-  search,
 }: RowProps) {
   const by = [...layer2, ...(bgp.length > 0 ? [`BGP from ${formatCount(bgp.length, "node")}`] : [])].join(", ")
   const [namespace, name] = key.split("/")
-  const severity = problem !== undefined ? "bad" : by === "" ? "plain" : "good"
+  const severity = problem !== undefined ? "bad" : (fault?.severity ?? (by === "" ? "plain" : "good"))
   const age =
     createdMs === undefined
       ? "–"
@@ -161,13 +143,13 @@ function Row({
           .split(" ", 2)
           .join(" ")
   return html`
-    <div class=${`row ${isSelected ? "selected" : ""}`} role="row" title=${problem ?? key}>
+    <div class=${`row ${isSelected ? "selected" : ""}`} role="row" title=${problem ?? fault?.text ?? key}>
       <span role="cell"><i class=${`mark ${severity}`}></i>${namespace}</span>
-      <span role="cell"><a href=${toHref({ view: "services", service: key, search })}>${name}</a></span>
+      <span role="cell"><a href=${toHref({ view: "services", service: key })}>${name}</a></span>
       <span role="cell" class="mono">${addresses.join(" ") || "pending"}</span>
       <span role="cell" class="mono">${ports.join(" ") || "–"}</span>
       <span role="cell">${pool ?? "–"}</span>
-      <span role="cell" class=${problem === undefined ? "" : "problem"}>${problem ?? (by || "unknown")}</span>
+      <span role="cell" class=${severity === "bad" ? "problem" : ""}>${problem ?? (severity === "bad" ? `Broken, on ${by}` : by || "unknown")}</span>
       <span role="cell">${age}</span>
     </div>
   `

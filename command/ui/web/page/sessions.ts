@@ -101,7 +101,7 @@ function Flaps({ past: { changes }, nowMs, isUp }: FlapsProps) {
 /** Shows the session details that the speaker reports. */
 function SessionDetails({ node, router }: Pick<SessionModel, "node" | "router">) {
   const query = new URLSearchParams({ node, router })
-  const { answer, failure } = useRequest<string>(`session?${query}`)
+  const { answer, failure } = useRequest<string>(`session?${query}`, { everyMs: 2_000 })
   return html`
     <tr>
       <td colspan="6"><pre>${answer ?? failure ?? "Loading …"}</pre></td>

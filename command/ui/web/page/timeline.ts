@@ -1,16 +1,11 @@
 import { html } from "htm/preact"
-import { useState } from "preact/hooks"
 import type { TimelineEvent, Timeline, ViewModel } from "../../model/view-model.ts"
 
 import { useRequest } from "./use-request.ts"
 import { MapView } from "./map.ts"
 import { formatTimeOfDay, formatDate, formatTimeSpan } from "./format.ts"
+import { goTo, type Route } from "./route.ts"
 import { EventItem } from "./events.ts"
-
-interface TimelineProps {
-  readonly model: ViewModel
-  readonly selected?: string
-}
 
 const spans = [
   { name: "15 min", ms: 900_000 },
@@ -20,18 +15,28 @@ const spans = [
 ] as const
 
 /** Shows the timeline of past events, and the cluster map as it was at the selected time. */
-export function TimelineView({ model, selected }: TimelineProps) {
-  const [subject, setSubject] = useState("")
-  const [spanMs, setSpanMs] = useState<number>(spans[0].ms)
-  const [atMs, setAtMs] = useState<number | undefined>(undefined)
-
-  const steady = { isSteady: true }
-  const { answer: past, failure } = useRequest<Timeline>(`past?subject=${encodeURIComponent(subject.trim())}`, {
-    everyMs: 2_000,
-    ...steady,
-  })
-  const { answer: then } = useRequest<ViewModel>(atMs === undefined ? undefined : `model-at?ms=${atMs}`, steady)
+export function TimelineView({ model, place }: { readonly model: ViewModel; readonly place: Route }) {
+  const { search: subject = "", service: selected } = place
   const nowMs = Math.max(model.atMs, Date.now())
+  const wantedMs = Date.parse(place.at ?? "")
+  const atMs = wantedMs <= nowMs ? wantedMs : undefined
+  const span =
+    spans.find(({ name }) => name === place.span) ?? spans.find(({ ms }) => ms >= nowMs - (atMs ?? nowMs)) ?? spans[3]
+  const setAtMs: SliderProps["setAtMs"] = (ms, how) =>
+    goTo({ ...place, at: ms === undefined ? "" : new Date(ms).toISOString(), span: span.name }, how)
+
+  const steady = { everyMs: 2_000, isSteady: true }
+  const { answer: past, failure } = useRequest<Timeline>(`past?subject=${encodeURIComponent(subject.trim())}`, steady)
+  const then = useRequest<ViewModel>(atMs === undefined ? undefined : `model-at?ms=${atMs}`, steady)
+
+  function renderMap() {
+    const shown = atMs === undefined ? model : then.answer
+    if (shown === undefined) return html`<p class="empty">${then.failure ?? "Loading …"}</p>`
+    const speakers = shown.nodes.filter(({ speaker }) => speaker !== "none")
+    if (atMs !== undefined && speakers.every(({ speaker }) => speaker === "no-records"))
+      return html`<p class="empty">No records. The speakers' histories begin later, or cannot be read.</p>`
+    return html`<${MapView} model=${shown} selected=${selected} view="timeline" />`
+  }
 
   return html`
     <form class="search" role="search" onSubmit=${(event: Event) => event.preventDefault()}>
@@ -40,19 +45,19 @@ export function TimelineView({ model, selected }: TimelineProps) {
         placeholder="Address, Service, node or router"
         aria-label="Filter events"
         value=${subject}
-        onInput=${({ currentTarget }: { readonly currentTarget: HTMLInputElement }) => setSubject(currentTarget.value)}
+        onInput=${({ currentTarget }: { readonly currentTarget: HTMLInputElement }) => goTo({ ...place, search: currentTarget.value }, "replace")}
       />
       ${spans.map(
-        ({ name, ms }) =>
-          html`<button type="button" aria-pressed=${ms === spanMs} onClick=${() => setSpanMs(ms)}>${name}</button>`,
+        ({ name }) =>
+          html`<button type="button" aria-pressed=${name === span.name} onClick=${() => goTo({ ...place, span: name })}>${name}</button>`,
       )}
     </form>
     ${failure && html`<p class="warning">${failure}</p>`}
     ${past && past.errors.length > 0 && html`<${HistoryErrors} errors=${past.errors} />`}
-    <${Slider} events=${past?.events ?? []} ...${{ fromMs: nowMs - spanMs, nowMs, atMs, setAtMs }} />
+    <${Slider} events=${past?.events ?? []} ...${{ fromMs: nowMs - span.ms, nowMs, atMs, setAtMs }} />
     <div class="then">
-      <section tabindex="0" aria-label="The map at that moment">
-        <${MapView} model=${then ?? model} selected=${selected} view="timeline" />
+      <section tabindex="0" aria-label="The map at that moment" aria-busy=${then.answer !== undefined && then.answer.atMs !== atMs}>
+        ${renderMap()}
       </section>
       ${past && html`<${EventList} past=${past} atMs=${atMs} setAtMs=${setAtMs} />`}
     </div>
@@ -71,7 +76,7 @@ interface SliderProps {
   readonly nowMs: number
   /** The past time that is selected on the slider, in Unix milliseconds. Absent while the current state is shown. */
   readonly atMs?: number
-  readonly setAtMs: (atMs: number | undefined) => void
+  readonly setAtMs: (atMs: number | undefined, how?: "push" | "replace") => void
 }
 
 const bars = 120
@@ -89,7 +94,17 @@ function Slider({ events, fromMs, nowMs, atMs, setAtMs }: SliderProps) {
 
   const onInput = ({ currentTarget }: { readonly currentTarget: HTMLInputElement }) => {
     const wanted = currentTarget.valueAsNumber
-    setAtMs(wanted >= nowMs ? undefined : wanted)
+    // Back skips the steps of a drag.
+    setAtMs(wanted >= nowMs ? undefined : wanted, atMs === undefined ? "push" : "replace")
+  }
+
+  const onKeyDown = (event: KeyboardEvent) => {
+    const step = { ArrowLeft: -1, ArrowDown: -1, ArrowRight: 1, ArrowUp: 1 }[event.key]
+    if (step === undefined || event.altKey) return
+    event.preventDefault()
+    const times = events.map((one) => one.atMs)
+    if (step > 0) setAtMs(times.findLast((ms) => ms > (atMs ?? nowMs)))
+    else setAtMs(times.find((ms) => ms < (atMs ?? nowMs)) ?? atMs)
   }
 
   return html`
@@ -109,7 +124,7 @@ function Slider({ events, fromMs, nowMs, atMs, setAtMs }: SliderProps) {
           `
         })}
       </svg>
-      <input type="range" aria-label="Moment" min=${fromMs} max=${nowMs} value=${atMs ?? nowMs} step="1" onInput=${onInput} />
+      <input type="range" aria-label="Moment" min=${fromMs} max=${nowMs} value=${atMs ?? nowMs} step="1" onInput=${onInput} onKeyDown=${onKeyDown} />
       <p class="muted ends"><span>${formatDate(fromMs)} ${formatTimeOfDay(fromMs)}</span><span>now</span></p>
     </section>
   `

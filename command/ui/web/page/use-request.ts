@@ -1,7 +1,7 @@
 import { useEffect, useState } from "preact/hooks"
-import { requestApi, describeRequestError } from "./api.ts"
+import { requestApi, describeRequestError, type RequestOptions } from "./api.ts"
 
-interface Options {
+interface Options extends RequestOptions {
   /** The polling interval. If absent, the request is sent only once. */
   readonly everyMs?: number
   /** A refresh key, such as the JSON of the displayed Service. Whenever the key changes, the data is fetched again. */
@@ -19,18 +19,23 @@ interface RequestState<T> {
 
 const nothing = {}
 
-/** A hook that fetches `path` from the dashboard's API. If `path` is undefined, no request is sent. */
+/**
+ * A hook that fetches `path` from the dashboard's API. If `path` is undefined, no request is sent. It never returns the answer
+ * to another path or body, unless `isSteady` is set.
+ */
 export function useRequest<T>(path: string | undefined, options: Options = {}): RequestState<T> {
-  const { everyMs, state, isSteady = false } = options
-  const [known, setKnown] = useState<RequestState<T> & { readonly path?: string }>(nothing)
+  const { everyMs, state, isSteady = false, body, timeoutMs } = options
+  const [known, setKnown] = useState<RequestState<T> & { readonly path?: string; readonly body?: string | undefined }>(
+    nothing,
+  )
   useEffect(() => {
     if (path === undefined) return undefined
     let timer: number | undefined
     let isCurrent = true
     const read = async () => {
-      const result = await fetchState<T>(path)
+      const result = await fetchState<T>(path, { body, timeoutMs })
       if (!isCurrent) return
-      setKnown({ path, ...result })
+      setKnown({ path, body, ...result })
       if (everyMs !== undefined) timer = window.setTimeout(() => void read(), everyMs)
     }
     void read()
@@ -38,13 +43,13 @@ export function useRequest<T>(path: string | undefined, options: Options = {}): 
       isCurrent = false
       clearTimeout(timer)
     }
-  }, [path, everyMs, state])
-  return path !== undefined && (isSteady || known.path === path) ? known : nothing
+  }, [path, body, everyMs, state])
+  return path !== undefined && (isSteady || (known.path === path && known.body === body)) ? known : nothing
 }
 
-async function fetchState<T>(path: string): Promise<RequestState<T>> {
+async function fetchState<T>(path: string, options: RequestOptions): Promise<RequestState<T>> {
   try {
-    const answer = await requestApi<T>(path)
+    const answer = await requestApi<T>(path, options)
     return answer === undefined ? {} : { answer }
   } catch (thrown) {
     return { failure: describeRequestError(thrown) }

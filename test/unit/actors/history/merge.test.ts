@@ -2,6 +2,8 @@ import test from "ava"
 import type { HistoryEntry } from "../../../../actors/history/entry.ts"
 import { type FetchedHistory, mergeHistories } from "../../../../actors/history/merge.ts"
 import { reconstructState } from "../../../../actors/history/historical-state.ts"
+import { listMoves } from "../../../../actors/history/moves.ts"
+import { markStandIns } from "../../../../actors/history/stand-ins.ts"
 
 const ips = ["192.0.2.1"]
 const leads = (atMs: number): HistoryEntry => ({
@@ -69,6 +71,17 @@ test("the announcing node is reconstructed throughout a failover and fail-back",
   ])
 })
 
+test("entries that skew has swapped stay in time order", (t) => {
+  const merged = mergeHistories([
+    fetched("bravo", [{ atMs: 2000, type: "handed-back", ips, to: "alpha" }]),
+    fetched("alpha", [leads(2005)]),
+  ])
+  t.deepEqual(
+    merged.map(({ by, atMs }) => `${by} ${atMs}`),
+    ["alpha 2000", "bravo 2000"],
+  )
+})
+
 test("a speaker's start ends its earlier announcements", (t) => {
   const bgp: HistoryEntry = {
     atMs: 1000,
@@ -83,4 +96,18 @@ test("a speaker's start ends its earlier announcements", (t) => {
   t.deepEqual(reconstructState(merged, 2000).sessions, [{ node: "alpha", peer: "router", isUp: true }])
   t.deepEqual(reconstructState(merged, 3000).addresses.get("192.0.2.1")?.bgp, [])
   t.deepEqual(reconstructState(merged, 3000).sessions, [])
+})
+
+test("an address stays on a node through its speaker's restart, for which another one stands in", (t) => {
+  const restart: HistoryEntry[] = [
+    { atMs: 2000, type: "stopped" },
+    { atMs: 4000, type: "started", version: "1" },
+  ]
+  const merged = mergeHistories([
+    fetched("alpha", [leads(1000), ...restart, leads(6000)]),
+    fetched("bravo", [{ atMs: 2010, type: "stood-in", ips, node: "alpha" }, leads(2020)]),
+  ])
+  const answers = (atMs: number) => reconstructState(merged, atMs).addresses.get("192.0.2.1")?.layer2
+  t.deepEqual([3000, 5000, 7000].map(answers), ["alpha", "alpha", "alpha"])
+  t.like(listMoves(markStandIns(merged)), [{ from: undefined, to: "alpha" }, undefined])
 })

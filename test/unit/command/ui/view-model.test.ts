@@ -167,7 +167,7 @@ test("a stand-in that wins the election is not said to announce, until it has ta
       .join()
   t.notRegex(tell(stood, won, { ...won, service: "default/dns" }, lost), /announc/)
   t.notRegex(tell(won, stood, lost), /announc/)
-  t.regex(tell(stood, { ...common, type: "taken-over", from: "node-1" }, won), /node-2 announces/)
+  t.regex(tell(stood, { ...common, type: "taken-over", from: "node-1" }, won), /failed over from node-1 to node-2$/)
 })
 
 test("two nodes share a line for their announcements, unless these are of one Service by layer 2", (t) => {
@@ -185,8 +185,10 @@ test("two nodes share a line for their announcements, unless these are of one Se
     ])
   }
   t.like(tell("bgp", "default/web"), [{ text: "node-2 and node-3 began to announce default/web by BGP" }])
-  t.is(tell("layer2", "default/dns").length, 1)
-  t.is(tell("layer2", "default/web").length, 2)
+  t.like(tell("layer2", "default/web"), [
+    { text: "node-2 began to announce 192.0.2.200 by layer 2" },
+    { text: "192.0.2.200 moved from node-2 to node-3" },
+  ])
 })
 
 test("a Service is announced while a speaker says that it stands in", (t) => {

@@ -18,7 +18,7 @@ const inputs: ElectionPrecedence = {
   local: {
     services: 1,
     isRequired: false,
-  isTcp: true,
+    isTcp: true,
     byNode: new Map(
       nodes.flatMap((node) =>
         node === "podless" ? [] : [[node, { serving: 1, ready: Number(node !== "terminating") }]],

@@ -17,5 +17,5 @@ test("the arrow keys move through the search results and keep the search", (t) =
   const found = ["a", "b"].map((name): ServiceModel => ({ key: `default/${name}`, addresses: [], layer2: [], bgp: [] }))
   const press = handleArrowKeys(found, "default/a", "is:problem")
   press({ key: "ArrowDown", preventDefault: () => undefined } as KeyboardEvent)
-  t.is(place.hash, "#/services/default/b?is%3Aproblem")
+  t.is(place.hash, "#/services/default/b?search=is%3Aproblem")
 })

@@ -1,0 +1,211 @@
+// What the page does on its own, with made-up content: its URL, its search, and a server that is slow or gone.
+import { setTimeout } from "node:timers/promises"
+import ava, { type ExecutionContext } from "ava"
+import type { Browser, Page } from "playwright-core"
+import { toTimelineEvents } from "../../../command/ui/model/events.ts"
+import type { ViewModel } from "../../../command/ui/model/view-model.ts"
+import { type DashboardContent, serveDashboard } from "../../../command/ui/web/server.ts"
+import { startViewModelUpdates } from "../../../command/ui/web/updates.ts"
+import { startBrowser } from "../../support/browser/chromium.ts"
+import { noContent } from "../../support/dashboard/no-content.ts"
+import { productionHistory, productionModel } from "../../support/dashboard/production.ts"
+import { labTest } from "../../support/lab/support.ts"
+
+const test = labTest("chromium")
+let browser: Browser | undefined
+ava.after.always(() => browser?.close())
+
+const production = productionModel()
+const last = { key: "zoo/last", addresses: ["192.0.2.10"], layer2: ["worker-01"], bgp: [] }
+const model: ViewModel = {
+  ...production,
+  services: [...production.services, last],
+  otherClasses: { "default/cloud": "example.com/lb" },
+}
+const events = toTimelineEvents(productionHistory).toReversed()
+const modelAt = (atMs: number): ViewModel => ({
+  ...model,
+  atMs,
+  nodes: [{ name: "then", addresses: [], speaker: "not-known" }],
+})
+
+async function start(t: ExecutionContext, over: (live: DashboardContent) => Partial<DashboardContent> = () => ({})) {
+  t.timeout(120_000)
+  const updates = startViewModelUpdates(() => model)
+  updates.touch()
+  const past = () => ({ events, count: events.length, errors: [], hasRecords: true })
+  const live = { ...noContent, model: updates.after, past, modelAt }
+  const content = { ...live, ...over(live) }
+  const dashboard = await serveDashboard(content, 0)
+  const context = await (browser ??= await startBrowser()).newContext({ viewport: { width: 1280, height: 860 } })
+  t.teardown(async () => {
+    await context.close()
+    updates.stop()
+    await dashboard.close()
+  })
+  context.on("weberror", (error) => t.fail(error.error().message))
+  const page = await context.newPage()
+  await page.goto(dashboard.address)
+  await page.getByText("live", { exact: true }).waitFor()
+  const base = dashboard.address.split("#")[0] ?? ""
+  return { page, context, content, dashboard, base }
+}
+
+const listNames = (page: Page) => page.locator(".all .row a").allInnerTexts()
+
+test("while the command does not answer, the page says since when, and gives no verdict", async (t) => {
+  let thawed = Promise.resolve()
+  const { page } = await start(t, (live) => ({ model: (known) => thawed.then(() => live.model(known)) }))
+  const frozen = Promise.withResolvers<void>()
+  thawed = frozen.promise
+  await page
+    .getByRole("status")
+    .getByText(/^Stale since \d\d:\d\d:\d\d\. No answer/)
+    .waitFor()
+  t.is(await page.locator(".headline, .problems").count(), 0)
+  frozen.resolve()
+  await page.locator(".headline").waitFor()
+})
+
+test("the URL of a restarted command works in the old tab, and keeps its place", async (t) => {
+  const { page, content, dashboard, base } = await start(t)
+  await page.keyboard.press("3")
+  await dashboard.close()
+  const next = await serveDashboard(content, Number(new URL(base).port))
+  t.teardown(next.close)
+  await page.getByText("This URL has expired").waitFor()
+  await page.goto(next.address)
+  await page.getByText("live", { exact: true }).waitFor()
+  t.is(page.url(), `${base}#/pools`)
+})
+
+test("a copied URL opens in another tab, but not in another browser, and another port gets no token", async (t) => {
+  const { context, base, content } = await start(t)
+  const tab = await context.newPage()
+  await tab.goto(`${base}#/services?search=pending`)
+  await tab.getByText("2 Services", { exact: true }).waitFor()
+
+  const stranger = (await browser?.newPage()) as Page
+  await stranger.goto(`${base}#/services`)
+  await stranger.getByRole("main").getByText("This URL has expired").waitFor()
+  await stranger.close()
+
+  const other = await serveDashboard(content, 0)
+  t.teardown(other.close)
+  await tab.goto(other.address.split("#")[0] ?? "")
+  t.deepEqual([await tab.evaluate(() => localStorage.length), await context.cookies()], [0, []])
+})
+
+test("no URL gives a blank page", async (t) => {
+  const { page, base } = await start(t)
+  const hashes = [
+    "#/services?100%",
+    "#/map/%/%",
+    "#/services/a/b/c?sort=constructor",
+    "#/timeline?at=never&span=%",
+    "#token=",
+  ]
+  for (const hash of [...hashes, "#/timeline?at=1066-10-14", "#/map/__proto__", "#%"]) {
+    await page.goto(`${base}${hash}`)
+    await page.reload()
+    await t.notThrowsAsync(page.getByText("live", { exact: true }).waitFor(), hash)
+  }
+})
+
+test("the search finds states, words and ports, and it survives a reload and Back with the sorting and the selection", async (t) => {
+  const { page, base } = await start(t)
+  const search = page.getByRole("searchbox", { name: "Search Services" })
+  await page.keyboard.press("/")
+  await page.locator("input:focus").waitFor()
+  const find = async (text: string) => {
+    await search.fill(text)
+    return listNames(page)
+  }
+  const getName = ({ key }: { readonly key: string }) => key.split("/")[1]
+  const web = model.services.find(
+    ({ addresses, ports }) => addresses[0] === "192.0.2.108" && ports?.includes("443/TCP"),
+  )
+  t.deepEqual(await find("192.0.2.108:443"), [getName(web ?? { key: "" })])
+  t.deepEqual(await find("192.0.2.108:44"), [])
+  t.deepEqual(await find("Pending analytics"), ["coredns-external-5"])
+  t.is((await find("192.0.2.10"))[0], "last")
+
+  await search.fill("announced")
+  for (let clicks = 0; clicks < 2; clicks++) await page.getByRole("button", { name: /^Name\b/ }).click()
+  const names = await listNames(page)
+  t.deepEqual(names, names.toSorted(new Intl.Collator("en", { numeric: true }).compare).toReversed())
+  await page.getByRole("table").evaluate((table) => table.scrollTo(0, table.scrollHeight))
+  await page.locator(".all .row").filter({ hasText: "-0" }).last().click()
+  await page.reload()
+  await page.locator(".row.selected").waitFor()
+  const getBottom = (selector: string) => page.locator(selector).evaluate((one) => one.getBoundingClientRect().bottom)
+  t.true((await getBottom(".row.selected")) <= (await getBottom(".rows")))
+  await page.goBack()
+  t.is(page.url(), `${base}#/services?search=announced&sort=-Name`)
+  t.is(await search.inputValue(), "announced")
+
+  await page.goto(`${base}#/services/default/cloud`)
+  await page.getByText("because it has the loadBalancerClass example.com/lb").waitFor()
+})
+
+test("an arrow key goes to the next event, and the moment survives a reload and a time offline", async (t) => {
+  const { page, context } = await start(t)
+  await page.keyboard.press("5")
+  await page.getByText("9 addresses failed over").waitFor()
+  const getMoment = () => Date.parse(new URLSearchParams(page.url().split("?")[1]).get("at") ?? "")
+  const slider = page.getByRole("slider")
+  for (const [key, event] of [
+    ["ArrowLeft", 0],
+    ["ArrowLeft", 1],
+    ["ArrowRight", 0],
+  ] as const) {
+    await slider.press(key)
+    t.is(getMoment(), events[event]?.atMs ?? 0)
+  }
+  await page.getByRole("button", { name: "1 h" }).click()
+  await page.reload()
+  await page.locator("[data-node=then]").waitFor()
+  t.is(await page.getByRole("button", { pressed: true }).innerText(), "1 h")
+
+  await context.setOffline(true)
+  await slider.press("ArrowLeft")
+  await page.getByRole("region", { name: "The map at that moment" }).getByText("Disconnected").waitFor()
+  await context.setOffline(false)
+  await page.locator("[data-node=then]").waitFor()
+})
+
+test("a plan's answer belongs to the text shown, which survives a change of the view", async (t) => {
+  const slow = Promise.withResolvers<void>()
+  const { page } = await start(t, () => ({
+    async plan([source]) {
+      if (source?.text === "slow") await slow.promise
+      return { errors: [{ file: source?.name ?? "", line: 1, text: `answer to ${source?.text}` }] }
+    },
+  }))
+  await page.keyboard.press("6")
+  for (const text of ["slow", "quick"]) {
+    await page.getByRole("textbox").fill(text)
+    await page.getByRole("button", { name: "Show what would change" }).click()
+  }
+  await page.getByText("answer to quick").waitFor()
+  const late = page.waitForResponse(/api\/plan/)
+  slow.resolve()
+  await late
+  await setTimeout(200)
+  t.regex(await page.locator(".answer").innerText(), /answer to quick/)
+
+  await page.getByRole("textbox").fill("edited")
+  t.notRegex(await page.locator(".answer").innerText(), /answer to/)
+  for (const name of ["Pools", "Plan"]) await page.getByRole("navigation").getByRole("link", { name }).click()
+  t.is(await page.getByRole("textbox").inputValue(), "edited")
+})
+
+test("the header fits a phone", async (t) => {
+  const { page } = await start(t)
+  await page.setViewportSize({ width: 360, height: 740 })
+  const { right, height } = await page.getByRole("banner").evaluate((header) => ({
+    right: Math.max(...Array.from(header.querySelectorAll("*"), (one) => one.getBoundingClientRect().right)),
+    height: header.getBoundingClientRect().height,
+  }))
+  t.true(right <= 360 && height < 740 / 5, `${right} × ${height}`)
+})
