@@ -95,7 +95,7 @@ export function parseAddressRecords(content: string): ParsedRecords {
   const unknown: UnknownLine[] = []
   const damagedLines: number[] = []
   let conflict: ParsedRecords["conflict"]
-  for (const [index, line] of content.split("\n").entries()) {
+  for (const [index, line] of content.split(/\r\n?|\n/).entries()) {
     const [number, text] = [index + 1, line.trim()]
     if (text === "" || text.startsWith("#")) continue
     if (/[^\P{Cc}\t]/u.test(text) || !/\w/.test(text)) {

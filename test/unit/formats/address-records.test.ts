@@ -53,9 +53,9 @@ test("the displaced Services, the history, a note and the other hosts open whole
   })
 })
 
-test("the export of version 1 opens whole, also with Windows' line ends and a line twice", (t) => {
+test("the export of version 1 opens whole, also with other line ends and a line twice", (t) => {
   const text = readSample("address-records.txt")
-  for (const variant of [text, text.replaceAll("\n", "\r\n"), text + text]) {
+  for (const variant of [text, text.replaceAll("\n", "\r\n"), text.replaceAll("\n", "\r"), text + text]) {
     const backup = readBackup(variant)
     t.deepEqual<unknown, unknown>(backup.ok && Object.fromEntries(backup.value.records), expected)
   }
