@@ -204,9 +204,11 @@ export const poolScenarios: readonly Scenario[] = [
       await gets("b", ["192.0.2.1"])
       const others = async () =>
         (await Promise.all([see("a"), see("a0-newcomer")])).flatMap(({ addresses }) => addresses)
-      await pollUntil("waiting for the free address to be given", timeoutMs, async () =>
-        (await others()).includes("192.0.2.2"),
-      )
+      // The Service a keeps its address for a while, in case a pool gets the range again.
+      await pollUntil("waiting for a to lose its address", timeoutMs, async () => {
+        const addresses = await others()
+        return addresses.includes("192.0.2.2") && !addresses.includes("192.0.2.0")
+      })
       t.deepEqual(await others(), ["192.0.2.2"])
     },
   },

@@ -195,7 +195,7 @@ test.serial("a deleted pool's series are removed", async (t) => {
   const one = controller("one", "--leader-elect=false")
   const series = async () => [...(await scrapeOf(one)).keys()].filter((key) => key.includes('pool="p"')).length
   await until(async () => (await one.debugGet("/readyz")) === "ok\n")
-  await until(async () => (await series()) === 7)
+  await until(async () => (await series()) === 8)
   t.is(
     (await scrapeOf(one)).get('metallb_allocator_addresses_total{pool="p"}'),
     2 ** 63,
