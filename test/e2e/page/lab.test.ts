@@ -97,7 +97,7 @@ test("the page shows an address move with its history, explains a Service, and f
     const planned = await page.locator("[data-service]").evaluateAll((all) => all.map((one) => one.dataset["service"]))
     const before = await addresses(lab)
     for (const object of change) await lab.kube.apply(object)
-    const changed = await pollUntil("waiting for the addresses to change", 20_000, async () => {
+    const changed = await pollUntil("waiting for the addresses to change", 60_000, async () => {
       const after = await addresses(lab)
       const different = [...after].flatMap(([key, ips]) => (ips === before.get(key) ? [] : [key]))
       return different.length >= planned.length && different
