@@ -11,7 +11,7 @@ import {
   filterByService,
 } from "../../admin/history.ts"
 import { followHistories } from "../history/follow.ts"
-import { describeGap, describeHistoricalState, describeHistoryStart, formatHistoryEntries } from "../history/text.ts"
+import { describeGap, describeHistoricalState, describeHistoryStart, formatHistoryPages } from "../history/text.ts"
 import { formatTenures, readTenures, toTenureEntry } from "../history/tenures.ts"
 import { parseTimeMs, parseSinceMs, formatLocalTime } from "../history/time.ts"
 import { printError, print } from "../../../common/output.ts"
@@ -84,7 +84,7 @@ async function showHistory(
     const items = [...tenures.map(toTenureEntry), ...entries]
     if (isStructuredOutput(options.output) && options.follow !== true) printStructured(options.output, items)
     else if (isStructuredOutput(options.output)) for (const entry of items) printStreamItem(options.output, entry)
-    else if (entries.length > 0) print(formatHistoryEntries(entries))
+    else if (entries.length > 0) for (const page of formatHistoryPages(entries)) print(page)
     else printError(`No entries${name === undefined ? "" : ` for ${name}`} since ${formatLocalTime(fromMs)}`)
 
     for (const error of errors) printError(`troupe: ${error}`)

@@ -8,15 +8,25 @@ import { formatTable } from "../../admin/table.ts"
 import { formatLocalTime } from "./time.ts"
 
 /** Formats history entries as a table of local time, daemon and description. */
-export function formatHistoryEntries(entries: readonly SourcedHistoryEntry[]): string {
+export const formatHistoryEntries = (entries: readonly SourcedHistoryEntry[]): string =>
+  [...formatHistoryPages(entries)].join("\n")
+
+const pageLines = 500
+
+/** Yields that table in parts, so that the whole text is never in memory. */
+export function* formatHistoryPages(entries: readonly SourcedHistoryEntry[]): Iterable<string> {
   // Each description starts with the daemon's name. Pad the names, so that they form a column.
   const nameWidth = entries.reduce((widest, entry) => Math.max(widest, formatEntrySource(entry).length), 0)
-  return formatTable(
-    markStandIns(entries).map((entry) => [
-      formatLocalTime(entry.atMs),
-      describeEntry(entry, formatEntrySource(entry).padEnd(nameWidth + 1)),
-    ]),
-  )
+  const marked = markStandIns(entries)
+  for (let from = 0; from < marked.length; from += pageLines)
+    yield formatTable(
+      marked
+        .slice(from, from + pageLines)
+        .map((entry) => [
+          formatLocalTime(entry.atMs),
+          describeEntry(entry, formatEntrySource(entry).padEnd(nameWidth + 1)),
+        ]),
+    )
 }
 
 /** Daemons whose records begin within this time count as having started together. */
