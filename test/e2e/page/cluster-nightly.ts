@@ -8,7 +8,6 @@ import { open, startBrowser } from "../../support/browser/chromium.ts"
 import { startCluster } from "../../dev-cluster/cluster.ts"
 import { runShellOnHost } from "../../dev-cluster/stacked.ts"
 import { addClusterService, buildDemoDeployment, configureCluster, installTroupe } from "../../dev-cluster/troupe.ts"
-import { userRoleOptions } from "../cluster/operator.ts"
 
 const stopped = new AbortController()
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => stopped.abort())
@@ -40,10 +39,13 @@ async function expect(title: string, page: Page, selector: string, text: RegExp)
   console.log(`${title}: ${await found.innerText()}`)
 }
 
+const roleOptions = ["viewer", "debugger"].map(
+  (name) => `--set-json=rbac.${name}s=${JSON.stringify([{ kind: "ServiceAccount", name, namespace: "default" }])}`,
+)
 const isGreen = /No problems found/
 
 try {
-  await Promise.all([installTroupe(cluster, ...userRoleOptions), cluster.apply([buildDemoDeployment(2)])])
+  await Promise.all([installTroupe(cluster, ...roleOptions), cluster.apply([buildDemoDeployment(2)])])
   await configureCluster(cluster)
   await addClusterService(cluster, "web")
 

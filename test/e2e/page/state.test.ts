@@ -200,6 +200,18 @@ test("a plan's answer belongs to the text shown, which survives a change of the 
   t.is(await page.getByRole("textbox").inputValue(), "edited")
 })
 
+test("a pool's cells mark the addresses that avoidBuggyIPs skips", async (t) => {
+  const ranges = [{ text: "192.0.2.254-192.0.3.1", first: "192.0.2.254", length: 4, size: 2, taken: [] }]
+  const pools = [{ name: "edge", autoAssign: true, ranges, usage: [], notes: [] }]
+  const updates = startViewModelUpdates(() => ({ ...model, services: [], pools }))
+  t.teardown(updates.stop)
+  updates.touch()
+  const { page } = await start(t, () => ({ model: updates.after }))
+  await page.keyboard.press("3")
+  await page.locator(".cells").waitFor()
+  t.deepEqual(await page.locator(".cells > *").allInnerTexts(), [".254", ".255 skipped", ".0 skipped", ".1"])
+})
+
 test("the header fits a phone", async (t) => {
   const { page } = await start(t)
   await page.setViewportSize({ width: 360, height: 740 })

@@ -1,7 +1,12 @@
 import test from "ava"
 import type { SpeakerStatus } from "../../../../actors/announcer/messages.ts"
 import { createObjectSet } from "../../../../command/admin/manifests/objects.ts"
-import { toTimelineEvents } from "../../../../command/ui/model/events.ts"
+import {
+  filterTimelineItems,
+  groupTimelineItems,
+  listTimelineItems,
+  toTimelineEvents,
+} from "../../../../command/ui/model/events.ts"
 import { TakeoverTracker } from "../../../../command/ui/model/takeovers.ts"
 import type { Layer2Announcer } from "../../../../command/ui/model/takeovers.ts"
 import { buildViewModel } from "../../../../command/ui/model/build-view-model.ts"
@@ -227,4 +232,25 @@ test("a node with the exclude label is marked, unless the speakers ignore that l
   }
   t.regex(findProblem() ?? "", /exclude-from-external-load-balancers/)
   t.is(findProblem("--ignore-exclude-lb"), undefined)
+})
+
+test("the timeline's filter takes a part of a name, unless something has exactly that name", (t) => {
+  const common = { component: "speaker", by: "node-1", type: "announcement-started", protocol: "layer2" } as const
+  const items = listTimelineItems([
+    { ...common, atMs: 0, service: "shop/web", ips: ["192.0.2.2"] },
+    { ...common, atMs: 9_000, service: "shop/web-2", ips: ["192.0.2.20"] },
+  ])
+  const find = (text: string) => groupTimelineItems(filterTimelineItems(items, text)).map(({ service }) => service)
+  for (const text of ["WE", "node", "192.0."]) t.deepEqual(find(text), ["shop/web", "shop/web-2"], text)
+  for (const text of ["shop/web", "192.0.2.2"]) t.deepEqual(find(text), ["shop/web"], text)
+})
+
+test("a hand-over that is recorded after its status was written ends with that status", async (t) => {
+  const changed = Promise.withResolvers<void>()
+  const tracker = new TakeoverTracker(() => void (tracker.answering.size === 0 && changed.resolve()))
+  const ips = ["192.0.2.200"]
+  tracker.record([{ atMs: 0, component: "speaker", by: "node-2", type: "handed-over", ips, to: "node-1" }])
+  tracker.onStatusDeleted(ips, "node-1")
+  t.timeout(20_000)
+  await t.notThrowsAsync(changed.promise)
 })
