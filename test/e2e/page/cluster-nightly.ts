@@ -76,7 +76,7 @@ try {
   for (const node of cluster.layout.nodes) await runShellOnHost(node, "nft delete table inet kubelet")
   await expect("with port forwarding again", page, ".headline", isGreen)
 
-  const pid = cluster.processes.pid(`${cluster.layout.controlPlane.name}-kube-apiserver`) ?? Number.NaN
+  const pid = cluster.processes.pid("kube-apiserver") ?? Number.NaN
   process.kill(pid, "SIGSTOP")
   const frozenMs = performance.now()
   await expect("a frozen API server", page, ".live", /^Stale since .* The API server does not answer/).finally(() =>

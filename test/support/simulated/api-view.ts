@@ -45,7 +45,9 @@ export class ApiView {
     this.#forget()
     for (const objects of [this.services, this.endpoints, this.nodes]) objects.clear()
     const own: Partial<ClusterApi> = {
-      watch: (wanted, handlers) => this.#watch(server, wanted, handlers),
+      // Only the announcer watches endpoints, and only what it hears decides who answers.
+      watch: (wanted, handlers) =>
+        wanted.endpoints ? this.#watch(server, wanted, handlers) : server.watch(wanted, handlers),
       recordEvent: (event) => void (this.#lagMs === Infinity || server.recordEvent(event)),
     }
     return new Proxy(server, {
