@@ -9,7 +9,8 @@ export function addCleanupCommand(program: TroupeCommand, exit: (code: number) =
     .option("--yes", "Remove it")
     .notes(`
 Use this command after going back to MetalLB. With --yes, it removes:
-  - Troupe's conditions and annotation on Services, and the node taint ${apiGroup}/drain
+  - Troupe's conditions and annotation on Services
+  - the node taint ${apiGroup}/drain
   - the controllers' Lease and ConfigMaps
   - Troupe's own CRDs, with their objects
 

@@ -67,7 +67,7 @@ test("get prints tables", async (t) => {
   t.is(out.trim().split("\n").length, 31)
   t.regex(out, /^NAMESPACE NAME STATUS ADDRESS VIA PORTS AGE\n/)
   t.regex(out, /\npayments kafka-broker-external-2 Unannounced 192\.0\.2\.150 <none> 9094\/TCP /)
-  t.like(await troupe("get pool office --no-headers"), { code: 0, out: "office IPv4 90 13 true\n", err: "" })
+  t.like(await troupe("get pool office --no-headers"), { code: 0, out: "office IPv4 90 13 true 0 0 0\n", err: "" })
   t.regex(
     (await troupe("get peers -o wide")).out,
     /\ntor-b 192\.0\.2\.2 64513 8\/12 worker-07,worker-10,\S+ connection refused\n/,

@@ -37,15 +37,13 @@ test("each report is delivered, and is owned by the speaker's Pod", async (t) =>
   t.like(getObjectAt(owner), { kind: "Pod", name: "speaker-1" })
 })
 
-test("a malformed report is ignored", (t) => {
+test("a malformed report is ignored, and so is a finding with an unknown reason", (t) => {
   const service = { namespace: "shop", name: "web", ...finding }
   const object = (spec: object) => ({ apiVersion: "troupe.dev/v1beta1", kind: "ServiceReport", spec })
   const renewTime = "2026-01-02T03:04:05.000000Z"
   t.is(parseServiceReport(object({ node: "node-1", renewTime, findings: [service] }))?.findings.length, 1)
-  t.is(
-    parseServiceReport(object({ node: "node-1", renewTime, findings: [{ ...service, reason: "Because" }] })),
-    undefined,
-  )
+  const newer = [{ ...service, reason: "Because" }, service]
+  t.is(parseServiceReport(object({ node: "node-1", renewTime, findings: newer }))?.findings.length, 1)
   t.is(parseServiceReport(object({})), undefined)
   t.is(parseServiceReport({}), undefined)
 })
