@@ -47,7 +47,7 @@ test("each family of MetalLB's alerts has its settings", async (t) => {
   t.is(named("MetalLBConfigNotLoaded"), undefined)
   t.is(named("MetalLBBGPSessionDown"), undefined)
   t.is(
-    named("MetalLBAddressPoolExhausted")?.expr.split(" or on ")[0],
+    named("MetalLBAddressPoolExhausted")?.expr.split(" unless on ")[0],
     'metallb_allocator_addresses_in_use_total{pool!~"test-.*"} >= (metallb_allocator_addresses_total + troupe_address_source_unleased or metallb_allocator_addresses_total)',
   )
 
@@ -70,7 +70,7 @@ test("a threshold changes no 75 in the name of a pool or of the cluster's label"
   const set = await rules({ clusterLabel: "site75", addressPoolUsage: { excludePools: "vlan175" } })
   const usage = set.filter(({ alert }) => alert.startsWith("MetalLBAddressPoolUsage"))
   t.deepEqual(
-    usage.map(({ expr }) => [...new Set(expr.match(/vlan\d+|> \d+|site\d+/g))]),
+    usage.map(({ expr }) => [...new Set(expr.match(/vlan\d+|> \d\d|site\d+/g))]),
     [75, 85, 95].map((percent) => ["vlan175", `> ${percent}`, "site75"]),
   )
 })
