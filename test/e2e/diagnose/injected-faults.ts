@@ -239,7 +239,11 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
       service: "shop",
       cause: "bgp-password-unexpected",
       line: /^does not answer at [\d.]+: the BGP session to router \([\d.]+\) is down, probably because the router is not configured to use a password$/,
-      inject: peer({ password: "secret" }),
+      inject: async () => {
+        await peer({ password: "secret" })()
+        // Graceful restart would keep the routes for two minutes.
+        await restartSession()
+      },
       repair: async () => {
         await peer({ password: null })()
         await restartSession()

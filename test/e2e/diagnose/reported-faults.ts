@@ -230,7 +230,7 @@ export function reportedFaults({
           {},
           {
             ports: [
-              { name: "https", port: 443 },
+              { name: "https", port: 443, targetPort: "https" },
               { name: "http", port: 80 },
             ],
           },

@@ -50,7 +50,7 @@ live("a release names the given repository, and keeps other files in its output 
   t.regex(built.stderr, /^\[\d+ s\] Packing[^]* Bundling[^]* arm64 …/m, "it shows its progress")
   const shell = (script: string) => execFileSync("sh", ["-ec", script], { cwd: output, encoding: "utf8" })
   t.is(shell("cat notes.txt"), "mine")
-  t.regex(shell("sha256sum --check SHA256SUMS"), /^(troupe-\S+: OK\n){9}$/)
+  t.regex(shell("sha256sum --check SHA256SUMS"), /^((troupe|metallb)-\S+: OK\n){10}$/)
   for (const script of ["cat *.yaml", "tar xzOf troupe-[0-9]*.tgz", "tar xOf *-image.tar index.json"]) {
     t.true(shell(script).includes(repository), script)
     t.false(shell(script).includes(release.image), script)
@@ -81,7 +81,7 @@ for (const [architecture, triplet, loader, node] of [
         ),
         ...["index.js", "package.json", `linux_${node}/koffi.node`].map((file) => `${native}/${file}`),
         "app/connect-process.mjs",
-        "app/draining.mjs",
+        "app/traffic-process.mjs",
         "app/re2.mjs",
         "app/review-process.mjs",
         "app/address-source.mjs",

@@ -53,7 +53,7 @@ test("each family of MetalLB's alerts has its settings", async (t) => {
 
   const usage = set.filter(({ alert }) => alert.startsWith("MetalLBAddressPoolUsage"))
   t.deepEqual(
-    usage.map(({ alert, expr }) => [alert, expr.split(" or on ")[0]]),
+    usage.map(({ alert, expr }) => [alert, expr.split(" unless on ")[0]]),
     [
       [
         "MetalLBAddressPoolUsage50Percent",

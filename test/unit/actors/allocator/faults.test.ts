@@ -398,6 +398,15 @@ test("a program that overwrites the status is named, and a Service's own move is
   t.is(addressOf("web"), "10.0.0.2")
 })
 
+test("a Service that requests nothing gets its address back at once from a program that writes one of no pool", async (t) => {
+  const { api, create, advance, addressOf } = await start(t, three)
+  await create("web")
+  const own = addressOf("web")
+  api.changeService("ns/web", { foreignStatusWriter: "other", ...holding("192.0.2.1") })
+  await advance()
+  t.is(addressOf("web"), own)
+})
+
 test("a new leader waits a minute at most for a Service whose writes time out", async (t) => {
   const { api, create, restart, advance, addressOf } = await start(t, three)
   await create("waiting", { loadBalancerIP: "192.0.2.1" })
