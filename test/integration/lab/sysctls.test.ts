@@ -29,7 +29,7 @@ ${ip} "$@" && exec nsenter --net="/run/netns/$3" sysctl -qw ${inherited}`
 })
 
 requires()("no other file creates a named namespace", (t) => {
-  const sources = fs.globSync("{command,test}/**/*.ts").filter((file) => !file.endsWith("sysctls.test.ts"))
+  const sources = fs.globSync("{command,lab,test}/**/*.ts").filter((file) => !file.endsWith("sysctls.test.ts"))
   t.deepEqual(sources.filter((file) => /netns\W{1,5}add\b/.test(fs.readFileSync(file, "utf8"))).sort(), [
     "lab/network.ts",
     "lab/privileges.ts",
