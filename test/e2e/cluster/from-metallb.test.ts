@@ -353,7 +353,8 @@ const addressesOption = ["--set", "initialAddresses={192.0.2.240-192.0.2.250,200
 async function removeReleaseAndCrds(): Promise<void> {
   await helm("uninstall", "--wait")
   await cluster.kubectl(["delete", "crd", "--selector=app.kubernetes.io/part-of=metallb"])
-  await inSystem("delete", "configmap", "troupe-initial-pool", "--ignore-not-found")
+  // With the address records, the next `web` would count as restored, and wait for the pool of its old address.
+  await inSystem("delete", "configmap", "troupe-initial-pool", "troupe-address-retention", "--ignore-not-found")
   await cluster.kubectl(["delete", "service", "web"])
 }
 
