@@ -112,7 +112,9 @@ export class SpeakerProber {
     const client = this.#client
     const plan = planProbes(input)
     const targets = planConnections(input)
-    if (client === undefined || targets.length === 0 || !isAnnounced(plan)) return { watched: [], connections: [] }
+    // A router may keep the routes of a lost session.
+    const mayAnswer = isAnnounced(plan) || input.announced.bgp.length > 0
+    if (client === undefined || targets.length === 0 || !mayAnswer) return { watched: [], connections: [] }
     return this.#spared.test(targets, async (fresh) => {
       const started = await Promise.all(watchers.map((node) => this.#request(input, node, ["watch"], {})))
       const connect = (target: ClientTarget) => client.connect(target, countConnections(input, plan, target))

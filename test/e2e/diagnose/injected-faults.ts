@@ -4,7 +4,9 @@ import type { TestLab } from "../../../lab/lab.ts"
 import type { Host } from "../../../lab/layout.ts"
 import { routerAsn } from "../../../lab/layout.ts"
 import { buildService, systemNamespace } from "../../../lab/objects.ts"
+import { getControlSocketPath } from "../../../lab/router.ts"
 import { runProgram } from "../../../lab/run.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 
 /** A fault that affects the whole lab. Each one is repaired before the next is injected. */
 export interface InjectedFault {
@@ -81,6 +83,11 @@ export function injectedFaults({ lab, web, leader, other }: Where): Readonly<Rec
   }
   const peer = (spec: object) => () =>
     patch(`/apis/metallb.io/v1beta2/namespaces/${systemNamespace}/bgppeers/router`, { spec })
+
+  const removePassword = async () => {
+    await peer({ password: null })()
+    await restartSession()
+  }
 
   const eachNode = (change: object) => async () => {
     for (const { name } of nodes) await patch(`/api/v1/nodes/${name}`, change)
@@ -241,13 +248,21 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
       line: /^does not answer at [\d.]+: the BGP session to router \([\d.]+\) is down, probably because the router is not configured to use a password$/,
       inject: async () => {
         await peer({ password: "secret" })()
-        // Graceful restart would keep the routes for two minutes.
+        // Graceful restart would keep the routes for two minutes, also those of a speaker that is late and connects again.
+        await pollUntil("waiting for the speakers to close their sessions", 30_000, async () => {
+          const { code, out } = await runProgram("birdc", ["-s", getControlSocketPath(lab.layout), "show protocols"])
+          return code === 0 && !out.includes("Established")
+        })
         await restartSession()
       },
-      repair: async () => {
-        await peer({ password: null })()
-        await restartSession()
-      },
+      repair: removePassword,
+    },
+    "lost sessions, whose routes the router keeps": {
+      service: "shop",
+      cause: "bgp-password-unexpected",
+      line: /^answers at [\d.]+ only while the router keeps its last routes: the BGP session to router \([\d.]+\) is down, /,
+      inject: peer({ password: "secret" }),
+      repair: removePassword,
     },
     "another password than the router's": {
       service: "shop",
