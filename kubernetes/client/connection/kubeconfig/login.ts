@@ -7,9 +7,9 @@ import { describeKubeconfig } from "../default-config.ts"
 import type { Credentials } from "../http.ts"
 import type { ClusterLogin } from "../login.ts"
 import { findProxyInEnvironment } from "../proxy.ts"
+import { readCredentials } from "./credentials.ts"
 import { hasStaticCredentials, normalizeSelection } from "./fields.ts"
 import { type Kubeconfig, type Selection, selectContext } from "./files.ts"
-import { isPlain, readPlainCredentials } from "./plain.ts"
 import { expirePluginCredentials } from "./plugin.ts"
 
 /** Returns the login of a context, by default the current one. An error names the entry and the field. */
@@ -38,18 +38,14 @@ export function loadKubeconfigLogin(
     return err(`${from} has no credentials for user "${user.name}", which context "${context.name}" refers to`)
 
   const proxy = asString(cluster.fields["proxy-url"]) || findProxyInEnvironment(server)
-  async function readCredentials(): Promise<Credentials> {
-    // As in kubectl, credentials never travel without TLS.
-    if (protocol === "http:") return { headers: {}, tls: {} }
-    if (isPlain(selection)) return readPlainCredentials(selection)
-    return (await import("./library.ts")).loadLibraryCredentials(selection, config.files)
-  }
   return ok({
     server,
     context: context.name,
     namespace: asString(context.fields["namespace"]) || undefined,
     async loadCredentials() {
-      const { headers, tls } = await readCredentials()
+      // As in kubectl, credentials never travel without TLS.
+      const { headers, tls }: Credentials =
+        protocol === "http:" ? { headers: {}, tls: {} } : await readCredentials(selection, config.files)
       // HTTP/2 can drop such a header, and the request is then anonymous.
       if (/[\r\n]/.test(String(headers["Authorization"])))
         throw new UserError(`the token of user "${user.name}" contains a line break`)
