@@ -5,7 +5,7 @@ import type { Program } from "./processes.ts"
 import { isInstalled, runProgram } from "./run.ts"
 
 const daemons = "/usr/lib/frr"
-const reloader = fileURLToPath(new URL("../daemon/frr/frr-reloader.sh", import.meta.url))
+const reloader = fileURLToPath(new URL("../deploy/chart/files/frr-reloader.sh", import.meta.url))
 
 /** Returns true if Debian's packages `frr` and `frr-pythontools` are installed. */
 export const isFrrInstalled = async (): Promise<boolean> =>

@@ -1,7 +1,6 @@
 #!/bin/sh
 # Loads each new frr.conf from the speaker into FRR. It runs in a container of FRR's image, because it needs FRR's own
 # frr-reload.py, with python3 and vtysh. Arguments, which have no spaces, are handed on to frr-reload.py.
-# Edit only daemon/frr/frr-reloader.sh. `npm run generate` writes the chart's copy.
 #
 # Speaker and reloader share a directory. The speaker writes frr.conf, then sends SIGHUP to the process in reloader.pid. The
 # reloader writes the outcome into .status, and what FRR refuses into last-error. It keeps the last file that FRR has loaded as

@@ -56,7 +56,7 @@ async function startReloader(t: ExecutionContext) {
   for (const [name, text] of Object.entries({ vtysh: "true", python3 }))
     writeFileSync(path.join(directory, name), `#!/bin/sh\n${text}\n`, { mode: 0o700 })
   const env = { SHARED_VOLUME: directory, PATH: `${directory}:/usr/bin:/bin` }
-  const reloader = spawn("sh", ["daemon/frr/frr-reloader.sh"], { env, stdio: "ignore" })
+  const reloader = spawn("sh", ["deploy/chart/files/frr-reloader.sh"], { env, stdio: "ignore" })
   t.teardown(() => reloader.kill())
   await until(() => existsSync(files.lock), "the reloader is there")
   const untilHas = (name: string, text: string) =>

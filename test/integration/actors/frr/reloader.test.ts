@@ -17,7 +17,7 @@ import { requires } from "../../../support/requires.ts"
 
 const test = requires(linux)
 
-const script = fileURLToPath(new URL("../../../../daemon/frr/frr-reloader.sh", import.meta.url))
+const script = fileURLToPath(new URL("../../../../deploy/chart/files/frr-reloader.sh", import.meta.url))
 
 /** Starts the reloader in `shell`. `stubs` are shell scripts by the name of the program that they replace. */
 async function startReloader(t: ExecutionContext, shell: string, stubs: Readonly<Record<string, string>>) {

@@ -1,4 +1,4 @@
-// Runs the speaker's side of a reload against a model of `daemon/frr/frr-reloader.sh`. The model has few states, so the tests
+// Runs the speaker's side of a reload against a model of `deploy/chart/files/frr-reloader.sh`. The model has few states, so the tests
 // visit all of them, which covers every order of events.
 import test from "ava"
 import {
