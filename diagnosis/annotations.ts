@@ -1,3 +1,4 @@
+import leven, { closestMatch } from "leven"
 import { quoteText } from "../common/plain-text.ts"
 import type { ParsedService } from "../config/objects.ts"
 import { validateName } from "../config/name-syntax.ts"
@@ -19,7 +20,7 @@ export function findAnnotationWarnings(service: ParsedService, prefix = "metallb
   const { annotations, labels } = service
   const misspelt = Object.keys(annotations).filter(
     (key) =>
-      !supported.has(key) && (names.includes(key) || measureSimilarity(key.split(/[./]/)[0] ?? "", "metallb") > 0.6),
+      !supported.has(key) && (names.includes(key) || leven(key.toLowerCase().split(/[./]/)[0] ?? "", "metallb") <= 1),
   )
   const misplaced = Object.keys(labels).filter((key) => supported.has(key) && annotations[key] === undefined)
   const hostname = annotations[hostnameAnnotation]
@@ -71,12 +72,6 @@ function findForeignRequests(service: ParsedService): readonly (readonly [key: s
 
 function suggestAnnotation(key: string, prefix: string): string {
   const name = key.slice(key.indexOf("/") + 1)
-  const [nearest = ""] = names.toSorted((a, b) => measureSimilarity(b, name) - measureSimilarity(a, name))
-  return measureSimilarity(nearest, name) < 0.3 ? "" : `. Did you mean "${prefix}/${nearest}"?`
-}
-
-/** Returns the Jaccard index of the letter pairs of two words, from 0 to 1. */
-function measureSimilarity(a: string, b: string): number {
-  const listPairs = (word: string) => new Set(Array.from(word.slice(1), (_, i) => word.slice(i, i + 2).toLowerCase()))
-  return listPairs(a).intersection(listPairs(b)).size / listPairs(a).union(listPairs(b)).size
+  const nearest = closestMatch(name, names) ?? ""
+  return leven(nearest, name) > nearest.length / 2 ? "" : `. Did you mean "${prefix}/${nearest}"?`
 }

@@ -1,3 +1,4 @@
+import { formatDuration } from "../../common/duration.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import {
   type FrrBfdProfile,
@@ -102,10 +103,10 @@ function buildNeighborSpec(neighbor: FrrNeighborConfig, routerAsn: number): Neig
     port,
     password,
     passwordSecret,
-    holdTime: timers && formatGoDuration(timers.holdMs),
-    keepaliveTime: timers && formatGoDuration(timers.keepaliveMs),
+    holdTime: timers && formatDuration(timers.holdMs),
+    keepaliveTime: timers && formatDuration(timers.keepaliveMs),
     // It gets no default, because frr-k8s rejects two FRRConfigurations that differ in the connect time of one neighbor.
-    connectTime: connectSeconds === undefined ? undefined : formatGoDuration(connectSeconds * 1000),
+    connectTime: connectSeconds === undefined ? undefined : formatDuration(connectSeconds * 1000),
     ebgpMultiHop: neighbor.multihop || undefined,
     bfdProfile,
     enableGracefulRestart: neighbor.gracefulRestart || undefined,
@@ -139,14 +140,4 @@ function toAdvertise(routes: readonly NeighborRoutes[], isEbgp: boolean): NonNul
         : undefined,
     withAsPathPrepend: withAsPathPrepend.length > 0 ? withAsPathPrepend : undefined,
   })
-}
-
-/** Formats a duration as `metav1.Duration` does, such as `1m30s`. */
-function formatGoDuration(ms: number): string {
-  if (ms === 0) return "0s"
-  if (ms < 1000) return `${Number(ms.toFixed(6))}ms`
-  const hours = Math.floor(ms / 3_600_000)
-  const minutes = Math.floor(ms / 60_000) % 60
-  const seconds = `${Number(((ms % 60_000) / 1000).toFixed(9))}s`
-  return hours > 0 ? `${hours}h${minutes}m${seconds}` : minutes > 0 ? `${minutes}m${seconds}` : seconds
 }

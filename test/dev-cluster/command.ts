@@ -6,7 +6,7 @@ import { runScript } from "../../lab/command.ts"
 import { isLabName } from "../../command/admin/connect/local-labs.ts"
 import { systemNamespace } from "../../lab/objects.ts"
 import { abortable } from "../../lab/wait.ts"
-import { parseKeys } from "../../command/ui/terminal/terminal.ts"
+import { watchKeys } from "../../command/ui/terminal/terminal.ts"
 import { getProgramPath } from "./programs/build.ts"
 import { type DevCluster, startCluster } from "./cluster.ts"
 import { runClusterDemo } from "./demo.ts"
@@ -123,12 +123,10 @@ function listenToKeys(keys: Keys, report: (line: string) => void, quit: () => vo
         () => report("the action failed"),
       )
   process.stdin.setRawMode(true).resume()
-  process.stdin.on("data", (data) => {
-    for (const key of parseKeys(String(data))) {
-      if (key === "q" || key === "interrupt") return quit()
-      const action = keys[key]
-      if (action) last = last.then(() => reportResult(action()))
-    }
+  watchKeys(process.stdin, (key) => {
+    if (key === "q" || key === "interrupt") return quit()
+    const action = keys[key]
+    if (action) last = last.then(() => reportResult(action()))
   })
 }
 

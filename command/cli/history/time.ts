@@ -1,11 +1,11 @@
+import { parseDurationMs } from "../../../common/duration.ts"
 import { UserError } from "../../../common/user-error.ts"
 
-const unitMs: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }
-
-/** Parses an age such as `24h`, or a time, into Unix milliseconds. */
+/** Parses an age such as `1h30m` or `7d`, or a time, into Unix milliseconds. */
 export function parseSinceMs(text: string, nowMs: number): number {
-  const parts = /^(\d{1,9})([smhd])$/.exec(text)
-  return parts === null ? parseTimeMs("--since", text) : nowMs - Number(parts[1]) * (unitMs[parts[2] ?? ""] ?? 0)
+  // Go's durations have no days.
+  const ageMs = parseDurationMs(text.replace(/^(\d+)d/, (_, days) => `${Number(days) * 24}h`))
+  return ageMs === undefined || ageMs < 0 ? parseTimeMs("--since", text) : nowMs - Math.round(ageMs)
 }
 
 /**

@@ -1,25 +1,28 @@
+import { createInterface, emitKeypressEvents, type Key } from "node:readline"
+import { PassThrough, type Readable } from "node:stream"
 import type { TerminalSize } from "./screen.ts"
 
-const sequences: Readonly<Record<string, string>> = {
-  "\x1b[A": "up",
-  "\x1bOA": "up",
-  "\x1b[B": "down",
-  "\x1bOB": "down",
-  "\x1b[5~": "page-up",
-  "\x1b[6~": "page-down",
-  "\x1b": "escape",
-  "\r": "enter",
-  "\n": "enter",
-  "\x7f": "backspace",
-  "\b": "backspace",
-  "\x03": "interrupt",
+const keyNames: Readonly<Record<string, string>> = {
+  up: "up",
+  down: "down",
+  pageup: "page-up",
+  pagedown: "page-down",
+  escape: "escape",
+  return: "enter",
+  enter: "enter",
+  backspace: "backspace",
 }
 
-/** Splits terminal input into keys: characters, or names such as `page-up`. */
-export function parseKeys(data: string): readonly string[] {
-  // eslint-disable-next-line no-control-regex
-  const parts = data.match(/\x1b(?:\[[0-9;]*[A-Za-z~]|O[A-Z])|[^]/gu) ?? []
-  return parts.flatMap((part) => sequences[part] ?? (part.length === 1 && part >= " " ? part : []))
+/** Reports each key as a character, or as a name such as `page-up`. Returns a function that stops this. */
+export function watchKeys(input: Readable, onKey: (key: string) => void): () => void {
+  const onPress = (text: string | undefined, { name = "", ctrl }: Key) => {
+    const key = ctrl && name === "c" ? "interrupt" : (keyNames[name] ?? text ?? "")
+    if (key >= " ") onKey(key)
+  }
+  // Only an interface carries this setting. Without it, Escape would act half a second late.
+  emitKeypressEvents(input, createInterface({ input: new PassThrough(), escapeCodeTimeout: 50 }))
+  input.on("keypress", onPress)
+  return () => void input.off("keypress", onPress)
 }
 
 export interface Terminal {
@@ -35,15 +38,13 @@ export function openTerminal(handlers: {
   readonly resized: () => void
 }): Terminal {
   const { stdin, stdout } = process
-  const onInput = (data: Buffer) => {
-    for (const key of parseKeys(data.toString("utf8"))) handlers.key(key)
-  }
+  const stopKeys = watchKeys(stdin, handlers.key)
 
   let isOpen = true
   const close = () => {
     if (!isOpen) return
     isOpen = false
-    stdin.off("data", onInput)
+    stopKeys()
     stdin.setRawMode(false).pause()
     stdout.off("resize", handlers.resized)
     process.off("exit", close)
@@ -51,7 +52,6 @@ export function openTerminal(handlers: {
   }
 
   stdin.setRawMode(true).resume()
-  stdin.on("data", onInput)
   stdout.on("resize", handlers.resized)
   // Restore the terminal even if the process crashes.
   process.on("exit", close)

@@ -40,6 +40,7 @@ export function buildPageFiles(): PageFiles {
   const read = (name: string) => fs.readFileSync(new URL(name, directory), "utf8")
   const files: Record<string, PageFile> = {
     "/": { type: "text/html; charset=utf-8", text: read("index.html").replace("{}", () => map) },
+    "/common/elapsed.ts": { type: script, text: stripTypes(read("../../../../common/elapsed.ts")) },
   }
   for (const name of fs.readdirSync(directory).sort()) {
     const type = types[name.slice(name.lastIndexOf(".") + 1)]

@@ -503,7 +503,12 @@ test("diagnose and explain name a misspelt annotation and the right one", (t) =>
     "metalb.io/allow-shared-ip": "allow-shared-ip",
   }
   for (const [key, name] of Object.entries(spellings)) {
-    const objects = [...healthy, service("web", { annotations: { [key]: "x", "kube-vip.io/loadbalancerIPs": "x" } })]
+    const objects = [
+      ...healthy,
+      service("web", {
+        annotations: { [key]: "x", "kube-vip.io/loadbalancerIPs": "x", "metal.equinix.com/facility": "x" },
+      }),
+    ]
     const warning = `the annotation "${key}" is unknown and has no effect. Did you mean "metallb.io/${name}"?`
     t.deepEqual(verdictOf(objects).warnings, [warning])
     t.true(JSON.stringify(explainService(set(...objects), "default/web", options)).includes("Did you mean"))

@@ -1,9 +1,10 @@
 import { html } from "htm/preact"
+import { formatElapsed } from "../../../../common/elapsed.ts"
 import type { ViewModel, PoolModel, PoolUsage, RangeModel } from "../../model/view-model.ts"
 
 import { useRequest } from "./use-request.ts"
 import { toHref } from "./route.ts"
-import { formatTimeSpan, formatShortName } from "./format.ts"
+import { formatShortName } from "./format.ts"
 
 /** Shows the usage and the assigned addresses of each pool. */
 export function PoolsView({ model }: { readonly model: ViewModel }) {
@@ -32,7 +33,7 @@ function Pool({ pool: { name, autoAssign, ranges, usage, claims = [], notes }, o
       ${!autoAssign && html`<p class="muted">Only for Services that request it (autoAssign: false)</p>`}
       ${notes.map((text) => html`<p class="warning">${text}</p>`)}
       ${usage.map((family) => html`<${Usage} pool=${name} ...${family} />`)}
-      ${fullInMs !== undefined && html`<p>At the current rate, the pool is full in about <b>${formatTimeSpan(fullInMs)}</b>.</p>`}
+      ${fullInMs !== undefined && html`<p>At the current rate, the pool is full in about <b>${formatElapsed(fullInMs)}</b>.</p>`}
       ${ranges.map((range) => html`<${Range} key=${range.text} range=${range} owners=${owners} />`)}
       ${claims.length > 0 && html`<${Claims} claims=${claims} isOpen=${claims.length <= maxOpenAddresses} />`}
     </article>

@@ -1,9 +1,10 @@
 import { html } from "htm/preact"
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks"
+import { formatElapsed } from "../../../../common/elapsed.ts"
 import type { ViewModel, ServiceModel } from "../../model/view-model.ts"
 import { goTo, type Route, toHref } from "./route.ts"
 import { columns, problemSearchTerm, selectServices } from "./search.ts"
-import { formatCount, formatTimeSpan } from "./format.ts"
+import { formatCount } from "./format.ts"
 
 /** Lists the Services. Only the visible rows are rendered. */
 export function ServicesView({ model: { services }, place }: { readonly model: ViewModel; readonly place: Route }) {
@@ -136,12 +137,7 @@ function Row({
   const by = [...layer2, ...(bgp.length > 0 ? [`BGP from ${formatCount(bgp.length, "node")}`] : [])].join(", ")
   const [namespace, name] = key.split("/")
   const severity = problem !== undefined ? "bad" : (fault?.severity ?? (by === "" ? "plain" : "good"))
-  const age =
-    createdMs === undefined
-      ? "–"
-      : formatTimeSpan(Date.now() - createdMs)
-          .split(" ", 2)
-          .join(" ")
+  const age = createdMs === undefined ? "–" : /^\d+\D/.exec(formatElapsed(Date.now() - createdMs))?.[0]
   return html`
     <div class=${`row ${isSelected ? "selected" : ""}`} role="row" title=${problem ?? fault?.text ?? key}>
       <span role="cell"><i class=${`mark ${severity}`}></i>${namespace}</span>

@@ -1,9 +1,9 @@
 import { html } from "htm/preact"
 import { useEffect, useState } from "preact/hooks"
+import { formatElapsed } from "../../../../common/elapsed.ts"
 import type { ViewModel, SessionModel, BgpSessionHistory } from "../../model/view-model.ts"
 
 import { useRequest } from "./use-request.ts"
-import { formatTimeSpan } from "./format.ts"
 
 const shownMs = 86_400_000
 
@@ -64,7 +64,7 @@ function Session({ session, past, nowMs }: SessionProps) {
         </button>
       </td>
       <td class=${up ? "" : "problem"}>${up ? state : `Down (${state})`}</td>
-      <td>${sinceMs === undefined ? "–" : formatTimeSpan(nowMs - sinceMs)}</td>
+      <td>${sinceMs === undefined ? "–" : formatElapsed(nowMs - sinceMs)}</td>
       <td>${bfd || "–"}</td>
       <td>${past && html`<${Flaps} ...${{ past, nowMs, isUp: up }} />`}</td>
       <td class=${lastError === undefined ? "nothing" : ""}>${lastError === undefined ? "–" : `${up ? "before: " : ""}${lastError}`}</td>

@@ -1,9 +1,10 @@
 import { html } from "htm/preact"
+import { formatElapsed } from "../../../../common/elapsed.ts"
 import type { TimelineEvent, Timeline, ViewModel } from "../../model/view-model.ts"
 
 import { useRequest } from "./use-request.ts"
 import { MapView } from "./map.ts"
-import { formatTimeOfDay, formatDate, formatTimeSpan } from "./format.ts"
+import { formatTimeOfDay, formatDate } from "./format.ts"
 import { goTo, type Route } from "./route.ts"
 import { EventItem } from "./events.ts"
 
@@ -111,7 +112,7 @@ function Slider({ events, fromMs, nowMs, atMs, setAtMs }: SliderProps) {
     <section class="card slider">
       <p>
         <b>${atMs === undefined ? "Now" : `${formatDate(atMs)} ${formatTimeOfDay(atMs)}`}</b>
-        ${atMs !== undefined && html`<span class="muted">${formatTimeSpan(nowMs - atMs)} ago</span>`}
+        ${atMs !== undefined && html`<span class="muted">${formatElapsed(nowMs - atMs)} ago</span>`}
         ${atMs !== undefined && html`<button type="button" onClick=${() => setAtMs(undefined)}>Back to now</button>`}
       </p>
       <svg viewBox=${`0 0 ${bars} 40`} preserveAspectRatio="none" aria-hidden="true">

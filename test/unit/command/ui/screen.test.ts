@@ -1,10 +1,11 @@
 import { stripVTControlCharacters } from "node:util"
+import { Readable } from "node:stream"
 import test from "ava"
 import type { HealthFinding } from "../../../../diagnosis/health-finding.ts"
 import type { ViewModel, ServiceModel } from "../../../../command/ui/model/view-model.ts"
 import { initialViewState, type ViewState, applyKey } from "../../../../command/ui/terminal/view-state.ts"
 import { renderScreen, type ScreenContent } from "../../../../command/ui/terminal/screen.ts"
-import { parseKeys } from "../../../../command/ui/terminal/terminal.ts"
+import { watchKeys } from "../../../../command/ui/terminal/terminal.ts"
 import { toTimelineEvents } from "../../../../command/ui/model/events.ts"
 import { assessHealth } from "../../../../command/ui/model/health.ts"
 import { productionHistory, productionModel } from "../../../support/dashboard/production.ts"
@@ -134,10 +135,16 @@ test("tenant-supplied text cannot control the terminal", (t) => {
   t.false(lines.join("").includes("\x1b[2J"))
 })
 
-test("keys that arrive in one chunk are all handled, and escape sequences are named", (t) => {
-  t.deepEqual(parseKeys("ks?"), ["k", "s", "?"])
-  t.deepEqual(parseKeys("\x1b[Aq\x1b[6~\x1b"), ["up", "q", "page-down", "escape"])
-  t.deepEqual(parseKeys("\x1b[17~é\r"), ["é", "enter"])
+test("keys that arrive in one chunk are all handled, and escape sequences are named", async (t) => {
+  const press = (chunks: readonly string[], count: number) =>
+    new Promise<string[]>((resolve) => {
+      const keys: string[] = []
+      watchKeys(Readable.from(chunks), (key) => keys.push(key) === count && resolve(keys))
+    })
+  t.deepEqual(await press(["kS?"], 3), ["k", "S", "?"])
+  t.deepEqual(await press(["\x1b[Aq\x1b[6~\x1b"], 4), ["up", "q", "page-down", "escape"])
+  t.deepEqual(await press(["\x1b[17~é\r\x01\x7f\x03"], 4), ["é", "enter", "backspace", "interrupt"])
+  t.deepEqual(await press(["\x1b[", "B"], 1), ["down"], "a slow connection can split a sequence")
 })
 
 test("with 150 Services at 80 columns, problems come first and whole, and a failover is one line", (t) => {
