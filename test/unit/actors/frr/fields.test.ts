@@ -91,7 +91,7 @@ async function observe(it: Awaited<ReturnType<typeof speaker>>, read: () => unkn
   }
 }
 
-test("docs/reference/frr.md lists the fields that each backend supports", async (t) => {
+test("docs/reference/frr.md lists the fields that a backend does not support", async (t) => {
   const native = await speaker({ gossip: "off" })
   const frrSpeaker = await speakerWithFrr({ mode: "frr", secrets: "speaker" })
   const frrK8s = await speakerWithFrr({ mode: "frr-k8s", secrets: "speaker-and-frr-k8s" })
@@ -115,7 +115,7 @@ test("docs/reference/frr.md lists the fields that each backend supports", async 
   const row = async (kind: string, field: string, change: Change, without: Change = {}) => {
     const cells: string[] = []
     for (const observer of observers) cells.push(await cellOf(observer, without, change))
-    rows.push(`| ${[kind, `\`${field}\``, ...cells].join(" | ")} |`)
+    if (cells.some((cell) => cell !== "yes")) rows.push(`| ${[kind, `\`${field}\``, ...cells].join(" | ")} |`)
   }
   for (const [field, change] of Object.entries(peerFields)) {
     // This field has an effect only together with another.
