@@ -46,6 +46,7 @@ const plurals: Readonly<Record<string, string>> = {
   BFDProfile: "bfdprofiles",
   AddressSource: "addresssources",
   Secret: "secrets",
+  ServiceL2Status: "servicel2statuses",
 }
 
 /** Returns the API path of the collection that contains the object. */

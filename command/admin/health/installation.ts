@@ -44,11 +44,11 @@ export function assessInstallation(
   const byNodes = absence === undefined ? checkNodes(installation) : [absence]
   const noSpeaker = running?.size === 0
   const down = new Set(noSpeaker ? nodes.keys() : byNodes.flatMap((finding) => finding.nodes ?? []))
+  const answers = state.polled ?? state
   // The BGPSessionStates and ConfigurationStates of a speaker that is down are stale.
   const isCurrent = (node: string) =>
-    state.statuses.some((status) => status.node === node) || (!down.has(node) && (running?.has(node) ?? true))
+    answers.statuses.some((status) => status.node === node) || (!down.has(node) && (running?.has(node) ?? true))
 
-  const answers = state.polled ?? state
   const invalid = assessConfiguration(installation, answers, view, computed, isCurrent)
   const findings = [
     ...checkController(installation),

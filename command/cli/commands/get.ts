@@ -1,4 +1,8 @@
-import { findDaemons } from "../../admin/connect/daemons.ts"
+import { type HistoricalState, reconstructState } from "../../../actors/history/historical-state.ts"
+import { mergeHistories } from "../../../actors/history/merge.ts"
+import { type Daemon, findDaemons } from "../../admin/connect/daemons.ts"
+import { findSilentNodes } from "../../admin/health/components.ts"
+import { fetchHistories } from "../../admin/history.ts"
 import { isUnreadySpeaker, readPodHealth } from "../../admin/health/pods.ts"
 import type { SpeakerAnswers } from "../../admin/health/speakers.ts"
 import { readSpeakerStatuses } from "../../admin/status/read.ts"
@@ -30,6 +34,7 @@ import type { JsonObject } from "../../../common/json.ts"
 import { parseIp } from "../../../protocols/ip.ts"
 import { getServiceStatus } from "../../ui/terminal/service-text.ts"
 import { buildViewModel } from "../../ui/model/build-view-model.ts"
+import type { ViewModel } from "../../ui/model/view-model.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printStructured } from "../output.ts"
 import { resourceListings, type Row } from "./get-tables.ts"
@@ -116,7 +121,8 @@ async function readRows(
     const polled = await askStandIns(cluster, objects, options)
     if (polled.silent.size > 0)
       readErrors.set("stand-ins", "a speaker is down, and not all others could be asked whether they stand in")
-    model = buildViewModel(objectSet, { ...context, readErrors, health: { polled } })
+    const records = await readRecords(cluster, objects, model, options)
+    model = buildViewModel(objectSet, { ...context, readErrors, health: { polled }, readRecords: () => records })
   }
 
   const unwritten = listUnwrittenKinds(findMetallb(objects, installNamespace))
@@ -154,11 +160,35 @@ async function askStandIns(
   const ready = speakers.flatMap(({ node, isReady }) => (isReady ? node : []))
   if (ready.length === speakers.length || speakers.every(({ isMetallb }) => isMetallb))
     return { statuses: [], silent: new Map() }
-  const { daemons } = await findDaemons(cluster, await selectCluster(options), {
-    troupeNamespace: options.troupeNamespace,
-  })
+  const daemons = await findSpeakers(cluster, options)
   const { answers, silent } = await readSpeakerStatuses(daemons.filter(({ name }) => ready.includes(name)))
   return { statuses: answers.map(({ status }) => status), silent }
+}
+
+/** While the status of a Service names an unreachable node, only the other speakers' histories tell who has its address. */
+async function readRecords(
+  cluster: ApiClient,
+  objects: readonly JsonObject[],
+  { services }: ViewModel,
+  options: GetOptions,
+): Promise<HistoricalState> {
+  const reports = objects.filter(({ kind }) => kind === "SilentNodeReport")
+  const silent = findSilentNodes(reports, readPodHealth(objects), new Map())
+  const subjects = services.flatMap(({ layer2, addresses }) =>
+    layer2.some((node) => silent.has(node)) ? addresses : [],
+  )
+  const speakers = subjects.length === 0 ? [] : await findSpeakers(cluster, options)
+  const { responses } = await fetchHistories(
+    speakers.filter(({ name }) => !silent.has(name)),
+    { subjects },
+  )
+  return reconstructState(mergeHistories(responses), Number.POSITIVE_INFINITY)
+}
+
+async function findSpeakers(cluster: ApiClient, options: GetOptions): Promise<readonly Daemon[]> {
+  const { troupeNamespace } = options
+  const { daemons } = await findDaemons(cluster, await selectCluster(options), { troupeNamespace })
+  return daemons.filter(({ component }) => component !== "controller")
 }
 
 async function printResolved(cluster: ApiClient, { troupeNamespace, output }: GetOptions): Promise<number> {

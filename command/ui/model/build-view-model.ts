@@ -14,6 +14,7 @@ import { findMetallb, listUnwrittenKinds, toMetallbView } from "../../admin/meta
 import { createObjectSet, type ObjectSet } from "../../admin/manifests/objects.ts"
 import { type ReportedAnnouncements, readReportedStatus } from "../../admin/manifests/reported-status.ts"
 import { parseSessionState } from "../../admin/status/node-sessions.ts"
+import type { HistoricalState } from "../../../actors/history/historical-state.ts"
 import { bgpStatuses } from "../../../actors/peers/session-states.ts"
 import type { ServiceKey } from "../../../config/objects.ts"
 import { type JsonObject, asString, asObjectArray } from "../../../common/json.ts"
@@ -55,6 +56,8 @@ export interface ViewModelOptions {
   readonly isListing?: boolean
   /** The node that now announces each address, for failovers that the ServiceL2Status objects do not show yet. */
   readonly answering: ReadonlyMap<string, Layer2Announcer>
+  /** The present by the speakers' histories. It is read only for a Service whose status names nothing but unreachable nodes. */
+  readonly readRecords?: () => HistoricalState
   /** The subnets of each node's interfaces by node name, as far as they are known. */
   readonly subnets: ReadonlyMap<string, readonly string[]>
 }
@@ -108,6 +111,7 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
   const standIns = findStandIns(options.health)
   const context: ServiceContext = {
     answering: options.answering,
+    readRecords: options.readRecords,
     standIns,
     silent,
     mayRun,
@@ -344,6 +348,7 @@ interface ServiceContext {
   /** The node that stood in for each address when the speakers were last asked. */
   readonly standIns: ReadonlyMap<string, string>
   readonly silent: ReadonlySet<string>
+  readonly readRecords: ViewModelOptions["readRecords"]
   /** Returns false if the node's speaker is known to be down. */
   readonly mayRun: (node: string) => boolean
   /** False if the ServiceL2Status or ServiceBGPStatus objects cannot be read, or the speakers write none. */
@@ -370,7 +375,10 @@ function getServiceModel(
   reported: ReportedAnnouncements,
   context: ServiceContext,
 ): ServiceModel {
-  if (fields.addresses.some((ip) => context.answering.has(ip) || context.standIns.has(ip)))
+  if (
+    fields.addresses.some((ip) => context.answering.has(ip) || context.standIns.has(ip)) ||
+    reported.layer2.some((node) => context.silent.has(node))
+  )
     return buildServiceModel(fields, reported, context)
   const before = serviceCache.get(fields)
   if (before !== undefined && before.reported === reported && before.contextKey === context.cacheKey)
@@ -391,10 +399,7 @@ function buildServiceModel(
   // Find recent failovers of the Service's addresses, which the ServiceL2Status objects may not show yet.
   const moved = addresses.flatMap((ip) => answering.get(ip) ?? [])
   const standIns = addresses.flatMap((ip) => context.standIns.get(ip) ?? [])
-  // A node that is cut off believes that it answers, and cannot delete its ServiceL2Status.
-  const sources = [moved.map(({ node }) => node), written, standIns]
-  const heard = sources.map((nodes) => nodes.filter((node) => !context.silent.has(node)))
-  const layer2 = [...new Set([...heard, ...sources].find(({ length }) => length > 0))]
+  const layer2 = [...new Set(chooseLayer2([moved.map(({ node }) => node), written, standIns], addresses, context))]
   const takeoverReason = moved[0]?.reason
 
   const connected = bgp
@@ -416,6 +421,26 @@ function buildServiceModel(
     routers: connected.length > 0 ? [...new Set(connected.flatMap(({ peers }) => peers))].sort() : undefined,
     problem,
   })
+}
+
+/**
+ * Returns the nodes of the first source that names a reachable one. A node that is cut off believes that it answers. It
+ * keeps its ServiceL2Status, and deletes that of its successor if it still reaches the API server.
+ */
+function chooseLayer2(
+  sources: readonly (readonly string[])[],
+  addresses: readonly string[],
+  { silent, readRecords }: ServiceContext,
+): readonly string[] {
+  const findHeard = (lists: typeof sources) =>
+    lists.map((nodes) => nodes.filter((node) => !silent.has(node))).find(({ length }) => length > 0)
+  const first = sources.find(({ length }) => length > 0)
+  if (first === undefined) return []
+  return (
+    findHeard(sources) ??
+    findHeard([addresses.flatMap((ip) => readRecords?.().addresses.get(ip)?.layer2 ?? [])]) ??
+    first
+  )
 }
 
 /** Returns the reason why an address is not announced, or undefined if it is announced or its state is unknown. */

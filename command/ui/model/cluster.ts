@@ -9,7 +9,7 @@ import { toStaleHealth } from "./health.ts"
 import { TakeoverTracker } from "./takeovers.ts"
 import { watchObjects } from "./follow.ts"
 import { watchHistory, type MergedHistory } from "./history.ts"
-import { type PolledHealth, pollHealth } from "./poll.ts"
+import { type PolledHealth, pollHealth, unpolledHealth } from "./poll.ts"
 import type { ViewModel } from "./view-model.ts"
 import { buildViewModel, type ViewModelOptions } from "./build-view-model.ts"
 import { formatLabTitle } from "../../admin/connect/local-labs.ts"
@@ -68,7 +68,7 @@ export function watchCluster(
   })
 
   const polling = new AbortController()
-  let health: PolledHealth | undefined
+  let health = unpolledHealth
   const onPolled = (result: PolledHealth) => {
     health = result
     onChange()
@@ -96,6 +96,7 @@ export function watchCluster(
         readErrors: followed.readErrors(),
         withoutCrd: followed.withoutCrd(),
         answering: takeovers.answering,
+        readRecords: past.present,
         subnets: past.subnets,
         health,
       })

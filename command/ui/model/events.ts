@@ -52,12 +52,14 @@ const listNames = (item: Item): readonly string[] =>
     ? [item.ip, ...item.services, item.from ?? "", item.to ?? ""]
     : [item.by, formatEntrySource(item), ...listMentionedNames(item)]
 
-/** Selects what is about the address, Service, node or router with this name. If there is none, a part of a name counts. */
-export function filterTimelineItems(items: readonly Item[], text: string): readonly Item[] {
+/**
+ * Selects what is about the address, Service, node or router with this name. If there is none, a part of a name counts,
+ * unless `isExact` is set.
+ */
+export function filterTimelineItems(items: readonly Item[], text: string, isExact = false): readonly Item[] {
   const wanted = text.toLowerCase()
   const exact = items.filter((item) => listNames(item).includes(wanted))
-  // A Service's key never stands for a longer one, such as default/web for default/web-2.
-  if (exact.length > 0 || /^[^/]+\/[^/]+$/.test(wanted)) return exact
+  if (exact.length > 0 || isExact) return exact
   return items.filter((item) => listNames(item).some((name) => name.includes(wanted)))
 }
 

@@ -1,10 +1,12 @@
 import { mergeHistories, type SourcedHistoryEntry } from "../../../actors/history/merge.ts"
-import { reconstructState } from "../../../actors/history/historical-state.ts"
+import { type HistoricalState, reconstructState } from "../../../actors/history/historical-state.ts"
 import { filterTimelineItems, groupTimelineItems, listTimelineItems } from "./events.ts"
 import { assessCoverage, tryFetchHistory, type HistoryResponse } from "../../admin/history.ts"
 import { type Daemon, type FoundDaemons, OnlyMetallbError } from "../../admin/connect/daemons.ts"
+import { memoize } from "../../../common/collections.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { estimateExhaustionMs } from "./forecast.ts"
+import { RecordGaps } from "./gaps.ts"
 import type { Timeline, ViewModel, BgpSessionHistory } from "./view-model.ts"
 import { buildPastViewModel } from "./past-view-model.ts"
 
@@ -13,7 +15,9 @@ export interface MergedHistory {
   /** Returns the latest `count` entries of the event history, oldest first. */
   readonly newest: (count: number) => readonly SourcedHistoryEntry[]
   /** Returns the events about the address, Service, node or router with this name, or a part of it. An empty one selects all. */
-  readonly getTimeline: (name: string) => Timeline
+  readonly getTimeline: (name: string, isExact?: boolean) => Timeline
+  /** Returns the state after the latest entry. */
+  readonly present: () => HistoricalState
   /** Returns the cluster's view model as it was at `atMs`, a past time in Unix milliseconds. */
   readonly model: (atMs: number, now: ViewModel) => ViewModel
   readonly sessions: () => readonly BgpSessionHistory[]
@@ -49,6 +53,7 @@ export function watchHistory(
   const next = new Map<string, string>()
   /** Without its entries. It tells how far back the daemon's records reach. */
   const firstResponses = new Map<string, HistoryResponse>()
+  const gaps = new RecordGaps()
   const errors = new Map<string, string>()
   const subnets = new Map<string, readonly string[]>()
   let missing: readonly string[] = []
@@ -94,10 +99,12 @@ export function watchHistory(
       if (stopped.signal.aborted) break
       if (typeof response === "string") {
         errors.set(name, response)
+        gaps.open(name, Date.now())
         scheduleDiscovery(discoveryRetryMs)
         break
       }
       errors.delete(name)
+      gaps.close(name, response)
       if (!firstResponses.has(name))
         firstResponses.set(name, { ...response, history: { ...response.history, entries: [] } })
       next.set(name, response.history.next)
@@ -119,8 +126,10 @@ export function watchHistory(
   void discover()
   return {
     newest: (count) => entries.slice(-count),
-    getTimeline(name) {
-      const found = name === "" ? listTimelineItems(entries) : filterTimelineItems(listTimelineItems(entries), name)
+    present: () => reconstructPresent(entries),
+    getTimeline(name, isExact) {
+      const items = listTimelineItems(entries)
+      const found = name === "" ? items : filterTimelineItems(items, name, isExact)
       const events = groupTimelineItems(found.slice(-maxGrouped))
       return {
         events: events.slice(-maxShown).toReversed(),
@@ -132,7 +141,7 @@ export function watchHistory(
     model(atMs, now) {
       const { late } = assessCoverage([...firstResponses.values()], atMs)
       const isKept = entries.length < maxKept || (entries[0]?.atMs ?? 0) <= atMs
-      const recorded = new Set(isKept ? firstResponses.keys() : []).difference(new Set(late))
+      const recorded = new Set(isKept ? firstResponses.keys() : []).difference(new Set([...late, ...gaps.listAt(atMs)]))
       return buildPastViewModel(reconstructState(entries, atMs), recorded, atMs, now)
     },
     sessions: () => buildSessionHistories(entries),
@@ -144,6 +153,10 @@ export function watchHistory(
     },
   }
 }
+
+const reconstructPresent = memoize((entries: readonly SourcedHistoryEntry[]) =>
+  reconstructState(entries, Number.POSITIVE_INFINITY),
+)
 
 function buildSessionHistories(entries: readonly SourcedHistoryEntry[]): readonly BgpSessionHistory[] {
   const sessions = new Map<string, { node: string; router: string; changes: { atMs: number; up: boolean }[] }>()

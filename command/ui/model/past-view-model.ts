@@ -4,7 +4,7 @@ import type { NodeModel, ViewModel, ServiceModel, SessionModel } from "./view-mo
 
 /**
  * Builds a view model of the cluster as it was at `atMs`. Nodes and routers have no history, so the current ones are used.
- * @param recorded The nodes whose records reach back that far.
+ * @param recorded The nodes whose records cover that time.
  */
 export function buildPastViewModel(
   { addresses, sessions, silent }: HistoricalState,
@@ -25,8 +25,9 @@ export function buildPastViewModel(
   const isComplete = nodes.every(({ speaker }) => speaker !== "no-records")
   const services = new Map<string, ServiceModel>()
   const pools = new Map(now.services.map(({ key, pool }) => [key, pool]))
-  for (const [ip, { services: keys, layer2, bgp }] of addresses)
+  for (const [ip, { services: keys, layer2, bgp: last }] of addresses)
     for (const key of keys) {
+      const bgp = last.filter((node) => recorded.has(node))
       const known = services.get(key)
       const answering = [...new Set([...(known?.layer2 ?? []), ...(layer2 === undefined ? [] : [layer2])])]
       services.set(
@@ -48,7 +49,9 @@ export function buildPastViewModel(
     nodes,
     services: [...services.values()].sort((a, b) => (a.key < b.key ? -1 : 1)),
     sessions: [
-      ...sessions.map(({ node, peer, isUp }) => toSession(node, peer, isUp, isUp ? "Established" : "down")),
+      ...sessions
+        .filter(({ node }) => recorded.has(node))
+        .map(({ node, peer, isUp }) => toSession(node, peer, isUp, isUp ? "Established" : "down")),
       ...now.sessions.flatMap(({ node, router }) =>
         silent.includes(node) ? toSession(node, router, false, "unknown") : [],
       ),

@@ -17,6 +17,11 @@ export type PolledHealth = Pick<
   "polled" | "workloads" | "findings" | "hasController" | "leader" | "histories" | "metallbReports"
 >
 
+/** Stands for the first result until it comes, so that the verdict is not "No problems found" meanwhile. */
+export const unpolledHealth: PolledHealth = {
+  findings: [{ kind: "unchecked", result: "unknown", message: "the speakers have not been asked yet" }],
+}
+
 const minIntervalMs = 10_000
 /** Each speaker costs two connections through the API server. */
 const perSpeakerMs = 1_000

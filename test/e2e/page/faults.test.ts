@@ -1,6 +1,9 @@
 // The page beside the commands, through a lab's faults. The tests share one lab and run in order.
+import { setTimeout } from "node:timers/promises"
 import ava, { type ExecutionContext } from "ava"
 import type { Browser, Page } from "playwright-core"
+import { selectCluster, withCluster } from "../../../command/admin/connect/cluster.ts"
+import { watchCluster } from "../../../command/ui/model/cluster.ts"
 import { runDashboard } from "../../../command/ui/web/run.ts"
 import * as actions from "../../../lab/actions.ts"
 import type { LabObject } from "../../../lab/kube.ts"
@@ -18,6 +21,8 @@ let lab: TestLab
 let browser: Browser
 let page: Page
 let ip: string
+/** A node that has no part in a move of the address. */
+let bystander = "node-3"
 
 function test(title: string, body: (t: ExecutionContext) => Promise<void>): void {
   labTest(
@@ -78,6 +83,30 @@ async function agree(t: ExecutionContext, fault: RegExp): Promise<void> {
   t.pass()
 }
 
+/**
+ * A cut node that still reaches the API server and its successor keep replacing each other's ServiceL2Status. This holds that
+ * exchange at the cut node's turn, by freezing the relays between both nodes and the API server.
+ */
+async function withStatusOf(cut: string, successor: string, check: () => Promise<void>): Promise<void> {
+  const list = () => lab.kube.list(`/apis/metallb.io/v1beta1/namespaces/${systemNamespace}/servicel2statuses`)
+  const isWritten = async () => (await list()).some(({ status }) => JSON.stringify(status ?? "").includes(successor))
+  await pollUntil("waiting for the successor's status", 60_000, isWritten)
+
+  const type = { apiVersion: "metallb.io/v1beta1", kind: "ServiceL2Status" }
+  const planted = { ...type, metadata: { name: "cut", namespace: systemNamespace } }
+  const relays = [cut, successor].map((node) => lab.processes.pid(`${node}-agent`) ?? Number.NaN)
+  for (const pid of relays) process.kill(pid, "SIGSTOP")
+  try {
+    for (const object of await list()) await lab.kube.remove({ ...object, ...type })
+    await lab.kube.apply(planted)
+    await lab.kube.status({ ...planted, status: { node: cut, serviceNamespace: "default", serviceName: "web" } })
+    await check()
+  } finally {
+    for (const pid of relays) process.kill(pid, "SIGCONT")
+    await lab.kube.remove(planted)
+  }
+}
+
 test("a Service that breaks is marked, and its open diagnosis follows there and back", async (t) => {
   await go("#/services/default/web")
   const verdict = page.locator(".works .verdict")
@@ -99,14 +128,17 @@ test("a cut node loses its address on the page, in troupe get and in the past, w
   const from = await actions.waitForArpReply(lab, ip)
   await lab.network.cutLink(getTestLabNode(layout, from), true)
   const to = await actions.waitForArpReply(lab, ip, { not: from })
+  bystander = layout.nodes.find(({ name }) => name !== from && name !== to)?.name ?? bystander
   const listHolders = () =>
     page.locator(`[data-node]:has([data-ip="${ip}"])`).evaluateAll((all) => all.map((one) => one.dataset["node"]))
   await page.locator(`[data-node=${from}]`).getByText("Unreachable").waitFor()
-  // By now, gossip on the cut node has declared all others dead.
-  await pollUntil("waiting for the status objects", 30_000, async () =>
-    new RegExp(` ${to} `).test(await run("get", "services")),
-  )
-  t.deepEqual(await listHolders(), [to])
+  await withStatusOf(from, to, async () => {
+    const isMoved = async () => new RegExp(`Announced .* ${to} `).test(await run("get", "services"))
+    await pollUntil("waiting for troupe get", 30_000, isMoved)
+    // For this long, the page still believes the status that was deleted.
+    await setTimeout(1_500)
+    t.deepEqual(await listHolders(), [to])
+  })
   await agree(t, new RegExp(from))
 
   await go(`#/timeline?search=${ip}`)
@@ -126,6 +158,52 @@ test("a cut node loses its address on the page, in troupe get and in the past, w
   await go(`#/timeline?at=${new Date(startedMs - 1_000).toISOString()}`)
   await page.getByText(/^No records\./).waitFor()
   await lab.network.cutLink(getTestLabNode(layout, from), false)
+})
+
+test("in the past, a killed speaker has no records and no session", async (t) => {
+  await go("#/map")
+  await page.getByText("3 of 3 BGP sessions up").waitFor()
+  const node = bystander
+  await lab.processes.kill(node)
+  await go("#/timeline")
+  await page.locator("main > .warning").getByText(node).waitFor()
+  const deadMs = Date.now()
+  for (const isRestarted of [false, true]) {
+    if (isRestarted) {
+      lab.startSpeaker(node)
+      await actions.waitForConvergence(lab)
+      await page.locator("main > .warning").waitFor({ state: "detached" })
+      await page.reload()
+    } else await go(`#/timeline?at=${new Date(deadMs).toISOString()}`)
+    await page.locator(`[data-node=${node}]`).getByText("No records").waitFor()
+    t.regex(await page.locator("[data-router]").innerText(), /2 of 2 BGP sessions up/)
+  }
+  await go(`#/timeline?at=${new Date().toISOString()}`)
+  await page.locator(`[data-node=${node}]`).getByText("No records").waitFor({ state: "detached" })
+})
+
+test("a dashboard gives no verdict before it has asked the speakers", async (t) => {
+  await withCluster({ lab: layout.name }, async (cluster) => {
+    // The first poll asks for the workloads, which no watch does.
+    const held = Promise.withResolvers<void>()
+    const request: typeof cluster.request = async (wanted) => {
+      if (wanted.resource === "daemonsets") await held.promise
+      return cluster.request(wanted)
+    }
+    const options = { place: await selectCluster({ lab: layout.name }), scope: {}, installNamespace: systemNamespace }
+    const followed = watchCluster({ ...cluster, request }, options, () => undefined)
+    const isUnasked = () => followed.model().health.problems.some(({ text }) => /not been asked/.test(text))
+    try {
+      await pollUntil("waiting for the watches", 30_000, async () => followed.isComplete())
+      t.not(followed.model().health.severity, "good")
+      t.true(isUnasked())
+      held.resolve()
+      await pollUntil("waiting for the first poll", 30_000, async () => !isUnasked())
+    } finally {
+      held.resolve()
+      await followed.stop()
+    }
+  })
 })
 
 test("an address that keeps being withdrawn is unstable on the page too", async (t) => {

@@ -188,9 +188,7 @@ test("a plan's answer belongs to the text shown, which survives a change of the 
     await page.getByRole("button", { name: "Show what would change" }).click()
   }
   await page.getByText("answer to quick").waitFor()
-  const late = page.waitForResponse(/api\/plan/)
   slow.resolve()
-  await late
   await setTimeout(200)
   t.regex(await page.locator(".answer").innerText(), /answer to quick/)
 
@@ -198,6 +196,35 @@ test("a plan's answer belongs to the text shown, which survives a change of the 
   t.notRegex(await page.locator(".answer").innerText(), /answer to/)
   for (const name of ["Pools", "Plan"]) await page.getByRole("navigation").getByRole("link", { name }).click()
   t.is(await page.getByRole("textbox").inputValue(), "edited")
+})
+
+test("slow diagnoses of Services that the user has left do not hold up the page", async (t) => {
+  const slow = Promise.withResolvers<undefined>()
+  t.teardown(() => slow.resolve(undefined))
+  let asked = Promise.withResolvers<void>()
+  const { page } = await start(t, () => ({
+    diagnosis() {
+      asked.resolve()
+      return slow.promise
+    },
+  }))
+  await page.keyboard.press("2")
+  // A browser opens six connections to a server.
+  for (let row = 0; row < 8; row++) {
+    asked = Promise.withResolvers()
+    await page.getByRole("table").press("ArrowDown")
+    await asked.promise
+  }
+  t.is(await page.getByRole("status").innerText(), "live")
+})
+
+test("on a phone, the details that cover the header say that they are stale", async (t) => {
+  const { page, context, base } = await start(t)
+  await page.setViewportSize({ width: 360, height: 740 })
+  await page.goto(`${base}#/services/zoo/last`)
+  await context.setOffline(true)
+  const note = page.getByRole("complementary").getByText(/^Stale since/)
+  await t.notThrowsAsync(note.waitFor())
 })
 
 test("a pool's cells mark the addresses that avoidBuggyIPs skips", async (t) => {

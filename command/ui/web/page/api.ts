@@ -22,6 +22,8 @@ export interface RequestOptions {
   /** Makes the request a POST. */
   readonly body?: string | undefined
   readonly timeoutMs?: number | undefined
+  /** Frees the connection when the answer is no longer wanted. */
+  readonly signal?: AbortSignal
 }
 
 /** For the requests that probe the network or read the whole cluster. */
@@ -33,7 +35,7 @@ export const slowTimeoutMs = 120_000
  */
 export async function requestApi<T>(path: string, options: RequestOptions = {}): Promise<T | undefined> {
   const { body, timeoutMs = 10_000 } = options
-  const signal = AbortSignal.timeout(timeoutMs)
+  const signal = AbortSignal.any([AbortSignal.timeout(timeoutMs), ...(options.signal ? [options.signal] : [])])
   const headers = { authorization: `Bearer ${localStorage.getItem("token") ?? ""}` }
   const { status, text } = await fetch(`/api/${path}`, { headers, signal, ...(body && { method: "POST", body }) })
     .then(async (response) => ({ status: response.status, text: await response.text() }))

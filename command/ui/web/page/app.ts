@@ -84,7 +84,7 @@ export function App() {
       ${model && lost === undefined && html`<${ProblemList} problems=${model.health.problems.filter((problem) => view === "map" || problem.severity === "warn")} />`}
       ${renderView()}
     </main>
-    ${service !== undefined && html`<${ServiceDetailsPanel} key=${service} ...${{ service, serviceModel, view, explanation, isStale }} model=${model} />`}
+    ${service !== undefined && html`<${ServiceDetailsPanel} key=${service} ...${{ service, serviceModel, view, explanation, model }} staleNote=${isStale ? freshness : undefined} />`}
   `
 }
 

@@ -35,16 +35,19 @@ interface DetailsProps {
   readonly view: string
   readonly explanation?: RankedExplanation
   readonly model: ViewModel | undefined
-  readonly isStale: boolean
+  /** Says since when the data is stale, if it is. On a phone, the panel covers the header. */
+  readonly staleNote: string | undefined
 }
 
 /** Shows the diagnosis, addresses, explanation and events of one Service. */
-export function ServiceDetailsPanel({ service, serviceModel, view, explanation, model, isStale }: DetailsProps) {
+export function ServiceDetailsPanel({ service, serviceModel, view, explanation, model, staleNote }: DetailsProps) {
+  const isStale = staleNote !== undefined
   const state = JSON.stringify([serviceModel, model?.health.headline])
   return html`
     <aside class=${isStale ? "details stale" : "details"} aria-label=${`Service ${service}`}>
       <a class="close" href=${toHref({ view })} aria-label="Close">✕</a>
       <h2>${service}</h2>
+      ${isStale && html`<p class="warning">${staleNote}</p>`}
       ${model && !serviceModel && html`<p class="muted">${describeAbsence(model, service)}</p>`}
       ${serviceModel && !isStale && html`<${DiagnosisPanel} ...${{ service, state }} />`}
       ${serviceModel && html`<${ServiceSummary} serviceModel=${serviceModel} next=${explanation?.order.slice(serviceModel.layer2.length)} />`}
@@ -123,7 +126,7 @@ function ExplanationPanel({ explanation }: { readonly explanation: RankedExplana
 
 /** Lists the latest events of a Service. */
 function ServiceEvents({ service }: { readonly service: string }) {
-  const { answer: past } = useRequest<Timeline>(`past?subject=${encodeURIComponent(service)}`, {
+  const { answer: past } = useRequest<Timeline>(`past?service=${encodeURIComponent(service)}`, {
     everyMs: 2_000,
   })
   if (past === undefined || past.events.length === 0) return null
@@ -150,17 +153,22 @@ const verdicts = {
 const retestMs = 30_000
 /** A fix changes several objects in turn, and each diagnosis reads the whole cluster. */
 const settleMs = 1_000
+/** An arrow key that is held passes many Services. */
+const dwellMs = 200
 
 /** Runs the diagnosis of a Service and shows its result. When `state` changes, the result is void. */
 function DiagnosisPanel({ service, state }: { readonly service: string; readonly state: string }) {
   const [attempt, setAttempt] = useState(1)
-  const [tested, setTested] = useState(state)
+  const [tested, setTested] = useState<string>()
   useEffect(() => {
     if (state === tested) return undefined
-    const timer = setTimeout(() => {
-      setTested(state)
-      setAttempt((before) => before + 1)
-    }, settleMs)
+    const timer = setTimeout(
+      () => {
+        setTested(state)
+        setAttempt((before) => before + 1)
+      },
+      tested === undefined ? dwellMs : settleMs,
+    )
     return () => clearTimeout(timer)
   }, [state])
   const [from, setFrom] = useState("")

@@ -1,7 +1,7 @@
 import { useEffect, useState } from "preact/hooks"
 import { requestApi, describeRequestError, type RequestOptions } from "./api.ts"
 
-interface Options extends RequestOptions {
+interface Options extends Omit<RequestOptions, "signal"> {
   /** The polling interval. If absent, the request is sent only once. */
   readonly everyMs?: number
   /** A refresh key, such as the JSON of the displayed Service. Whenever the key changes, the data is fetched again. */
@@ -31,16 +31,17 @@ export function useRequest<T>(path: string | undefined, options: Options = {}): 
   useEffect(() => {
     if (path === undefined) return undefined
     let timer: number | undefined
-    let isCurrent = true
+    // A browser opens six connections to a server, so a few slow answers would hold up all others.
+    const left = new AbortController()
     const read = async () => {
-      const result = await fetchState<T>(path, { body, timeoutMs })
-      if (!isCurrent) return
+      const result = await fetchState<T>(path, { body, timeoutMs, signal: left.signal })
+      if (left.signal.aborted) return
       setKnown({ path, body, ...result })
       if (everyMs !== undefined) timer = window.setTimeout(() => void read(), everyMs)
     }
     void read()
     return () => {
-      isCurrent = false
+      left.abort()
       clearTimeout(timer)
     }
   }, [path, body, everyMs, state])

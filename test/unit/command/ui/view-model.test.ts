@@ -210,6 +210,24 @@ test("a Service is announced while a speaker says that it stands in", (t) => {
   }
 })
 
+test("the session of an unready speaker counts as in troupe status, once that speaker has answered", (t) => {
+  const objects = createObjectSet([node("node-1"), speaker("node-1", false), session("Active")], installNamespace)
+  const answer = {
+    node: "node-1",
+    gossip: "off",
+    configuration: { errors: [] },
+    counts: {},
+    conflicts: [],
+    notForwarding: [],
+  } as unknown as SpeakerStatus
+  const isListed = (statuses: readonly SpeakerStatus[]) => {
+    const health = { polled: { statuses, silent: new Map() } }
+    const { problems } = buildViewModel(objects, { ...rules, answering: new Map(), health }).health
+    return problems.some(({ view }) => view === "sessions")
+  }
+  t.deepEqual([isListed([]), isListed([answer])], [false, true])
+})
+
 test("a node that does not forward has a fault, and the others have none", (t) => {
   const findings = [{ kind: "forwarding-off", result: "failed", nodes: ["node-2"], message: "off" }] as const
   const objects = createObjectSet([node("node-1"), node("node-2")], installNamespace)
@@ -241,8 +259,9 @@ test("the timeline's filter takes a part of a name, unless something has exactly
     { ...common, atMs: 9_000, service: "shop/web-2", ips: ["192.0.2.20"] },
   ])
   const find = (text: string) => groupTimelineItems(filterTimelineItems(items, text)).map(({ service }) => service)
-  for (const text of ["WE", "node", "192.0."]) t.deepEqual(find(text), ["shop/web", "shop/web-2"], text)
+  for (const text of ["WE", "node", "192.0.", "shop/w"]) t.deepEqual(find(text), ["shop/web", "shop/web-2"], text)
   for (const text of ["shop/web", "192.0.2.2"]) t.deepEqual(find(text), ["shop/web"], text)
+  t.deepEqual(filterTimelineItems(items, "shop/w", true), [], "the details of a Service show no other's events")
 })
 
 test("a hand-over that is recorded after its status was written ends with that status", async (t) => {
