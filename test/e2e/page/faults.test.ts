@@ -1,4 +1,7 @@
 // The page beside the commands, through a lab's faults. The tests share one lab and run in order.
+import { once } from "node:events"
+import fs from "node:fs"
+import net from "node:net"
 import { setTimeout } from "node:timers/promises"
 import ava, { type ExecutionContext } from "ava"
 import type { Browser, Page } from "playwright-core"
@@ -204,6 +207,46 @@ test("a dashboard gives no verdict before it has asked the speakers", async (t) 
       await followed.stop()
     }
   })
+})
+
+test("while the API server hangs, the page says since when, and gives no verdict", async (t) => {
+  const sockets = new Set<net.Socket>()
+  let isFrozen = false
+  const relay = net.createServer((near) => {
+    const far = net.connect(Number(new URL(lab.kube.url).port), "127.0.0.1")
+    for (const socket of [near, far]) sockets.add(socket.on("error", () => undefined))
+    near.pipe(far).pipe(near)
+    if (isFrozen) near.cork()
+  })
+  await once(relay.listen(0, "127.0.0.1"), "listening")
+  const left = new AbortController()
+  t.teardown(() => {
+    left.abort()
+    relay.close()
+    for (const socket of sockets) socket.destroy()
+  })
+
+  const kubeconfig = `${layout.directory}/relay.kubeconfig`
+  const direct = fs.readFileSync(`${layout.directory}/kubeconfig`, "utf8")
+  fs.writeFileSync(
+    kubeconfig,
+    direct.replace(lab.kube.url, `http://127.0.0.1:${(relay.address() as net.AddressInfo).port}`),
+  )
+  const address = await new Promise<string>((resolve, reject) => {
+    runDashboard({ kubeconfig, troupeNamespace: systemNamespace, port: 0 }, resolve, left.signal).catch(reject)
+  })
+  const tab = await open(browser, address, [])
+  t.teardown(() => tab.close())
+  await tab.locator(".headline").waitFor()
+
+  isFrozen = true
+  for (const socket of sockets) socket.cork()
+  await tab.getByText(/^Stale since .* The API server does not answer/).waitFor({ timeout: 60_000 })
+  t.is(await tab.locator(".headline").count(), 0)
+
+  isFrozen = false
+  for (const socket of sockets) socket.uncork()
+  await tab.locator(".headline").waitFor({ timeout: 60_000 })
 })
 
 test("an address that keeps being withdrawn is unstable on the page too", async (t) => {
