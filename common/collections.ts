@@ -65,3 +65,14 @@ export function memoize<Key extends object, Value>(compute: (key: Key) => Value)
     return value
   }
 }
+
+/** Yields the items in lists of `size`. The last list may be shorter. */
+export function* toChunks<T>(items: Iterable<T>, size: number): Generator<readonly T[], undefined> {
+  let chunk: T[] = []
+  for (const item of items) {
+    if (chunk.push(item) < size) continue
+    yield chunk
+    chunk = []
+  }
+  if (chunk.length > 0) yield chunk
+}

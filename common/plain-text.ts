@@ -1,7 +1,7 @@
 /** Escapes control and bidirectional characters in untrusted text as JSON does (`\u001b`). Keeps line breaks and tabs. */
 export const escapeControlCharacters = (text: string): string =>
   text.replace(
-    /(?![\n\t])[\p{Cc}\p{Bidi_Control}]/gu,
+    /[[\p{Cc}\p{Bidi_Control}]--[\n\t]]/gv,
     (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`,
   )
 

@@ -22,7 +22,7 @@ interface AnnouncedAddress {
 }
 
 /** Reconstructs the announcements and BGP sessions at `atMs` (Unix milliseconds) from history entries, sorted oldest first. */
-export function reconstructState(entries: readonly SourcedHistoryEntry[], atMs: number): HistoricalState {
+export function reconstructState(entries: Iterable<SourcedHistoryEntry>, atMs: number): HistoricalState {
   const replay = new Replay()
   for (const entry of markStandIns(entries)) if (entry.atMs <= atMs) replay.apply(entry)
   const silent = replay.silent.list()

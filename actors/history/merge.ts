@@ -23,14 +23,15 @@ export interface FetchedHistory {
  * Also corrects the order of related entries that clock skew has swapped.
  */
 export function mergeHistories(histories: readonly FetchedHistory[]): readonly SourcedHistoryEntry[] {
-  const entries = histories.flatMap(({ history, ...timing }) => {
-    const aheadMs = estimateClockOffsetMs(history.nowMs, timing)
-    const { component, name: by } = history
-    return history.entries.map(
-      (entry): SourcedHistoryEntry => ({ ...entry, atMs: entry.atMs - aheadMs, component, by }),
-    )
-  })
-  return sortCausesFirst(entries.toSorted((a, b) => a.atMs - b.atMs))
+  const entries = histories.flatMap(listSourcedEntries).toSorted((a, b) => a.atMs - b.atMs)
+  return [...sortCausesFirst(entries.values())]
+}
+
+/** Returns one daemon's entries with their source, and with times on this machine's clock. */
+export function listSourcedEntries({ history, ...timing }: FetchedHistory): readonly SourcedHistoryEntry[] {
+  const aheadMs = estimateClockOffsetMs(history.nowMs, timing)
+  const { component, name: by } = history
+  return history.entries.map((entry) => ({ ...entry, atMs: entry.atMs - aheadMs, component, by }))
 }
 
 /** Estimates how far a daemon's clock is ahead of the client's. Returns 0 if the offset is within the round-trip time. */
@@ -49,20 +50,26 @@ const maxSkewMs = 100
  * Reorders handover events that clock skew has swapped.
  * A handover is make-before-break, so the new node's start belongs before the old node's stop, and gets its time.
  */
-function sortCausesFirst(entries: readonly SourcedHistoryEntry[]): readonly SourcedHistoryEntry[] {
-  const ordered = [...entries]
-  for (let i = 0; i < ordered.length; i++) {
-    const effect = ordered[i]
-    if (effect === undefined || (effect.type !== "handed-back" && effect.type !== "handed-over")) continue
-    const untilMs = effect.atMs + maxSkewMs
-    let cause = i + 1
-    while (cause < ordered.length && (ordered[cause]?.atMs ?? 0) <= untilMs && !isClaim(ordered[cause], effect)) cause++
-    const claim = ordered[cause]
-    if (claim === undefined || !isClaim(claim, effect)) continue
-    ordered.splice(cause, 1)
-    ordered.splice(i++, 0, { ...claim, atMs: effect.atMs })
+export function* sortCausesFirst(
+  entries: Iterator<SourcedHistoryEntry, undefined>,
+): Generator<SourcedHistoryEntry, undefined> {
+  const ahead: SourcedHistoryEntry[] = []
+  function peek(index: number): SourcedHistoryEntry | undefined {
+    const next = index < ahead.length ? undefined : entries.next().value
+    if (next !== undefined) ahead.push(next)
+    return ahead[index]
   }
-  return ordered
+
+  for (let effect = peek(0); effect !== undefined; effect = peek(0)) {
+    ahead.shift()
+    if (effect.type === "handed-back" || effect.type === "handed-over") {
+      let cause = 0
+      while ((peek(cause)?.atMs ?? Infinity) <= effect.atMs + maxSkewMs && !isClaim(ahead[cause], effect)) cause++
+      const [claim] = isClaim(ahead[cause], effect) ? ahead.splice(cause, 1) : []
+      if (claim !== undefined) yield { ...claim, atMs: effect.atMs }
+    }
+    yield effect
+  }
 }
 
 const isClaim = (

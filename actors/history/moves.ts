@@ -21,7 +21,7 @@ export interface Move {
 const successorWithinMs = 10_000
 
 /** Lists each move once. `entries` are sorted oldest first, and have passed `markStandIns`. */
-export function listMoves(entries: readonly SourcedHistoryEntry[]): readonly Move[] {
+export function listMoves(entries: Iterable<SourcedHistoryEntry>): readonly Move[] {
   const replay = new Replay()
   const moves = new Set<Move>()
   const latest = new Map<string, { readonly move: Move; readonly cause: SourcedHistoryEntry["type"] }>()

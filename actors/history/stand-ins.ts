@@ -7,15 +7,24 @@ const electionLeadMs = 5_000
  * Sets `isStandIn` on the layer 2 elections that a node won or lost while it only stood in, since they moved no traffic.
  * `entries` are sorted oldest first.
  */
-export function markStandIns(entries: readonly SourcedHistoryEntry[]): readonly SourcedHistoryEntry[] {
-  const marked = new Set<SourcedHistoryEntry>()
+export function* markStandIns(entries: Iterable<SourcedHistoryEntry>): Generator<SourcedHistoryEntry, undefined> {
+  const marked = new WeakSet<SourcedHistoryEntry>()
+  const withMark = (entry: SourcedHistoryEntry) => (marked.has(entry) ? { ...entry, isStandIn: true as const } : entry)
+  // Starts with an election that a later entry may still mark.
+  let held: SourcedHistoryEntry[] = []
   // Both are by node and address.
   const elections = new Map<string, SourcedHistoryEntry[]>()
   const owners = new Map<string, string>()
 
   for (const entry of entries) {
+    if (entry.atMs - (held[0]?.atMs ?? Infinity) >= 2 * electionLeadMs) {
+      const open = held.findIndex((one) => isElection(one) && entry.atMs - one.atMs < electionLeadMs)
+      yield* (open < 0 ? held : held.slice(0, open)).map(withMark)
+      held = open < 0 ? [] : held.slice(open)
+    }
+
     if (entry.type === "started") for (const [key, owner] of owners) if (owner === entry.by) owners.delete(key)
-    for (const ip of "ips" in entry ? entry.ips : []) {
+    for (const ip of "ips" in entry && !("protocol" in entry && entry.protocol === "bgp") ? entry.ips : []) {
       const key = `${entry.by} ${ip}`
       const won = elections.get(key) ?? []
       if (entry.type === "stood-in") {
@@ -24,7 +33,7 @@ export function markStandIns(entries: readonly SourcedHistoryEntry[]): readonly 
       } else if (entry.type === "taken-over") {
         owners.delete(key)
         elections.delete(key)
-      } else if (entry.type === "announcement-started" && entry.protocol === "layer2") {
+      } else if (isElection(entry)) {
         elections.set(key, [...won, entry])
         if (owners.has(key)) marked.add(entry)
       } else if (entry.type === "announcement-ended" && entry.protocol === "layer2") {
@@ -37,7 +46,12 @@ export function markStandIns(entries: readonly SourcedHistoryEntry[]): readonly 
         owners.delete(key)
       }
     }
-  }
 
-  return entries.map((entry) => (marked.has(entry) ? { ...entry, isStandIn: true } : entry))
+    if (held.length > 0 || isElection(entry)) held.push(entry)
+    else yield withMark(entry)
+  }
+  yield* held.map(withMark)
 }
+
+const isElection = (entry: SourcedHistoryEntry): boolean =>
+  entry.type === "announcement-started" && entry.protocol === "layer2"

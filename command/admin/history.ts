@@ -12,8 +12,8 @@ export interface HistoryResponse extends FetchedHistory {
 }
 
 /** The event histories fetched from controllers and speakers, and an error for each daemon that did not respond. */
-export interface Histories {
-  readonly responses: readonly HistoryResponse[]
+export interface Histories<Response = HistoryResponse> {
+  readonly responses: readonly Response[]
   /** One error for each daemon that did not respond. */
   readonly silent: readonly string[]
 }
@@ -24,12 +24,25 @@ const batchSize = 16
 const maxNamesInUrl = 40
 
 /** Fetches the entries for `troupe history` from each daemon. Also returns an error message for each daemon that fails. */
-export async function fetchHistories(daemons: readonly Daemon[], query: HistoryFetchOptions): Promise<Histories> {
-  const responses: HistoryResponse[] = []
+export const fetchHistories = (daemons: readonly Daemon[], query: HistoryFetchOptions): Promise<Histories> =>
+  reduceHistories(daemons, query, (response) => response)
+
+/** Like `fetchHistories`, but keeps only what `reduce` makes of each response. */
+export async function reduceHistories<Reduced extends object>(
+  daemons: readonly Daemon[],
+  query: HistoryFetchOptions,
+  reduce: (response: HistoryResponse) => Reduced,
+): Promise<Histories<Reduced>> {
+  const responses: Reduced[] = []
   const silent: string[] = []
+  async function read(daemon: Daemon): Promise<Reduced | string> {
+    const answer = await tryFetchHistory(daemon, query)
+    return typeof answer === "string" ? answer : reduce(answer)
+  }
+
   for (let from = 0; from < daemons.length; from += batchSize) {
     const batch = daemons.slice(from, from + batchSize)
-    for (const answer of await Promise.all(batch.map((daemon) => tryFetchHistory(daemon, query))))
+    for (const answer of await Promise.all(batch.map(read)))
       if (typeof answer === "string") silent.push(answer)
       else responses.push(answer)
   }
@@ -74,19 +87,18 @@ export async function tryFetchHistory(daemon: Daemon, query: HistoryFetchOptions
   }
 }
 
-/** Returns `name` and the IP addresses of the Service with that name, as search terms for the event history. */
-export function expandSubjectToAddresses(name: string, entries: readonly SourcedHistoryEntry[]): readonly string[] {
+/** Returns the names and the IP addresses of the Services with those names, as search terms for the event history. */
+export function expandToAddresses(names: readonly string[], entries: Iterable<SourcedHistoryEntry>): readonly string[] {
+  const isNamed = createServiceTest(names)
+  const subjects = new Set(names)
   // Collect the Service's addresses, because layer 2 events mention only the address and not the Service.
-  const ips = entries.flatMap((entry) =>
-    "service" in entry && isService(entry.service, name) && "ips" in entry ? entry.ips : [],
-  )
-  return [...new Set([name, ...ips])]
+  for (const entry of entries)
+    if ("service" in entry && "ips" in entry && isNamed(entry.service)) for (const ip of entry.ips) subjects.add(ip)
+  return [...subjects]
 }
 
-/** Keeps the history entries that are about the Service `name` or about no Service. Drops the entries of other Services. */
-export const filterByService = (
-  name: string,
-  entries: readonly SourcedHistoryEntry[],
-): readonly SourcedHistoryEntry[] => entries.filter((entry) => !("service" in entry) || isService(entry.service, name))
-
-const isService = (key: string, name: string): boolean => key === name || key.endsWith(`/${name}`)
+/** Returns a test for the keys of the Services that have one of these names, with or without their namespace. */
+export function createServiceTest(names: readonly string[]): (key: string) => boolean {
+  const wanted = new Set(names)
+  return (key) => wanted.has(key) || wanted.has(key.slice(key.indexOf("/") + 1))
+}

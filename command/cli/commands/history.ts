@@ -1,23 +1,24 @@
-import { mergeHistories, type SourcedHistoryEntry } from "../../../actors/history/merge.ts"
+import type { SourcedHistoryEntry } from "../../../actors/history/merge.ts"
 import { reconstructState } from "../../../actors/history/historical-state.ts"
 import { parseIp } from "../../../protocols/ip.ts"
 import { ForbiddenError, UserError } from "../../../common/user-error.ts"
 import { exitCode } from "../../../common/exit-code.ts"
 import {
   assessCoverage,
-  expandSubjectToAddresses,
-  fetchHistories,
+  createServiceTest,
+  expandToAddresses,
   type Histories,
-  filterByService,
+  reduceHistories,
 } from "../../admin/history.ts"
 import { followHistories } from "../history/follow.ts"
+import { mergePacked, type PackedHistory, packHistory } from "../history/packed.ts"
 import { describeGap, describeHistoricalState, describeHistoryStart, formatHistoryPages } from "../history/text.ts"
 import { formatTenures, readTenures, toTenureEntry } from "../history/tenures.ts"
 import { parseTimeMs, parseSinceMs, formatLocalTime } from "../history/time.ts"
 import { printError, print } from "../../../common/output.ts"
 import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
 import type { OutputFormat } from "../connect-options.ts"
-import { isStructuredOutput, printStreamItem, printStructured } from "../output.ts"
+import { isStructuredOutput, printStreamItem, printStructured, printStructuredList, waitForReader } from "../output.ts"
 import { withCluster } from "../../admin/connect/cluster.ts"
 import type { CommandTarget } from "../../admin/connect/target.ts"
 import { fetchServices, type ServiceScope, getServiceKey } from "../../admin/connect/select-services.ts"
@@ -67,7 +68,7 @@ async function showHistory(
   return withDaemons(options, async ({ daemons, missing }) => {
     if (daemons.length + missing.length === 0) throw new UserError("No controller or speaker found.")
     // With --at, fetch the whole history, because the state at that time is rebuilt from all earlier entries.
-    const { entries, responses, silent, subjects } = await queryHistories(
+    const { listEntries, responses, silent, subjects } = await queryHistories(
       names,
       daemons,
       atMs === undefined ? { sinceMs: fromMs } : {},
@@ -78,19 +79,35 @@ async function showHistory(
     const errors = [...missing, ...silent]
     if (atMs !== undefined) {
       for (const error of errors) printError(`troupe: ${error}`)
-      return printHistoricalState(entries, atMs, responses, errors.length > 0, options.output)
+      return printHistoricalState(listEntries(responses), atMs, responses, errors.length > 0, options.output)
     }
 
-    const items = [...tenures.map(toTenureEntry), ...entries]
-    if (isStructuredOutput(options.output) && options.follow !== true) printStructured(options.output, items)
-    else if (isStructuredOutput(options.output)) for (const entry of items) printStreamItem(options.output, entry)
-    else if (entries.length > 0) for (const page of formatHistoryPages(entries)) print(page)
+    const entries = listEntries(responses)
+    const samples = responses.flatMap((response) => [...listEntries([response]).take(1)])
+    const items = [tenures.map(toTenureEntry), entries].values().flatMap<object>((list) => list)
+    if (isStructuredOutput(options.output)) await printItems(options.output, items, options.follow === true)
+    else if (samples.length > 0) await printPages(formatHistoryPages(entries, samples))
     else printError(`No entries${name === undefined ? "" : ` for ${name}`} since ${formatLocalTime(fromMs)}`)
 
     for (const error of errors) printError(`troupe: ${error}`)
     if (options.follow === true) await followHistories(responses, subjects, options.output)
     return errors.length > 0 ? exitCode.unknown : exitCode.ok
   })
+}
+
+async function printItems(output: "json" | "yaml", items: Iterable<object>, isStream: boolean): Promise<void> {
+  if (!isStream) return printStructuredList(output, items)
+  for (const item of items) {
+    printStreamItem(output, item)
+    await waitForReader()
+  }
+}
+
+async function printPages(pages: Iterable<string>): Promise<void> {
+  for (const page of pages) {
+    print(page)
+    await waitForReader()
+  }
 }
 
 /** Returns the Services, addresses, nodes or BGPPeers by which to filter the history. An empty list selects all entries. */
@@ -109,8 +126,9 @@ async function resolveSubjects(
   return services.map(getServiceKey)
 }
 
-interface QueryResult extends Histories {
-  readonly entries: readonly SourcedHistoryEntry[]
+interface QueryResult extends Histories<PackedHistory> {
+  /** Merges the wanted entries of these responses. */
+  readonly listEntries: (responses: readonly PackedHistory[]) => IteratorObject<SourcedHistoryEntry>
   /** The names that the user filtered the history by. For a Service, its IP addresses are included too. */
   readonly subjects: readonly string[]
 }
@@ -120,19 +138,21 @@ async function queryHistories(
   daemons: readonly Daemon[],
   since: { readonly sinceMs?: number },
 ): Promise<QueryResult> {
-  const first = await fetchHistories(daemons, { subjects, ...since })
-  const entries = mergeHistories(first.responses)
-  const more = [...new Set(subjects.flatMap((name) => expandSubjectToAddresses(name, entries)))]
-  if (more.length === subjects.length) return { ...first, entries, subjects }
-  const second = await fetchHistories(daemons, { subjects: more, ...since })
-  const all = mergeHistories(second.responses)
-  const relevant = new Set(subjects.flatMap((name) => filterByService(name, all)))
-  return { ...second, entries: all.filter((entry) => relevant.has(entry)), subjects: more }
+  const first = await reduceHistories(daemons, { subjects, ...since }, packHistory)
+  const more = subjects.length === 0 ? [] : expandToAddresses(subjects, mergePacked(first.responses))
+  if (more.length === subjects.length) return { ...first, listEntries: mergePacked, subjects }
+
+  const second = await reduceHistories(daemons, { subjects: more, ...since }, packHistory)
+  // Other Services may share these addresses, or have had them.
+  const isNamed = createServiceTest(subjects)
+  const listEntries = (responses: readonly PackedHistory[]) =>
+    mergePacked(responses).filter((entry) => !("service" in entry) || isNamed(entry.service))
+  return { ...second, listEntries, subjects: more }
 }
 
 /** Returns the exit code. */
 function printHistoricalState(
-  entries: readonly SourcedHistoryEntry[],
+  entries: Iterable<SourcedHistoryEntry>,
   atMs: number,
   responses: Histories["responses"],
   lacksDaemons: boolean,

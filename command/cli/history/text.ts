@@ -3,29 +3,30 @@ import type { HistoricalState } from "../../../actors/history/historical-state.t
 import { describeEntry, formatEntrySource } from "../../../actors/history/describe.ts"
 import { markStandIns } from "../../../actors/history/stand-ins.ts"
 import type { History } from "../../../actors/history/messages.ts"
+import { toChunks } from "../../../common/collections.ts"
 import { formatList } from "../../../diagnosis/text.ts"
 import { formatTable } from "../../admin/table.ts"
 import { formatLocalTime } from "./time.ts"
 
 /** Formats history entries as a table of local time, daemon and description. */
 export const formatHistoryEntries = (entries: readonly SourcedHistoryEntry[]): string =>
-  [...formatHistoryPages(entries)].join("\n")
+  [...formatHistoryPages(entries, entries)].join("\n")
 
 const pageLines = 500
 
-/** Yields that table in parts, so that the whole text is never in memory. */
-export function* formatHistoryPages(entries: readonly SourcedHistoryEntry[]): Iterable<string> {
+/** Yields that table in parts, so that the whole text is never in memory. `samples` has an entry of each daemon. */
+export function* formatHistoryPages(
+  entries: Iterable<SourcedHistoryEntry>,
+  samples: readonly SourcedHistoryEntry[],
+): Iterable<string> {
   // Each description starts with the daemon's name. Pad the names, so that they form a column.
-  const nameWidth = entries.reduce((widest, entry) => Math.max(widest, formatEntrySource(entry).length), 0)
-  const marked = markStandIns(entries)
-  for (let from = 0; from < marked.length; from += pageLines)
+  const nameWidth = samples.reduce((widest, entry) => Math.max(widest, formatEntrySource(entry).length), 0)
+  for (const page of toChunks(markStandIns(entries), pageLines))
     yield formatTable(
-      marked
-        .slice(from, from + pageLines)
-        .map((entry) => [
-          formatLocalTime(entry.atMs),
-          describeEntry(entry, formatEntrySource(entry).padEnd(nameWidth + 1)),
-        ]),
+      page.map((entry) => [
+        formatLocalTime(entry.atMs),
+        describeEntry(entry, formatEntrySource(entry).padEnd(nameWidth + 1)),
+      ]),
     )
 }
 
