@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import { lowerBound } from "../common/collections.ts"
+import { lowerBound, memoize } from "../common/collections.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { err, ok, type Result } from "../common/result.ts"
 import { parseBfdProfiles } from "./bfd-profiles.ts"
@@ -229,12 +229,20 @@ function filterWellTyped<Spec>(
   errors: ValidationError[],
 ): readonly ParsedResource<Spec>[] {
   return sortByName(all).flatMap((resource) => {
-    const spec = validateTypes(specSchemas[kind] as TypedSchema<Spec>, resource.spec ?? {}, "spec")
-    if (spec.ok) return [{ ...resource, spec: spec.value }]
-    for (const { path, message } of spec.error) errors.push(toSchemaError(kind, resource.name, path, message))
+    const typed = checkTypes(specSchemas[kind])(resource)
+    if (typed.ok) return [typed.value as ParsedResource<Spec>]
+    for (const { path, message } of typed.error) errors.push(toSchemaError(kind, resource.name, path, message))
     return []
   })
 }
+
+/** An unchanged resource gives the same object, so that later steps can keep their results too. */
+const checkTypes = memoize((schema: TypedSchema) =>
+  memoize((resource: ParsedResource<unknown>) => {
+    const spec = validateTypes(schema, resource.spec ?? {}, "spec")
+    return spec.ok ? ok({ ...resource, spec: spec.value }) : spec
+  }),
+)
 
 /** Adds the `violations` of stored resources. Each text names its object, because a ConfigurationState shows only the text. */
 function addViolations(

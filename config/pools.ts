@@ -1,3 +1,4 @@
+import { memoize } from "../common/collections.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { getIpFamily, type Ip, type IpFamily, ipFromNumber, ipToNumber, parseIp } from "../protocols/ip.ts"
 import { type AddressRange, getPrefixBounds, listPrefixes } from "../protocols/ip-range.ts"
@@ -6,7 +7,7 @@ import { err, ok, type Result } from "../common/result.ts"
 import type { IPAddressPoolSpec, LabelSelector, ParsedNamespace, ParsedResource } from "./objects.ts"
 import { type AddError, collectErrors, type ValidationError } from "./validation-error.ts"
 import { quoteGoString, formatSelector } from "./go-text.ts"
-import { findOverlapping } from "./overlaps.ts"
+import { findOverlapping, isOverlap } from "./overlaps.ts"
 import { findDuplicate, matchesAnySelector, findDuplicateSelector, validateSelector } from "./selector.ts"
 import { readReservations, type Reservations, reservationsAnnotation } from "./reservations.ts"
 import type { Pool, PoolServiceAllocation } from "./snapshot.ts"
@@ -27,7 +28,9 @@ interface PoolEntry extends AddressRange {
 }
 
 /** Returns a pool's CIDR blocks, in the order of its entries. */
-export const listBlocks = ({ entries }: Pick<ParsedPool, "entries">): readonly Prefix[] => entries.flatMap(listPrefixes)
+export const listBlocks = ({ entries }: Pick<ParsedPool, "entries">): readonly Prefix[] => expandEntries(entries)
+
+const expandEntries = memoize((entries: readonly PoolEntry[]) => entries.flatMap(listPrefixes))
 
 type PoolResource = ParsedResource<IPAddressPoolSpec>
 
@@ -76,19 +79,26 @@ export const collectReservations = (pools: readonly PoolResource[]): Reservation
 /** The number of overlaps that are reported. Each takes a search of all entries. */
 const maxOverlaps = 20
 
-function readPool(
-  { name, labels, annotations = {}, spec }: PoolResource,
-  namespaces: readonly ParsedNamespace[],
-  addError: AddError,
-): ParsedPool {
+/** A pool can have 100,000 entries, and is compiled again after each change of any resource. */
+const readEntries = memoize(({ name: pool, spec }: PoolResource) => {
+  const entries: PoolEntry[] = []
+  const invalid: string[] = []
+  for (const text of spec.addresses) {
+    const range = parseRange(text)
+    // With a spread, V8 would give each entry a hidden class of its own.
+    if (range.ok)
+      entries.push({ family: range.value.family, first: range.value.first, last: range.value.last, text, pool })
+    else invalid.push(`invalid CIDR ${quoteGoString(text)} in pool ${quoteGoString(pool)}: ${range.error}`)
+  }
+  return { entries, invalid }
+})
+
+function readPool(resource: PoolResource, namespaces: readonly ParsedNamespace[], addError: AddError): ParsedPool {
+  const { name, labels, annotations = {}, spec } = resource
   if (name === "") addError("name", "missing pool name")
   if (spec.addresses.length === 0) addError("addresses", "pool has no prefixes defined")
-  const entries = spec.addresses.flatMap((text) => {
-    const range = parseRange(text)
-    if (range.ok) return [{ ...range.value, text, pool: name }]
-    addError("addresses", `invalid CIDR ${quoteGoString(text)} in pool ${quoteGoString(name)}: ${range.error}`)
-    return []
-  })
+  const { entries, invalid } = readEntries(resource)
+  for (const text of invalid) addError("addresses", text)
   return omitUndefined({
     name,
     labels,
@@ -236,9 +246,6 @@ function readAllocation(
     serviceSelectors: isUnrestricted ? [{}] : serviceSelectors,
   })
 }
-
-const isOverlap = (a: AddressRange, b: AddressRange): boolean =>
-  a.family === b.family && a.first <= b.last && b.first <= a.last
 
 /** Records MetalLB's error, which names the entry's first CIDR block that overlaps, and the first block that it overlaps. */
 function reportOverlap(entry: PoolEntry, all: readonly PoolEntry[], addError: AddError): void {

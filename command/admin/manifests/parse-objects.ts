@@ -1,3 +1,5 @@
+import { memoize } from "../../../common/collections.ts"
+import type { ConfigurationKind } from "../../../config/validation-error.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type {
   ConfigResources,
@@ -104,6 +106,12 @@ export function parseClusterObjects(
 
 type Resources = Omit<ConfigResources, "nodes" | "namespaces" | "passwordSecrets">
 
+/** A plan reads the same objects after each step, and the dashboard after each change. */
+const readResource = memoize((object: JsonObject): ParsedResource => {
+  const kind = object["kind"] as ConfigurationKind
+  return parseResource(kind === "BGPPeer" ? convertBGPPeer(object, "v1beta2") : object, kind)
+})
+
 function readResources(objects: ObjectSet, installNamespace: string): Resources {
   const found: Record<string, ParsedResource[]> = {}
   for (const [list, { kind }] of Object.entries(configurationCollections(installNamespace))) {
@@ -112,8 +120,7 @@ function readResources(objects: ObjectSet, installNamespace: string): Resources 
     for (const object of objects.values()) {
       if (object["kind"] !== kind || !isMetalLBResource(object)) continue
       if (getObjectId(object, installNamespace).namespace !== installNamespace) continue
-      const current = kind === "BGPPeer" ? convertBGPPeer(object, "v1beta2") : object
-      all.push(parseResource(current, kind))
+      all.push(readResource(object))
     }
   }
   // `parseResource` gives each spec the types of its schema.

@@ -9,6 +9,8 @@ const { buildDiagnosisIndex } = await import("../../../../command/admin/diagnose
 const { findServiceFaults } = await import("../../../../command/admin/health/services.ts")
 const { explainService } = await import("../../../../command/admin/planning/explain.ts")
 const { planChanges } = await import("../../../../command/admin/planning/plan.ts")
+const { parseClusterObjects } = await import("../../../../command/admin/manifests/parse-objects.ts")
+const { compileConfiguration } = await import("../../../../config/compile.ts")
 const { buildLargeCluster, shapes } = await import("../../../support/cli/large-cluster.ts")
 const { manifest, options, pool, resource, set } = await import("../../../support/cli/small-cluster.ts")
 
@@ -56,4 +58,15 @@ test.serial("status takes no more work for small pools than for large ones", asy
 test.serial("status does not decide a Service again for each node that is alike", async (t) => {
   const [few, many] = [await diagnoseAll(shapes.bgp, 300, 3), await diagnoseAll(shapes.bgp, 300, 30)]
   t.true(many <= 2 * few, `${few} steps became ${many}`)
+})
+
+test.serial("the ranges of an unchanged pool are not parsed again", async (t) => {
+  const ranges = Array.from({ length: 2_000 }, (_, i) => `172.16.${i >> 7}.${2 * (i & 127)}/32`)
+  const objects = set(pool("large", ranges))
+  const compile = () =>
+    countWork(() =>
+      t.true(compileConfiguration(parseClusterObjects(objects, options.installNamespace).configuration).ok),
+    )
+  const [first, second] = [await compile(), await compile()]
+  t.true(second <= first / 4, `${first} steps, and then ${second}`)
 })
