@@ -22,6 +22,7 @@ import { describeServiceReason, type ServiceVerdict } from "../../../decisions/a
 import type { ParsedService, ServiceKey } from "../../../config/objects.ts"
 import type { ValidationError } from "../../../config/validation-error.ts"
 import type { Pool } from "../../../config/snapshot.ts"
+import { memoize } from "../../../common/collections.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { type ParsedCluster, parseClusterObjects } from "../manifests/parse-objects.ts"
 import type { ObjectSet } from "../manifests/objects.ts"
@@ -227,6 +228,9 @@ export function describeRequest(service: ParsedService): readonly string[] {
 
 const maxClaims = 10
 
+/** The list reads all Services, and an explanation changes no claim. */
+const getOpenClaims = memoize((allocation: AllocationSimulator) => allocation.listOpenClaims())
+
 function explainAllocation(
   service: ParsedService,
   allocation: AllocationSimulator,
@@ -251,7 +255,7 @@ function explainAllocation(
   const verdict = allocation.preview(service)
   const { state, hasChanged, ingress } = verdict.decision
   const rule = verdict.decision.condition?.status === "True" ? verdict.decision.condition.message : undefined
-  const { own = [], others = [] } = Object.groupBy(allocation.listOpenClaims(), (claim) =>
+  const { own = [], others = [] } = Object.groupBy(getOpenClaims(allocation), (claim) =>
     claim.service === service.key ? "own" : "others",
   )
   const isUsable = (pool: Pool | undefined) => pool !== undefined && checkPoolAccess(pool, service) === undefined
@@ -272,8 +276,8 @@ function explainAllocation(
 /** Describes whether each pool could give the Service a new address, in the order in which the allocator tries them. */
 function explainPools(service: ParsedService, pools: ReadonlyMap<string, Pool>, reasons: readonly AllocationReason[]) {
   const { pinned, open } = rankPools(service, pools)
-  const tried = [...pinned, ...open]
-  const order = [...tried, ...[...pools.values()].filter((pool) => !tried.includes(pool))]
+  const tried = new Set([...pinned, ...open])
+  const order = [...tried.union(new Set(pools.values()))]
   const requested = parseRequestedAddresses(service)
   const requestedName = getRequestedPool(service)
   const assigned = reasons.find((reason) => reason.kind === "assigned")
@@ -297,7 +301,7 @@ function explainPools(service: ParsedService, pools: ReadonlyMap<string, Pool>, 
 
       if (!pool.autoAssign)
         return describeAllocationReason({ kind: "pool-skipped", pool: pool.name, cause: "auto-assign-off" })
-      if (!tried.includes(pool)) return "this pool is skipped because its serviceAllocation matches no namespace"
+      if (!tried.has(pool)) return "this pool is skipped because its serviceAllocation matches no namespace"
       if (assigned?.method === "previous-addresses")
         return "this pool is skipped because the Service gets its previous address back"
       if (assigned?.method === "host-part") return `this pool is skipped because ${assignmentMethodText["host-part"]}`

@@ -8,6 +8,10 @@ import tar from "tar-stream"
 export interface SupportArchive {
   /** Adds a file, or lists it in `omitted` if it would exceed the size limit. */
   add(name: string, content: string): Promise<void>
+  /** Lists a file in `omitted`. */
+  omit(name: string): void
+  /** Returns how much more fits within the size limit. */
+  getRoomBytes(): number
   /** Adds a final file, such as the list of errors, regardless of the archive's size limit. */
   addLast(name: string, content: string): Promise<void>
   /** Resolves when everything is written. Rejects if the output fails. */
@@ -49,6 +53,8 @@ export function startSupportArchive(
       if (bytes + Buffer.byteLength(content) > limitBytes) omitted.push(name)
       else await put(name, content)
     },
+    omit: (name) => void omitted.push(name),
+    getRoomBytes: () => limitBytes - bytes,
     addLast: put,
     async finish() {
       pack.finalize()

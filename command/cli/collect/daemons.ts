@@ -44,28 +44,38 @@ const maxStatusPages = 100
 /**
  * Fetches the remaining pages of a speaker's paginated status, and adds them to `files` as `status-2.json` and so on. Returns an
  * error message if pages are missing.
+ * @param shareBytes No further page is fetched once the files have this size.
  */
 async function addStatusPages(
   files: Record<string, string>,
   name: string,
   transport: DebugTransport,
+  shareBytes: number,
 ): Promise<readonly string[]> {
+  let bytes = Object.values(files).reduce((sum, { length }) => sum + length, 0)
   let body = files["status.json"] ?? ""
   for (let page = 2; ; page++) {
     const next = /"continue":\s*"([^"]+)"/.exec(body)?.[1]
     if (next === undefined) return []
-    const answer =
-      page > maxStatusPages ? undefined : await transport.get(`/debug/status?continue=${encodeURIComponent(next)}`)
+    const isFull = page > maxStatusPages || bytes + body.length > shareBytes
+    const answer = isFull ? undefined : await transport.get(`/debug/status?continue=${encodeURIComponent(next)}`)
     if (answer === undefined || "failure" in answer || answer.status !== 200)
       return [
         `${name}: only part of the speaker's status was collected. Service ${next} and the Services after it are missing`,
       ]
     files[`status-${page}.json`] = body = answer.body
+    bytes += body.length
   }
 }
 
-/** Fetches all debug HTTP endpoints of a daemon for the support archive. Uses the first connection method that works. */
-export async function collectDaemon({ name, transports }: DaemonToCollect): Promise<DaemonFiles> {
+/**
+ * Fetches all debug HTTP endpoints of a daemon for the support archive. Uses the first connection method that works.
+ * @param shareBytes The daemon's share of the archive. It limits the pages of the status.
+ */
+export async function collectDaemon(
+  { name, transports }: DaemonToCollect,
+  shareBytes = Infinity,
+): Promise<DaemonFiles> {
   const failures: string[] = []
   for (const transport of transports) {
     const files: Record<string, string> = {}
@@ -85,7 +95,8 @@ export async function collectDaemon({ name, transports }: DaemonToCollect): Prom
       else if (!(result.status === 404 && path.startsWith("/debug/")))
         gaps.push(`${name}: the request for ${path} through ${transport.name} returned HTTP ${result.status}`)
     }
-    if (isReachable) return { files, failures: [...gaps, ...(await addStatusPages(files, name, transport))] }
+    if (isReachable)
+      return { files, failures: [...gaps, ...(await addStatusPages(files, name, transport, shareBytes))] }
   }
 
   return {

@@ -1,5 +1,6 @@
 import type { JsonObject } from "../../../common/json.ts"
 import { describeExplanation } from "../commands/explain.ts"
+import { clearProgress, showProgress } from "../progress.ts"
 import { createObjectSet } from "../../admin/manifests/objects.ts"
 import { createExplainer, type ExplainOptions } from "../../admin/planning/explain.ts"
 import { getServiceKey } from "../../admin/connect/select-services.ts"
@@ -35,7 +36,8 @@ export function explainAllServices(
 
   try {
     const explain = createExplainer(createObjectSet(clusterObjects, options.installNamespace), options)
-    for (const { key } of services.slice(0, limit)) {
+    for (const [done, { key }] of services.slice(0, limit).entries()) {
+      showProgress("Explaining Services", done, Math.min(limit, services.length))
       const explanation = explain(key)
       if (explanation) files.push({ name: `${key}.txt`, content: `${describeExplanation(explanation)}\n` })
     }
@@ -43,5 +45,6 @@ export function explainAllServices(
     // Record the error and continue, so that invalid objects do not prevent the rest of the support archive from being written.
     failures.push(`explain: ${error instanceof Error ? error.message : "failed"}`)
   }
+  clearProgress()
   return { files, failures }
 }

@@ -20,6 +20,7 @@ export class SecretScrubber {
   }
 
   clean(text: string): string {
+    if (this.#needles.size === 0) return text
     const kept: string[] = []
     let from = 0
     for (let at = 0; at + minLength <= text.length; at++) {

@@ -12,18 +12,21 @@ const scrub = (text: string): void => {
   scrubber.clean(text)
 }
 
+/** A text without such a word is not searched. */
+const redact = (text: string) => redactText(`password\n${text}`)
+
 const checkRule = (expr: string) => [
   ...checkPrometheusRules([{ kind: "PrometheusRule", spec: { groups: [{ rules: [{ expr }] }] } }], undefined, false),
 ]
 
 const attacks: readonly (readonly [string, (text: string) => unknown, (length: number) => string])[] = [
   ["label selectors that never end", checkRule, (n) => "go_a{".repeat(n / 5)],
-  ["secrets that are never closed", redactText, (n) => 'password="\\'.repeat(n / 8)],
-  ["passwords of routers", redactText, (n) => "neighbor \t".repeat(n / 10)],
-  ["lines with a password", redactText, (n) => "'password aaaaaa".repeat(n / 16)],
-  ["a neighbor and blanks", redactText, (n) => `neighbor${" ".repeat(n)}`],
-  ["addresses without a host", redactText, (n) => "a://a:".repeat(n / 6)],
-  ["tokens that might be a scheme", redactText, (n) => "a".repeat(n)],
+  ["secrets that are never closed", redact, (n) => 'password="\\'.repeat(n / 8)],
+  ["passwords of routers", redact, (n) => "neighbor \t".repeat(n / 10)],
+  ["lines with a password", redact, (n) => "'password aaaaaa".repeat(n / 16)],
+  ["a neighbor and blanks", redact, (n) => `neighbor${" ".repeat(n)}`],
+  ["addresses without a host", redact, (n) => "a://a:".repeat(n / 6)],
+  ["tokens that might be a scheme", redact, (n) => "a".repeat(n)],
   ["secrets of one letter", scrub, (n) => `password=${"A".repeat(n)}`],
   ["digits of a duration", parseDurationMs, (n) => "1".repeat(n)],
   ["the key of a label", validateLabelKey, (n) => `${"a.".repeat(n / 4)}${"a-".repeat(n / 4)}/${"a".repeat(n / 2)}!`],
