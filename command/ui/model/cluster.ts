@@ -52,7 +52,9 @@ export function watchCluster(
   const isInScope = filters.length > 0 ? createScopeFilter(scope) : undefined
 
   const takeovers = new TakeoverTracker(onChange)
+  const listed = Promise.withResolvers<void>()
   const followed = watchObjects(cluster, installNamespace, (object, before) => {
+    if (object === undefined && isComplete()) listed.resolve()
     if (object?.["kind"] === "ServiceL2Status")
       takeovers.onStatusWritten(findServiceAddresses(objects, object), getStatusNode(object))
     else if (object === undefined && before?.["kind"] === "ServiceL2Status")
@@ -62,10 +64,14 @@ export function watchCluster(
   const { objects, isComplete } = followed
 
   const daemons = () => findDaemons(cluster, place, { troupeNamespace: installNamespace })
-  const past = watchHistory(daemons, (entries) => {
-    takeovers.record(entries)
-    onChange()
-  })
+  // In a large cluster, the histories would hold up the first view.
+  const past = watchHistory(
+    () => listed.promise.then(daemons),
+    (entries) => {
+      takeovers.record(entries)
+      onChange()
+    },
+  )
 
   const polling = new AbortController()
   let health = unpolledHealth

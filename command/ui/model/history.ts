@@ -3,7 +3,7 @@ import { type HistoricalState, reconstructState } from "../../../actors/history/
 import { filterTimelineItems, groupTimelineItems, listTimelineItems } from "./events.ts"
 import { assessCoverage, tryFetchHistory, type HistoryResponse } from "../../admin/history.ts"
 import { type Daemon, type FoundDaemons, OnlyMetallbError } from "../../admin/connect/daemons.ts"
-import { memoize } from "../../../common/collections.ts"
+import { memoize, toChunks } from "../../../common/collections.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { estimateExhaustionMs } from "./forecast.ts"
 import { RecordGaps } from "./gaps.ts"
@@ -34,6 +34,8 @@ const maxGrouped = 10_000
 const maxShown = 1_000
 /** The maximum number of daemons whose event history is watched. Each needs its own connection through the API server. */
 const maxFollowed = 200
+/** The number of daemons whose whole history is read at once. Each can send 4 MB. */
+const firstReads = 16
 const waitSeconds = 20
 /** How long history entries are buffered, so that entries from different nodes can be sorted by time. */
 const gatherMs = 50
@@ -79,19 +81,25 @@ export function watchHistory(
     if (stopped.signal.aborted) return
     missing = found.missing
     scheduleDiscovery(found.daemons.length === 0 ? discoveryRetryMs : discoveryIntervalMs)
-    for (const daemon of found.daemons.slice(0, maxFollowed)) if (!following.has(daemon.name)) void follow(daemon)
+    const fresh = found.daemons.slice(0, maxFollowed).filter(({ name }) => !following.has(name))
+    for (const { name } of fresh) following.add(name)
+    for (const batch of toChunks(fresh, firstReads))
+      await Promise.all(
+        batch.map((daemon) => new Promise<void>((resolve) => void follow(daemon, resolve).then(resolve))),
+      )
   }
 
-  async function follow(daemon: Daemon): Promise<void> {
+  async function follow(daemon: Daemon, onCaughtUp: () => void): Promise<void> {
     const { name } = daemon
-    following.add(name)
     while (!stopped.signal.aborted) {
       const after = next.get(name)
+      if (after !== undefined) onCaughtUp()
       const response = await tryFetchHistory(
         daemon,
         omitUndefined({
           subjects: [],
           after,
+          sinceMs: after === undefined && entries.length === maxKept ? entries[0]?.atMs : undefined,
           waitSeconds: after === undefined ? 0 : waitSeconds,
           signal: stopped.signal,
         }),
