@@ -3,6 +3,8 @@ import type { ProbeName } from "./observations.ts"
 import { findBgpLastResort, listCandidates } from "./steps/unannounced/reasons.ts"
 import { deduplicate } from "./text.ts"
 
+type ProbesByNode = ReadonlyMap<string, readonly ProbeName[]>
+
 /** Which nodes run which probes to diagnose one Service. `troupe diagnose` runs these probes and then checks their results. */
 export interface ProbePlan {
   /** The node that answers ARP and NDP. */
@@ -13,8 +15,11 @@ export interface ProbePlan {
   readonly nextHops: readonly { readonly node: string; readonly prober: string | undefined }[]
   /** All nodes that announce the Service, and therefore receive its client traffic. */
   readonly announcers: readonly string[]
-  /** By node name, the probes that the node's speaker runs. */
-  readonly probeNames: ReadonlyMap<string, readonly ProbeName[]>
+  /**
+   * Returns, by node name, the probes that the node's speaker runs. `troupe status` plans for each Service, and sends no probe.
+   * With a getter, V8 would keep each plan until its next full collection.
+   */
+  readonly listProbes: () => ProbesByNode
   /** The announcing nodes that can watch the command's connections. */
   readonly watchers: readonly string[]
   /** True if no node probes, so that the client's end must decide. That is so if one of MetalLB's nodes announces the Service. */
@@ -71,22 +76,19 @@ export function planProbes(input: DiagnosisInput): ProbePlan {
       nextHops,
       announcers: possible,
       watchers,
-      probeNames: new Map(),
+      listProbes: () => new Map(),
       isClientOnly: true,
     }
   }
 
   const resolvers = leader === undefined ? routed.slice(0, 1) : selectResolvers(input, leader, speakers)
   const roles = { leader, resolvers, nextHops, announcers }
-  let probeNames: ProbePlan["probeNames"] | undefined
+  let probes: ProbesByNode | undefined
   return {
     ...roles,
     watchers: announcers,
     isClientOnly: false,
-    // `troupe status` plans for each Service, and sends no probe.
-    get probeNames() {
-      return (probeNames ??= assignProbes(input, roles, speakers))
-    },
+    listProbes: () => (probes ??= assignProbes(input, roles, speakers)),
   }
 }
 
@@ -94,7 +96,7 @@ function assignProbes(
   { announced, endpoints }: DiagnosisInput,
   { leader, resolvers, nextHops, announcers }: Pick<ProbePlan, "leader" | "resolvers" | "nextHops" | "announcers">,
   speakers: readonly string[],
-): ProbePlan["probeNames"] {
+): ProbesByNode {
   const probeNames = new Map<string, readonly ProbeName[]>()
   const add = (node: string, ...more: readonly ProbeName[]) =>
     probeNames.set(node, deduplicate([...(probeNames.get(node) ?? []), ...more]))

@@ -22,8 +22,8 @@ interface RouterProbes {
   readonly probes: readonly (RouterObservation & { readonly from: string })[]
 }
 
-const listRouterProbers = ({ probeNames }: ProbePlan): readonly string[] =>
-  [...probeNames].flatMap(([node, names]) => (names.includes("routers") ? node : []))
+const listRouterProbers = ({ listProbes }: ProbePlan): readonly string[] =>
+  [...listProbes()].flatMap(([node, names]) => (names.includes("routers") ? node : []))
 
 /** Collects the results of the probes that were sent through BGP routers, grouped by Service address and router. */
 export function collectRouterProbes(input: DiagnosisInput, plan: ProbePlan): readonly RouterProbes[] {

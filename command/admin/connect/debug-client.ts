@@ -1,7 +1,7 @@
 import http from "node:http"
 import type { Duplex } from "node:stream"
 import type { DrainStatus } from "../../../actors/announcer/drain-messages.ts"
-import type { ServiceStatus, SpeakerStatus, StatusQuery } from "../../../actors/announcer/messages.ts"
+import type { KeyedVerdict, ServiceStatus, SpeakerStatus, StatusQuery } from "../../../actors/announcer/messages.ts"
 import type { CapturedFrames } from "../../../actors/capture/messages.ts"
 import type { DeadNodesStatus } from "../../../actors/dead-nodes/messages.ts"
 import { parseHistoryEntry } from "../../../actors/history/entry.ts"
@@ -50,13 +50,17 @@ export const fetchActorTree = (endpoint: DebugEndpoint): Promise<ActorsResponse>
  * Fetches a speaker's status. `query` selects which Services to include, and by default none are. Follows pagination. Returns
  * null if the speaker did not answer in time.
  * @param node If not empty, the status must be that of this node.
+ * @param known The verdicts that other speakers have sent, by their JSON. Most speakers agree, and then share one object.
  */
 export async function fetchSpeakerStatus(
   endpoint: DebugEndpoint,
   query: StatusQuery = { services: "none" },
   node = "",
+  known = new Map<string, KeyedVerdict>(),
 ): Promise<SpeakerStatus | null> {
   const services: ServiceStatus[] = []
+  const verdicts: KeyedVerdict[] = []
+  const routed: string[] = []
   const parameters = new URLSearchParams({ ...query })
   const budget = createBudget(maxStatusMs)
   const skipped = new Set<string>()
@@ -67,12 +71,30 @@ export async function fetchSpeakerStatus(
     const path = `/debug/status?${parameters.toString()}`
     const page = await requestJson<SpeakerStatus | null>(shape, endpoint, "GET", path, { budget, skipped })
     if (page === null) return null
-    services.push(...page.services)
-    if (page.continue === undefined) return { ...page, services, ...(skipped.size > 0 && { skipped: [...skipped] }) }
-    if (page.services.length === 0 || page.continue <= (parameters.get("continue") ?? "")) break
+    // A speaker of release 0.1 answers the query for verdicts with whole Services.
+    const listed = page.verdicts ?? page.services
+    if (query.services === "verdicts") verdicts.push(...listed.map((one) => share(one, known)))
+    else services.push(...page.services)
+    routed.push(...(page.routed ?? []))
+    if (page.continue === undefined)
+      return {
+        ...page,
+        services,
+        ...(query.services === "verdicts" && { verdicts }),
+        ...(routed.length > 0 && { routed }),
+        ...(skipped.size > 0 && { skipped: [...skipped] }),
+      }
+    if (listed.length + (page.routed?.length ?? 0) === 0 || page.continue <= (parameters.get("continue") ?? "")) break
     parameters.set("continue", page.continue)
   }
   throw buildBadReply(endpoint, "its pages do not end")
+}
+
+function share({ key, verdict }: KeyedVerdict, known: Map<string, KeyedVerdict>): KeyedVerdict {
+  const own = { key, verdict }
+  const json = JSON.stringify(own)
+  if (!known.has(json)) known.set(json, own)
+  return known.get(json) ?? own
 }
 
 /** A full page has 48 kB, so an honest speaker reaches `maxReplyBytes` first. */

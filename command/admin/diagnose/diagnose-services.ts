@@ -133,7 +133,7 @@ async function probeAndDiagnose(
   previous: Diagnosis | undefined,
 ): Promise<Diagnosis> {
   const fromState = diagnose(input)
-  const { probeNames, isClientOnly } = planProbes(input)
-  if (fromState.state === "unmanaged" || (probeNames.size === 0 && !isClientOnly)) return fromState
+  const { listProbes, isClientOnly } = planProbes(input)
+  if (fromState.state === "unmanaged" || (listProbes().size === 0 && !isClientOnly)) return fromState
   return diagnose({ ...input, network: await prober.probe(input, previous) })
 }

@@ -15,11 +15,8 @@ import { findLoadBalancerClass } from "../manifests/load-balancer-class.ts"
 import { getObjectId, createObjectSet } from "../manifests/objects.ts"
 import { listHealthCollections } from "../manifests/reported-status.ts"
 import { readMetallbReports, refuseLegacyPools } from "../metallb/read.ts"
-import { readSpeakerStatuses } from "../status/read.ts"
+import { maxFullStatuses, readSpeakerStatuses } from "../status/read.ts"
 import type { ClusterState } from "../health/cluster-state.ts"
-
-/** The maximum number of speakers from which `troupe diagnose` fetches the full list of Services. */
-const maxFullStatuses = 8
 
 /** Options that tell `gatherClusterState` which Troupe installation and which Services to read. */
 export interface GatherClusterOptions {
@@ -62,9 +59,11 @@ export async function gatherClusterState(
   const speakers = found.daemons.filter(({ component }) => component === "speaker")
   const [{ answers, silent, isForbidden }, { responses }, refusals, metallbReports] = await Promise.all([
     readSpeakerStatuses(speakers, (daemon) =>
-      // Fetch the full list of Services from only the first few speakers.
+      // Fetch the verdicts on all Services from only the first few speakers.
       // The diagnosis computes what the other speakers announce.
-      service === undefined ? { services: speakers.indexOf(daemon) < maxFullStatuses ? "all" : "none" } : { service },
+      service === undefined
+        ? { services: speakers.indexOf(daemon) < maxFullStatuses ? "verdicts" : "none" }
+        : { service },
     ),
     fetchHistories(found.daemons, { subjects: [], sinceMs: Date.now() - flappingWindowMs }),
     readRefusedWrites(cluster, listed.objects),

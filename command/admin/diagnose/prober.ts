@@ -70,9 +70,9 @@ export class SpeakerProber {
   }
 
   async #admit(input: DiagnosisInput, watchers: readonly string[], finished: Promise<void>): Promise<void> {
-    const { probeNames, leader, resolvers, announcers } = planProbes(input)
+    const { listProbes, leader, resolvers, announcers } = planProbes(input)
     // MetalLB's nodes get no request, but the connections to them are paced too.
-    const nodes = deduplicate([...probeNames.keys(), ...watchers, ...announcers])
+    const nodes = deduplicate([...listProbes().keys(), ...watchers, ...announcers])
     const isBusy = (node: string) =>
       [...this.#running.values()].filter((used) => used.includes(node)).length >= maxServicesPerNode
     while (nodes.some(isBusy)) await Promise.race(this.#running.keys())
@@ -121,7 +121,7 @@ export class SpeakerProber {
       const series = this.#signal.aborted ? [] : await Promise.all(fresh.map(connect))
       const ended = started.flatMap(({ node, answers: { watch } }) => {
         if (watch === undefined || !("observation" in watch)) return []
-        const more = plan.probeNames.get(node)?.includes("interfaces") ? [] : (["interfaces"] as const)
+        const more = plan.listProbes().get(node)?.includes("interfaces") ? [] : (["interfaces"] as const)
         return this.#request(input, node, ["handshakes", ...more], { watch: watch.observation })
       })
       return { watched: await Promise.all(ended), connections: series.flatMap((made) => made ?? []) }
@@ -130,7 +130,7 @@ export class SpeakerProber {
 
   /** @param shouldCountRequests If true, also asks the announcing node how many ARP and NDP requests it received. */
   async #run(input: DiagnosisInput, shouldCountRequests: boolean): Promise<readonly Observations[]> {
-    const { probeNames, leader, nextHops } = planProbes(input)
+    const { listProbes, leader, nextHops } = planProbes(input)
     const { interfaces } = input.announced.layer2 ?? {}
     const getTargets = (node: string): ProbeTargets =>
       omitUndefined({
@@ -139,7 +139,7 @@ export class SpeakerProber {
         nextHop: nextHops.find(({ prober }) => prober === node)?.node,
       })
     const runAll = () =>
-      Promise.all([...probeNames].map(([node, names]) => this.#request(input, node, names, getTargets(node))))
+      Promise.all([...listProbes()].map(([node, names]) => this.#request(input, node, names, getTargets(node))))
     if (leader === undefined || !shouldCountRequests) return runAll()
     const before = await this.#request(input, leader, ["receivedRequests"], {})
     const observations = await runAll()

@@ -14,6 +14,7 @@ import {
   defineCollection,
 } from "../../../kubernetes/client/connection/collections.ts"
 import { configurationCollections } from "../../../kubernetes/client/watch/parse/configuration.ts"
+import { withoutManagedFields } from "../../../kubernetes/client/watch/object-cache.ts"
 import type { JsonObject } from "../../../common/json.ts"
 import { type ClusterOptions, withCluster } from "../connect/cluster.ts"
 import { controllerConfigMaps } from "../../../kubernetes/client/writers/config-map-store.ts"
@@ -67,6 +68,7 @@ export function listCollectionsToRead(installNamespace: string, scope: "everythi
 
 /**
  * Lists the objects that address allocation and announcement depend on, over an existing connection to the cluster.
+ * @param needsManagers Selects the objects that keep their `managedFields`, which are half of a Service.
  * @throws {UserError} if an essential list fails.
  */
 export async function listClusterObjects(
@@ -74,11 +76,13 @@ export async function listClusterObjects(
   installNamespace: string,
   scope: "everything" | "configuration",
   extraCollections: readonly Collection[] = [],
+  needsManagers: (object: JsonObject) => boolean = () => scope === "configuration",
 ): Promise<ClusterObjects> {
   const { essential, useful: optional } = listCollectionsToRead(installNamespace, scope)
   const useful = [...optional, ...extraCollections]
+  const keep = (object: ObjectOf<string>) => (needsManagers(object) ? object : withoutManagedFields(object))
   const listAll = (collections: readonly Collection[]) =>
-    Promise.all(collections.map((collection) => listCollection(cluster, collection)))
+    Promise.all(collections.map((collection) => listCollection(cluster, collection, { keep })))
   const [needed, others] = await Promise.all([listAll(essential), listAll(useful)])
 
   const failed = needed.filter((found) => "failure" in found)
@@ -102,14 +106,18 @@ export type CollectionListing<Kind extends string = string> =
   | { readonly objects: readonly ObjectOf<Kind>[]; readonly lacksCrd?: true }
   | { readonly resource: string; readonly failure: string; readonly isForbidden?: true }
 
-/**
- * Lists all objects of an API collection, following pagination. The list is empty if the resource's CRD is not installed. With
- * `hasExactIntegers`, integers that are too large for a JavaScript number become BigInt.
- */
+interface ListOptions<Kind extends string> {
+  /** If true, integers that are too large for a JavaScript number become BigInt. */
+  readonly hasExactIntegers?: boolean
+  /** Reduces each object before the next page is read. */
+  readonly keep?: (object: ObjectOf<Kind>) => ObjectOf<Kind>
+}
+
+/** Lists all objects of an API collection, following pagination. The list is empty if the resource's CRD is not installed. */
 export async function listCollection<Kind extends string>(
   cluster: Pick<ApiClient, "request">,
   collection: Collection<Kind>,
-  hasExactIntegers = false,
+  { hasExactIntegers = false, keep = (object) => object }: NoInfer<ListOptions<Kind>> = {},
 ): Promise<CollectionListing<Kind>> {
   const { resource, kind, apiVersion } = collection
   const objects: ObjectOf<Kind>[] = []
@@ -126,7 +134,7 @@ export async function listCollection<Kind extends string>(
         isForbidden: true,
       }
     if (!answer.ok) return { resource, failure: answer.error.message }
-    objects.push(...answer.value.items.map((item) => ({ ...item, apiVersion, kind })))
+    objects.push(...answer.value.items.map((item) => keep({ ...item, apiVersion, kind })))
     next = answer.value.next
     if (next === undefined) return { objects }
   }

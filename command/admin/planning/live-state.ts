@@ -22,8 +22,8 @@ export function collectLiveState(statuses: readonly SpeakerStatus[]): LiveSpeake
     ]),
   )
   const verdicts = new Map<ServiceKey, Map<string, ServiceVerdict>>()
-  for (const { node, services } of statuses)
-    for (const { key, verdict } of services) verdicts.set(key, (verdicts.get(key) ?? new Map()).set(node, verdict))
+  for (const { node, services, verdicts: listed = services } of statuses)
+    for (const { key, verdict } of listed) verdicts.set(key, (verdicts.get(key) ?? new Map()).set(node, verdict))
 
   const liveMembers = statuses.flatMap(({ gossip }) => (typeof gossip === "string" ? [] : gossip.speakers))
   return {

@@ -1,8 +1,8 @@
-import { getObjectAt } from "../../../common/json.ts"
+import { getObjectAt, type JsonObject } from "../../../common/json.ts"
 import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
 import { secretCollection } from "../../../kubernetes/client/connection/collections.ts"
 import { listClusterObjects, listCollection } from "../manifests/cluster.ts"
-import { createObjectSet, type ObjectSet } from "../manifests/objects.ts"
+import { createObjectSet, getObjectId, isMetalLBResource, type ObjectSet } from "../manifests/objects.ts"
 import type { Manifest } from "../manifests/parse.ts"
 
 /** The objects that a plan starts from. `warnings` has an error message for each optional kind that could not be listed. */
@@ -16,7 +16,8 @@ export interface PlanObjects {
 }
 
 /**
- * Lists the objects for a plan, with their `managedFields`, which a watch discards. Reads Secrets only if a BGPPeer names one.
+ * Lists the objects for a plan. Those that it may change or prune have their `managedFields`, which a watch discards.
+ * Reads Secrets only if a BGPPeer names one.
  * @throws {UserError} if an essential list fails.
  */
 export async function readPlanObjects(
@@ -24,7 +25,16 @@ export async function readPlanObjects(
   installNamespace: string,
   manifests: readonly Manifest[],
 ): Promise<PlanObjects> {
-  const { objects, namespace, listErrors } = await listClusterObjects(cluster, installNamespace, "everything")
+  const getName = (object: JsonObject) => getObjectId(object, installNamespace).name
+  const names = new Set(manifests.map(({ object }) => getName(object)))
+  const mayChange = (object: JsonObject) => isMetalLBResource(object) || names.has(getName(object))
+  const { objects, namespace, listErrors } = await listClusterObjects(
+    cluster,
+    installNamespace,
+    "everything",
+    [],
+    mayChange,
+  )
   const needsSecrets = [...objects, ...manifests.map(({ object }) => object)].some(
     (object) => object["kind"] === "BGPPeer" && getObjectAt(object, "spec", "passwordSecret")["name"],
   )

@@ -24,9 +24,11 @@ interface Layer2ServiceState {
 
 /** Formats a table of layer 2 addresses, followed by the reasons for unannounced ones. Omits Services that use BGP only. */
 export function describeLayer2(statuses: readonly SpeakerStatus[]): string {
-  const byBgp = new Set(
-    statuses.flatMap(({ services }) => services.flatMap(({ key, bgp }) => (bgp.announced ? key : []))),
-  )
+  const byBgp = new Set<ServiceKey>()
+  for (const { services, routed = [] } of statuses) {
+    for (const { key, bgp } of services) if (bgp.announced) byBgp.add(key)
+    for (const key of routed) byBgp.add(key)
+  }
   const all = mergeLayer2States(statuses).filter(({ service, nodes }) => nodes.length > 0 || !byBgp.has(service))
   if (all.length === 0) return "No address is announced by layer 2."
 

@@ -1,4 +1,4 @@
-import type { SpeakerStatus, StatusQuery } from "../../../actors/announcer/messages.ts"
+import type { KeyedVerdict, SpeakerStatus, StatusQuery } from "../../../actors/announcer/messages.ts"
 import { ForbiddenError, UserError } from "../../../common/user-error.ts"
 import type { Daemon } from "../connect/daemons.ts"
 import { fetchSpeakerStatus } from "../connect/debug-client.ts"
@@ -12,6 +12,9 @@ export interface SpeakerStatuses {
   readonly isForbidden: boolean
 }
 
+/** The number of speakers that a command asks about all Services. */
+export const maxFullStatuses = 8
+
 /** The maximum number of speakers to query at once. Each query needs its own connection through the API server. */
 const batchSize = 16
 
@@ -22,11 +25,12 @@ export async function readSpeakerStatuses(
 ): Promise<SpeakerStatuses> {
   const answers: SpeakerStatuses["answers"][number][] = []
   const silent = new Map<string, string>()
+  const verdicts = new Map<string, KeyedVerdict>()
   let isForbidden = false
 
   async function read(daemon: Daemon) {
     try {
-      const status = await fetchSpeakerStatus(daemon.at, getQuery?.(daemon), daemon.name)
+      const status = await fetchSpeakerStatus(daemon.at, getQuery?.(daemon), daemon.name, verdicts)
       if (status !== null) return [{ daemon, status }]
       silent.set(daemon.name, `${daemon.name || "the speaker"} did not respond in time`)
     } catch (thrown) {
@@ -39,5 +43,24 @@ export async function readSpeakerStatuses(
 
   for (let from = 0; from < speakers.length; from += batchSize)
     answers.push(...(await Promise.all(speakers.slice(from, from + batchSize).map(read))).flat())
+  return { answers, silent, isForbidden }
+}
+
+/** Reads all Services from a few speakers, and from each other one only what it announces. */
+export async function readLayer2Statuses(speakers: readonly Daemon[]): Promise<SpeakerStatuses> {
+  const answers: SpeakerStatuses["answers"][number][] = []
+  const silent = new Map<string, string>()
+  let isForbidden = false
+
+  for (let from = 0; from < speakers.length; ) {
+    // A speaker that is silent, or has not loaded the cluster yet, cannot stand for the others.
+    const isCovered = answers.some(({ status }) => status.synced && status.configuration.loaded)
+    const batch = speakers.slice(from, isCovered ? undefined : from + maxFullStatuses)
+    const read = await readSpeakerStatuses(batch, () => ({ services: isCovered ? "layer2" : "all" }))
+    answers.push(...read.answers)
+    for (const [node, error] of read.silent) silent.set(node, error)
+    isForbidden ||= read.isForbidden
+    from += batch.length
+  }
   return { answers, silent, isForbidden }
 }

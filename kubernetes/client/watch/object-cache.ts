@@ -77,7 +77,7 @@ export function createObjectCache<T>(
 }
 
 /** Removes `managedFields` to save memory. Keeps only the entries that own a Service's `status.loadBalancer`. */
-function withoutManagedFields(object: ApiObject): ApiObject {
+export function withoutManagedFields<T extends ApiObject>(object: T): T {
   const { managedFields, ...metadata } = object.metadata ?? {}
   const kept = asObjectArray(managedFields).filter(
     (entry) => "f:loadBalancer" in getObjectAt(entry.fieldsV1, "f:status"),

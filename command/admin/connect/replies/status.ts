@@ -149,6 +149,8 @@ export const speakerStatus = {
   "draining?": draining,
   counts: { services: "number", layer2: "number", bgp: "number" },
   services: [service],
+  "verdicts?": [{ key: "string", verdict }],
+  "routed?": names,
   "continue?": "string",
   "skipped?": names,
 } as const satisfies Shape<SpeakerStatus>

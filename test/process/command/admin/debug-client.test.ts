@@ -11,7 +11,7 @@ import {
   requestProbe,
 } from "../../../../command/admin/connect/debug-client.ts"
 import { checkSpeakers } from "../../../../command/admin/health/speakers.ts"
-import { readSpeakerStatuses } from "../../../../command/admin/status/read.ts"
+import { readLayer2Statuses, readSpeakerStatuses } from "../../../../command/admin/status/read.ts"
 import { UserError } from "../../../../common/user-error.ts"
 import { serve } from "../../../support/cli/false-daemon.ts"
 
@@ -108,6 +108,38 @@ test("a status with endless pages ends with an error", async (t) => {
     await t.throwsAsync(fetchSpeakerStatus(at, { services: query }), { message: /its pages do not end$/ })
     t.is(pages, expected)
   }
+})
+
+test("speakers that agree share one verdict, also if one answers with whole Services", async (t) => {
+  const quiet = { announced: false, reasons: [] }
+  const ignored = { key: "a/b", verdict: { decision: { kind: "ignored" }, reasons: [] } }
+  const stopped = { key: "a/b", verdict: { decision: { kind: "stopped", reason: "noIPAllocated" }, reasons: [] } }
+  const replies = [
+    { verdicts: [ignored] },
+    { services: [{ ...ignored, ips: [], reasons: [], bgp: quiet, layer2: quiet }] },
+    { verdicts: [stopped] },
+  ]
+  const speakers = await Promise.all(
+    replies.map(async (reply) => ({ name: "", at: await serveJson(t, () => ({ ...status, ...reply })) })),
+  )
+  const { answers } = await readSpeakerStatuses(speakers, () => ({ services: "verdicts" }))
+  const statuses = answers.map((answer) => answer.status)
+  t.deepEqual(
+    statuses,
+    [ignored, ignored, stopped].map((one) => ({ ...status, verdicts: [one] })),
+  )
+  t.is(statuses[0]?.verdicts?.[0], statuses[1]?.verdicts?.[0])
+})
+
+test("status layer2 reads all Services from eight speakers at a time, until one of them has loaded the cluster", async (t) => {
+  const queries: (string | null)[] = []
+  const at = await serve(t, (response) => {
+    queries.push(new URL(response.req.url ?? "", "http://speaker").searchParams.get("services"))
+    response.end(JSON.stringify({ ...status, synced: queries.length > 8 }))
+  })
+  const { answers } = await readLayer2Statuses(Array.from({ length: 40 }, () => ({ name: "", at })))
+  t.is(answers.length, 40)
+  t.deepEqual(queries, [...Array<string>(16).fill("all"), ...Array<string>(24).fill("layer2")])
 })
 
 test("a reply is not read beyond 64 MiB", async (t) => {

@@ -75,6 +75,20 @@ test("a node that fails or returns affects only the Services for which it ranks 
   }
 })
 
+test("a summary of the status has the same verdicts, or the same announcements", async (t) => {
+  const speaker = await started(12, 3)
+  const { services } = await speaker.status()
+  t.like(await speaker.status({ services: "verdicts" }), {
+    services: [],
+    verdicts: services.map(({ key, verdict }) => ({ key, verdict })),
+  })
+
+  const { own = [], others = [] } = Object.groupBy(services, ({ layer2 }) => (layer2.announced ? "own" : "others"))
+  t.true(own.length > 0 && others.length > 0)
+  const summary = await speaker.status({ services: "layer2" })
+  t.deepEqual([summary.services, summary.routed], [own, others.map(({ key }) => key)])
+})
+
 test("each page of the status is below 100 KB with 1,000 speakers, and the pages list each Service once", async (t) => {
   const speaker = await started(100, 1000)
   const keys: string[] = []
