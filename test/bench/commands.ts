@@ -1,4 +1,4 @@
-// Times the commands in large clusters of several shapes, in turns with `kubectl get` of the same objects. Needs root, etcd and GNU time.
+// Times the commands and the dashboard in large clusters of several shapes, in turns with `kubectl get` of the same objects. Needs root, etcd and GNU time.
 //
 //   node bin/with-node.mjs test/bench/commands.ts [--shapes bgp,layer2] [--services 50,500,5000] [--only status,plan] [--runs 5]
 //
@@ -13,6 +13,7 @@ import { buildLargeCluster, shapes } from "../support/cli/large-cluster.ts"
 import { peer, pool } from "../support/cli/small-cluster.ts"
 import { describeMachine, median, printTable } from "./bgp/statistics.ts"
 import { startLargeCluster } from "./commands/cluster.ts"
+import { measureDashboard, type Sample } from "./commands/dashboard.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 
 const commands = {
@@ -21,14 +22,25 @@ const commands = {
   "plan-peer": "plan -f /run/peer.json",
   explain: "explain service team-1/app-12",
   diagnose: "diagnose --no-probe team-1/app-12",
+  "plan-ranges": "plan -f /run/ranges.json",
+  "config-check": "config check -f /run/ranges.json",
+  "status-bgp": "status bgp",
+  "status-layer2": "status layer2",
+  "diagnose-all": "diagnose --no-probe -A",
   history: "history",
+  "history-service": "history team-1/app-12",
   get: "get services -A",
+  "get-pools": "get pools",
+  "get-nodes": "get nodes",
+  "get-peers": "get peers",
+  addresses: "addresses export",
+  check: "check",
   collect: "collect --out /run/archive.tar.gz",
 }
 const options = parseBenchOptions({
   shapes: Object.keys(shapes),
   services: [50, 500, 5000],
-  only: Object.keys(commands),
+  only: [...Object.keys(commands), "dashboard"],
   runs: 5,
   isolated: false,
 })
@@ -37,9 +49,9 @@ if (!options.isolated) {
   process.exit(spawnSync("unshare", ["--net", "--mount", ...script, ...process.argv], { stdio: "inherit" }).status ?? 1)
 }
 
-async function measure(command: readonly string[], kubeconfig: string) {
+async function measure(command: readonly string[], env: NodeJS.ProcessEnv): Promise<Sample> {
   const child = spawn("time", ["--output=/run/time", "--format=%U %S %M", ...command], {
-    env: { PATH: process.env["PATH"], HOME: "/run", KUBECONFIG: kubeconfig },
+    env,
     stdio: ["ignore", "ignore", "pipe"],
   })
   const [errors] = await Promise.all([child.stderr.toArray(), once(child, "close")])
@@ -49,40 +61,53 @@ async function measure(command: readonly string[], kubeconfig: string) {
   return { cpuSeconds: user + system, peakMib: peakKib / 1024, code: child.exitCode }
 }
 
-await bundledTroupe("Troupe", path.resolve(import.meta.dirname, "../.."), "/run/bundle")
+// As in the npm package, the launcher starts the bundle.
+const project = path.resolve(import.meta.dirname, "../..")
+await bundledTroupe("Troupe", project, "/run/bundle")
+fs.cpSync(`${project}/bin`, "/run/bundle/bin", { recursive: true })
+const troupe = [process.execPath, "/run/bundle/bin/troupe.mjs"]
+
+const ranges = Array.from({ length: 100_000 }, (_, i) => `100.${64 + (i >> 15)}.${(i >> 7) & 255}.${2 * (i & 127)}/32`)
+fs.writeFileSync("/run/ranges.json", JSON.stringify(pool("new", ranges)))
 fs.writeFileSync("/run/pool.json", JSON.stringify(pool("new", ["192.0.2.0/24"])))
 fs.writeFileSync("/run/peer.json", JSON.stringify(peer("new", { nodeSelectors: [{ matchLabels: { rack: "0" } }] })))
 const programs = [
   ["kubectl", [await getProgramPath("kubectl"), ..."get svc,endpointslices,nodes -A -o yaml".split(" ")]] as const,
   ...Object.entries(commands)
     .filter(([name]) => options.only.includes(name))
-    .map(([name, words]) => [name, [process.execPath, "/run/bundle/troupe", ...words.split(" ")]] as const),
+    .map(([name, words]) => [name, [...troupe, ...words.split(" ")]] as const),
 ]
 
 for (const [name, shape] of Object.entries(shapes).filter(([one]) => options.shapes.includes(one)))
   for (const services of options.services) {
     const nodes = Math.ceil((3 * services) / 50)
     const cluster = await startLargeCluster(buildLargeCluster(shape, services, nodes))
-    const samples = programs.map(() => [] as Awaited<ReturnType<typeof measure>>[])
+    const env = { PATH: process.env["PATH"], HOME: "/run", KUBECONFIG: cluster.kubeconfig }
+    const samples = new Map<string, readonly Sample[]>()
+    const record = (row: string, sample: Sample) => samples.set(row, [...(samples.get(row) ?? []), sample])
     try {
-      for (let run = 0; run < options.runs; run++)
-        for (const [i, [, command]] of programs.entries()) samples[i]?.push(await measure(command, cluster.kubeconfig))
+      for (let run = 0; run < options.runs; run++) {
+        for (const [row, command] of programs) record(row, await measure(command, env))
+        if (options.only.includes("dashboard")) for (const step of await measureDashboard(troupe, env)) record(...step)
+      }
     } finally {
       await cluster.stop()
     }
 
-    const format = (i: number, field: "cpuSeconds" | "peakMib", digits: number) => {
-      const [own = 0, baseline = 0] = [i, 0].map((at) => median(samples[at]?.map((sample) => sample[field]) ?? []))
+    const format = (row: string, field: "cpuSeconds" | "peakMib", digits: number) => {
+      const [own = 0, baseline = 0] = [row, "kubectl"].map((one) =>
+        median(samples.get(one)?.map((sample) => sample[field]) ?? []),
+      )
       return [own.toFixed(digits), (own / baseline).toFixed(2)]
     }
     console.log(`\n${name}, ${services} Services, ${nodes} nodes; ${describeMachine()}; medians of ${options.runs}`)
     printTable(
-      ["", "CPU s", "ratio", "peak MiB", "ratio", "exit code"],
-      programs.map(([row], i) => [
+      ["", "CPU s", "ratio", "peak MiB", "ratio", "result"],
+      [...samples].map(([row, [first]]) => [
         row,
-        ...format(i, "cpuSeconds", 2),
-        ...format(i, "peakMib", 0),
-        `${samples[i]?.[0]?.code}`,
+        ...format(row, "cpuSeconds", 2),
+        ...format(row, "peakMib", 0),
+        `${first?.code}`,
       ]),
     )
   }

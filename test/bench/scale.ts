@@ -1,21 +1,18 @@
-// Measures the resource usage of a speaker in small and large clusters, against a real kube-apiserver. Needs
-// root, etcd, Go and BIRD.
+// Measures the resource usage of the daemons in small and large clusters, against a real kube-apiserver. Needs
+// root, etcd, Go, BIRD and openssl.
 //
-//   node bin/with-node.mjs test/bench/scale.ts [--only services,bfd,bgp,nodes] [--runs 5]
+//   node bin/with-node.mjs test/bench/scale.ts [--only services,bfd,bgp,nodes,controller] [--runs 5]
 //     --metallb DIRECTORY    also runs MetalLB's programs `speaker` and `controller` from there
 //     --baseline DIRECTORY   also runs another checkout of Troupe
 //     --bundles DIRECTORY    keeps the bundles of Troupe there, and reuses them in later runs
-//     --services 100,5000,10000 --nodes 100 --max-nodes 1000   the sizes of the parts `services` and `bgp`
+//     --services 100,5000,10000 --nodes 100 --max-nodes 1000   the sizes of the parts `services`, `bgp` and `controller`
 //     --routes 2000          the size of the part `bfd`
 //     --sizes 1000,5000      the Nodes of the part `nodes`, of which at most `--speakers 5000` are in the gossip ring
 //     --limits 256,192       the memory limits of Troupe's speaker and controller in the part `nodes`, in MiB
 //
 // The programs run side by side as different nodes, unless a part says that they take turns.
 import { spawnSync } from "node:child_process"
-import { once } from "node:events"
 import fs from "node:fs"
-import type { IncomingMessage } from "node:http"
-import https from "node:https"
 import path from "node:path"
 import { setTimeout } from "node:timers/promises"
 import { systemNamespace } from "../../lab/objects.ts"
@@ -23,14 +20,16 @@ import { pollUntil } from "../../lab/wait.ts"
 import { get } from "../support/cli/get.ts"
 import { describeMachine, printTable, formatMedianAndRange } from "./bgp/statistics.ts"
 import { buildPeering, signalRouter, startRouter } from "../support/bundled/router.ts"
-import { apiAddress, ip, nodeAddress } from "../support/bundled/network.ts"
-import { type BenchCluster, readToken, startBenchCluster } from "./scale/cluster.ts"
+import { apiAddress, ip } from "../support/bundled/network.ts"
+import { type BenchCluster, startBenchCluster } from "./scale/cluster.ts"
 import { bundledTroupe, type Program } from "../support/bundled/program.ts"
 import { type Daemon, startDaemon } from "./scale/daemon.ts"
+import { measureController } from "./scale/controller.ts"
+import { scrape } from "./scale/request.ts"
 import { measureNodes } from "./scale/nodes.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 
-const parts = { services, bfd, bgp, nodes }
+const parts = { services, bfd, bgp, nodes, controller }
 const options = parseBenchOptions({
   only: Object.keys(parts),
   runs: 5,
@@ -184,22 +183,8 @@ async function bgp(cluster: BenchCluster): Promise<void> {
 
       await recordAdding(cluster, size, daemon, () => count++)
 
-      const headers = { authorization: `Bearer ${readToken(cluster.kubeconfig)}` }
-      const scrape = async () => {
-        const request = https.get({
-          host: nodeAddress(0),
-          port: 9120,
-          path: "/metrics",
-          headers,
-          rejectUnauthorized: false,
-        })
-        const [response] = (await once(request, "response")) as [IncomingMessage]
-        if (response.statusCode !== 200)
-          throw new Error(`${program.name} answered a scrape with ${response.statusCode}.`)
-        await once(response.resume(), "end")
-      }
-      await scrape()
-      await repeat(() => recordCpu(`${size}: a scrape`, [daemon], scrape))
+      await scrape(cluster, daemon)
+      await repeat(() => recordCpu(`${size}: a scrape`, [daemon], () => scrape(cluster, daemon)))
       await daemon.stop()
     }
   }
@@ -211,7 +196,9 @@ async function services(cluster: BenchCluster): Promise<void> {
   let count = 0
 
   const startSpeakers = async (size: string, which: readonly Program[]) => {
-    const daemons = await Promise.all(which.map((program, node) => startDaemon(cluster, program, node)))
+    const daemons = await Promise.all(
+      which.map((program, node) => startDaemon(cluster, program, node, { flags: ["--port=9120"] })),
+    )
     await each(daemons, async (daemon) => {
       await daemon.announced()
       await daemon.idle()
@@ -229,6 +216,8 @@ async function services(cluster: BenchCluster): Promise<void> {
     const daemons = await startSpeakers(size, programs)
     if (step < 2) await recordLoad(`${size}: at rest`, daemons)
     for (const daemon of daemons) await recordAdding(cluster, size, daemon, () => count++)
+    await each(daemons, (daemon) => scrape(cluster, daemon))
+    await repeat(() => recordCpu(`${size}: a scrape`, daemons, () => each(daemons, (one) => scrape(cluster, one))))
     if (step === 1) await nodeChanges(cluster, size, daemons, nodes - 1)
     await finish(size, daemons)
   }
@@ -243,6 +232,10 @@ async function services(cluster: BenchCluster): Promise<void> {
 
 function nodes(cluster: BenchCluster): Promise<void> {
   return measureNodes(cluster, { ...options, limitsMib: options.limits, programs, record })
+}
+
+function controller(cluster: BenchCluster): Promise<void> {
+  return measureController(cluster, { ...options, programs, record })
 }
 
 async function nodeChanges(

@@ -16,6 +16,7 @@ import type { ClusterView } from "../../../decisions/announcement/cluster-view.t
 import { findLayer2Leader } from "../../../decisions/announcement/layer2.ts"
 import { decideService } from "../../../decisions/announcement/service.ts"
 import { buildShortlist } from "../../../decisions/announcement/shortlist.ts"
+import { applyDecision } from "../../../decisions/announcement/transition.ts"
 import { systemNamespace } from "../../../lab/objects.ts"
 
 const startMs = Date.now() - 3_600_000
@@ -57,7 +58,8 @@ function createSpeaker(node: string, cluster: ParsedCluster, active: ActiveConfi
     const shortlist = buildShortlist(input)
     const { decision } = decideService(input.service, input.endpoints, view, { shortlist })
     const leader = decision.kind === "considered" ? findLayer2Leader(decision.layer2) : undefined
-    const record = { service: input.service, decided: { announcement: undefined, leader, shortlist } }
+    const { after: announcement } = applyDecision(undefined, decision)
+    const record = { service: input.service, decided: { announcement, leader, shortlist } }
     records.set(key, record)
     return record
   }
@@ -91,15 +93,22 @@ function buildSession({ name }: Peer): BgpSessionReport {
 /** A daemon's history holds at most so many entries. */
 const maxEntries = 10_000
 
-/** An hour ago, the controller assigned each address, and the speaker of each endpoint announced it. */
-function buildHistory(name: string, { services, endpoints }: ParsedCluster, sinceMs: number): History {
+/**
+ * An hour ago, the controller assigned each address. A speaker with a BGPPeer announced each Service that it may, and any other
+ * those of its endpoints.
+ */
+function buildHistory(name: string, cluster: ParsedCluster, sinceMs: number): History {
+  const { services, endpoints, configuration } = cluster
   const isController = name === "controller"
+  const protocol = configuration.peers.length > 0 ? "bgp" : "layer2"
   const entries = [...(sinceMs > startMs + services.size ? [] : services.values())].flatMap(
-    ({ key: service, ingress }, i): readonly HistoryEntry[] => {
+    ({ key: service, ingress, externalTrafficPolicy }, i): readonly HistoryEntry[] => {
       const common = { atMs: startMs + i, service, ips: ingress.map(({ ip }) => ip) }
       if (isController) return [{ ...common, type: "address-assigned", reason: "assigned automatically" }]
-      const isOwn = endpoints.get(service)?.endpoints.some(({ nodeName }) => nodeName === name)
-      return isOwn ? [{ ...common, type: "announcement-started", protocol: "bgp", reason: "a ready endpoint" }] : []
+      const isOwn =
+        (protocol === "bgp" && externalTrafficPolicy !== "Local") ||
+        endpoints.get(service)?.endpoints.some(({ nodeName }) => nodeName === name)
+      return isOwn ? [{ ...common, type: "announcement-started", protocol, reason: "a ready endpoint" }] : []
     },
   )
   const role = isController ? ({ component: "controller", leader: true } as const) : ({ component: "speaker" } as const)

@@ -79,7 +79,7 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
     if (child.exitCode !== null) throw new Error(`The ${role} of ${program.name} exited: ${seen.lastLine}`)
     return `/proc/${child.pid}/${file}`
   }
-  const cpuMs = (): number => readCpuMs(proc(""))
+  const cpuMs = (): number => readCpuMs(proc("")) + readChildrenMs(proc(""))
 
   return {
     program,
@@ -91,7 +91,7 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
     apiBytes: proxy.receivedBytes,
     workingSetMib: group.workingSetMib,
     peakMib: group.peakMib,
-    memoryMib: (field: "VmRSS" | "VmHWM"): number => numberIn(proc("status"), `${field}:`) / 1024,
+    memoryMib: (field: "VmRSS" | "VmHWM"): number => readMemoryMib(proc(""), field),
     resetPeak: () => fs.writeFileSync(proc("clear_refs"), "5"),
     announced: (count = 1) =>
       pollUntil(
@@ -111,6 +111,7 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
       kill()
       await closed
       proxy.close()
+      await pollUntil("waiting for the child processes to end", 30_000, async () => group.isEmpty())
       fs.rmdirSync(group.directory)
     },
   }
@@ -127,6 +128,19 @@ function copyUncached(file: string, copy: string): string {
 export const readCpuMs = (proc: string): number =>
   fs.readdirSync(`${proc}/task`).reduce((sum, task) => sum + numberIn(`${proc}/task/${task}/schedstat`, "") / 1e6, 0)
 
+/** Returns the CPU time of a process's children, living and ended. Troupe's webhook works in one. */
+function readChildrenMs(proc: string): number {
+  const readTicks = (pid: string, from: number) => {
+    const fields = fs.readFileSync(`${pid}/stat`, "utf8").split(") ")[1]?.split(" ") ?? []
+    return Number(fields[from]) + Number(fields[from + 1])
+  }
+  const living = fs.readFileSync(`${proc}/task/${path.basename(proc)}/children`, "utf8").match(/\d+/g) ?? []
+  return 10 * [...living].reduce((sum, pid) => sum + readTicks(`/proc/${pid}`, 11), readTicks(proc, 13))
+}
+
+export const readMemoryMib = (proc: string, field: "VmRSS" | "VmHWM"): number =>
+  numberIn(`${proc}/status`, `${field}:`) / 1024
+
 const numberIn = (file: string, label: string): number =>
   Number(new RegExp(`^${label}\\s*(\\d+)`, "m").exec(fs.readFileSync(file, "utf8"))?.[1])
 
@@ -140,6 +154,7 @@ export function createCgroup(name: string, limitMib?: number) {
     fs.writeFileSync(path.join(directory, isV2 ? "memory.max" : "memory.limit_in_bytes"), `${limitMib}M`)
   return {
     directory,
+    isEmpty: (): boolean => fs.readFileSync(path.join(directory, "cgroup.procs"), "utf8") === "",
     /** The most that counted against a memory limit. */
     peakMib: (): number =>
       numberIn(path.join(directory, isV2 ? "memory.peak" : "memory.max_usage_in_bytes"), "") / 2 ** 20,
