@@ -92,6 +92,7 @@ const nightlyStages = {
   "hand-over": () => runScript("test/e2e/cluster/hand-over-nightly.ts"),
   "roll-out": () => runScript("test/e2e/cluster/roll-out-nightly.ts"),
   addresses: () => runScript("test/e2e/cluster/addresses-nightly.ts"),
+  renumber: () => runScript("test/e2e/cluster/renumber-nightly.ts"),
   newest: runWithNewestPeers,
   "late-events": () => runScript("test/e2e/cluster/nightly.ts"),
   ...(process.env.TROUPE_TEST_METALLB_SOURCE && {

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { err, ok, type Result } from "../common/result.ts"
 import { type Ip, parseIp } from "../protocols/ip.ts"
+import { maxAdditional, splitAddresses } from "./additional-ips.ts"
 import type { ConfigMapData } from "./config-map-store.ts"
 import type { ServiceKey } from "./objects.ts"
 
@@ -23,7 +24,7 @@ export const maxStoredBytes = 1_000_000
 
 /** A record of the addresses that are assigned to a Service, or were last assigned to it. */
 export interface AddressRecord {
-  /** The addresses to give back to the Service, in order of preference. There is normally at most one per IP family. */
+  /** The addresses to give back to the Service: the main ones, and then any additional ones. */
   readonly addresses: readonly Ip[]
   /** When the Service released the addresses, in Unix milliseconds. Absent while it holds them. */
   readonly releasedAtMs?: number
@@ -66,13 +67,18 @@ export const isNewerFormat = (data: ConfigMapData | undefined): boolean => Numbe
 
 /**
  * Formats a record as one line: `default/web 192.0.2.1,2001:db8::1 2026-01-01T00:00:00.000Z`. The time of an awaited Service
- * begins with `awaited:`.
+ * begins with `awaited:`. Additional addresses follow in a line that 0.1.0 skips as a comment: `# additional default/web 192.0.2.9`.
  */
 export function formatAddressRecord(serviceKey: ServiceKey, record: AddressRecord): string {
   const { addresses, releasedAtMs, isAwaited } = record
   const prefix = isAwaited ? awaitedPrefix : ""
   const releasedAt = releasedAtMs === undefined ? "" : ` ${prefix}${new Date(releasedAtMs).toISOString()}`
-  return `${serviceKey} ${addresses.join(",")}${releasedAt}\n`
+  return `${serviceKey} ${splitAddresses(addresses).main.join(",")}${releasedAt}\n${formatAdditional(serviceKey, record)}`
+}
+
+function formatAdditional(serviceKey: ServiceKey, { addresses }: AddressRecord): string {
+  const { additional } = splitAddresses(addresses)
+  return additional.length === 0 ? "" : `# additional ${serviceKey} ${additional.join(",")}\n`
 }
 
 /**
@@ -81,14 +87,17 @@ export function formatAddressRecord(serviceKey: ServiceKey, record: AddressRecor
  */
 export function formatAddressRecords(records: AddressRecords, unknown: readonly UnknownLine[] = []): string {
   const kept = unknown.filter(
-    ({ key = "", record }) => !record || isDeepStrictEqual(record.addresses, records.get(key)?.addresses),
+    ({ key = "", record }) =>
+      !record || isDeepStrictEqual(record.addresses, splitAddresses(records.get(key)?.addresses ?? []).main),
   )
   const written = new Set(kept.map(({ key, record }) => record && key))
-  const lines = [...records].flatMap(([key, record]) => (written.has(key) ? [] : formatAddressRecord(key, record)))
+  const lines = [...records].map(([key, record]) =>
+    (written.has(key) ? formatAdditional : formatAddressRecord)(key, record),
+  )
   return [...kept.map(({ text }) => `${text}\n`), ...lines.sort()].join("")
 }
 
-/** Parses the output of `formatAddressRecords`, skipping blank lines and `#` comments. Never throws. */
+/** Parses the output of `formatAddressRecords`, skipping blank lines and other `#` comments. Never throws. */
 export function parseAddressRecords(content: string): ParsedRecords {
   const records = new Map<ServiceKey, AddressRecord>()
   const numbers = new Map<ServiceKey, number>()
@@ -113,6 +122,12 @@ export function parseAddressRecords(content: string): ParsedRecords {
       conflict ??= { key, lines: [earlier, number] }
     records.set(key, record)
     numbers.set(key, number)
+  }
+
+  for (const [, key = "", list = ""] of content.matchAll(/^[ \t]*# additional[ \t]+(\S+)[ \t]+(\S+)/gm)) {
+    const record = records.get(key)
+    const more = list.split(",", 2 * maxAdditional).flatMap((text) => parseIp(text) ?? [])
+    if (record !== undefined) records.set(key, { ...record, addresses: [...new Set([...record.addresses, ...more])] })
   }
   return omitUndefined({ records, unknown, damagedLines, conflict })
 }

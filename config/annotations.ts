@@ -8,6 +8,7 @@ export const troupeAnnotations: { readonly [Kind in ConfigurationKind]?: Readonl
     [`${apiGroup}/exclude`]: "Excludes these comma-separated addresses, ranges and CIDRs from new assignments.",
     [`${apiGroup}/reservations`]:
       "Reserves addresses for Services by name, as comma-separated entries NAMESPACE/NAME=ADDRESS.",
+    [`${apiGroup}/allow-additional-ips`]: "If true, Services may request additional addresses from the pool.",
     [`${apiGroup}/keep-host-bits`]:
       "Sets how many low bits of its address a Service keeps when the pool's ranges are replaced, such as ipv6=64,ipv4=8.",
     [`${apiGroup}/learned`]: "Records the DHCP leases and the IPv6 prefix of an AddressSource. The controller sets it.",
@@ -58,4 +59,15 @@ export function readIntegerAnnotation(
   if (value >= from && value <= to) return value
   addError(field, `invalid ${name} ${quoteGoString(text)}: must be ${from} to ${to}`)
   return undefined
+}
+
+export function readBooleanAnnotation(
+  annotations: Readonly<Record<string, string>>,
+  name: string,
+  addError: AddError,
+): boolean {
+  const text = annotations[name]
+  if (text !== undefined && text !== "true" && text !== "false")
+    addError(field, `invalid ${name} ${quoteGoString(text)}: must be "true" or "false"`)
+  return text === "true"
 }

@@ -185,7 +185,8 @@ export type ConfigurationCondition =
   | { readonly status: "False"; readonly reason: "ConfigurationError" | "UnknownError"; readonly message: string }
 
 /**
- * The desired ServiceL2Status or ServiceBGPStatus objects of one node, one per Service.
+ * The desired ServiceL2Status or ServiceBGPStatus objects of one node: one per Service, and one for each additional address, under
+ * the key `namespace/name/address`.
  * An incremental update lists only the changed Services.
  */
 export interface DesiredServiceStatuses {

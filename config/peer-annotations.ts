@@ -2,7 +2,7 @@ import { apiGroup } from "../common/api-group.ts"
 import { parsePrefixFilter } from "../protocols/bgp/import-filter.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { parsePrefix } from "../protocols/prefix.ts"
-import { readIntegerAnnotation } from "./annotations.ts"
+import { readBooleanAnnotation, readIntegerAnnotation } from "./annotations.ts"
 import type { BGPPeerSpec } from "./objects.ts"
 import type { AddError } from "./validation-error.ts"
 import { quoteGoString } from "./go-text.ts"
@@ -43,7 +43,7 @@ function readListening(
   { interface: device }: BGPPeerSpec,
   addError: AddError,
 ): Pick<PeerSession, "passive" | "listenPort"> {
-  const isPassive = readBoolean(annotations, `${apiGroup}/passive`, addError)
+  const isPassive = readBooleanAnnotation(annotations, `${apiGroup}/passive`, addError)
   const port = readIntegerAnnotation(annotations, `${apiGroup}/listen-port`, { from: 1, to: 65_535 }, addError)
   const isListening = isPassive || port !== undefined
   if (isListening && device) {
@@ -53,14 +53,6 @@ function readListening(
     )
   }
   return omitUndefined({ passive: isPassive || undefined, listenPort: isListening ? (port ?? bgpPort) : undefined })
-}
-
-function readBoolean(annotations: Annotations, name: string, addError: AddError): boolean {
-  const text = annotations[name]
-  if (text !== undefined && text !== "true" && text !== "false") {
-    addError(field, `invalid ${name} ${quoteGoString(text)}: must be "true" or "false"`)
-  }
-  return text === "true"
 }
 
 /** Reads an annotation that must be one of `values`. The first is the default. */

@@ -4,6 +4,8 @@ import { getIpFamily, type Ip, type IpFamily, ipFromNumber, ipToNumber, parseIp 
 import { type AddressRange, getPrefixBounds, listPrefixes } from "../protocols/ip-range.ts"
 import { getAddressBits, parsePrefix, type Prefix, toEnclosingPrefix } from "../protocols/prefix.ts"
 import { err, ok, type Result } from "../common/result.ts"
+import { allowAnnotation } from "./additional-ips.ts"
+import { readBooleanAnnotation } from "./annotations.ts"
 import type { IPAddressPoolSpec, LabelSelector, ParsedNamespace, ParsedResource } from "./objects.ts"
 import { type AddError, collectErrors, type ValidationError } from "./validation-error.ts"
 import { quoteGoString, formatSelector } from "./go-text.ts"
@@ -106,6 +108,7 @@ function readPool(resource: PoolResource, namespaces: readonly ParsedNamespace[]
     autoAssign: spec.autoAssign ?? true,
     avoidBuggyIPs: spec.avoidBuggyIPs ?? false,
     excluded: readExcluded(annotations[excludeAnnotation] ?? "", addError),
+    allowsAdditional: readBooleanAnnotation(annotations, allowAnnotation, addError) || undefined,
     networks: readNetworks(annotations[hostBitsAnnotation], entries, addError),
     replaced: readReplaced(annotations[replacedAnnotation], addError),
     hasSource: labels[sourceLabel] === name || undefined,

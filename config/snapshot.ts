@@ -24,6 +24,8 @@ export interface Pool {
   readonly excluded?: readonly Prefix[]
   /** The Service that each address is reserved for, from `troupe.dev/reservations`. Absent if there are none. */
   readonly reservations?: ReadonlyMap<Ip, ServiceKey>
+  /** Set if Services may request additional addresses, from `troupe.dev/allow-additional-ips`. */
+  readonly allowsAdditional?: true
   /** The network bits that all ranges of a family share, for each family that `troupe.dev/keep-host-bits` names. */
   readonly networks?: Readonly<Partial<Record<IpFamily, Prefix>>>
   /** The successor of each address that a DHCP server has replaced (`troupe.dev/replaced-addresses`). */

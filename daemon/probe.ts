@@ -34,7 +34,7 @@ const isProbeName = (name: string): name is ProbeName => probeNames.some((known)
 const outcomes = ["answered", "late", "malformed", "too-many", "unknown-service"] as const
 type Outcome = (typeof outcomes)[number]
 
-/** Serves `POST /debug/probe?service=NAMESPACE/NAME&probes=PROBE,PROBE`. All clients share one rate limit. */
+/** Serves `POST /debug/probe?service=NAMESPACE/NAME&probes=PROBE,PROBE`. `NAMESPACE/NAME/ADDRESS` selects an additional address. All clients share one rate limit. */
 export class ProbeEndpoint {
   readonly #runProbes: RunProbes
   readonly #nowMs: () => number
@@ -53,7 +53,8 @@ export class ProbeEndpoint {
     const service = query.get("service") ?? ""
     const requested = [...new Set((query.get("probes") ?? "").split(","))]
     const unknown = requested.find((name) => !isProbeName(name))
-    if (!/^[^/]+\/[^/]+$/.test(service)) return this.#refuse("malformed", 400, "service must be NAMESPACE/NAME")
+    if (!/^[^/]+\/[^/]+(\/[\da-f.:]+)?$/.test(service))
+      return this.#refuse("malformed", 400, "service must be NAMESPACE/NAME")
     if (unknown !== undefined) {
       return this.#refuse(
         "malformed",

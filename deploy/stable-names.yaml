@@ -363,6 +363,8 @@ annotations:
   metallb.universe.tf/address-pool: Service
   metallb.universe.tf/allow-shared-ip: Service
   metallb.universe.tf/loadBalancerIPs: Service
+  troupe.dev/additional-ips: Service
+  troupe.dev/allow-additional-ips: IPAddressPool
   troupe.dev/exclude: IPAddressPool
   troupe.dev/keep-host-bits: IPAddressPool
   troupe.dev/peer-address-from: BGPPeer

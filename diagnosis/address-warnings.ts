@@ -1,4 +1,5 @@
 import { excludeAnnotation } from "../config/pools.ts"
+import { additionalAnnotation, allowAnnotation } from "../config/additional-ips.ts"
 import { isLastingWarning } from "../decisions/allocation/condition.ts"
 import { type AllocationReason, describeAllocationReason } from "../decisions/allocation/reasons.ts"
 import type { Advice } from "./advice.ts"
@@ -19,6 +20,10 @@ export function findAddressWarnings(input: DiagnosisInput): readonly { message: 
 }
 
 function describeFix(reason: AllocationReason): string {
+  if (reason.kind === "additional-refused")
+    return reason.refusal.kind === "not-allowed"
+      ? `Set the annotation ${allowAnnotation} of pool ${reason.refusal.pool} to "true", or remove the address from the Service`
+      : `Correct or remove the entry in the Service's annotation ${additionalAnnotation}`
   if (reason.kind === "pool-renamed")
     return `Request pool ${reason.pool} in the Service's manifest. The Service keeps its address`
   if (reason.kind !== "address-in-use")

@@ -1,4 +1,5 @@
 import type { Diagnosis } from "./diagnosis.ts"
+import { deduplicate, formatList } from "./text.ts"
 
 const maxAttempts = 3
 
@@ -43,5 +44,20 @@ export function combineAttempts(earlier: Diagnosis, later: Diagnosis): Diagnosis
       ...later.warnings,
       `the last diagnosis attempt found no failure, but an earlier attempt did: ${earlier.reason}`,
     ],
+  }
+}
+
+const stateRanks: readonly Diagnosis["state"][] = ["unmanaged", "broken", "unknown", "works"]
+
+/** Merges the diagnoses of a Service's main addresses and of each of its `additional` ones. The worst gives the verdict. */
+export function combineParts(parts: readonly Diagnosis[], additional: readonly string[]): Diagnosis {
+  const worst = parts.reduce((a, b) => (stateRanks.indexOf(b.state) < stateRanks.indexOf(a.state) ? b : a))
+  if (parts.length === 1 || worst.state === "unmanaged") return worst
+  const failures = parts.filter((part) => part.state === "broken" && part.line !== worst.line)
+  return {
+    ...worst,
+    line: worst.state === "works" ? `${worst.line}; it also works at ${formatList(additional, 8)}` : worst.line,
+    checks: parts.flatMap(({ checks }) => checks),
+    warnings: deduplicate([...failures.map(({ line }) => line), ...parts.flatMap(({ warnings }) => warnings)]),
   }
 }

@@ -92,11 +92,16 @@ function toLogLines(reason: AllocationReason): readonly LogLine[] {
     case "choice-taken":
     case "pool-renamed":
     case "claim-unmet":
+    case "additional-refused":
       return [{ level: "warn", message: describeAllocationReason(reason), fields: { op: "allocateIPs" } }]
     case "reserved-for-other":
     case "address-in-use": {
       const fields = { op: "allocateIPs", ip: reason.address }
       return [{ level: "warn", message: describeAllocationReason(reason), fields }]
+    }
+    case "additional": {
+      const fields = { event: "ipAllocated", ip: reason.address }
+      return reason.isNew ? [{ level: "info", message: describeAllocationReason(reason), fields }] : []
     }
     case "family-changed":
     case "kept":

@@ -14,7 +14,8 @@ import {
 } from "../../decisions/allocation/allocation-table.ts"
 import { reconcileAllocation } from "../../decisions/allocation/decide.ts"
 import { findCachedRefusal } from "./exhausted.ts"
-import { getStackFamily } from "../../decisions/allocation/families.ts"
+import { splitAddresses } from "../../config/additional-ips.ts"
+import { getStackFamily, hasSameAddresses } from "../../decisions/allocation/families.ts"
 import { buildAllocationLogLines } from "./log-lines.ts"
 import {
   type PendingWrite,
@@ -202,7 +203,7 @@ async function adopt(
 /** Reads the assigned addresses from a Service's status. Returns undefined if the status has no valid assignment. */
 export function readAssignment(service: ParsedService): Assignment | undefined {
   const ingress = getIngressIps(service)
-  if (service.type !== "LoadBalancer" || !getStackFamily(ingress).ok) return undefined
+  if (service.type !== "LoadBalancer" || !getStackFamily(splitAddresses(ingress).main).ok) return undefined
   return { terms: getSharingConstraints(service), addresses: ingress.flatMap((ip) => parseIp(ip) ?? []) }
 }
 
@@ -306,7 +307,7 @@ function findOverwriter({ assignment }: ServiceState, { service, pendingWrite }:
   if (assignment === undefined || pendingWrite !== undefined || service.type !== "LoadBalancer") return undefined
   // Another program removed the Service's addresses. Return "" because that program's name is unknown.
   if (service.ingress.length === 0) return ""
-  return getIngressIps(service).join() === assignment.addresses.join() ? undefined : service.foreignStatusWriter
+  return hasSameAddresses(getIngressIps(service), assignment.addresses) ? undefined : service.foreignStatusWriter
 }
 
 /** Sends the Events of each decision whose addresses the Service shows. Returns the others, whose write may still fail. */

@@ -9,8 +9,9 @@ import { isLiveMember, type KnownMembers } from "./members.ts"
 /** Describes an address for connection draining. Undefined if no Service in a pool has it. */
 export function collectAddress(ip: Ip, cache: AnnouncerCache, view: ClusterView): DrainingAddress | undefined {
   const services = cache.byAddress.get(ip).flatMap((key) => {
-    const { service, decided } = cache.records.get(key) ?? {}
-    if (service === undefined || decided?.ips.includes(ip) !== true) return []
+    const { service, decided: all } = cache.records.get(key) ?? {}
+    const decided = all?.find(({ ips }) => ips.includes(ip))
+    if (service === undefined || decided === undefined) return []
     return {
       service,
       ips: decided.ips,

@@ -57,7 +57,7 @@ export const listServicesToDecide = (records: CachedServices, canEvaluateService
  */
 export function recordDrainDecision(drain: DrainState, decision: DecisionResult): void {
   const { waitingFor, isLeaving, isDrained } = drain
-  const { view } = decision.input
+  const { view } = decision.inputs[0]
   const reflectsDrain =
     (view.leaving === true) === isLeaving && (view.drained?.has(view.nodeName) === true) === isDrained
   if (reflectsDrain) waitingFor?.delete(decision.key)
@@ -67,9 +67,10 @@ export function planShutdown(records: CachedServices, { table }: Layer2TableStat
   let handoverCount = 0
   const withoutSuccessor: ServiceKey[] = []
   for (const [key, { decided }] of records) {
-    if (decided?.isStopping !== true) continue
-    if (!decided.canHandOver) withoutSuccessor.push(key)
-    else if (decided.ips.some((ip) => table.entries.get(ip)?.role === "handing-over")) handoverCount++
+    const stopping = decided.filter(({ isStopping }) => isStopping)
+    if (stopping.some(({ canHandOver }) => !canHandOver)) withoutSuccessor.push(key)
+    const moving = stopping.flatMap(({ canHandOver, ips }) => (canHandOver ? ips : []))
+    if (moving.some((ip) => table.entries.get(ip)?.role === "handing-over")) handoverCount++
   }
   return { kind: "prepared", handoverCount, withoutSuccessor: withoutSuccessor.sort() }
 }

@@ -22,7 +22,7 @@ import {
   type SpreadPolicyAddress,
   distributeAddresses,
 } from "../../decisions/announcement/spread.ts"
-import type { AnnouncerCache } from "./cache.ts"
+import { type AnnouncerCache, buildDecisionInputs } from "./cache.ts"
 import { type KnownMembers, decideLiveness, listOtherSpeakers } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
@@ -81,13 +81,14 @@ export function updateSpreadAssignment(
 }
 
 /** The entries are sorted by address. */
-function listSpreadEntries({ records, endpoints }: AnnouncerCache, view: ClusterView): readonly SpreadPolicyAddress[] {
+function listSpreadEntries(cache: AnnouncerCache, view: ClusterView): readonly SpreadPolicyAddress[] {
   const byIp = new Map<string, SpreadPolicyAddress>()
   // If Services share an address, the first Service by `namespace/name` determines which nodes may announce it.
-  for (const [key, { service, shared }] of [...records].sort(([a], [b]) => (a < b ? -1 : 1))) {
-    const entry = service && buildSpreadEntry(service, endpoints.get(key), view, shared)
-    if (entry !== undefined && !byIp.has(entry.ip)) byIp.set(entry.ip, entry)
-  }
+  for (const [key, record] of [...cache.records].sort(([a], [b]) => (a < b ? -1 : 1)))
+    for (const { service, endpoints, shared } of buildDecisionInputs(cache, key, record.service, view)) {
+      const entry = service && buildSpreadEntry(service, endpoints, view, shared)
+      if (entry !== undefined && !byIp.has(entry.ip)) byIp.set(entry.ip, entry)
+    }
   return [...byIp.values()].sort((a, b) => (a.ip < b.ip ? -1 : 1))
 }
 
@@ -110,7 +111,7 @@ function buildSpreadEntry(
   const allowed = nodes.filter((node) => findMetallbExclusion(node, context) === undefined)
   const eligible = nodes.filter((node) => findExclusion(node, context, speakers) === undefined)
   return {
-    ip: context.ips[0],
+    ip: context.ip,
     allowed: selectForSpread(allowed, getScore, context.preferred, ["always"]),
     candidates: selectForSpread(eligible, getScore, context.preferred, ["always", "for-now"]),
   }

@@ -6,19 +6,25 @@ import { parseCurrentAddresses } from "../../decisions/allocation/request.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import { selectorsAllow } from "../../config/selector.ts"
 import type { ConfigSnapshot } from "../../config/snapshot.ts"
-import { takeSetValues } from "../../common/collections.ts"
+import { setOrDelete, takeSetValues } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { hasDrainingTaint } from "../../decisions/announcement/node-eligibility.ts"
 import type { ElectionMeta } from "../../decisions/announcement/policies.ts"
 import { listForeignSpeakers } from "../../decisions/announcement/ring-rules.ts"
-import { findSharingServices, buildSharedAddress } from "../../decisions/announcement/shared-address.ts"
+import { findSharingParts, buildSharedAddress } from "../../decisions/announcement/shared-address.ts"
 import { compareViews, isAffected } from "../../decisions/announcement/view-change.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { findDrainedNodes } from "./drain.ts"
 import { collectElectionMeta, updateSpreadAssignment } from "./election-inputs.ts"
-import { buildDecisionInput, isManagedService, listAdvertisedPrefixes, updateCachedService } from "./cache.ts"
+import {
+  buildDecisionInputs,
+  listDecidedInputs,
+  isManagedService,
+  listAdvertisedPrefixes,
+  updateCachedService,
+} from "./cache.ts"
 import { limitToKeepers } from "./keepers.ts"
 import { collectLastResort } from "./last-resort.ts"
 import { collectDownLinks, collectPassGroups, decideLiveness, listOtherSpeakers } from "./members.ts"
@@ -110,16 +116,18 @@ function queueAffected(state: AnnouncerState, before: ClusterView, view: Cluster
   if (change === undefined && hasSamePeers) return
   for (const [key, record] of cache.records) {
     const { decided, requested } = record
-    if (decided?.announcement?.bgp !== undefined && decided.leader === undefined) pending.reports.add(key)
-    // Other nodes may have begun or stopped to announce by BGP, which changes no decision of this one.
-    if (state.announcers !== undefined && decided?.announcement?.bgp !== undefined)
-      for (const ip of decided.ips) pending.addresses.add(ip)
+    for (const { key: partKey, ips, announcement, leader } of decided) {
+      if (announcement?.bgp === undefined) continue
+      if (leader === undefined) pending.reports.add(partKey)
+      // Other nodes may have begun or stopped to announce by BGP, which changes no decision of this one.
+      if (state.announcers !== undefined) for (const ip of ips) pending.addresses.add(ip)
+    }
     if (change === undefined || pending.due.has(key)) continue
     // A decision in progress uses the old view, so it is repeated.
     if (
-      decided === undefined ||
+      decided.length === 0 ||
       requested !== undefined ||
-      isAffected(change, decided, buildDecisionInput(cache, key, record, view))
+      listDecidedInputs(cache, key, record, view).some(([outcome, input]) => isAffected(change, outcome, input))
     )
       queue(state, key)
   }
@@ -203,20 +211,15 @@ export function decideQueued(state: AnnouncerState, context: ActorContext<Announ
 function renewSharing(state: AnnouncerState): void {
   const { cache, pending, view } = state
   if (view === undefined) return
-  const getAddresses = (key: ServiceKey) => cache.records.get(key)?.ips ?? []
-  const getServices = (ip: Ip) => cache.byAddress.get(ip).filter((key) => getAddresses(key).includes(ip))
+  const getServices = (ip: Ip) => cache.byAddress.get(ip).flatMap((key) => cache.records.get(key)?.service ?? [])
   for (const ip of takeSetValues(pending.sharing)) {
-    const group = [...findSharingServices([ip], getServices, getAddresses)].flatMap((key) => {
-      const record = cache.records.get(key)
-      return record?.service === undefined
-        ? []
-        : [{ key, record, service: record.service, endpoints: cache.endpoints.get(key) }]
-    })
+    const parts = [...findSharingParts([ip], getServices)]
+    const group = parts.map((service) => ({ service, endpoints: cache.endpoints.get(service.key) }))
     const shared = buildSharedAddress(group, view)
-    for (const { key, record } of group) {
-      if (!isDeepStrictEqual(record.shared, shared)) queue(state, key)
-      record.shared = shared
-    }
+    const addresses = [ip, ...parts.flatMap(parseCurrentAddresses)]
+    if (addresses.every((address) => isDeepStrictEqual(cache.shared.get(address), shared))) continue
+    for (const { key } of parts) queue(state, key)
+    for (const address of addresses) setOrDelete(cache.shared, address, shared)
   }
 }
 
@@ -240,8 +243,9 @@ function requestDecision(
   const record = cache.records.get(key)
   if (record === undefined || record.starts === 0 || !cache.isSynced || view === undefined) return false
   pending.deciding.begin(key)
-  record.requested = buildDecisionInput(cache, key, record, view)
-  context.send(record.actor, { kind: "evaluate", input: record.requested, announcement: record.decided?.announcement })
+  record.requested = buildDecisionInputs(cache, key, record.service, view)
+  const announcements = record.decided.map(({ announcement }) => announcement)
+  context.send(record.actor, { kind: "evaluate", inputs: record.requested, announcements })
   return true
 }
 
@@ -262,7 +266,7 @@ export function onServiceChanged(
       config: { key, api: config.api, announcer: context.self },
       started: () => ({ kind: "service-started", key }),
     })
-    record = { service, actor, starts: 0, decided: undefined, requested: undefined, ips: [], shared: undefined }
+    record = { service, actor, starts: 0, decided: [], requested: undefined, ips: [] }
     cache.records.set(key, record)
     pending.undecided.add(key)
   }
@@ -304,41 +308,42 @@ export function onServiceDecided(
   message: DecisionResult,
   context: ActorContext<AnnouncerMessage>,
 ): void {
-  const { key, outcome, input } = message
-  const { announcement } = outcome
+  const { key, outcomes, changes, inputs } = message
+  const [input] = inputs
   const { records } = cache
 
   pending.deciding.end(key, "success")
   const record = records.get(key)
   if (record === undefined) return
-  if (record.requested === input) record.requested = undefined
+  if (record.requested === inputs) record.requested = undefined
 
-  for (const decided of [record.decided, outcome]) {
-    for (const ip of decided?.ips ?? []) pending.addresses.add(ip)
-    if (announcement !== record.decided?.announcement)
-      for (const prefix of listAdvertisedPrefixes(decided)) pending.prefixes.add(prefix)
+  for (const decided of [...record.decided, ...outcomes]) {
+    for (const ip of decided.ips) pending.addresses.add(ip)
+    pending.reports.add(decided.key)
   }
-  pending.reports.add(key)
+  if (
+    outcomes.some(({ announcement }, index) => announcement !== record.decided[index]?.announcement) ||
+    changes.length > 0
+  )
+    for (const prefix of [...record.decided, ...outcomes].flatMap(listAdvertisedPrefixes)) pending.prefixes.add(prefix)
   pending.isDirty = true
 
-  const before = record.decided?.announcement
-  if (config.history !== undefined && announcement !== before) {
-    const atMs = context.environment.clock.wallMs()
-    const { verdict } = message
-    const changed = { atMs, service: key, before, after: announcement, verdict, nodeName: input.view.nodeName }
-    context.send(config.history, { kind: "announcement-changed", ...changed })
-  }
+  if (config.history !== undefined)
+    for (const change of changes) {
+      const changed = { atMs: context.environment.clock.wallMs(), service: key, nodeName: input.view.nodeName }
+      context.send(config.history, { kind: "announcement-changed", ...changed, ...change })
+    }
 
-  updateCachedService(cache, key, record, { decided: outcome })
+  updateCachedService(cache, key, record, { decided: outcomes })
   pending.undecided.delete(key)
 
   const { loadBalancerClass } = config
   if (
-    announcement === undefined &&
+    outcomes.every(({ announcement }) => announcement === undefined) &&
     !isManagedService(input.service, loadBalancerClass) &&
     !isManagedService(record.service, loadBalancerClass)
   ) {
-    updateCachedService(cache, key, record, { ips: [], decided: undefined })
+    updateCachedService(cache, key, record, { ips: [], decided: [] })
     records.delete(key)
     pending.deciding.drop(key)
     context.stop(record.actor)

@@ -1,6 +1,7 @@
 import { getIngressIps } from "../../decisions/allocation/pending-write.ts"
+import { getPartKey, listParts, type PartKey, toServiceKey } from "../../decisions/announcement/parts.ts"
 import type { Member } from "../../cluster/messages.ts"
-import type { EndpointSliceEntry, ParsedNode, ParsedService, ServiceKey } from "../../config/objects.ts"
+import type { EndpointSliceEntry, ParsedNode, ParsedService } from "../../config/objects.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { AnnouncerCache } from "./cache.ts"
 
@@ -26,10 +27,13 @@ export interface ProbedService {
 export function collectServiceDetails(
   { records, endpoints, nodes }: AnnouncerCache,
   members: ServiceDetails["members"],
-  key: ServiceKey,
+  partKey: PartKey,
 ): ServiceDetails {
-  const { service, decided } = records.get(key) ?? {}
+  const key = toServiceKey(partKey)
+  const record = records.get(key)
+  const service = record?.service && listParts(record.service).find((part) => getPartKey(part) === partKey)
   if (service === undefined) return { kind: "get-service-details", members, nodes }
+  const decided = record?.decided.find((one) => one.key === partKey)
   const known: ProbedService = omitUndefined({
     addresses: decided !== undefined && decided.ips.length > 0 ? decided.ips : getIngressIps(service),
     ports: service.ports,

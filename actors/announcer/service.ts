@@ -4,10 +4,12 @@ import type { ServiceKey } from "../../config/objects.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
+import type { AnnouncementChanged } from "../history/messages.ts"
+import { formatPartKey, matchParts, type PartKey } from "../../decisions/announcement/parts.ts"
 import { findWarnings } from "./warnings.ts"
 import { findSuccessor, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
 import { describePolicy, isPolicyReason } from "../../decisions/announcement/policies.ts"
-import { decideService, type ServiceVerdict } from "../../decisions/announcement/service.ts"
+import { decideService, retiredVerdict, type ServiceVerdict } from "../../decisions/announcement/service.ts"
 import { type ElectionInput, type ElectionShortlist, buildShortlist } from "../../decisions/announcement/shortlist.ts"
 import { type FailoverRank, computeFailoverRank } from "../../decisions/announcement/failover-rank.ts"
 import { type Announcement, applyDecision, type AnnouncementStep } from "../../decisions/announcement/transition.ts"
@@ -16,22 +18,26 @@ import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 /** Holds all inputs of a decision. */
 export interface DecisionRequest {
   readonly kind: "evaluate"
-  readonly input: ElectionInput
-  /** This node's current announcement of the Service. A restarted Service actor uses it to avoid repeating Events and logs. */
-  readonly announcement: Announcement | undefined
+  /** One for each part of the Service (`decisions/announcement/parts.ts`). */
+  readonly inputs: DecisionInputs
+  /** This node's current announcement of each part. A restarted Service actor uses them to avoid repeating Events and logs. */
+  readonly announcements: readonly (Announcement | undefined)[]
 }
+
+export type DecisionInputs = readonly [ElectionInput, ...ElectionInput[]]
 
 export interface DecisionResult {
   readonly kind: "decided"
   readonly key: ServiceKey
-  readonly outcome: AnnouncementOutcome
-  readonly verdict: ServiceVerdict
-  readonly input: ElectionInput
+  readonly outcomes: readonly AnnouncementOutcome[]
+  readonly changes: readonly Pick<AnnouncementChanged, "before" | "after" | "verdict">[]
+  readonly inputs: DecisionInputs
 }
 
-/** Whether and how this node announces a Service. The reasons are not stored; they are recomputed for status requests. */
+/** Whether and how this node announces a part of a Service. The reasons are not stored; they are recomputed for status requests. */
 export interface AnnouncementOutcome {
-  /** The Service's addresses. Empty if it has no valid address in a pool. */
+  readonly key: PartKey
+  /** The part's addresses. Empty if it has no valid address in a pool. */
   readonly ips: readonly Ip[]
   /** The addresses in `ips` that use layer 2. A dual-stack Service may have one address from a pool that does not use layer 2. */
   readonly layer2Ips: readonly Ip[]
@@ -62,7 +68,7 @@ interface ServiceState {
   readonly config: ServiceConfig
   /** Absent before the first decision. */
   readonly last?: {
-    readonly announcement: Announcement | undefined
+    readonly announcements: readonly (Announcement | undefined)[]
     readonly warnings: readonly string[]
   }
 }
@@ -72,37 +78,51 @@ export const serviceAnnouncerActor: Actor<ServiceConfig, ServiceState, DecisionR
   kind: "announced-service",
   start: (config) => ({ config }),
   receive({ config, last }, message, context) {
-    const { input } = message
-    const shortlist = buildShortlist(input)
-    const verdict = decideService(input.service, input.endpoints, input.view, {
-      shared: input.shared,
-      shortlist,
-    })
-    const before = last === undefined ? message.announcement : last.announcement
-    const { after, steps } = applyDecision(before, verdict.decision)
-    for (const step of steps) reportStep(step, config, input, describePolicyReasons(verdict), context)
-
-    const warnings = listPortWarnings(after, input)
-    for (const message of warnings)
-      if (!last?.warnings.includes(message)) createEventRecorder(config, input)("Warning", "announceFailed", message)
-    for (const warning of findWarnings(verdict)) {
-      const text = JSON.stringify(warning)
-      warnings.push(text)
-      if (last?.warnings.includes(text)) continue
-      context.log[warning.level](warning.message, { service: config.key, ...warning.fields })
+    const { inputs } = message
+    const { matched, ended } = matchParts(
+      (last ?? message).announcements,
+      inputs.map(({ service }) => service),
+    )
+    const changes: DecisionResult["changes"][number][] = []
+    function apply(before: Announcement | undefined, verdict: ServiceVerdict, input: ElectionInput) {
+      const { after, steps } = applyDecision(before, verdict.decision)
+      for (const step of steps) reportStep(step, config, input, describePolicyReasons(verdict), context)
+      if (after !== before) changes.push({ before, after, verdict })
+      return after
     }
-    context.send(config.announcer, {
-      kind: "decided",
-      key: config.key,
-      outcome: buildOutcome(verdict, after, shortlist, input),
-      verdict,
-      input,
+
+    const warnings = new Set<string>()
+    function isNew(text: string): boolean {
+      const isKnown = warnings.has(text) || last?.warnings.includes(text)
+      warnings.add(text)
+      return !isKnown
+    }
+    const outcomes = inputs.map((input, index) => {
+      const shortlist = buildShortlist(input)
+      const verdict = decideService(input.service, input.endpoints, input.view, { shared: input.shared, shortlist })
+      // A former pair of main addresses goes on as two parts, and neither is withdrawn.
+      const address = input.service?.additional?.address
+      const before = matched[index]
+      const after = apply(address && before?.ips[1] ? { ...before, ips: [address] } : before, verdict, input)
+      for (const message of listPortWarnings(after, input))
+        if (isNew(message)) createEventRecorder(config, input)("Warning", "announceFailed", message)
+      for (const warning of findWarnings(verdict))
+        if (isNew(JSON.stringify(warning)))
+          context.log[warning.level](warning.message, { service: config.key, ...warning.fields })
+      return buildOutcome(config.key, verdict, after, shortlist, input)
     })
-    return { config, last: { announcement: after, warnings } }
+    for (const before of ended) apply(before, retiredVerdict, inputs[0])
+
+    context.send(config.announcer, { kind: "decided", key: config.key, outcomes, changes, inputs })
+    return {
+      config,
+      last: { announcements: outcomes.map(({ announcement }) => announcement), warnings: [...warnings] },
+    }
   },
 }
 
 function buildOutcome(
+  key: ServiceKey,
   { decision }: ServiceVerdict,
   announcement: Announcement | undefined,
   shortlist: ElectionShortlist | undefined,
@@ -115,6 +135,7 @@ function buildOutcome(
       ? findServicePool(ips, view.snapshot, service)?.l2Advertisements
       : undefined
   return {
+    key: formatPartKey(key, service?.additional?.address),
     ips,
     layer2Ips,
     announcement,

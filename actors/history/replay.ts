@@ -19,6 +19,7 @@ export class Replay {
   /** Whether each session is up, by node and peer. */
   readonly sessions = new Map<string, Map<string, boolean>>()
   readonly silent = new SilentNodes()
+  readonly #assigned = new Map<ServiceKey, readonly string[]>()
 
   /** Calls `onMove` for each address whose layer 2 node the entry changes. */
   apply(entry: SourcedHistoryEntry, onMove?: (ip: string, address: ReplayedAddress) => void): void {
@@ -30,6 +31,11 @@ export class Replay {
         (this.sessions.get(by) ?? new Map<string, boolean>()).set(entry.peer, type === "session-up"),
       )
     if (type === "started" || type === "stopped") this.sessions.delete(by)
+    // An assignment replaces all addresses of its Service.
+    if (type === "address-assigned" || type === "address-kept") {
+      for (const ip of this.#assigned.get(entry.service) ?? []) this.addresses.get(ip)?.services.delete(entry.service)
+      this.#assigned.set(entry.service, entry.ips)
+    }
 
     const concernsAll = ["started", "stopped", "node-silent", "node-responds"].includes(type)
     for (const ip of "ips" in entry ? entry.ips : concernsAll ? this.addresses.keys() : []) {

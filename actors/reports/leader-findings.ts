@@ -32,12 +32,13 @@ const perServiceMs = 2_000
 
 /**
  * Returns true if this node announces the Service by layer 2, but other nodes report that the Service is unreachable.
- * A dual-stack Service does not count, because its condition does not say which address to examine.
+ * A Service with several addresses does not count, because its condition does not say which address to examine.
  */
 export const isReportedUnreachable = (service: ReportedService | undefined): boolean =>
   service?.conditions?.[reachableCondition.type]?.status === reachableCondition.status &&
   service.layer2?.interfacesMissing === false &&
-  service.ips.length === 1
+  service.ips.length === 1 &&
+  !service.hasParts
 
 /**
  * Diagnoses Services that this node announces but other nodes report as unreachable. This node's ARP and NDP counters show

@@ -1,5 +1,6 @@
 import type { ServiceFinding } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/objects.ts"
+import { toServiceKey } from "../../decisions/announcement/parts.ts"
 import { formatSummaryLine, summarizeLostReplies } from "../../diagnosis/summary-line.ts"
 import type { ReportedService } from "./messages.ts"
 
@@ -10,7 +11,8 @@ export const findSilentLeaders = (
 ): readonly ServiceFinding[] =>
   silentLeaders.size === 0
     ? []
-    : [...services].flatMap(([service, { uid, ips }]) => {
+    : [...services].flatMap(([key, { uid, ips }]) => {
+        const service = toServiceKey(key)
         const ip = ips.find((address) => silentLeaders.has(address))
         const leader = ip === undefined ? undefined : silentLeaders.get(ip)
         if (ip === undefined || leader === undefined) return []

@@ -2,6 +2,7 @@ import type { ServiceFinding } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import { formatSummaryLine } from "../../diagnosis/summary-line.ts"
 import { summarizeSessionDown } from "../../diagnosis/session-error.ts"
+import { toServiceKey } from "../../decisions/announcement/parts.ts"
 import { reachableCondition } from "../../decisions/service-conditions.ts"
 import type { PeerList, BgpSessionReport } from "../session/messages.ts"
 import type { ReportedService } from "./messages.ts"
@@ -55,7 +56,7 @@ export function findSessionProblems(
   nowMs: number,
 ): readonly ServiceFinding[] {
   if (missingSinceMs.size === 0) return []
-  return [...services].flatMap(([service, known]): readonly ServiceFinding[] => {
+  return [...services].flatMap(([key, known]): readonly ServiceFinding[] => {
     const { uid, ips, bgp, conditions } = known
     if (bgp?.bgpOnlyNodeCount === undefined) return []
     const carrying = listPeers(known)
@@ -69,6 +70,7 @@ export function findSessionProblems(
     const [first] = carrying
     if (first === undefined || !carrying.every(isLost)) return []
     const { name: peer, session } = first
+    const service = toServiceKey(key)
     const report = reports.find(({ name }) => name === peer) ?? session
     const message = formatSummaryLine(summarizeSessionDown(service, ips, { ...report, peer }))
     return [{ service, uid, reason: "NoSession", message, nodes: bgp.bgpOnlyNodeCount }]

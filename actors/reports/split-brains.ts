@@ -1,6 +1,7 @@
 import type { ServiceFinding } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import type { Layer2Event } from "../layer2/messages.ts"
+import { toServiceKey } from "../../decisions/announcement/parts.ts"
 import { splitBrainCondition } from "../../decisions/service-conditions.ts"
 import type { ReportedService, Layer2NetworkState } from "./messages.ts"
 import { describeWitnessConflict, describeGossipSplit, type SplitBrainRecord } from "./split-texts.ts"
@@ -90,7 +91,9 @@ export function toSplitBrainFindings(
   const splits = Map.groupBy(splitBrains.values(), ({ ip }) => ip)
   return [...services].flatMap(([key, service]) => {
     const split = service.ips.flatMap((ip) => splits.get(ip) ?? [])[0] ?? buildFindingFromCondition(service, yielded)
-    return split === undefined ? [] : [{ service: key, uid: service.uid, reason: split.reason, message: split.message }]
+    return split === undefined
+      ? []
+      : [{ service: toServiceKey(key), uid: service.uid, reason: split.reason, message: split.message }]
   })
 }
 

@@ -17,8 +17,8 @@ export type AllocationRequest = PoolRequest | { readonly kind: "release"; readon
 export type PoolRequest = AssignOptions & {
   readonly pool: string
   readonly terms: SharingConstraints
-  /** A dual-stack Service can have addresses from two pools. The Service keeps its address from the pool named here. */
-  readonly otherPool?: string
+  /** The other pools in which the Service keeps its addresses. */
+  readonly otherPools?: readonly string[]
 } & (
     | { readonly kind: "assign"; readonly addresses: readonly Ip[] }
     /**
@@ -31,7 +31,7 @@ export type PoolRequest = AssignOptions & {
 /** A pool's response to an allocation request: the addresses that the Service now holds in the pool, or why the pool refused. */
 export type PoolResponse = Result<readonly Ip[], AllocationRefusal>
 
-/** A Service's addresses, grouped by pool. A dual-stack Service can have addresses from two pools. */
+/** A Service's addresses, grouped by pool. */
 export interface ServiceAssignment extends Assignment {
   readonly byPool: ReadonlyMap<string, readonly Ip[]>
 }
@@ -43,14 +43,25 @@ export function handlePoolRequest(allocator: PoolAllocator, request: PoolRequest
     : allocator.take(request.terms, request.families, request.keep, request)
 }
 
+/** Builds the requests that give a Service exactly these addresses. There are none if an address is in no pool. */
+export function buildAssignRequests(pools: ReadonlyMap<string, Pool>, assignment: Assignment): readonly PoolRequest[] {
+  const { terms } = assignment
+  const parts = [...(groupByPool(pools, assignment.addresses) ?? [])]
+  return parts.map(([{ name: pool }, addresses]) => {
+    const otherPools = parts.flatMap(([{ name }]) => (name === pool ? [] : name))
+    return { kind: "assign", pool, terms, addresses, otherPools }
+  })
+}
+
 /** Returns all addresses that a Service has after a pool has assigned `newAddresses` to it. */
 export function applyGrant(
   before: ServiceAssignment | undefined,
   request: PoolRequest,
   newAddresses: readonly Ip[],
 ): ServiceAssignment {
-  const { pool, terms, otherPool } = request
-  const byPool = new Map([...(before?.byPool ?? [])].filter(([name]) => name === otherPool)).set(pool, newAddresses)
+  const { pool, terms, otherPools = [] } = request
+  const byPool = new Map([...(before?.byPool ?? [])].filter(([name]) => otherPools.includes(name)))
+  byPool.set(pool, newAddresses)
   return { terms, byPool, addresses: [...byPool.values()].flat() }
 }
 
@@ -90,12 +101,8 @@ export class AllocationTable {
    * Marks a Service's existing addresses as assigned. Does nothing if one is outside all pools. Errors, such as
    * conflicts, are ignored.
    */
-  adopt({ terms, addresses: all }: Assignment): void {
-    let otherPool = ""
-    for (const [{ name: pool }, addresses] of groupByPool(this.#pools, all) ?? []) {
-      this.handle({ kind: "assign", pool, terms, addresses, otherPool })
-      otherPool = pool
-    }
+  adopt(assignment: Assignment): void {
+    for (const request of buildAssignRequests(this.#pools, assignment)) this.handle(request)
   }
 
   /** Releases the addresses of a Service. Returns false if it had none. */

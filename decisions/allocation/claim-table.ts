@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import { setOrDelete } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
+import { listAdditional } from "../../config/additional-ips.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
@@ -137,8 +138,9 @@ export class ClaimTable {
     this.retention.update(service, addresses, pools, nowMs)
     // Other Services may share a reserved address from now on.
     const assigned = reasons.find((reason) => reason.kind === "assigned")
+    const hasNew = assigned !== undefined || reasons.some((reason) => reason.kind === "additional" && reason.isNew)
+    if (hasNew && listReserved(service.key, pools).some((ip) => addresses.includes(ip))) this.retention.hasNews = true
     if (assigned === undefined) return
-    if (listReserved(service.key, pools).some((ip) => addresses.includes(ip))) this.retention.hasNews = true
 
     if (!["automatic", "pool-selects-service", "requested-pool"].includes(assigned.method))
       this.#chosenAt.delete(service.key)
@@ -194,7 +196,7 @@ export class ClaimTable {
     const previous = [...claims.flatMap(({ addresses }) => addresses), ...parseCurrentAddresses(service)]
     const successors = previous.flatMap((address) => listSuccessors(service, address, pools))
     const wanted = [...(requested.ok ? requested.value : []), ...listReserved(service.key, pools)]
-    for (const address of [...previous, ...successors, ...wanted]) {
+    for (const address of [...previous, ...successors, ...wanted, ...listAdditional(service)]) {
       const use = this.#findKnownUse(address, service.key)
       if (use !== undefined && !isOwnUse(use, service)) knownUses.set(address, use)
     }

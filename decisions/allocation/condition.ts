@@ -1,4 +1,5 @@
 import { apiGroup } from "../../common/api-group.ts"
+import { splitAddresses } from "../../config/additional-ips.ts"
 import type { ServiceCondition, ParsedService } from "../../config/objects.ts"
 import { escapeControlCharacters } from "../../common/plain-text.ts"
 import type { Pool } from "../../config/snapshot.ts"
@@ -73,7 +74,7 @@ export function buildAddressCondition(
   const pool = pools.get(name?.split(",")[0] ?? "")
   const condition =
     state === "assigned" && pool !== undefined
-      ? buildAssigned(service, pool, name ?? "", ingress, reasons)
+      ? buildAssigned(service, pool, name ?? "", splitAddresses(ingress).main, reasons)
       : buildUnassigned(service, pools, reasons, ingress)
   return { ...condition, message: sanitize(condition.message) }
 }
@@ -96,6 +97,7 @@ export function needsConditionWrite(
 export const isLastingWarning = (reason: AllocationReason): boolean =>
   reason.kind === "reserved-for-other" ||
   reason.kind === "claim-unmet" ||
+  reason.kind === "additional-refused" ||
   reason.kind === "pool-renamed" ||
   (reason.kind === "address-in-use" && isOtherHost(reason.use))
 
@@ -118,6 +120,7 @@ function buildAssigned(
     reason: rule,
     message: [
       `${ingress.join(", ")} from ${describeOrigin(names, rule)}${missing}`,
+      ...reasons.flatMap((one) => (one.kind === "additional" ? `also ${one.address} from pool ${one.pool}` : [])),
       ...warnings.map(describeAllocationReason),
     ].join("; "),
   }
@@ -128,20 +131,27 @@ const describeShortage = (pool: Pool | undefined, family: IpFamily): string =>
     ? `no free ${ipFamilyNames[family]} address`
     : `no ${ipFamilyNames[family]} range`
 
+/** Returns the reason that has decided the main addresses of a waiting Service. Those of the additional addresses follow it. */
+export const findMainReason = (reasons: readonly AllocationReason[]): AllocationReason | undefined =>
+  reasons.findLast(({ kind }) => !["additional", "additional-refused", "address-in-use"].includes(kind))
+
 function buildUnassigned(
   service: ParsedService,
   pools: ReadonlyMap<string, Pool>,
   reasons: readonly AllocationReason[],
   ingress: readonly string[],
 ): ServiceCondition {
-  const last = reasons.at(-1)
-  const keeps = ingress.length > 0 ? [`the Service keeps ${ingress.join(", ")} until the problem is fixed`] : []
+  const last = findMainReason(reasons)
+  const keeps = [
+    ...(ingress.length > 0 ? [`the Service keeps ${ingress.join(", ")} until the problem is fixed`] : []),
+    ...reasons.filter(({ kind }) => kind === "additional-refused").map(describeAllocationReason),
+  ]
   const problem = [...(last === undefined ? [] : [describeAllocationReason(last)]), ...keeps].join("; ")
   if (last?.kind === "not-assigned") {
     const { refusal } = last
     const message =
       refusal.kind === "none-available" ? describeSkippedPools(service, pools, reasons) : describeWithHolder(refusal)
-    return { status: "False", reason: refusalReason[refusal.kind], message }
+    return { status: "False", reason: refusalReason[refusal.kind], message: [message, ...keeps].join("; ") }
   }
   if (last?.kind === "request-invalid")
     return { status: "False", reason: refusalReason[last.error.kind], message: problem }

@@ -1,6 +1,7 @@
 import type { ParsedService } from "../../config/objects.ts"
 import { quoteGoString, quoteGoList } from "../../config/go-text.ts"
 import type { Pool } from "../../config/snapshot.ts"
+import { withAdditional } from "./additional.ts"
 import type { AllocationTable } from "./allocation-table.ts"
 import { chooseAddresses } from "./choose.ts"
 import { checkPoolAccess } from "./compatibility.ts"
@@ -58,11 +59,15 @@ export function* reconcileAllocation(
     const state = unservable.kind === "not-a-load-balancer" ? "not-wanted" : "waiting"
     return buildVerdict(context, { state, ingress: [], isWaitingForRelease: false })
   }
+  return buildVerdict(context, yield* withAdditional(context, decideMain))
+}
+
+function* decideMain(context: DecisionContext): AllocationSteps<AllocationResult> {
   const kept = yield* keepAddresses(context)
-  if (kept.kind === "settled") return buildVerdict(context, kept.finalAddresses)
-  if (kept.kind === "add-family") return buildVerdict(context, yield* addFamily(context, kept))
-  yield { kind: "release", key: service.key }
-  return buildVerdict(context, yield* allocate(context))
+  if (kept.kind === "settled") return kept.finalAddresses
+  if (kept.kind === "add-family") return yield* addFamily(context, kept)
+  yield { kind: "release", key: context.service.key }
+  return yield* allocate(context)
 }
 
 type Unservable = Extract<

@@ -1,4 +1,5 @@
 import { apiGroup } from "../../common/api-group.ts"
+import { maxAdditional } from "../../config/additional-ips.ts"
 import type { ParsedService } from "../../config/objects.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 
@@ -16,5 +17,5 @@ export const formatNote = ({ key, uid }: ParsedService, addresses: readonly stri
 export function readNote({ key, uid, annotations, ingress }: ParsedService): readonly Ip[] | undefined {
   const [owner, list = ""] = annotations[noteAnnotation]?.split(" ", 2) ?? []
   if (owner !== key || ingress.length > 0 || list === `none:${uid}`) return undefined
-  return list.split(",", 2).flatMap((text) => parseIp(text) ?? [])
+  return list.split(",", 2 + maxAdditional).flatMap((text) => parseIp(text) ?? [])
 }

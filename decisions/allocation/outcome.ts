@@ -37,7 +37,7 @@ export interface AllocationResult {
   /** The desired `status.loadBalancer.ingress`. */
   readonly ingress: readonly string[]
   /**
-   * The name of the addresses' pool, or `a,b` if a dual-stack Service uses two pools. Absent if the Service gets no
+   * The name of the main addresses' pool, or `a,b` if a dual-stack Service uses two pools. Absent if the Service gets no
    * address, or if the IP families of its cluster IPs are unknown.
    */
   readonly pool?: string
@@ -159,6 +159,8 @@ function chooseNote({ service, hints }: DecisionContext, { state, ingress }: All
 function toWarningEvents(reason: AllocationReason): readonly PendingEvent[] {
   if (reason.kind === "reserved-for-other")
     return [{ type: "Warning", reason: "AddressReserved", message: describeAllocationReason(reason) }]
+  if (reason.kind === "additional-refused")
+    return [{ type: "Warning", reason: "AdditionalIPRefused", message: describeAllocationReason(reason) }]
   if (reason.kind === "pool-renamed")
     return [{ type: "Warning", reason: "PoolRenamed", message: describeAllocationReason(reason) }]
   if (reason.kind === "address-in-use")

@@ -38,6 +38,8 @@ interface AddressUsers {
 export interface AssignOptions {
   /** If true, the pool returns the result without changing anything. */
   readonly dryRun?: boolean
+  /** The addresses that the pool must not choose. */
+  readonly skip?: readonly Ip[]
   /**
    * If present, the pool refuses an address that is excluded (`troupe.dev/exclude`), that a router uses, or that
    * another Service has a stronger claim on or may still show.
@@ -142,14 +144,24 @@ export class PoolAllocator {
     const before = this.#assignments.get(terms.key)
     // Release the Service's own addresses during the search, so that the search treats them as free.
     this.release(terms.key)
-    const found = families.flatMap((family) => this.#findLowest(terms, family) ?? [])
-    const refusal = found.length < families.length ? this.#buildExhaustedRefusal(terms, families) : undefined
+    const { skip = [] } = options
+    for (const address of skip) this.#findBlock(address, ipToNumber(address))?.space.take(ipToNumber(address))
+    const found = families.flatMap((family) => this.#findLowest(terms, family, skip) ?? [])
+    const refusal = found.length < families.length ? this.#buildExhaustedRefusal(terms, families, skip) : undefined
+    for (const address of skip) this.#updateFreeSpace(address)
     if (before !== undefined) this.#record(before.terms, before.addresses)
     return refusal === undefined ? this.assign(terms, [...keep, ...found], options) : err(refusal)
   }
 
-  #buildExhaustedRefusal(terms: SharingConstraints, wanted: readonly IpFamily[]): AllocationRefusal {
-    const best = { ipv4: this.#findBestCandidate(terms, "ipv4"), ipv6: this.#findBestCandidate(terms, "ipv6") }
+  #buildExhaustedRefusal(
+    terms: SharingConstraints,
+    wanted: readonly IpFamily[],
+    skip: readonly Ip[],
+  ): AllocationRefusal {
+    const best = {
+      ipv4: this.#findBestCandidate(terms, "ipv4", skip),
+      ipv6: this.#findBestCandidate(terms, "ipv6", skip),
+    }
     const free = (["ipv4", "ipv6"] as const).filter((family) => best[family] !== undefined)
     const fallback = wanted.flatMap((family) => best[family] ?? [])
     const refusal = { kind: "pool-exhausted", pool: this.pool.name, wanted, free } as const
@@ -185,12 +197,12 @@ export class PoolAllocator {
     return service === undefined ? recorded : [{ kind: "reserved", service }, ...recorded]
   }
 
-  #findBestCandidate(terms: SharingConstraints, family: IpFamily): AddressCandidate | undefined {
-    const lowest = this.#findLowest(terms, family)
+  #findBestCandidate(terms: SharingConstraints, family: IpFamily, skip: readonly Ip[]): AddressCandidate | undefined {
+    const lowest = this.#findLowest(terms, family, skip)
     if (lowest !== undefined) return { address: lowest }
     let best: AddressCandidate | undefined
     for (const [address, { recorded = [], use }] of this.#claims.entries()) {
-      if (getIpFamily(address) !== family || use?.kind === "router") continue
+      if (getIpFamily(address) !== family || use?.kind === "router" || skip.includes(address)) continue
       const candidate = omitUndefined<AddressCandidate>({
         address,
         use,
@@ -308,13 +320,13 @@ export class PoolAllocator {
     return claim ? { kind: "address-claimed", address, claim: { kind: claim.kind, service: claim.service } } : conflict
   }
 
-  #findLowest(terms: SharingConstraints, family: IpFamily): Ip | undefined {
+  #findLowest(terms: SharingConstraints, family: IpFamily, skip: readonly Ip[]): Ip | undefined {
     const sharable = terms.sharing === "" ? undefined : this.#shared.get(getTermsKey(terms))
     for (const block of this.#blocks) {
       if (block.family !== family) continue
       let lowest = block.space.findLowest()
       for (const address of sharable ?? []) {
-        if (getIpFamily(address) !== family) continue
+        if (getIpFamily(address) !== family || skip.includes(address)) continue
         const number = ipToNumber(address)
         if (number < block.first || number > block.last || (lowest !== undefined && number > lowest)) continue
         const { use } = this.#claims.get(address) ?? {}

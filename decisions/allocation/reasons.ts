@@ -1,4 +1,5 @@
 import { quoteName } from "../../common/plain-text.ts"
+import { allowAnnotation, maxAdditional } from "../../config/additional-ips.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import { quoteGoString, quoteGoList } from "../../config/go-text.ts"
 import { formatKubectlSelector } from "../../config/selector.ts"
@@ -77,6 +78,14 @@ export type IpFamilyError = {
   readonly addresses: readonly string[]
 }
 
+/** The reason why a Service does not get an additional address. */
+export type AdditionalRefusal =
+  | AllocationRefusal
+  | { readonly kind: "not-an-address" }
+  | { readonly kind: "too-many" }
+  | { readonly kind: "no-main-address"; readonly family: IpFamily }
+  | { readonly kind: "not-allowed"; readonly pool: string }
+
 /** One step in the reasoning of an allocation decision, such as skipping a pool or keeping an address. */
 export type AllocationReason =
   | { readonly kind: "not-a-load-balancer"; readonly type: string }
@@ -120,6 +129,8 @@ export type AllocationReason =
   | { readonly kind: "reserved-for-other"; readonly address: Ip; readonly service: ServiceKey }
   /** The Service keeps its addresses, because it cannot yet have those that it has a claim on. */
   | { readonly kind: "claim-unmet"; readonly addresses: readonly Ip[]; readonly refusal: AllocationRefusal }
+  | { readonly kind: "additional"; readonly address: Ip; readonly pool: string; readonly isNew: boolean }
+  | { readonly kind: "additional-refused"; readonly entry: string; readonly refusal: AdditionalRefusal }
   | { readonly kind: "family-not-added"; readonly refusal: AllocationRefusal }
   | { readonly kind: "not-assigned"; readonly refusal: AllocationRefusal }
 
@@ -289,6 +300,10 @@ export function describeAllocationReason(reason: AllocationReason): string {
       return `${reason.address} is reserved for Service ${reason.service}, which gets it when this Service gives it up`
     case "claim-unmet":
       return `cannot move to ${reason.addresses.join(", ")} yet: ${describeRestoreFailure(reason.refusal)}`
+    case "additional":
+      return `${reason.isNew ? "gets" : "keeps"} the additional address ${reason.address} (pool ${reason.pool})`
+    case "additional-refused":
+      return `the Service does not get the additional address ${quoteGoString(reason.entry)}: ${describeAdditionalRefusal(reason.refusal)}`
     case "family-not-added":
       return `cannot assign additional IP in PreferDualStack: ${describeRefusal(reason.refusal)}`
     case "not-assigned":
@@ -296,6 +311,17 @@ export function describeAllocationReason(reason: AllocationReason): string {
     default:
       return reason satisfies never
   }
+}
+
+function describeAdditionalRefusal(refusal: AdditionalRefusal): string {
+  if (refusal.kind === "not-an-address") return "it is not an IP address"
+  if (refusal.kind === "too-many") return `a Service can have at most ${maxAdditional}`
+  if (refusal.kind === "no-main-address") return `it has no main ${ipFamilyNames[refusal.family]} address`
+  if (refusal.kind === "not-allowed")
+    return `pool ${refusal.pool} lacks the annotation ${allowAnnotation}, so a Service can only keep one former address of each family`
+  if (refusal.kind === "not-in-a-pool")
+    return refusal.avoidedBy ? describeAvoided(refusal.avoidedBy) : "it is in no pool"
+  return describeRestoreFailure(refusal)
 }
 
 function describeRestoreFailure(cause: AllocationRefusal): string {
@@ -313,6 +339,8 @@ export const describeRetention = (reasons: readonly AllocationReason[]): readonl
     if (reason.kind === "assigned" && reason.method === "previous-addresses")
       return "the Service's previous address was restored"
     return [
+      "additional",
+      "additional-refused",
       "not-restored",
       "choice-taken",
       "replaced",

@@ -1,3 +1,4 @@
+import { listAdditional } from "../../config/additional-ips.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import { readNote } from "./note.ts"
 import { getRequestedIps } from "./request.ts"
@@ -20,7 +21,8 @@ export class ReconcileQueue {
     const { key } = service
     const isRetained =
       this.#retention.records.get(key)?.releasedAtMs !== undefined || Boolean(readNote(service)?.length)
-    const keys = this.#classes[isLast ? 2 : getRequestedIps(service).length > 0 ? 0 : isRetained ? 1 : 2]
+    const hasRequest = getRequestedIps(service).length + listAdditional(service).length > 0
+    const keys = this.#classes[isLast ? 2 : hasRequest ? 0 : isRetained ? 1 : 2]
     if (!keys.has(key)) this.delete(key)
     keys.add(key)
   }

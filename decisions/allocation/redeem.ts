@@ -1,4 +1,5 @@
 import { err } from "../../common/result.ts"
+import { listAdditional, splitAddresses } from "../../config/additional-ips.ts"
 import { getIpFamily, type Ip, type IpFamily } from "../../protocols/ip.ts"
 import { barsReturn } from "./addresses-in-use.ts"
 import { type AllocationSteps, assignAddresses, assignFromPool, type GrantResult, listOwned } from "./assign.ts"
@@ -32,7 +33,9 @@ export function listProven({ service, hints }: DecisionContext): readonly Ip[] {
 }
 
 const listWantedReserved = (context: DecisionContext, families: readonly IpFamily[]): readonly Ip[] =>
-  listReserved(context.service.key, context.pools).filter((address) => isWanted(context, families, address))
+  listReserved(context.service.key, context.pools).filter(
+    (address) => isWanted(context, families, address) && !listAdditional(context.service).includes(address),
+  )
 
 /**
  * Returns the addresses that a Service should move to from `current`: those that are reserved for it, and those from which it was
@@ -43,7 +46,7 @@ export function findBetterAddresses(
   families: readonly IpFamily[],
   current: readonly Ip[],
 ): readonly Ip[] | undefined {
-  const displaced = context.hints.claims?.find(({ kind }) => kind === "displaced")?.addresses ?? []
+  const displaced = splitAddresses(context.hints.claims?.find(({ kind }) => kind === "displaced")?.addresses ?? []).main
   const isBack = displaced.every(
     (address) => findPool(context.pools, [address]) && isWanted(context, families, address),
   )

@@ -1,3 +1,4 @@
+import { withMainOnly } from "../../config/additional-ips.ts"
 import type { ParsedService } from "../../config/objects.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { truncateText } from "../../common/plain-text.ts"
@@ -48,7 +49,7 @@ export function isPoolRequestMet(service: ParsedService): boolean {
 /** Returns true if the Service requests other addresses than it has, or another pool than they came from. */
 export function requestsMove(service: ParsedService): boolean {
   const requested = getRequestedIps(service)
-  if (requested.length > 0) return !hasSameAddresses(requested, parseCurrentAddresses(service))
+  if (requested.length > 0) return !hasSameAddresses(requested, parseCurrentAddresses(withMainOnly(service)))
   return getRequestedPools(service).length > 0 && !isPoolRequestMet(service)
 }
 

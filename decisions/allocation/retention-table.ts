@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import { setOrDelete } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
+import { listAdditional } from "../../config/additional-ips.ts"
 import {
   type AddressRecord,
   type AddressRecords,
@@ -119,10 +120,19 @@ export class RetentionTable {
     const isOver =
       displaced &&
       (displaced.addresses.every((ip) => has.includes(ip)) || isForOthers(displaced.addresses, service, pools))
-    if (service.type !== "LoadBalancer" || isSettled || isOver) this.#setDisplaced(key, undefined)
+    const isLost = (ip: Ip) => !has.includes(ip) && !findPool(pools, [ip])
     // A Service that is displaced again still wants its first address back.
-    else if (displaced === undefined && had.some((ip) => !has.includes(ip) && !findPool(pools, [ip])))
-      this.#setDisplaced(key, { addresses: had, releasedAtMs: nowMs })
+    const first = displaced ?? (had.some(isLost) ? { addresses: had, releasedAtMs: nowMs } : undefined)
+    const next = isSettled || isOver ? undefined : first
+
+    // An additional address is missed even if the main ones are settled, and if a restore has yet to create its pool.
+    const before = [...had, ...(this.#records.get(key)?.addresses ?? [])]
+    const missed = listAdditional(service).filter((ip) =>
+      displaced?.addresses.includes(ip) ? !has.includes(ip) && !isOver : before.includes(ip) && isLost(ip),
+    )
+    const { releasedAtMs = nowMs } = displaced ?? {}
+    const rest = has.length > 0 && missed.length > 0 ? { addresses: [...has, ...missed], releasedAtMs } : undefined
+    this.#setDisplaced(key, service.type === "LoadBalancer" ? (next ?? rest) : undefined)
   }
 
   /** Records that a Service is gone. Its addresses are retained for a limited time, which repeated calls do not extend. */
@@ -248,7 +258,7 @@ export class RetentionTable {
 
   #setDisplaced(key: ServiceKey, record: AddressRecord | undefined): void {
     const previous = this.#displaced.get(key)
-    if (this.retentionMs === 0 || previous === record) return
+    if (this.retentionMs === 0 || isDeepStrictEqual(previous, record)) return
     this.revision++
     setOrDelete(this.#displaced, key, record)
     if (record === undefined) this.hasNews = true

@@ -10,6 +10,7 @@ import type { ElectionPrecedence } from "./criteria.ts"
 import { countLocalEndpoints, hasLocalTrafficPolicy, type LocalEndpoints } from "./endpoints.ts"
 import { findLayer2LastResort } from "./last-resort.ts"
 import { describeIneligible, isDrainReason, type IneligibleReason, findIneligibleReason } from "./node-eligibility.ts"
+import { getElectionIp, type ServicePart } from "./parts.ts"
 import {
   describeSubnetMismatch,
   type ActivePolicies,
@@ -29,8 +30,10 @@ export type ExclusionReason =
   | SubnetMismatch
 
 export interface ElectionContext {
-  /** The addresses that the elected node announces. The election hashes the first address with each node's name to rank nodes. */
+  /** The addresses that the elected node announces. */
   readonly ips: readonly [Ip, ...Ip[]]
+  /** The address that the election hashes with each node's name to rank the nodes. */
+  readonly ip: Ip
   /**
    * All L2Advertisements that select the Service, on any node.
    * Every speaker needs the same list to elect the same node.
@@ -64,7 +67,7 @@ export interface ElectionScope {
 
 /** Collects the inputs of a Service's election. `advertisements` are those that select the Service. */
 export function buildElectionContext(
-  service: ParsedService,
+  service: ServicePart,
   ips: readonly [Ip, ...Ip[]],
   advertisements: readonly L2Advertisement[],
   endpoints: ServiceEndpoints | undefined,
@@ -78,6 +81,7 @@ export function buildElectionContext(
   const owners = advertisements.flatMap(({ nodeAddresses }) => all.flatMap((ip) => nodeAddresses?.get(ip) ?? []))
   return {
     ips: all,
+    ip: shared?.ips[0] ?? getElectionIp(service, ips[0], view),
     owner: view.isMixedRing ? undefined : owners[0],
     advertisements,
     local,

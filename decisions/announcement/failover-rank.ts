@@ -84,7 +84,7 @@ export function computeFailoverRank(
     (node) => node === me || view.speakerNodes?.has(node) !== false,
   )
   const eligible = nodes.filter((node) => findLiveExclusion(node, context) === undefined)
-  const [ip] = context.ips
+  const { ip } = context
   const criteria = { ...preferred, ...getElectionPrecedence(ip, policies) }
   const getScore = (node: string) => computePreferenceScore(node, advertisements)
   const rank = () => rankCandidates(eligible, ip, getScore, criteria).map(({ node }) => node)

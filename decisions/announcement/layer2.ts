@@ -76,7 +76,7 @@ export function decideLayer2(
   const { policies, reasons: policyReasons } = resolvePolicies(advertisements, view.election)
   const { shared } = scope
   const context = buildElectionContext(service, ips, advertisements, endpoints, view, shared)
-  const [ip] = context.ips
+  const { ip } = context
   const precedence = { ...context.preferred, ...getElectionPrecedence(ip, policies) }
   const rank = (nodes: readonly string[]) =>
     rankCandidates(nodes, ip, (node) => computePreferenceScore(node, advertisements), precedence)

@@ -37,6 +37,7 @@ export type ServiceReason =
   | { readonly rule: "other-class"; readonly serviceClass?: string; readonly ownClass?: string }
   | { readonly rule: "not-load-balancer"; readonly type: string }
   | { readonly rule: "no-address" }
+  | { readonly rule: "retired" }
   | { readonly rule: "invalid-address"; readonly text: string }
   | { readonly rule: "address-not-allowed"; readonly ips: readonly Ip[] }
   | { readonly rule: "gateway"; readonly ip: Ip }
@@ -44,7 +45,7 @@ export type ServiceReason =
 
 export type ServiceVerdict = Verdict<ServiceDecision, ServiceReason>
 
-/** Decides whether this node announces a Service by BGP and by layer 2. `service` is undefined if it was deleted. */
+/** Decides whether this node announces a part of a Service (`parts.ts`) by BGP and by layer 2. `service` is undefined if it was deleted. */
 export function decideService(
   service: ParsedService | undefined,
   endpoints: ServiceEndpoints | undefined,
@@ -108,6 +109,9 @@ export function resolveServiceAddresses(
 export const hasLoadBalancerClass = (service: ParsedService, ownClass: string | undefined): boolean =>
   service.loadBalancerClass === ownClass
 
+/** The verdict on addresses that the Service has given up. */
+export const retiredVerdict = stop("loadBalancerIPChanged", { rule: "retired" })
+
 function stop(reason: WithdrawalReason, cause: ServiceReason): ServiceVerdict {
   return { decision: { kind: "stopped", reason }, reasons: [cause] }
 }
@@ -122,6 +126,8 @@ export function describeServiceReason(reason: ServiceReason): string {
       return `the Service's type is ${reason.type}, not LoadBalancer`
     case "no-address":
       return "no address is allocated"
+    case "retired":
+      return "the Service no longer has the address"
     case "invalid-address":
       return `'${reason.text}' in the Service's status is not an IP address`
     case "address-not-allowed":

@@ -1,13 +1,15 @@
-import type { ServiceEndpoints, ParsedService, ServiceKey } from "../../config/objects.ts"
+import type { ServiceEndpoints, ParsedService } from "../../config/objects.ts"
 import type { Ip } from "../../protocols/ip.ts"
+import { parseCurrentAddresses } from "../allocation/request.ts"
 import { selectAdvertisements, type SharedAddress, findSharingConflict } from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import { countLocalEndpoints, hasLocalTrafficPolicy, listServingEndpoints } from "./endpoints.ts"
+import { getElectionIp, listParts, type ServicePart } from "./parts.ts"
 import { resolveServiceAddresses } from "./service.ts"
 
 /** A Service with its endpoints, which are undefined if it has no EndpointSlice. */
 export interface ServiceWithEndpoints {
-  readonly service: ParsedService
+  readonly service: ServicePart
   readonly endpoints: ServiceEndpoints | undefined
 }
 
@@ -32,12 +34,13 @@ export function buildSharedAddress(
   })
   const [first] = electing.map(({ ips }) => ips[0]).sort()
   if (first === undefined || electing.length < 2) return undefined
-  const hasSameAddresses = new Set(electing.map(({ ips }) => ips.join())).size === 1
+  const hasSameAddresses =
+    new Set(electing.map(({ service, ips }) => [getElectionIp(service, ips[0], cluster), ...ips].join())).size === 1
   // Do not group Services that have identical addresses, because each Service's own election picks the same node.
   // With `externalTrafficPolicy: Local`, the winner also depends on each Service's endpoints, so do group them.
   if (hasSameAddresses && !electing.some(({ service }) => hasLocalTrafficPolicy(service))) return undefined
   const others = new Set(electing.flatMap(({ ips }) => ips).filter((ip) => ip !== first))
-  const services = electing.map(({ service }) => service.key).sort()
+  const services = [...new Set(electing.map(({ service }) => service.key))].sort()
   return {
     ips: [first, ...[...others].sort()],
     services: services.slice(0, maxNamedServices),
@@ -45,20 +48,19 @@ export function buildSharedAddress(
   }
 }
 
-/** Returns the Services that have one of `ips`, and all Services that share an address with them, directly or indirectly. */
-export function findSharingServices(
+/** Returns the parts of Services that have one of `ips`, and all that share an address with them, directly or indirectly. */
+export function findSharingParts(
   ips: readonly Ip[],
-  getServices: (ip: Ip) => readonly ServiceKey[],
-  getAddresses: (service: ServiceKey) => readonly Ip[],
-): ReadonlySet<ServiceKey> {
+  getServices: (ip: Ip) => readonly ParsedService[],
+): ReadonlySet<ServicePart> {
   const addresses = new Set(ips)
-  const services = new Set<ServiceKey>()
-  for (const ip of addresses) {
-    for (const service of getServices(ip)) {
-      if (services.has(service)) continue
-      services.add(service)
-      for (const other of getAddresses(service)) addresses.add(other)
+  const parts = new Set<ServicePart>()
+  for (const ip of addresses)
+    for (const part of getServices(ip).flatMap(listParts)) {
+      const own = parts.has(part) ? [] : parseCurrentAddresses(part)
+      if (!own.includes(ip)) continue
+      parts.add(part)
+      for (const other of own) addresses.add(other)
     }
-  }
-  return services
+  return parts
 }

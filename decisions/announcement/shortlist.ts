@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ServiceEndpoints, ParsedService } from "../../config/objects.ts"
+import type { ServiceEndpoints } from "../../config/objects.ts"
 import {
   selectAdvertisements,
   type ElectionContext,
@@ -10,6 +10,7 @@ import {
 } from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import { compareRanked, type RankedCandidate, toRankedCandidate } from "./election.ts"
+import type { ServicePart } from "./parts.ts"
 import { getElectionPrecedence } from "./policies.ts"
 import { resolveServiceAddresses } from "./service.ts"
 import { maxDeadSpeakersAhead, maxLiveSpeakersAhead } from "./failover-rank.ts"
@@ -26,7 +27,7 @@ export interface ElectionShortlist {
 }
 
 export interface ElectionInput {
-  readonly service: ParsedService | undefined
+  readonly service: ServicePart | undefined
   readonly endpoints: ServiceEndpoints | undefined
   readonly view: ClusterView
   readonly shared?: SharedAddress | undefined
@@ -66,7 +67,7 @@ export function buildShortlist(input: ElectionInput): ElectionShortlist | undefi
   const cutoff = candidates[maxLiveSpeakersAhead]
   const listed = [...candidates, ...[...dead, ...drained].filter((ranked) => isBefore(ranked, cutoff))]
   // A node that `spread` prefers can win even if it would otherwise rank low.
-  const { spread = [] } = getElectionPrecedence(context.ips[0], context.policies)
+  const { spread = [] } = getElectionPrecedence(context.ip, context.policies)
   const names = new Set([nodeName, ...listed.map(({ node }) => node), ...spread])
   return omitUndefined({ nodes: [...names].sort(), cutoff })
 }
@@ -94,8 +95,8 @@ function buildContext({ service, endpoints, view, shared }: ElectionInput): Elec
     : buildElectionContext(service, found.ips, advertisements, endpoints, view, shared)
 }
 
-const rankNode = ({ ips, advertisements, preferred }: ElectionContext, node: string): RankedCandidate =>
-  toRankedCandidate(node, ips[0], computePreferenceScore(node, advertisements), preferred)
+const rankNode = ({ ip, advertisements, preferred }: ElectionContext, node: string): RankedCandidate =>
+  toRankedCandidate(node, ip, computePreferenceScore(node, advertisements), preferred)
 
 /** Returns a node's rank when it is not the last resort. The shortlist keeps such a node, to explain why it lost. */
 function toUsualRank(ranked: RankedCandidate): RankedCandidate {

@@ -67,6 +67,7 @@ export function isAffected(
   const { ips, shortlist } = previousDecision
   const { service, endpoints, shared } = input
   if ((shared?.ips ?? ips).some((ip) => addresses.has(ip))) return true
+  if (service?.additional !== undefined && addresses.size > 0) return true
   // The nodes of the endpoints decide whether a terminating Pod is left early. The reports and connection draining count them too.
   const hasChanged = (node: string) => nodes.includes(node) || regrouped.includes(node)
   const isLocal = service !== undefined && hasLocalTrafficPolicy(service)

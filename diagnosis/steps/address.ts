@@ -1,3 +1,4 @@
+import { findMainReason } from "../../decisions/allocation/condition.ts"
 import { retentionConfigMap } from "../../config/address-records.ts"
 import { reservationsAnnotation } from "../../config/reservations.ts"
 import { type Claim, describeClaim, restoreQuietMs } from "../../decisions/allocation/claim.ts"
@@ -64,13 +65,15 @@ function checkSource({ service, findings }: DiagnosisInput): ServiceCheck | unde
 /** The Service keeps its addresses, but it would get none if it were created again, as in a restore. */
 function checkRefusedRequest(input: DiagnosisInput): readonly ServiceCheck[] {
   const { allocation, service } = input
-  const refusal = allocation.kind === "decided" && allocation.verdict.reasons.at(-1)
-  if (!refusal || refusal.kind !== "request-invalid") return []
+  const refusal = allocation.kind === "decided" && findMainReason(allocation.verdict.reasons)
+  if (!refusal || (refusal.kind !== "request-invalid" && refusal.kind !== "not-assigned")) return []
+  // A Service that is about to lose its address has another finding.
+  if (refusal.kind === "not-assigned" && allocation.verdict.decision.ingress.length === 0) return []
+  const explanation =
+    refusal.kind === "not-assigned" ? explainRefusal(input, refusal.refusal) : explainInvalidRequest(input)
   const measured = describeAllocationReason(refusal)
   const effect = `${service.key} does not get what it requests`
-  return [
-    buildFailedCheck({}, { ...explainInvalidRequest(input), effect, measured, reason: measured, isPartial: true }),
-  ]
+  return [buildFailedCheck({}, { ...explanation, effect, measured, reason: measured, isPartial: true })]
 }
 
 /** A Service keeps an address that it got before Troupe knew it as a router's. */
@@ -245,6 +248,8 @@ function explainReason(
     case "retention-overridden":
     case "reserved-for-other":
     case "claim-unmet":
+    case "additional":
+    case "additional-refused":
     case "family-not-added":
       return undefined
   }

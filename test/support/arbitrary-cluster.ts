@@ -16,6 +16,7 @@ export const arbitraryPools: fc.Arbitrary<PoolSpecs> = fc
       addresses: fc.subarray(entries, { minLength: 1 }),
       autoAssign: fc.boolean(),
       avoidBuggyIPs: fc.boolean(),
+      marks: fc.constantFrom({}, { "allow-additional-ips": "true" }),
       pinned: fc.constantFrom(undefined, {}, { namespaces: ["x"] }, { priority: 5 }),
     }),
     { noNullPrototype: true },
@@ -50,9 +51,10 @@ export const arbitraryService: fc.Arbitrary<ParsedService> = fc
     local: fc.boolean(),
     pool: fc.constantFrom("", "", "", "", "a", "a,b", "nope"),
     addresses: fc.constantFrom("", "", "", "10.0.0.1", "10.0.0.3", "fc00::1", "10.0.0.1,fc00::1", "bad"),
+    additional: fc.constantFrom("", "", "", "10.0.0.0", "10.0.0.1", "10.0.0.3,bad,10.0.0.2", "fc00::1,10.0.0.4"),
     type: fc.constantFrom("LoadBalancer", "LoadBalancer", "LoadBalancer", "ClusterIP"),
   })
-  .map(({ key, family, port, sharing, local, pool, addresses, type }) =>
+  .map(({ key, family, port, sharing, local, pool, addresses, additional, type }) =>
     service(key, {
       ...family,
       type,
@@ -63,6 +65,7 @@ export const arbitraryService: fc.Arbitrary<ParsedService> = fc
         ...(sharing && { "metallb.io/allow-shared-ip": sharing }),
         ...(pool && { "metallb.io/address-pool": pool }),
         ...(addresses && { "metallb.io/loadBalancerIPs": addresses }),
+        ...(additional && { "troupe.dev/additional-ips": additional }),
       },
     }),
   )

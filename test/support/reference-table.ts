@@ -30,11 +30,13 @@ export class ReferenceTable implements Pick<AllocationTable, "pools" | "handle">
     const addresses =
       request.kind === "assign"
         ? request.addresses
-        : [...request.keep, ...request.families.flatMap((family) => this.#first(pool, terms, family))]
+        : [...request.keep, ...request.families.flatMap((family) => this.#first(pool, terms, family, request.skip))]
     const enough = request.kind === "assign" || addresses.length === request.keep.length + request.families.length
     if (!enough || !addresses.every((ip) => this.usable(pool, ip) && this.may(terms, ip))) return refused
     if (request.dryRun) return { ok: true, value: addresses }
-    this.entries = this.entries.filter((entry) => entry.terms.key !== terms.key || entry.pool === request.otherPool)
+    this.entries = this.entries.filter(
+      (entry) => entry.terms.key !== terms.key || request.otherPools?.includes(entry.pool),
+    )
     this.entries = [...this.entries, { pool: name, terms, addresses }]
     return { ok: true, value: addresses }
   }
@@ -42,11 +44,11 @@ export class ReferenceTable implements Pick<AllocationTable, "pools" | "handle">
   reconfigure(pools: ReadonlyMap<string, Pool>): void {
     this.pools = pools
     this.entries = [...Map.groupBy(this.entries, ({ terms }) => terms.key).values()].flatMap((entries) => {
-      const moved = entries.flatMap((entry) => {
-        const pool = [...pools.values()].find((p) => entry.addresses.every((ip) => this.usable(p, ip)))
-        return pool ? [{ ...entry, pool: pool.name }] : []
-      })
-      return moved.length === entries.length ? moved : []
+      const { terms } = entries[0] as Entry
+      const all = entries.flatMap(({ addresses }) => addresses)
+      const byPool = Map.groupBy(all, (ip) => [...pools.values()].find((pool) => this.usable(pool, ip))?.name ?? "")
+      const isKept = !byPool.has("") && byPool.size <= entries.length
+      return isKept ? Array.from(byPool, ([pool, addresses]) => ({ pool, terms, addresses })) : []
     })
   }
 
@@ -65,9 +67,9 @@ export class ReferenceTable implements Pick<AllocationTable, "pools" | "handle">
     )
   }
 
-  #first(pool: Pool, terms: SharingConstraints, family: IpFamily): Ip[] {
+  #first(pool: Pool, terms: SharingConstraints, family: IpFamily, skip: readonly Ip[] = []): Ip[] {
     return this.#walk(pool, family)
-      .filter((ip) => this.may(terms, ip))
+      .filter((ip) => this.may(terms, ip) && !skip.includes(ip))
       .slice(0, 1)
   }
 

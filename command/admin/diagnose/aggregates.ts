@@ -1,3 +1,4 @@
+import { getPartKey, listParts } from "../../../decisions/announcement/parts.ts"
 import type { ParsedService, ServiceKey } from "../../../config/objects.ts"
 import type { DiagnosisInput, ServiceAnnouncers } from "../../../diagnosis/input.ts"
 import { findSubnet } from "../../../diagnosis/subnets.ts"
@@ -22,8 +23,9 @@ export function listAggregates(
     const nodes = new Set(
       services
         .values()
+        .flatMap(listParts)
         .filter((other) => listServiceAddresses({ service: other }).some((ip) => findSubnet(ip, [longest.text])))
-        .flatMap(({ key }) => announced.get(key)?.bgp.map(({ node }) => node) ?? []),
+        .flatMap((part) => announced.get(getPartKey(part))?.bgp.map(({ node }) => node) ?? []),
     ).difference(new Set(bgp.map(({ node }) => node)))
     return nodes.size === 0 ? [] : [{ address, prefix: longest.text, nodes: [...nodes].toSorted() }]
   })

@@ -1,4 +1,5 @@
 /** Decides who announces a Service. It starts from the computed election, and corrects that by what the speakers report. */
+import { getPartKey } from "../../../decisions/announcement/parts.ts"
 import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { ParsedService } from "../../../config/objects.ts"
@@ -35,8 +36,8 @@ export function findAnnouncers(
   pool: Pool | undefined,
 ): FoundAnnouncers {
   const { view, statuses, context, reported, isCurrent, prefersReports } = evidence
-  const { key } = service
-  const elected = predictAnnouncements(service, view.forSpeakers.endpoints.get(key), view.active, context)
+  const key = getPartKey(service)
+  const elected = predictAnnouncements(service, view.forSpeakers.endpoints.get(service.key), view.active, context)
 
   const isByReports = prefersReports && context.live?.getVerdicts(key) === undefined
   // The metrics come first, because the status objects of the same versions can be out of date.

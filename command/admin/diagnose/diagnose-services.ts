@@ -1,8 +1,9 @@
+import { listServiceAddresses } from "../../../diagnosis/text.ts"
 import { setMaxListeners } from "node:events"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { UserError } from "../../../common/user-error.ts"
 import type { ServiceKey } from "../../../config/objects.ts"
-import { combineAttempts, isDiagnosisConclusive } from "../../../diagnosis/attempts.ts"
+import { combineAttempts, combineParts, isDiagnosisConclusive } from "../../../diagnosis/attempts.ts"
 import type { Advice } from "../../../diagnosis/advice.ts"
 import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
 import { diagnose } from "../../../diagnosis/diagnose.ts"
@@ -79,7 +80,8 @@ async function testRepeatedly({ request, service, gather, opening, spared, signa
     const prober = new SpeakerProber(gathered.speakers, testClient, spared, signal)
 
     const tests = [...keys].map(async (key) => {
-      const input = index.getInput(key)
+      const inputs = index.listInputs(key)
+      const [input] = inputs
       if (input === undefined && key === service) throw new UserError(`there is no Service ${key}`)
       // Skip a Service that has been deleted since the diagnosis began.
       if (input === undefined) {
@@ -90,10 +92,14 @@ async function testRepeatedly({ request, service, gather, opening, spared, signa
 
       const skipped = findSkipReason(request, gathered, input)
       const earlier = attempts.get(key) ?? []
-      const found =
-        skipped === undefined
-          ? await probeAndDiagnose({ ...input, ...origin }, prober, earlier.at(-1))
-          : diagnose({ ...input, network: { kind: "skipped", reason: skipped } })
+      const parts: Diagnosis[] = []
+      for (const part of inputs)
+        parts.push(
+          skipped === undefined
+            ? await probeAndDiagnose({ ...part, ...origin }, prober, earlier.at(-1))
+            : diagnose({ ...part, network: { kind: "skipped", reason: skipped } }),
+        )
+      const found = combineParts(parts, inputs.slice(1).flatMap(listServiceAddresses))
 
       const all = [...earlier, found]
       attempts.set(key, all)

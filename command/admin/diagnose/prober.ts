@@ -1,3 +1,4 @@
+import { getPartKey } from "../../../decisions/announcement/parts.ts"
 import { setTimeout } from "node:timers/promises"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { UserError } from "../../../common/user-error.ts"
@@ -152,7 +153,7 @@ export class SpeakerProber {
     probeNames: readonly ProbeName[],
     targets: ProbeTargets,
   ): Promise<Observations> {
-    const service = input.service.key
+    const service = getPartKey(input.service)
     const buildFailure = (message: string): Observations => {
       const answers = Object.fromEntries(probeNames.map((name) => [name, { error: { reason: "failed", message } }]))
       return { service, node, atMs: Date.now(), durationMs: 0, answers }

@@ -19,41 +19,49 @@ export interface ServiceFault extends Pick<HealthFinding, "kind" | "result" | "f
 }
 
 /** Diagnoses the Services without probes. */
-export function findServiceFaults({ getInput }: DiagnosisIndex, keys: readonly ServiceKey[]): readonly ServiceFault[] {
-  return keys.flatMap((service): readonly ServiceFault[] => {
-    const input = getInput(service)
-    if (input === undefined || findAbsence(input) !== undefined) return []
-    const { state, line, reason = "", cause, fix } = diagnose(input)
+export function findServiceFaults(
+  { listInputs }: DiagnosisIndex,
+  keys: readonly ServiceKey[],
+): readonly ServiceFault[] {
+  // The parts of a Service may have the same fault.
+  const isFirst = ({ reason }: ServiceFault, index: number, all: readonly ServiceFault[]) =>
+    all.findIndex((other) => other.reason === reason) === index
+  return keys.flatMap((service) => listInputs(service).flatMap(findFaults).filter(isFirst))
+}
 
-    const ignored = findIgnoredRequests(input).flatMap((request): readonly ServiceFault[] =>
-      request.isForTroupe
-        ? [
-            {
-              kind: "service-ignored",
-              result: "warning",
-              service,
-              line: `${service}: ${request.message}`,
-              reason: request.message,
-              fix: request.fix,
-            },
-          ]
-        : [],
-    )
+function findFaults(input: DiagnosisInput): readonly ServiceFault[] {
+  const service = input.service.key
+  if (findAbsence(input) !== undefined) return []
+  const { state, line, reason = "", cause, fix } = diagnose(input)
 
-    if (cause === "no-endpoint") return [toIdleFault(service), ...findContested(input), ...ignored]
-    // A crash loop has a finding of its own.
-    if (state === "broken" && cause !== "speaker-crashes") {
-      const kind = listServiceAddresses(input).length === 0 ? "service-waiting" : "service-broken"
-      return [{ kind, result: "failed", service, line, reason, fix }, ...ignored]
-    }
-    return [
-      ...(state === "unknown" ? findDoubts(input) : []),
-      ...findUnbacked(input),
-      ...findUnused(input),
-      ...findContested(input),
-      ...ignored,
-    ]
-  })
+  const ignored = findIgnoredRequests(input).flatMap((request): readonly ServiceFault[] =>
+    request.isForTroupe
+      ? [
+          {
+            kind: "service-ignored",
+            result: "warning",
+            service,
+            line: `${service}: ${request.message}`,
+            reason: request.message,
+            fix: request.fix,
+          },
+        ]
+      : [],
+  )
+
+  if (cause === "no-endpoint") return [toIdleFault(service), ...findContested(input), ...ignored]
+  // A crash loop has a finding of its own.
+  if (state === "broken" && cause !== "speaker-crashes") {
+    const kind = listServiceAddresses(input).length === 0 ? "service-waiting" : "service-broken"
+    return [{ kind, result: "failed", service, line, reason, fix }, ...ignored]
+  }
+  return [
+    ...(state === "unknown" ? findDoubts(input) : []),
+    ...findUnbacked(input),
+    ...findUnused(input),
+    ...findContested(input),
+    ...ignored,
+  ]
 }
 
 const findContested = (input: DiagnosisInput): readonly ServiceFault[] =>

@@ -1,4 +1,5 @@
-import type { ServiceKey } from "../../../config/objects.ts"
+import { addressAnnotation } from "../../../kubernetes/client/writers/service-status-plan.ts"
+import { formatPartKey, type PartKey } from "../../../decisions/announcement/parts.ts"
 import {
   type Collection,
   metallbCollection,
@@ -15,7 +16,7 @@ import { parseSessionState } from "../status/node-sessions.ts"
  */
 export interface ReportedStatus {
   readonly sessions: readonly NodeSession[]
-  readonly announced: ReadonlyMap<ServiceKey, ReportedAnnouncements>
+  readonly announced: ReadonlyMap<PartKey, ReportedAnnouncements>
 }
 
 /** The nodes that report announcing a Service. */
@@ -52,23 +53,30 @@ export function readReportedStatus(objects: Iterable<JsonObject>): ReportedStatu
 }
 
 interface ServiceEntry {
-  readonly key: ServiceKey
+  readonly key: PartKey
   readonly reported: ReportedAnnouncements
 }
 
 /** Caches parsed status objects by identity. The dashboard rereads up to ten thousand objects after each change. */
 const known = new WeakMap<JsonObject, ServiceEntry>()
 
+/** Returns the part of a Service that a ServiceL2Status or ServiceBGPStatus is about. */
+export function readPartKey(object: JsonObject): PartKey {
+  const { serviceNamespace, serviceName } = getObjectAt(object, "status")
+  const address = asString(getObjectAt(object, "metadata", "annotations")[addressAnnotation]) || undefined
+  return formatPartKey(`${asString(serviceNamespace)}/${asString(serviceName)}`, address)
+}
+
 function readAnnouncement(object: JsonObject): ServiceEntry {
   const before = known.get(object)
   if (before !== undefined) return before
-  const { node: name, serviceNamespace, serviceName, peers } = getObjectAt(object, "status")
+  const { node: name, peers } = getObjectAt(object, "status")
   const node = asString(name)
   const reported: ReportedAnnouncements =
     object["kind"] === "ServiceL2Status"
       ? { layer2: [node], bgp: [] }
       : { layer2: [], bgp: [{ node, peers: asStringArray(peers) }] }
-  const entry = { key: `${asString(serviceNamespace)}/${asString(serviceName)}`, reported }
+  const entry = { key: readPartKey(object), reported }
   known.set(object, entry)
   return entry
 }

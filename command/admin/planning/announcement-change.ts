@@ -1,3 +1,4 @@
+import { matchParts, type ServicePart } from "../../../decisions/announcement/parts.ts"
 import { isDeepStrictEqual } from "node:util"
 import { memoize } from "../../../common/collections.ts"
 import { describeBgpReason } from "../../../decisions/announcement/bgp.ts"
@@ -27,6 +28,35 @@ export interface PlannedRoute {
   readonly prefix: string
   readonly peers: readonly string[]
   readonly nodes: readonly string[]
+}
+
+interface PredictedPart {
+  readonly service: ServicePart
+  readonly ips: readonly string[]
+  readonly announcers: ServiceAnnouncers
+}
+
+/** Pairs the parts of a Service before and after a change by their addresses. The main part comes first. */
+export function pairParts(
+  before: readonly PredictedPart[],
+  after: readonly PredictedPart[],
+): readonly { readonly address: string; readonly was?: PredictedPart | undefined; readonly is?: PredictedPart }[] {
+  const { matched, ended } = matchParts(
+    before,
+    after.map(({ service }) => service),
+  )
+  const pairs = after.map((is, index) => {
+    if (after.length === 1) return { address: "", was: matched[0], is }
+    // A route that has passed to another part does not stop.
+    const others = after.flatMap((other) => (other === is ? [] : other.announcers.bgp))
+    const passed = new Set(others.map(({ prefix }) => prefix)).difference(
+      new Set(is.announcers.bgp.map(({ prefix }) => prefix)),
+    )
+    const old = matched[index]
+    const bgp = old?.announcers.bgp.filter(({ prefix }) => !passed.has(prefix)) ?? []
+    return { address: is.ips.join(", "), was: old && { ...old, announcers: { ...old.announcers, bgp } }, is }
+  })
+  return [...pairs, ...ended.map((was) => ({ address: was.ips.join(", "), was }))]
 }
 
 /** Compares the announcements of one Service before and after a change, and gives the reasons for each difference. */

@@ -1,3 +1,4 @@
+import { getPartKey } from "../../../decisions/announcement/parts.ts"
 import type { ClusterView } from "../../../decisions/announcement/cluster-view.ts"
 import { hasLocalTrafficPolicy, listEndpointNodes } from "../../../decisions/announcement/endpoints.ts"
 import { findLayer2Leader } from "../../../decisions/announcement/layer2.ts"
@@ -5,11 +6,12 @@ import { coversPeer } from "../../../decisions/announcement/route.ts"
 import { decideService, type ServiceVerdict } from "../../../decisions/announcement/service.ts"
 import {
   type ServiceWithEndpoints,
-  findSharingServices,
+  findSharingParts,
   buildSharedAddress,
 } from "../../../decisions/announcement/shared-address.ts"
 import { SecondaryIndex } from "../../../common/collections.ts"
-import { type Ip, parseIp } from "../../../protocols/ip.ts"
+import { parseCurrentAddresses } from "../../../decisions/allocation/request.ts"
+import type { Ip } from "../../../protocols/ip.ts"
 import { compileConfiguration, compileUsable, type Omissions } from "../../../config/compile.ts"
 import type { ConfigResources, ServiceEndpoints, ParsedNode, ParsedService } from "../../../config/objects.ts"
 import type { ValidationError } from "../../../config/validation-error.ts"
@@ -101,21 +103,13 @@ export function compileActiveConfig(
 }
 
 function createSharerLookup({ services, endpoints }: ParsedCluster): ActiveConfiguration["listSharers"] {
-  const listAddresses = (service: ParsedService | undefined) =>
-    service?.ingress.flatMap(({ ip }) => parseIp(ip) ?? []) ?? []
   const byAddress = new SecondaryIndex<Ip>()
-  for (const [key, service] of services) byAddress.update(key, [], listAddresses(service))
+  for (const [key, service] of services) byAddress.update(key, [], parseCurrentAddresses(service))
+  const getServices = (ip: Ip) => byAddress.get(ip).flatMap((key) => services.get(key) ?? [])
   return (own) =>
-    [
-      ...findSharingServices(
-        listAddresses(own),
-        (ip) => byAddress.get(ip),
-        (key) => listAddresses(services.get(key)),
-      ),
-    ].flatMap((key) => {
-      const service = services.get(key)
-      return service === undefined || key === own.key ? [] : [{ service, endpoints: endpoints.get(key) }]
-    })
+    [...findSharingParts(parseCurrentAddresses(own), getServices)].flatMap((service) =>
+      service.key === own.key ? [] : { service, endpoints: endpoints.get(service.key) },
+    )
 }
 
 /** Removes from each node's configuration the BGPPeers that its labels and annotations leave without a session, and says why. */
@@ -173,7 +167,7 @@ function compileValidSubset(configuration: ConfigResources, namespace: string) {
 export const noAnnouncements: ServiceAnnouncers = { bgp: [], verdicts: new Map() }
 
 /**
- * Predicts which nodes announce a Service, by computing each speaker's decision. All speakers elect the same layer 2
+ * Predicts which nodes announce a part of a Service, by computing each speaker's decision. All speakers elect the same layer 2
  * node, so by default only the leader's verdict has the election. Set `electsOnEveryNode` to have it in each.
  * What the Services have in common is cached by the identity of `configurations` and `clusterState`.
  */
@@ -186,7 +180,7 @@ export function predictAnnouncements(
 ): ServiceAnnouncers {
   const roster = getRoster(configurations)(clusterState)
   const decider = createDecider(service, endpoints, configurations)
-  const reported = clusterState.live?.getVerdicts(service.key)
+  const reported = clusterState.live?.getVerdicts(getPartKey(service))
 
   const verdicts = new Map<string, ServiceVerdict>()
   const bgp: ServiceAnnouncers["bgp"][number][] = []

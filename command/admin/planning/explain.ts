@@ -1,3 +1,6 @@
+import { parseIp } from "../../../protocols/ip.ts"
+import { readAdditional } from "../../../config/additional-ips.ts"
+import { getPartKey, listParts } from "../../../decisions/announcement/parts.ts"
 import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
 import { bgpStatuses } from "../../../actors/peers/session-states.ts"
 import { quoteName, toSingleLine } from "../../../common/plain-text.ts"
@@ -73,6 +76,8 @@ export interface ServiceExplanation {
     readonly election: readonly string[]
     readonly nodes: readonly NodeExplanation[]
   }
+  /** The same for each additional address. Absent if there are none. */
+  readonly additional?: readonly (ServiceExplanation["announcements"] & { readonly address: string })[]
   readonly notes: readonly string[]
 }
 
@@ -162,6 +167,7 @@ function explainOne(service: ParsedService, context: ExplainContext, options: Ex
   const { key } = service
   const addresses = listServiceAddresses({ service })
   const pool = service.annotations[poolAnnotation]
+  const [main, ...others] = listParts(service)
 
   return omitUndefined({
     service: key,
@@ -177,7 +183,11 @@ function explainOne(service: ParsedService, context: ExplainContext, options: Ex
     sharesWith: [...parsedObjects.services.values()]
       .filter((other) => other.key !== key && other.ingress.some(({ ip }) => addresses.includes(ip)))
       .map((other) => other.key),
-    announcements: explainAnnouncements(service, context),
+    announcements: explainAnnouncements(main, context),
+    additional:
+      others.length === 0
+        ? undefined
+        : others.map((part) => ({ address: part.additional?.address ?? "", ...explainAnnouncements(part, context) })),
     notes: listNotes(service, context, options),
   })
 }
@@ -209,6 +219,7 @@ function listNotes(
 export function describeRequest(service: ParsedService): readonly string[] {
   const { type, loadBalancerClass, clusterIPs, ipFamilyPolicy, ipFamilies, externalTrafficPolicy } = service
   const requested = parseRequestedAddresses(service)
+  const additional = readAdditional(service)
   const pool = getRequestedPool(service)
   const { sharing, ports } = getSharingConstraints(service)
 
@@ -218,6 +229,8 @@ export function describeRequest(service: ParsedService): readonly string[] {
   ]
   if (!requested.ok) lines.push(describeRefusal(requested.error))
   else if (requested.value.length > 0) lines.push(`addresses ${requested.value.join(", ")}`)
+  if (additional.length > 0)
+    lines.push(`additional addresses ${additional.map((entry) => parseIp(entry) ?? quoteName(entry)).join(", ")}`)
   if (pool !== "") lines.push(`pool ${quoteName(pool)}`)
   if (sharing !== "")
     lines.push(
@@ -330,7 +343,8 @@ function explainAnnouncements(
   // If the configuration is invalid, read the announcing nodes from the status resources that the speakers write.
   // The speakers may still run an older configuration, so a prediction could be wrong.
   // This fallback is not needed if the running speakers were queried for their live state.
-  const written = active.omitted === undefined || live !== undefined ? undefined : reported.announced.get(service.key)
+  const written =
+    active.omitted === undefined || live !== undefined ? undefined : reported.announced.get(getPartKey(service))
   const leader = layer2?.node ?? written?.layer2[0]
   const decided = layer2 && verdicts.get(layer2.node)
   const election = listLayer2Reasons(decided)

@@ -1,11 +1,11 @@
+import { formatPartKey, type PartKey } from "../../../decisions/announcement/parts.ts"
 import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
 import type { ServiceVerdict } from "../../../decisions/announcement/service.ts"
-import type { ServiceKey } from "../../../config/objects.ts"
 
 /** The live state, as reported by the speakers. It takes precedence over predictions from the API objects. */
 export interface LiveSpeakerState {
   /** Returns, by node, whether the speakers that were asked about a Service announce it, and why. */
-  readonly getVerdicts: (service: ServiceKey) => ReadonlyMap<string, ServiceVerdict> | undefined
+  readonly getVerdicts: (service: PartKey) => ReadonlyMap<string, ServiceVerdict> | undefined
   /** Returns the names of the node's BGPPeers. */
   readonly getPeers: (node: string) => readonly string[] | undefined
   /** The nodes whose speakers are alive according to the gossip protocol (memberlist). Undefined if gossip is disabled. */
@@ -21,9 +21,12 @@ export function collectLiveState(statuses: readonly SpeakerStatus[]): LiveSpeake
       sessionsUnknown ? undefined : sessions.map(({ name }) => name),
     ]),
   )
-  const verdicts = new Map<ServiceKey, Map<string, ServiceVerdict>>()
+  const verdicts = new Map<PartKey, Map<string, ServiceVerdict>>()
   for (const { node, services, verdicts: listed = services } of statuses)
-    for (const { key, verdict } of listed) verdicts.set(key, (verdicts.get(key) ?? new Map()).set(node, verdict))
+    for (const service of listed) {
+      const key = formatPartKey(service.key, service.additional)
+      verdicts.set(key, (verdicts.get(key) ?? new Map()).set(node, service.verdict))
+    }
 
   const liveMembers = statuses.flatMap(({ gossip }) => (typeof gossip === "string" ? [] : gossip.speakers))
   return {

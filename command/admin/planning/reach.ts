@@ -1,10 +1,11 @@
+import { listParts } from "../../../decisions/announcement/parts.ts"
 import { isDeepStrictEqual } from "node:util"
 import { memoize } from "../../../common/collections.ts"
 import { asString } from "../../../common/json.ts"
 import type { ParsedService, ServiceKey } from "../../../config/objects.ts"
 import type { Pool } from "../../../config/snapshot.ts"
 import { findServicePool } from "../../../decisions/announcement/service-pool.ts"
-import { parseIp } from "../../../protocols/ip.ts"
+import { parseCurrentAddresses } from "../../../decisions/allocation/request.ts"
 import { isSameObject } from "../manifests/apply.ts"
 import type { ObjectSet } from "../manifests/objects.ts"
 import type { ClusterSide } from "./risks.ts"
@@ -43,11 +44,12 @@ export function createReachTest(
     const [was, is] = [before.cluster.services.get(key), getPlanned(key)]
     if (was === undefined || is === undefined || !isDeepStrictEqual(omitStatus(was), omitStatus(is))) return false
     if (!isDeepStrictEqual(before.cluster.endpoints.get(key), after.cluster.endpoints.get(key))) return false
-    const ips = was.ingress.flatMap(({ ip }) => parseIp(ip) ?? [])
-    const [oldPool, newPool] = [before, after].map(
-      ({ active: { clusterWide } }) => clusterWide && findServicePool(ips, clusterWide, was),
-    )
-    return oldPool && newPool ? isSamePool(oldPool)(newPool) : oldPool === newPool
+    return listParts(was).every((part) => {
+      const [oldPool, newPool] = [before, after].map(
+        ({ active: { clusterWide } }) => clusterWide && findServicePool(parseCurrentAddresses(part), clusterWide, part),
+      )
+      return oldPool && newPool ? isSamePool(oldPool)(newPool) : oldPool === newPool
+    })
   }
 
   // The Services of one address have one election.

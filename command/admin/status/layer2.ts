@@ -1,3 +1,4 @@
+import { formatPartKey, type PartKey, toServiceKey } from "../../../decisions/announcement/parts.ts"
 import type { HeartbeatStatus } from "../../../cluster/liveness/segment.ts"
 import type { ElectionPoliciesStatus, SpeakerStatus, WitnessStatus } from "../../../actors/announcer/messages.ts"
 import { describeLastResort } from "../../../decisions/announcement/last-resort-reason.ts"
@@ -9,6 +10,7 @@ import { describeDraining } from "./draining.ts"
 
 /** Which nodes announce one Service by layer 2, or why none does, merged from the status of all speakers. */
 interface Layer2ServiceState {
+  readonly key: PartKey
   readonly service: ServiceKey
   readonly ips: readonly string[]
   /**
@@ -24,12 +26,12 @@ interface Layer2ServiceState {
 
 /** Formats a table of layer 2 addresses, followed by the reasons for unannounced ones. Omits Services that use BGP only. */
 export function describeLayer2(statuses: readonly SpeakerStatus[]): string {
-  const byBgp = new Set<ServiceKey>()
+  const byBgp = new Set<PartKey>()
   for (const { services, routed = [] } of statuses) {
-    for (const { key, bgp } of services) if (bgp.announced) byBgp.add(key)
+    for (const { key, additional, bgp } of services) if (bgp.announced) byBgp.add(formatPartKey(key, additional))
     for (const key of routed) byBgp.add(key)
   }
-  const all = mergeLayer2States(statuses).filter(({ service, nodes }) => nodes.length > 0 || !byBgp.has(service))
+  const all = mergeLayer2States(statuses).filter(({ key, nodes }) => nodes.length > 0 || !byBgp.has(key))
   if (all.length === 0) return "No address is announced by layer 2."
 
   const head = ["SERVICE", "ADDRESS", "NODE", "INTERFACES", "STANDBY"]
@@ -54,8 +56,8 @@ export function describeLayer2(statuses: readonly SpeakerStatus[]): string {
 
 function mergeLayer2States(statuses: readonly SpeakerStatus[]): readonly Layer2ServiceState[] {
   const reported = statuses.flatMap(({ node, services }) => services.map((service) => ({ node, service })))
-  return [...Map.groupBy(reported, ({ service }) => service.key)]
-    .map(([service, views]): Layer2ServiceState => {
+  return [...Map.groupBy(reported, ({ service }) => formatPartKey(service.key, service.additional))]
+    .map(([key, views]): Layer2ServiceState => {
       const announcing = views.filter((view) => view.service.layer2.announced)
       const leaders = views.flatMap((view) => view.service.layer2.leader ?? [])
       const nodes = announcing.length > 0 ? announcing.map(({ node }) => node) : [...new Set(leaders)]
@@ -63,7 +65,8 @@ function mergeLayer2States(statuses: readonly SpeakerStatus[]): readonly Layer2S
       const order =
         views.map((view) => listCandidates(view.service.verdict)).find((candidates) => candidates.length > 0) ?? []
       return {
-        service,
+        key,
+        service: toServiceKey(key),
         ips: views[0]?.service.ips ?? [],
         nodes: nodes.toSorted(),
         interfaces: typeof interfaces === "string" ? interfaces : interfaces.join(", "),
@@ -71,7 +74,7 @@ function mergeLayer2States(statuses: readonly SpeakerStatus[]): readonly Layer2S
         reasons: nodes.length > 0 ? [] : [...new Set(views.flatMap((view) => view.service.layer2.reasons))],
       }
     })
-    .toSorted((a, b) => (a.service < b.service ? -1 : 1))
+    .toSorted((a, b) => (a.key < b.key ? -1 : 1))
 }
 
 function describeConfiguration({ loaded, partial, stale, omissions }: SpeakerStatus["configuration"]): string {

@@ -1,3 +1,4 @@
+import { additionalAnnotation, splitAddresses } from "../../../config/additional-ips.ts"
 import { compileConfiguration, omitSpeakerConfig } from "../../../config/compile.ts"
 import type { ClusterOptions } from "../../admin/connect/cluster.ts"
 import { scopeCommand } from "../../admin/connect/scope.ts"
@@ -22,6 +23,7 @@ export function listRefusedServices(
   const commands: string[] = []
   const split: string[] = []
   const renamed: string[] = []
+  const several: string[] = []
 
   for (const service of services.values()) {
     const { key, namespace, name, annotations, loadBalancerIP } = service
@@ -32,7 +34,10 @@ export function listRefusedServices(
     if (pools.length === 2 && pools.every((pool) => /^[a-z0-9.-]{1,253}$/.test(pool)))
       split.push(`  ${key} (${pools.join(", ")})`)
 
-    const pool = compiled.ok ? findPool(compiled.value.pools, parseCurrentAddresses(service)) : undefined
+    const { main, additional } = splitAddresses(parseCurrentAddresses(service))
+    if (additional.length > 0) several.push(`  ${key} (${additional.join(", ")})`)
+
+    const pool = compiled.ok ? findPool(compiled.value.pools, main) : undefined
     if (pool !== undefined && isPoolRequestMet(service) && !getRequestedPools(service).includes(pool.name))
       renamed.push(`  ${key} (${pool.name})`)
 
@@ -54,6 +59,10 @@ export function listRefusedServices(
   const section = (title: string, lines: readonly string[]) => (lines.length > 0 ? [title, ...lines, ""] : [])
   return [
     ...section("MetalLB refuses a request for a host part. Request the whole addresses:", commands),
+    ...section(
+      `MetalLB and Troupe 0.1.0 reallocate a Service with additional addresses. Remove ${additionalAnnotation} from:`,
+      several,
+    ),
     ...section("MetalLB refuses a Service with two pools. Merge the pools of these Services:", split),
     ...section(
       "MetalLB moves a Service whose pool was renamed or split. Request the pool that has its address:",

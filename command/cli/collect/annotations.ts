@@ -1,3 +1,5 @@
+import { addressAnnotation } from "../../../kubernetes/client/writers/service-status-plan.ts"
+import { additionalAnnotation } from "../../../config/additional-ips.ts"
 import { apiGroup } from "../../../common/api-group.ts"
 import { asStringMap, getObjectAt, type JsonObject } from "../../../common/json.ts"
 import { troupeAnnotations } from "../../../config/annotations.ts"
@@ -14,6 +16,8 @@ const metallbNames = ["address-pool", "allow-shared-ip", "ip-allocated-from-pool
 export const harmlessAnnotations: ReadonlySet<string> = new Set([
   ...Object.values(troupeAnnotations).flatMap((described) => Object.keys(described)),
   hostnameAnnotation,
+  additionalAnnotation,
+  addressAnnotation,
   `${apiGroup}/awaited-peers`,
   `${apiGroup}/kept-from`,
   ...metallbNames.flatMap((name) => [`metallb.io/${name}`, `${legacyAnnotationPrefix}/${name}`]),

@@ -1,3 +1,4 @@
+import { splitAddresses } from "../../../config/additional-ips.ts"
 import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
 import { diagnose } from "../../../diagnosis/diagnose.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
@@ -108,9 +109,10 @@ function analyze(
   return (key) => {
     const explanation = explain(key)
     if (explanation === undefined) throw new UserError(`Service ${key} not found.`)
-    const input = index.getInput(key)
-    const found = input && diagnose(input)
-    const problem = found?.state === "broken" ? found.line : undefined
+    const problem = index
+      .listInputs(key)
+      .map(diagnose)
+      .find(({ state }) => state === "broken")?.line
     return omitUndefined({ problem, ...explanation, notes: [...warnings, ...explanation.notes] })
   }
 }
@@ -155,13 +157,13 @@ async function querySpeaker({ name, at }: Daemon, service: string): Promise<Answ
 }
 
 function toSpeakerReport(status: SpeakerStatus, key: string): SpeakerReport {
-  const service = status.services.find((entry) => entry.key === key)
+  const parts = status.services.filter((entry) => entry.key === key)
   return {
     node: status.node,
-    layer2: service?.layer2.announced ?? false,
+    layer2: parts.some(({ layer2 }) => layer2.announced),
     // A route counts as announced only with an established session.
-    bgp: service?.bgp.announced === true && status.sessions.some(({ state }) => state === "established"),
-    reasons: service === undefined ? ["the speaker does not know this Service"] : service.reasons,
+    bgp: parts.some(({ bgp }) => bgp.announced) && status.sessions.some(({ state }) => state === "established"),
+    reasons: parts.length === 0 ? ["the speaker does not know this Service"] : parts.flatMap(({ reasons }) => reasons),
     sessions: status.sessions.map(({ name, state }) => `${name} ${state}`),
   }
 }
@@ -176,12 +178,14 @@ type FullExplanation = ServiceExplanation & {
 export function describeExplanation(explanation: FullExplanation, cluster: ClusterOptions = {}): string {
   const { problem, service, addresses, pool, request, allocation, sharesWith, announcements, notes } = explanation
   const { live = [] } = explanation
-  const assignment = addresses.length === 0 ? "has no address" : `has ${addresses.join(", ")}`
+  const { main, additional } = splitAddresses(addresses)
+  const assignment = addresses.length === 0 ? "has no address" : `has ${main.join(", ")}`
+  const more = additional.length === 0 ? "" : `, and also ${additional.join(", ")}`
   const lines = [
     ...(problem === undefined
       ? []
       : [problem, `For the fix, run: ${scopeCommand(shell`troupe diagnose service ${service}`, cluster)}`, ""]),
-    `Service ${service} ${assignment}${pool === undefined ? "" : ` from pool ${quoteName(pool)}`}`,
+    `Service ${service} ${assignment}${pool === undefined ? "" : ` from pool ${quoteName(pool)}`}${more}`,
     "",
     "Request",
   ]
@@ -200,18 +204,21 @@ export function describeExplanation(explanation: FullExplanation, cluster: Clust
   if (allocation.claims !== undefined) lines.push("", "Claimed addresses")
   allocation.claims?.forEach(addItem)
 
-  const { layer2, election, nodes } = announcements
-  lines.push("", `Layer 2 announcer: ${layer2 ?? "none"}`)
-  election.forEach(addItem)
-  for (const { node, layer2 } of nodes)
-    addItem(`${node} ${layer2.announces ? "answers" : "does not answer"}: ${layer2.reasons.join("; ")}`)
+  for (const { address, layer2, election, nodes } of [
+    { address: "", ...announcements },
+    ...(explanation.additional ?? []),
+  ]) {
+    const of = address && ` of ${address}`
+    lines.push("", `Layer 2 announcer${of}: ${layer2 ?? "none"}`)
+    election.forEach(addItem)
+    for (const { node, layer2 } of nodes)
+      addItem(`${node} ${layer2.announces ? "answers" : "does not answer"}: ${layer2.reasons.join("; ")}`)
 
-  lines.push(
-    "",
-    `BGP announcers: ${nodes.flatMap(({ node, bgp }) => (bgp.announces ? [node] : [])).join(", ") || "none"}`,
-  )
-  for (const { node, bgp } of nodes)
-    addItem(`${node} ${bgp.announces ? "announces" : "does not announce"}: ${bgp.reasons.join("; ")}`)
+    const routing = nodes.flatMap(({ node, bgp }) => (bgp.announces ? [node] : []))
+    lines.push("", `BGP announcers${of}: ${routing.join(", ") || "none"}`)
+    for (const { node, bgp } of nodes)
+      addItem(`${node} ${bgp.announces ? "announces" : "does not announce"}: ${bgp.reasons.join("; ")}`)
+  }
 
   if (live.length > 0) lines.push("", "Current announcements, as reported by each speaker")
   for (const report of live) addItem(describeReport(report))

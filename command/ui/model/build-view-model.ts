@@ -1,3 +1,6 @@
+import { formatPartKey } from "../../../decisions/announcement/parts.ts"
+import { splitAddresses } from "../../../config/additional-ips.ts"
+import { joinParts } from "./parts.ts"
 import { addressConditionType } from "../../../decisions/allocation/condition.ts"
 import { legacyAnnotationPrefix, poolAnnotation } from "../../../decisions/allocation/request.ts"
 import { describeIneligible, findIneligibleReason } from "../../../decisions/announcement/node-eligibility.ts"
@@ -12,7 +15,11 @@ import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
 import { type ParsedCluster, parseClusterObjects } from "../../admin/manifests/parse-objects.ts"
 import { findMetallb, listUnwrittenKinds, toMetallbView } from "../../admin/metallb/installation.ts"
 import { createObjectSet, type ObjectSet } from "../../admin/manifests/objects.ts"
-import { type ReportedAnnouncements, readReportedStatus } from "../../admin/manifests/reported-status.ts"
+import {
+  type ReportedAnnouncements,
+  type ReportedStatus,
+  readReportedStatus,
+} from "../../admin/manifests/reported-status.ts"
 import { parseSessionState } from "../../admin/status/node-sessions.ts"
 import type { HistoricalState } from "../../../actors/history/historical-state.ts"
 import { bgpStatuses } from "../../../actors/peers/session-states.ts"
@@ -125,7 +132,7 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
     services
       .map(readServiceFields)
       .filter((fields) => fields.isLoadBalancer && fields.loadBalancerClass === options.loadBalancerClass)
-      .map((fields) => getServiceModel(fields, announced.get(fields.key) ?? noAnnouncements, context))
+      .map((fields) => getServiceModel(fields, announced, context))
       .sort(compareBy(({ key }) => key))
   const all = buildServiceModels(listKind("Service"))
   const services = isInScope === undefined ? all : buildServiceModels(listKind("Service").filter(isInScope))
@@ -362,7 +369,7 @@ interface ServiceContext {
 const noAnnouncements: ReportedAnnouncements = { layer2: [], bgp: [] }
 
 interface CachedService {
-  readonly reported: ReportedAnnouncements
+  readonly reported: readonly ReportedAnnouncements[]
   readonly contextKey: string
   readonly model: ServiceModel
 }
@@ -372,18 +379,27 @@ const serviceCache = new WeakMap<ServiceFields, CachedService>()
 /** Returns the view model of a Service. The cached view model is reused if its inputs have not changed. */
 function getServiceModel(
   fields: ServiceFields,
-  reported: ReportedAnnouncements,
+  announced: ReportedStatus["announced"],
   context: ServiceContext,
 ): ServiceModel {
+  const { main, additional } = splitAddresses(fields.addresses)
+  const getReported = (address?: string) => announced.get(formatPartKey(fields.key, address)) ?? noAnnouncements
+  const build = () =>
+    joinParts([
+      buildServiceModel({ ...fields, addresses: main }, getReported(), context),
+      ...additional.map((ip) => buildServiceModel({ ...fields, addresses: [ip] }, getReported(ip), context)),
+    ])
+  const reported = [getReported(), ...additional.map(getReported)]
   if (
     fields.addresses.some((ip) => context.answering.has(ip) || context.standIns.has(ip)) ||
-    reported.layer2.some((node) => context.silent.has(node))
+    reported.some(({ layer2 }) => layer2.some((node) => context.silent.has(node)))
   )
-    return buildServiceModel(fields, reported, context)
+    return build()
+
   const before = serviceCache.get(fields)
-  if (before !== undefined && before.reported === reported && before.contextKey === context.cacheKey)
+  if (before?.contextKey === context.cacheKey && reported.every((one, i) => one === before.reported[i]))
     return before.model
-  const model = buildServiceModel(fields, reported, context)
+  const model = build()
   serviceCache.set(fields, { reported, contextKey: context.cacheKey, model })
   return model
 }

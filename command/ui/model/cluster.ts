@@ -1,3 +1,5 @@
+import { splitAddresses } from "../../../config/additional-ips.ts"
+import { readPartKey } from "../../admin/manifests/reported-status.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 import { toObjectKey, type ObjectSet } from "../../admin/manifests/objects.ts"
 import type { ClusterSelection } from "../../admin/connect/cluster.ts"
@@ -121,9 +123,12 @@ export function watchCluster(
 
 const getStatusNode = (object: JsonObject): string => asString(getObjectAt(object, "status")["node"])
 
-/** Returns the addresses of the Service that a status object, such as a ServiceL2Status, refers to. */
+/** Returns the addresses that a status object, such as a ServiceL2Status, refers to. */
 function findServiceAddresses(objects: ObjectSet, status: JsonObject): readonly string[] {
   const { serviceNamespace, serviceName } = getObjectAt(status, "status")
   const id = { kind: "Service", namespace: asString(serviceNamespace), name: asString(serviceName) }
-  return getIngressAddresses(objects.get(toObjectKey(id)))
+  const [, , additional] = readPartKey(status).split("/")
+  return additional === undefined
+    ? splitAddresses(getIngressAddresses(objects.get(toObjectKey(id)))).main
+    : [additional]
 }

@@ -30,6 +30,7 @@ export function buildPastViewModel(
       const bgp = last.filter((node) => recorded.has(node))
       const known = services.get(key)
       const answering = [...new Set([...(known?.layer2 ?? []), ...(layer2 === undefined ? [] : [layer2])])]
+      const routing = [...new Set([...(known?.bgp ?? []), ...bgp])]
       services.set(
         key,
         omitUndefined({
@@ -37,8 +38,9 @@ export function buildPastViewModel(
           addresses: [...(known?.addresses ?? []), ip],
           pool: pools.get(key),
           layer2: answering,
-          bgp,
-          problem: isComplete && answering.length + bgp.length === 0 ? "no node announced this Service" : undefined,
+          bgp: routing,
+          parts: [...(known?.parts ?? []), { addresses: [ip], layer2: layer2 === undefined ? [] : [layer2], bgp }],
+          problem: isComplete && answering.length + routing.length === 0 ? "no node announced this Service" : undefined,
         }),
       )
     }
@@ -47,7 +49,7 @@ export function buildPastViewModel(
     ...now,
     atMs,
     nodes,
-    services: [...services.values()].sort((a, b) => (a.key < b.key ? -1 : 1)),
+    services: Array.from(services.values(), omitEqualParts).sort((a, b) => (a.key < b.key ? -1 : 1)),
     sessions: [
       ...sessions
         .filter(({ node }) => recorded.has(node))
@@ -66,3 +68,11 @@ const toSession = (node: string, router: string, up: boolean, state: string): Se
   state,
   bfd: "",
 })
+
+/** The history does not say which addresses were additional, so they are told apart only if their nodes differ. */
+function omitEqualParts({ parts = [], ...service }: ServiceModel): ServiceModel {
+  const isEqual = parts.every(
+    ({ layer2, bgp }) => layer2.length === service.layer2.length && bgp.length === service.bgp.length,
+  )
+  return isEqual ? service : { ...service, parts }
+}

@@ -101,6 +101,8 @@ export interface ServiceModel {
   readonly bgp: readonly string[]
   /** The BGP peers that get the Service over a session that is up, if they are known. */
   readonly routers?: readonly string[]
+  /** The announcers of the main addresses, and of each additional one. Absent without those. The fields above have all. */
+  readonly parts?: readonly Pick<ServiceModel, "addresses" | "layer2" | "bgp" | "routers">[]
   /** The reason why the Service is pending or not announced. */
   readonly problem?: string
   /** What `troupe status` finds wrong with a Service that is announced. */

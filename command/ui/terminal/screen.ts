@@ -1,3 +1,4 @@
+import { splitService } from "../model/parts.ts"
 import { styleText } from "node:util"
 import { wrapText } from "../../../common/plain-text.ts"
 import { type ColumnLayout, formatTable, truncateLine } from "../../admin/table.ts"
@@ -162,6 +163,7 @@ function renderServiceTable(
       matchesFilter(state, [key, ...addresses, ...layer2, ...bgp, pool].join(" ")),
     )
     .sort((a, b) => Number(isFaulty(b)) - Number(isFaulty(a)))
+    .flatMap(splitService)
     .flatMap((service) =>
       (service.addresses.length === 0 ? ["<pending>"] : service.addresses).map((ip) => ({ service, ip })),
     )

@@ -1,3 +1,4 @@
+import { apiGroup } from "../../../common/api-group.ts"
 import { toLabelValue } from "../../../config/name-syntax.ts"
 import type { DesiredServiceStatuses } from "../../../config/cluster-api.ts"
 import type { ServiceKey } from "../../../config/objects.ts"
@@ -14,6 +15,9 @@ export const statusLabels = {
   name: "metallb.io/service-name",
   namespace: "metallb.io/service-namespace",
 } as const
+
+/** Marks the status object of one additional address. In this file, its Service is `namespace/name/address`. */
+export const addressAnnotation = `${apiGroup}/additional-ip`
 
 /** A parsed ServiceL2Status or ServiceBGPStatus. */
 export interface StatusObject {
@@ -92,6 +96,11 @@ export function buildStatusLabels({ nodeName, service }: DesiredStatusObject): R
   }
 }
 
+export function buildStatusAnnotations({ service }: DesiredStatusObject): Record<string, string> | undefined {
+  const [, , address] = service.split("/")
+  return address === undefined ? undefined : { [addressAnnotation]: address }
+}
+
 export function buildStatusFields({ kind, nodeName, service, list = [] }: DesiredStatusObject): JsonObject {
   const [serviceNamespace, serviceName] = service.split("/")
   const more =
@@ -112,13 +121,16 @@ export function parseStatusObject(kind: ServiceStatusKind, object: ApiObject): S
     kind === "bgp"
       ? asStringArray(status["peers"])
       : asObjectArray(status["interfaces"]).map((entry) => asString(entry["name"]))
-  const service = serviceName || serviceNamespace ? `${asString(serviceNamespace)}/${asString(serviceName)}` : ""
+  const address = object.metadata?.annotations?.[addressAnnotation]
+  const suffix = address === undefined ? "" : `/${address}`
+  const service =
+    serviceName || serviceNamespace ? `${asString(serviceNamespace)}/${asString(serviceName)}${suffix}` : ""
   return {
     name: getName(object),
     uid: getUid(object),
     resourceVersion: getResourceVersion(object),
     node,
-    service: `${namespace}/${name}`,
+    service: `${namespace}/${name}${suffix}`,
     ownerReferences: asObjectArray(object.metadata?.ownerReferences),
     status: { node: asString(status["node"]), service, list },
   }

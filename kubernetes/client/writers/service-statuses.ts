@@ -14,6 +14,7 @@ import {
   type StatusPlan,
   planStatus,
   isSameList,
+  buildStatusAnnotations,
   buildStatusFields,
   type ServiceStatusKind,
   statusLabels,
@@ -164,6 +165,7 @@ export class ServiceStatusWriter {
         generateName: kinds[this.#kind].generateName,
         namespace: this.#context.namespace,
         labels: buildStatusLabels(wanted),
+        annotations: buildStatusAnnotations(wanted),
         ownerReferences: owner && [owner],
       }
       const created = await send({ verb: "create", body: { apiVersion, kind, metadata, spec: {} } })

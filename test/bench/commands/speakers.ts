@@ -59,12 +59,13 @@ function createSpeaker(node: string, cluster: ParsedCluster, active: ActiveConfi
     const { decision } = decideService(input.service, input.endpoints, view, { shortlist })
     const leader = decision.kind === "considered" ? findLayer2Leader(decision.layer2) : undefined
     const { after: announcement } = applyDecision(undefined, decision)
-    const record = { service: input.service, decided: { announcement, leader, shortlist } }
+    const record = { service: input.service, decided: [{ key, announcement, leader, shortlist }] }
     records.set(key, record)
     return record
   }
   const cache = {
     endpoints,
+    shared: new Map(),
     records: { keys: () => services.keys(), get: (key: string) => records.get(key) ?? decide(key) },
   }
 

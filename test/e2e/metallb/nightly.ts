@@ -154,7 +154,7 @@ async function record(backend: Backend, trouble: Trouble): Promise<void> {
   ]
   const options = { installNamespace: namespace, service }
   const state = await withCluster({ kubeconfig: cluster.kubeconfig }, (api) => gatherClusterState(api, {}, options))
-  const input = buildDiagnosisIndex(state).getInput(service)
+  const input = buildDiagnosisIndex(state).listInputs(service)[0]
   assert(client && input && state.metallbReports)
   const { machine } = client
   const prober = new SpeakerProber([], client, new SparedPorts(), new AbortController().signal)

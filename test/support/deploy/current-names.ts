@@ -1,4 +1,5 @@
 // Describes what the code has now, in the form of deploy/stable-names.yaml.
+import { additionalAnnotation } from "../../../config/additional-ips.ts"
 import fs from "node:fs"
 import { exitCode } from "../../../common/exit-code.ts"
 import { troupeAnnotations } from "../../../config/annotations.ts"
@@ -29,7 +30,7 @@ function listAnnotations(): [string, string][] {
     `metallb.io/${name}`,
     `${legacyAnnotationPrefix}/${name}`,
   ])
-  const byKind = { Service: [...ofServices, poolAnnotation] }
+  const byKind = { Service: [...ofServices, poolAnnotation, additionalAnnotation] }
   const ofResources = Object.entries(troupeAnnotations).map(([kind, all]) => [kind, Object.keys(all)] as const)
   return [...Object.entries(byKind), ...ofResources].flatMap(([kind, names]) =>
     names.map((name): [string, string] => [name, kind]),

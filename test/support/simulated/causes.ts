@@ -1,5 +1,5 @@
 import type { Ip } from "../../../protocols/ip.ts"
-import type { Scenario, TimedFault } from "./scenario.ts"
+import { isOneService, type Scenario, type TimedFault } from "./scenario.ts"
 
 /** A fault that may move an address. */
 export interface Cause {
@@ -25,12 +25,13 @@ function getSettleMs(fault: TimedFault, faults: readonly TimedFault[]): number {
 }
 
 /** Lists the faults that may move the address by themselves. Short pauses, killed actors, clock jumps and a missing API server may not. */
-export function listCauses({ faults, policy }: Scenario, address: Ip): readonly Cause[] {
+export function listCauses({ faults, policy, isJoined }: Scenario, address: Ip): readonly Cause[] {
   return faults.flatMap((fault): Cause[] => {
     const hosts = listAffected(fault, faults)
     const untilMs = untilInformed(fault.atMs + fault.forMs, faults)
     const cause = { fault, untilMs, settleMs: getSettleMs(fault, faults) }
-    if (fault.kind === "service-gone") return fault.ip === address || policy === "spread" ? [cause] : []
+    if (fault.kind === "service-gone")
+      return isOneService(isJoined, fault.ip, address) || policy === "spread" ? [cause] : []
     // It takes two cuts to make three parts. `spread` distributes anew for each node that gossip gives up.
     if (fault.kind === "split") {
       const lost = hosts.length - Math.min(...fault.groups.map((group) => group.length))

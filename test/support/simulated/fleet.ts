@@ -17,7 +17,7 @@ import { ip } from "../announcer/objects.ts"
 import { cluster, hostNames, quick } from "../liveness/cluster.ts"
 import { put } from "../speaker/harness.ts"
 import { ApiView } from "./api-view.ts"
-import type { Scenario, TimedFault } from "./scenario.ts"
+import { isOneService, type Scenario, type TimedFault } from "./scenario.ts"
 
 /** The state of a machine that results from the injected faults. */
 export interface Condition {
@@ -126,6 +126,7 @@ export class Fleet {
     })
 
     this.#pods = new Set(pods)
+    for (const i of addresses.keys()) if (scenario.isJoined) this.it.api.deleteService(`default/web-${i}`)
     for (const address of addresses) this.#putService(address)
     this.#putEndpoints()
     for (const host of this.hosts) {
@@ -161,7 +162,8 @@ export class Fleet {
   }
 
   getKey(address: Ip): ServiceKey {
-    return `default/web-${this.scenario.addresses.indexOf(address)}`
+    const { addresses, isJoined } = this.scenario
+    return `default/web-${addresses.findIndex((other) => isOneService(isJoined, other, address))}`
   }
 
   view(host: string): ApiView {
@@ -390,7 +392,9 @@ export class Fleet {
 
   #putService(address: Ip): void {
     const policy = this.scenario.pods === undefined ? "Cluster" : "Local"
-    put(this.it.api, this.getKey(address).slice("default/".length), address, { externalTrafficPolicy: policy })
+    const key = this.getKey(address)
+    const ingress = this.scenario.addresses.flatMap((ip) => (this.getKey(ip) === key ? { ip } : []))
+    put(this.it.api, key.slice("default/".length), address, { externalTrafficPolicy: policy, ingress })
   }
 
   #putEndpoints(): void {

@@ -20,6 +20,8 @@ export interface Scenario {
   readonly policy?: "spread"
   /** With `externalTrafficPolicy: Local`, the hosts that have a ready Pod of each Service. */
   readonly pods?: readonly string[]
+  /** One Service has all IPv4 addresses: the first as its main one, and the others as additional ones. */
+  readonly isJoined?: true
   /** The nodes have addresses in the pools' subnets. It allows nine nodes at most. */
   readonly isOnLink?: true
   /** The speakers have the shortest detection time and no restart time. */
@@ -140,6 +142,7 @@ export function generateScenario(seed: number): Scenario {
     policy,
     pods,
     isOnLink,
+    isJoined: (plainHosts.length === 0 && seed % 3 === 0) || undefined,
   })
 
   // In a large cluster, most nodes have nothing to do with these addresses.
@@ -263,3 +266,6 @@ function subject(fault: Fault): string {
   if ("byMs" in fault) return `of ${fault.host} by ${fault.byMs} ms`
   return "host" in fault ? `of ${fault.host}` : "ip" in fault ? fault.ip : ""
 }
+
+export const isOneService = (isJoined: Scenario["isJoined"], a: Ip, b: Ip): boolean =>
+  a === b || (isJoined === true && !a.includes(":") && !b.includes(":"))

@@ -93,7 +93,7 @@ function assess(objects: readonly JsonObject[], more: Partial<ClusterState> = {}
   const state = { ...options, objects: set(...objects), hasAllPods: true, statuses: [], silent: new Map(), nowMs }
   const index = buildDiagnosisIndex({ ...state, ...clocks, ...more })
   const findings = [...index.findings, ...groupServiceFaults(findServiceFaults(index, index.services))]
-  const input = index.getInput("default/web")
+  const input = index.listInputs("default/web")[0]
   if (input === undefined) throw new Error("no such Service")
   return { findings, messages: findings.map(({ message }) => message), input, diagnosis: diagnose(input) }
 }

@@ -46,8 +46,8 @@ function load(backend: Backend, trouble: Trouble): Recording {
 
 function replay(backend: Backend, trouble: Trouble, change = (recording: Recording) => recording) {
   const recording = change(load(backend, trouble))
-  const { getInput, findings } = buildDiagnosisIndex(toClusterState(recording))
-  const known = getInput(`default/${answers[trouble].service}`)
+  const { listInputs, findings } = buildDiagnosisIndex(toClusterState(recording))
+  const known = listInputs(`default/${answers[trouble].service}`)[0]
   if (known === undefined) throw new Error(`${trouble} has no Service`)
   const input = { ...known, machine: recording.machine, network: recording.network }
   const found = diagnose(input)

@@ -143,7 +143,7 @@ function indexOf(objects: readonly JsonObject[], client?: string): DiagnosisInpu
     nowMs: 1_724_000,
     ...(client !== undefined && { client: client as Ip }),
   })
-  const known = index.getInput("default/web")
+  const known = index.listInputs("default/web")[0]
   if (known === undefined) throw new Error("no such Service")
   return { ...known, speakers: nodes }
 }

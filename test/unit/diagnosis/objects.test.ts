@@ -35,7 +35,7 @@ const verdictOf = (objects: readonly JsonObject[], more: Partial<ClusterState> =
     nowMs: Date.parse("2026-01-01T12:00:00Z"),
     ...more,
   })
-  const known = index.getInput("default/web")
+  const known = index.listInputs("default/web")[0]
   if (known === undefined) throw new Error("no such Service")
   return diagnose(known)
 }

@@ -263,7 +263,7 @@ const ofTenants: Record<string, Row> = {
     const slices = [named("all", ports(n)), ...names(n / 10).map((name) => named(name, ports(1)))]
     const objects = createObjectSet([service("web", {}, { ports: ports(n) }), ...slices], namespace)
     const state = { objects, installNamespace: namespace, loadBalancerClass: "", statuses: [], silent: new Map() }
-    return () => accepted(buildDiagnosisIndex({ ...state, hasAllPods: true, nowMs: 0 }).getInput("a/web"))
+    return () => accepted(buildDiagnosisIndex({ ...state, hasAllPods: true, nowMs: 0 }).listInputs("a/web")[0])
   },
   "a Service's annotations": (n) => {
     const object = service("web", { annotations: labels(n) }, {})

@@ -58,6 +58,7 @@ const protocolStatus = { announced: "boolean", "withheld?": "string", reasons: n
 
 const service = {
   key: "string",
+  "additional?": "string",
   ips: names,
   "pool?": "string",
   reasons: names,
@@ -149,7 +150,7 @@ export const speakerStatus = {
   "draining?": draining,
   counts: { services: "number", layer2: "number", bgp: "number" },
   services: [service],
-  "verdicts?": [{ key: "string", verdict }],
+  "verdicts?": [{ key: "string", "additional?": "string", verdict }],
   "routed?": names,
   "continue?": "string",
   "skipped?": names,

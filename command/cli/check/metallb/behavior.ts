@@ -1,3 +1,4 @@
+import { withMainOnly } from "../../../../config/additional-ips.ts"
 import type { ParsedCluster } from "../../../admin/manifests/parse-objects.ts"
 import { predictAnnouncements, compileActiveConfig } from "../../../admin/planning/announcements.ts"
 import { findSharingConflict, selectAdvertisements } from "../../../../decisions/announcement/candidates.ts"
@@ -109,7 +110,12 @@ function predictAnnouncedServices(
         ([key, service]) =>
           [
             key,
-            predictAnnouncements(service, parsedObjects.endpoints.get(key), configuration, speakerContext),
+            predictAnnouncements(
+              withMainOnly(service),
+              parsedObjects.endpoints.get(key),
+              configuration,
+              speakerContext,
+            ),
           ] as const,
       )
       .filter(([, { layer2, bgp }]) => layer2 !== undefined || bgp.length > 0),

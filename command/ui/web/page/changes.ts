@@ -1,3 +1,4 @@
+import { splitService } from "../../model/parts.ts"
 import type { TimelineEvent, ViewModel, ServiceModel } from "../../model/view-model.ts"
 
 /** A change in the cluster that the dashboard detects by comparing two consecutive snapshots of the cluster's state. */
@@ -55,10 +56,8 @@ export function diffViewModels(before: ViewModel, after: ViewModel): readonly Ti
   return changes.reverse()
 }
 
-function* diffService(
-  old: ServiceModel | undefined,
-  { key, addresses, layer2, takeoverReason: reason, problem }: ServiceModel,
-): Iterable<ChangeText> {
+function* diffService(old: ServiceModel | undefined, service: ServiceModel): Iterable<ChangeText> {
+  const { key, addresses, layer2, problem } = service
   const previous = old?.addresses ?? []
   const assigned = addresses.filter((ip) => !previous.includes(ip))
   const freed = previous.filter((ip) => !addresses.includes(ip))
@@ -71,6 +70,22 @@ function* diffService(
   if (freed.length > 0)
     yield { severity: "plain", group: "Services released addresses", text: `${key} released ${freed.join(", ")}` }
 
+  const earlier = old === undefined ? [] : splitService(old)
+  for (const part of splitService(service)) {
+    const same = earlier.find((one) => one.addresses.some((ip) => part.addresses.includes(ip)))
+    yield* diffAnnouncers(same ?? (service.parts ? undefined : old), part)
+  }
+
+  // Add a Service's new problem to the dashboard's event list, unless a node is listed as its layer 2 announcer.
+  // In that case, the problem is that the node's speaker is not ready, and the node gets its own event for that.
+  if (problem !== undefined && problem !== old?.problem && layer2.length === 0)
+    yield { severity: "bad", group: `Services: ${problem}`, text: `${key}: ${problem}` }
+}
+
+function* diffAnnouncers(
+  old: ServiceModel | undefined,
+  { addresses, layer2, takeoverReason: reason }: ServiceModel,
+): Iterable<ChangeText> {
   // Both nodes have a status object during a hand-over.
   const arrived = layer2.filter((node) => !old?.layer2.includes(node))
   const from = old?.layer2.join(", ") ?? ""
@@ -85,11 +100,6 @@ function* diffService(
       text: `${ips} moved from ${from} to ${to}`,
       ...(reason !== undefined && { reason }),
     }
-
-  // Add a Service's new problem to the dashboard's event list, unless a node is listed as its layer 2 announcer.
-  // In that case, the problem is that the node's speaker is not ready, and the node gets its own event for that.
-  if (problem !== undefined && problem !== old?.problem && layer2.length === 0)
-    yield { severity: "bad", group: `Services: ${problem}`, text: `${key}: ${problem}` }
 }
 
 function* diffNodes(before: ViewModel, after: ViewModel): Iterable<ChangeText> {

@@ -24,8 +24,9 @@ export function useExplanation(serviceModel: ServiceModel | undefined): RankedEx
     everyMs: 5_000,
   })
   if (serviceModel === undefined || !explained) return undefined
-  const others = explained.announcements.order.filter((node) => !serviceModel.layer2.includes(node))
-  return { ...explained, order: [...serviceModel.layer2, ...others] }
+  const { layer2 } = serviceModel.parts?.[0] ?? serviceModel
+  const others = explained.announcements.order.filter((node) => !layer2.includes(node))
+  return { ...explained, order: [...layer2, ...others] }
 }
 
 interface DetailsProps {
@@ -50,7 +51,7 @@ export function ServiceDetailsPanel({ service, serviceModel, view, explanation, 
       ${isStale && html`<p class="warning">${staleNote}</p>`}
       ${model && !serviceModel && html`<p class="muted">${describeAbsence(model, service)}</p>`}
       ${serviceModel && !isStale && html`<${DiagnosisPanel} ...${{ service, state }} />`}
-      ${serviceModel && html`<${ServiceSummary} serviceModel=${serviceModel} next=${explanation?.order.slice(serviceModel.layer2.length)} />`}
+      ${serviceModel && html`<${ServiceSummary} serviceModel=${serviceModel} next=${explanation?.order.slice((serviceModel.parts?.[0] ?? serviceModel).layer2.length)} />`}
       ${explanation && html`<${ExplanationPanel} explanation=${explanation} />`}
       <${ServiceEvents} service=${service} />
     </aside>
@@ -72,7 +73,8 @@ function ServiceSummary({
   readonly serviceModel: ServiceModel
   readonly next?: readonly string[]
 }) {
-  const { addresses, pool, layer2, bgp, problem } = serviceModel
+  const { addresses, pool, problem, parts = [] } = serviceModel
+  const [{ layer2, bgp } = serviceModel, ...additional] = parts
   return html`
     <p class="addresses mono">${addresses.length === 0 ? "no address" : addresses.map((ip) => html`<span>${ip}</span>`)}</p>
     <dl>
@@ -90,6 +92,10 @@ function ServiceSummary({
       }
       <dt>BGP nodes</dt>
       <dd>${bgp.length > maxNamed ? formatCount(bgp.length, "node") : bgp.join(", ") || "none"}</dd>
+      ${additional.map(
+        (part) => html`<dt class="mono">${part.addresses.join(", ")}</dt>
+          <dd>${[...part.layer2, ...(part.bgp.length > 0 ? [`BGP from ${formatCount(part.bgp.length, "node")}`] : [])].join(", ") || "not announced"}</dd>`,
+      )}
     </dl>
     ${problem !== undefined && html`<p class="warning">${problem}</p>`}
   `

@@ -1,3 +1,4 @@
+import { splitService } from "../../model/parts.ts"
 import { html } from "htm/preact"
 import { useMemo } from "preact/hooks"
 import type { ViewModel, NodeModel } from "../../model/view-model.ts"
@@ -48,7 +49,8 @@ export function MapView({ model, order = [], report, view, selected, highlighted
     }
     const breakable = report === undefined ? [] : experiments.filter((item) => item.node === name)
     const buttons = breakable.length > 0 && html`<${ExperimentButtons} experiments=${breakable} report=${report} />`
-    const listHeld = (among: ViewModel["services"]) => among.filter(({ layer2 }) => layer2.includes(name))
+    const listHeld = (among: ViewModel["services"]) =>
+      among.flatMap(splitService).filter(({ layer2 }) => layer2.includes(name))
     return isLarge
       ? html`<${NodeRow} key=${name} ...${props} isSelected=${listHeld(focused).length > 0}>${buttons}<//>`
       : html`<${NodeCard} key=${name} ...${props} layer2Services=${listHeld(services)} focus=${focus}>${buttons}<//>`

@@ -1,4 +1,5 @@
 import { html } from "htm/preact"
+import { splitService } from "../../model/parts.ts"
 import type { RouterModel, ServiceModel, SessionModel } from "../../model/view-model.ts"
 import { AddressChips, type ServiceFocus } from "./chip.ts"
 import { formatCount } from "./format.ts"
@@ -24,10 +25,12 @@ export function RouterCard({
   const connected = new Set(own.flatMap((session) => (session.up ? session.node : [])))
   const up = connected.size
   const severity = sessionsUnknown || own.length === 0 ? "idle" : up === own.length ? "good" : up > 0 ? "warn" : "bad"
-  const routed = services.filter(
-    ({ bgp, routers }) =>
-      routers?.includes(name) !== false && bgp.some((node) => sessionsUnknown || connected.has(node)),
-  )
+  const routed = services
+    .flatMap(splitService)
+    .filter(
+      ({ bgp, routers }) =>
+        routers?.includes(name) !== false && bgp.some((node) => sessionsUnknown || connected.has(node)),
+    )
   const summary = sessionsUnknown ? "BGP sessions unknown" : `${up} of ${formatCount(own.length, "BGP session")} up`
   return html`
     <article class=${`card router ${severity}`} data-router=${name}>

@@ -1,3 +1,4 @@
+import { splitService } from "../../model/parts.ts"
 import { html } from "htm/preact"
 import type { ServiceModel } from "../../model/view-model.ts"
 
@@ -18,7 +19,7 @@ export function computeShares(services: readonly ServiceModel[]): ReadonlyMap<st
   const shares = new Map<string, Share>()
   for (const protocol of ["layer2", "bgp"] as const) {
     const announcers = new Map<string, readonly string[]>()
-    for (const service of services)
+    for (const service of services.flatMap(splitService))
       if (service[protocol].length > 0) for (const ip of service.addresses) announcers.set(ip, service[protocol])
     for (const nodes of announcers.values())
       for (const node of nodes) {

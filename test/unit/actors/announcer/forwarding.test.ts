@@ -20,7 +20,7 @@ function isReported(
   const announcement = { pool: "a", ips: [ip("192.0.2.10")], layer2: { interfaces: "all", interfacesMissing: false } }
   cache.records.set(key, {
     service: service({ externalTrafficPolicy }),
-    decided: { announcement },
+    decided: [{ announcement }],
   } as unknown as CachedService)
   cache.endpoints.set(key, { key, endpoints })
   const health = hasKubeProxy ? ({ kind: "node-health", phase: "healthy", isKubeProxyUp: true } as const) : undefined

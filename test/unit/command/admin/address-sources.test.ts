@@ -47,7 +47,7 @@ const check = (...objects: JsonObject[]) =>
 
 function diagnoseWeb(objects: ObjectSet) {
   const state = { objects, statuses: [], silent: new Map(), hasController: true, nowMs: 0 }
-  const input = buildDiagnosisIndex({ ...options, ...state }).getInput("default/web")
+  const input = buildDiagnosisIndex({ ...options, ...state }).listInputs("default/web")[0]
   return input && diagnose(input)
 }
 

@@ -10,6 +10,7 @@ import {
   getRequestedPool,
   getSharingConstraints,
 } from "../../../../decisions/allocation/request.ts"
+import { withMainOnly } from "../../../../config/additional-ips.ts"
 import type { ParsedService } from "../../../../config/objects.ts"
 import { parseIp } from "../../../../protocols/ip.ts"
 import { arbitraryPools, arbitraryService, serviceKeys } from "../../../support/arbitrary-cluster.ts"
@@ -39,8 +40,8 @@ test("for any changes, the table matches the reference, valid addresses are kept
     const services = new Map<string, ParsedService>()
 
     const reconcile = (facts: ParsedService) => {
-      const present = facts.ingress.map(({ ip }) => ip)
-      const mayKeep = keepable(facts, naive)
+      const present = withMainOnly(facts).ingress.map(({ ip }) => ip)
+      const mayKeep = keepable(withMainOnly(facts), naive)
       const expected = decideAllocation(facts, naive).decision
       const { decision } = decideAllocation(facts, table)
       t.deepEqual(decision.ingress, expected.ingress)
@@ -92,7 +93,18 @@ test("for any changes, the table matches the reference, valid addresses are kept
   fc.assert(fc.property(arbitraryPools, steps, run), { numRuns: isNightly ? 400 : 40 })
 })
 
-const statuses = ["", "10.0.0.1", "10.0.0.3", "fc00::1", "fc00::3", "10.0.0.1 fc00::1", "fc00::1 10.0.0.3", "bad"]
+const statuses = [
+  "",
+  "10.0.0.1",
+  "10.0.0.3",
+  "fc00::1",
+  "fc00::3",
+  "10.0.0.1 fc00::1",
+  "fc00::1 10.0.0.3",
+  "10.0.0.3 10.0.0.1",
+  "10.0.0.2 fc00::2 10.0.0.4 fc00::1",
+  "bad",
+]
 const arbitraryStatus = fc.constantFrom(...statuses).map((text) => holding(...text.split(" ").filter(Boolean)))
 
 test("for any status, one reconcile converges and a restart changes nothing", (t) => {

@@ -1,0 +1,24 @@
+import type { ServiceModel } from "./view-model.ts"
+
+/** Returns a Service once for each group of its addresses that has its own announcers. */
+export const splitService = (service: ServiceModel): readonly ServiceModel[] =>
+  service.parts?.map((part) => ({ ...service, ...part })) ?? [service]
+
+/** Joins the models of a Service's main addresses and of its additional ones. */
+export function joinParts([main, ...others]: readonly [ServiceModel, ...ServiceModel[]]): ServiceModel {
+  if (others.length === 0) return main
+  const all = [main, ...others]
+  const collect = (field: "addresses" | "layer2" | "bgp" | "routers") => [
+    ...new Set(all.flatMap((part) => part[field] ?? [])),
+  ]
+  const broken = all.find(({ problem }) => problem !== undefined)
+  return {
+    ...Object.assign({}, ...others, main),
+    addresses: collect("addresses"),
+    layer2: collect("layer2"),
+    bgp: collect("bgp").sort(),
+    ...(all.some(({ routers }) => routers) && { routers: collect("routers").sort() }),
+    ...(broken && { problem: `${broken.addresses.join(", ")}: ${broken.problem}` }),
+    parts: all.map(({ addresses, layer2, bgp, routers }) => ({ addresses, layer2, bgp, ...(routers && { routers }) })),
+  }
+}
