@@ -90,8 +90,8 @@ export async function fetchSpeakerStatus(
   throw buildBadReply(endpoint, "its pages do not end")
 }
 
-function share({ key, verdict }: KeyedVerdict, known: Map<string, KeyedVerdict>): KeyedVerdict {
-  const own = { key, verdict }
+function share({ key, additional, verdict }: KeyedVerdict, known: Map<string, KeyedVerdict>): KeyedVerdict {
+  const own = { key, ...(additional && { additional }), verdict }
   const json = JSON.stringify(own)
   if (!known.has(json)) known.set(json, own)
   return known.get(json) ?? own

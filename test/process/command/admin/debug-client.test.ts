@@ -113,7 +113,11 @@ test("a status with endless pages ends with an error", async (t) => {
 test("speakers that agree share one verdict, also if one answers with whole Services", async (t) => {
   const quiet = { announced: false, reasons: [] }
   const ignored = { key: "a/b", verdict: { decision: { kind: "ignored" }, reasons: [] } }
-  const stopped = { key: "a/b", verdict: { decision: { kind: "stopped", reason: "noIPAllocated" }, reasons: [] } }
+  const stopped = {
+    key: "a/b",
+    additional: "192.0.2.9",
+    verdict: { decision: { kind: "stopped", reason: "noIPAllocated" }, reasons: [] },
+  }
   const replies = [
     { verdicts: [ignored] },
     { services: [{ ...ignored, ips: [], reasons: [], bgp: quiet, layer2: quiet }] },
