@@ -17,6 +17,12 @@ const splitPort = (word: string): readonly [host: string, port?: string] => {
   return port === undefined ? [word] : [ipv4 ?? ipv6 ?? "", port]
 }
 
+/** Gives an IPv6 address its canonical form, in which the Services have theirs. */
+const toCanonical = (word: string): string =>
+  word.replace(/^\[?([\da-f]*:[\da-f]*:[\da-f:]*)/, (whole, ip: string) =>
+    whole.replace(ip, URL.parse(`http://[${ip}]`)?.hostname.slice(1, -1) ?? ip),
+  )
+
 function matches(service: ServiceModel, word: string): boolean {
   const { key, addresses, pool = "", layer2, bgp, routers = [], ports = [] } = service
   const [ip, port] = splitPort(word)
@@ -47,7 +53,7 @@ export function selectServices(
   search: string,
   sort: string,
 ): readonly ServiceModel[] {
-  const words = search.toLowerCase().split(/\s+/).filter(Boolean)
+  const words = search.toLowerCase().split(/\s+/).filter(Boolean).map(toCanonical)
   const found = services.filter((service) => words.every((word) => matches(service, word)))
   const [, read] = Object.entries(columns).find(([name]) => name === sort.replace(/^-/, "")) ?? []
   if (read !== undefined)

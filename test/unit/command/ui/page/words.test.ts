@@ -5,6 +5,7 @@ import type { ServiceModel } from "../../../../../command/ui/model/view-model.ts
 const place = { hash: "" }
 Object.assign(globalThis, { location: place, sessionStorage: { getItem: () => null } })
 const { formatPoolSize } = await import("../../../../../command/ui/web/page/pools.ts")
+const { selectServices } = await import("../../../../../command/ui/web/page/search.ts")
 const { handleArrowKeys } = await import("../../../../../command/ui/web/page/services.ts")
 
 test("the displayed size of a pool is accurate", (t) => {
@@ -18,4 +19,11 @@ test("the arrow keys move through the search results and keep the search", (t) =
   const press = handleArrowKeys(found, "default/a", "is:problem")
   press({ key: "ArrowDown", preventDefault: () => undefined } as KeyboardEvent)
   t.is(place.hash, "#/services/default/b?search=is%3Aproblem")
+})
+
+test("the search finds an IPv6 address in any spelling", (t) => {
+  const web: ServiceModel = { key: "a/web", addresses: ["2001:db8::53"], ports: ["80/TCP"], layer2: [], bgp: [] }
+  for (const word of ["2001:0DB8:0:0::0053", "[2001:db8:0::53]:80", "2001:db8:", "::53"])
+    t.deepEqual(selectServices([web], word, ""), [web], word)
+  t.deepEqual(selectServices([web], "2001:db8::54", ""), [])
 })
