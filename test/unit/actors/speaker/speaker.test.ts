@@ -597,10 +597,7 @@ test("a speaker logs unreachable speakers once, until it reaches them", async (t
     checkStatuses([await harness.status()])
       .map(({ message }) => message)
       .join("\n")
-  t.regex(
-    await shown(),
-    /charlie: the speaker has not joined the gossip cluster yet because no gossip reply has arrived from the speakers at 10\.0\.0\.2$/m,
-  )
+  t.regex(await shown(), /charlie: no gossip reply has arrived from the speakers at 10\.0\.0\.2$/m)
   await harness.members("alpha", "bravo", "charlie")
   t.is(await shown(), "")
 })
