@@ -1,4 +1,4 @@
-import leven, { closestMatch } from "leven"
+import leven from "leven"
 import { quoteText } from "../common/plain-text.ts"
 import type { ParsedService } from "../config/objects.ts"
 import { validateName } from "../config/name-syntax.ts"
@@ -72,6 +72,7 @@ function findForeignRequests(service: ParsedService): readonly (readonly [key: s
 
 function suggestAnnotation(key: string, prefix: string): string {
   const name = key.slice(key.indexOf("/") + 1)
-  const nearest = closestMatch(name, names) ?? ""
-  return leven(nearest, name) > nearest.length / 2 ? "" : `. Did you mean "${prefix}/${nearest}"?`
+  const distance = (known: string) => leven(known.toLowerCase(), name.toLowerCase())
+  const [nearest = ""] = names.toSorted((a, b) => distance(a) - distance(b))
+  return distance(nearest) > 0.6 * nearest.length ? "" : `. Did you mean "${prefix}/${nearest}"?`
 }

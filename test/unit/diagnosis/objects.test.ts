@@ -501,6 +501,8 @@ test("diagnose and explain name a misspelt annotation and the right one", (t) =>
     "metallb.io/loadBalancerIP": "loadBalancerIPs",
     "metallb.universe.tf/addresspool": "address-pool",
     "metalb.io/allow-shared-ip": "allow-shared-ip",
+    "metallb.io/ADDRESS-POOL": "address-pool",
+    "metallb.io/ip-pool": "address-pool",
   }
   for (const [key, name] of Object.entries(spellings)) {
     const objects = [
