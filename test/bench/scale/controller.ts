@@ -51,7 +51,7 @@ export async function measureController(
         added.push(...indexes)
         for (const index of indexes) await cluster.requestService(index)
         for (const index of indexes)
-          await pollUntil("waiting for an address", 600_000, () => cluster.hasAddress(index), 100)
+          await pollUntil("waiting for an address", 600_000, async () => daemon.cpuMs() > 0 && cluster.hasAddress(index), 100)
       }
 
       async function recordCpu(row: string, amount: number, change: () => Promise<unknown>): Promise<void> {
@@ -110,7 +110,9 @@ async function review(daemon: Daemon): Promise<void> {
 
 /** Returns the directory of a new self-signed certificate. */
 function createCertificate(): string {
-  const cwd = fs.mkdtempSync("/run/certificate-")
+  // MetalLB's webhook reads it from here, whatever `--cert-dir` says.
+  const cwd = "/run/k8s-webhook-server/serving-certs"
+  fs.mkdirSync(cwd, { recursive: true })
   const words = "req -x509 -newkey rsa:2048 -nodes -subj /CN=webhook -keyout tls.key -out tls.crt".split(" ")
   execFileSync("openssl", words, { cwd, stdio: "ignore" })
   return cwd

@@ -58,7 +58,7 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
   const enter = limitMib === undefined ? `ip netns exec ${netns}` : `nsenter --net=/run/netns/${netns}`
   const script = `echo $$ >${group.directory}/cgroup.procs; exec ${enter} "$@" 2>&1`
   const child = spawn("sh", ["-c", script, "sh", ...command], {
-    env: { PATH: process.env["PATH"], KUBECONFIG: proxy.kubeconfig, METALLB_POD_NAME: `pod-${node}` },
+    env: { PATH: process.env["PATH"], TMPDIR: "/run", KUBECONFIG: proxy.kubeconfig, METALLB_POD_NAME: `pod-${node}` },
     stdio: ["ignore", "pipe", "inherit"],
   })
   const closed = once(child, "close")
