@@ -254,12 +254,17 @@ const createResetError = (): Error => Object.assign(new Error("the connection en
 
 function waitForHeaders(stream: ClientHttp2Stream): Promise<HttpResponse> {
   return new Promise((resolve, reject) => {
-    stream.once("response", (headers) => resolve({ status: headers[":status"] ?? 0, headers, body: stream }))
+    const onClose = () => fail(createResetError())
+    stream.once("response", (headers) => {
+      // An Error costs a stack trace, even if the promise has settled.
+      stream.off("close", onClose)
+      resolve({ status: headers[":status"] ?? 0, headers, body: stream })
+    })
     // Keep the error listener after the response arrives. Otherwise an error on a response that nobody reads would be unhandled.
     const fail = (error: Error) =>
       reject(stream.rstCode === constants.NGHTTP2_REFUSED_STREAM ? createRefusedError() : error)
     stream.on("error", fail)
-    stream.once("close", () => fail(createResetError()))
+    stream.once("close", onClose)
   })
 }
 
