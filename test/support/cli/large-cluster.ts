@@ -12,6 +12,8 @@ export interface ClusterShape {
   readonly sharers?: number
   /** If set, each advertisement selects one of so many zones. */
   readonly zones?: number
+  /** If set, one Service in so many has two additional addresses. */
+  readonly withAdditional?: number
 }
 
 export const shapes = {
@@ -20,11 +22,15 @@ export const shapes = {
   local: { protocols: ["bgp"], servicesPerPool: 2_000, nodesPerPeer: 20, isLocal: true },
   shared: { protocols: ["layer2"], servicesPerPool: 2_000, sharers: 4 },
   zones: { protocols: ["layer2", "bgp"], servicesPerPool: 100, nodesPerPeer: 10, zones: 3 },
+  edge: { protocols: ["layer2", "bgp"], servicesPerPool: 25, nodesPerPeer: 50, isLocal: true, withAdditional: 5 },
 } as const satisfies Record<string, ClusterShape>
 
 const times = <T>(count: number, build: (index: number) => T): T[] => Array.from({ length: count }, (_, i) => build(i))
 const toAddress = (first: number, index: number) =>
   `10.${first + (index >> 15)}.${(index >> 7) & 255}.${1 + (index & 127)}`
+
+const additionalBlocks = [110, 120]
+const allowAdditional = { "troupe.dev/allow-additional-ips": "true" }
 
 const own = (kind: string, name: string, fields: object, version = "metallb.io/v1beta1"): LabObject => ({
   apiVersion: version,
@@ -53,13 +59,20 @@ export function buildLargeCluster(shape: ClusterShape, services: number, nodes: 
     }),
     ...times(Math.ceil(services / servicesPerPool), (i) => {
       const name = `pool-${i}`
-      const range = [i * servicesPerPool, (i + 1) * servicesPerPool - 1].map((index) => toAddress(100, index))
+      const ranges = [100, ...(shape.withAdditional ? additionalBlocks : [])].map((block) =>
+        [i * servicesPerPool, (i + 1) * servicesPerPool - 1].map((index) => toAddress(block, index)).join("-"),
+      )
       const spec = {
         ipAddressPools: [name],
         ...(zones && { nodeSelectors: [{ matchLabels: { zone: `${i % zones}` } }] }),
       }
       return [
-        own("IPAddressPool", name, { spec: { addresses: [range.join("-")] } }),
+        own("IPAddressPool", name, {
+          ...(shape.withAdditional && {
+            metadata: { name, namespace: installNamespace, annotations: allowAdditional },
+          }),
+          spec: { addresses: ranges },
+        }),
         ...protocols.map((one) => own(one === "bgp" ? "BGPAdvertisement" : "L2Advertisement", name, { spec })),
       ]
     }).flat(),
@@ -89,10 +102,13 @@ function buildNode(index: number, labels: Readonly<Record<string, string>>): rea
 }
 
 function buildService(shape: ClusterShape, index: number, nodes: number): readonly LabObject[] {
-  const { servicesPerPool, sharers = 1, isLocal } = shape
+  const { servicesPerPool, sharers = 1, isLocal, withAdditional } = shape
   const identity = { name: `app-${index}`, namespace: `team-${Math.floor(index / 10)}` }
   const first = index - (index % sharers)
+  const hasAdditional = withAdditional !== undefined && index % withAdditional === 0
+  const additional = hasAdditional ? additionalBlocks.map((block) => toAddress(block, index)) : []
   const annotations = {
+    ...(hasAdditional && { "troupe.dev/additional-ips": additional.join() }),
     "metallb.io/ip-allocated-from-pool": `pool-${Math.floor(first / servicesPerPool)}`,
     ...(sharers > 1 && { "metallb.io/allow-shared-ip": `key-${first}` }),
   }
@@ -114,7 +130,7 @@ function buildService(shape: ClusterShape, index: number, nodes: number): readon
         allocateLoadBalancerNodePorts: false,
         externalTrafficPolicy: isLocal ? "Local" : "Cluster",
       },
-      status: { loadBalancer: { ingress: [{ ip: toAddress(100, first) }] } },
+      status: { loadBalancer: { ingress: [toAddress(100, first), ...additional].map((ip) => ({ ip })) } },
     },
     {
       apiVersion: "discovery.k8s.io/v1",
