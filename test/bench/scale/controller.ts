@@ -51,7 +51,12 @@ export async function measureController(
         added.push(...indexes)
         for (const index of indexes) await cluster.requestService(index)
         for (const index of indexes)
-          await pollUntil("waiting for an address", 600_000, async () => daemon.cpuMs() > 0 && cluster.hasAddress(index), 100)
+          await pollUntil(
+            "waiting for an address",
+            600_000,
+            async () => daemon.cpuMs() > 0 && cluster.hasAddress(index),
+            100,
+          )
       }
 
       async function recordCpu(row: string, amount: number, change: () => Promise<unknown>): Promise<void> {
