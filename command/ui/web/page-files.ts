@@ -41,6 +41,7 @@ export function buildPageFiles(): PageFiles {
   const files: Record<string, PageFile> = {
     "/": { type: "text/html; charset=utf-8", text: read("index.html").replace("{}", () => map) },
     "/common/elapsed.ts": { type: script, text: stripTypes(read("../../../../common/elapsed.ts")) },
+    "/model/parts.ts": { type: script, text: stripTypes(read("../../model/parts.ts")) },
   }
   for (const name of fs.readdirSync(directory).sort()) {
     const type = types[name.slice(name.lastIndexOf(".") + 1)]
