@@ -20,6 +20,8 @@ export function findAddressWarnings(input: DiagnosisInput): readonly { message: 
 }
 
 function describeFix(reason: AllocationReason): string {
+  if (reason.kind === "additional-refused" && reason.refusal.kind === "not-in-a-pool")
+    return `Put the address's range into a pool, or remove the entry from the Service's annotation ${additionalAnnotation}`
   if (reason.kind === "additional-refused")
     return reason.refusal.kind === "not-allowed"
       ? `Set the annotation ${allowAnnotation} of pool ${reason.refusal.pool} to "true", or remove the address from the Service`

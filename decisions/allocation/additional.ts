@@ -1,4 +1,10 @@
-import { listAdditional, maxAdditional, readAdditional, withMainOnly } from "../../config/additional-ips.ts"
+import {
+  listAdditional,
+  maxAdditional,
+  readAdditional,
+  splitAddresses,
+  withMainOnly,
+} from "../../config/additional-ips.ts"
 import { quoteGoString } from "../../config/go-text.ts"
 import type { ParsedService } from "../../config/objects.ts"
 import { getIpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
@@ -141,9 +147,12 @@ function* findRefusal(
   const checked = yield* checkAddress(context, address)
   if (!checked.ok) return checked.error
 
-  // A quota counts Services, not addresses. Without the pool's consent, a Service only keeps one that it has had.
+  // A quota counts Services, not addresses. Without the pool's consent, a Service only keeps what it has had, and the number does
+  // not grow beyond one. So a consent that is withdrawn takes nothing away.
   const lacksConsent = (ip: Ip) => getIpFamily(ip) === family && !findPool(pools, [ip])?.allowsAdditional
-  const own = [...parseCurrentAddresses(service), ...(hints.claims ?? []).flatMap(({ addresses }) => addresses)]
-  const mayKeep = own.includes(address) && !granted.some(lacksConsent)
+  const shown = parseCurrentAddresses(service)
+  const limit = Math.max(1, splitAddresses(shown).additional.filter(lacksConsent).length)
+  const own = [...shown, ...(hints.claims ?? []).flatMap(({ addresses }) => addresses)]
+  const mayKeep = own.includes(address) && granted.filter(lacksConsent).length < limit
   return lacksConsent(address) && !mayKeep ? { kind: "not-allowed", pool: checked.value.pool } : undefined
 }

@@ -15,7 +15,7 @@ export interface ServicePart extends ParsedService {
     readonly address: Ip
     /** The first address of the whole Service. */
     readonly first: Ip
-    /** The address of the first one's family that a dual-stack Service has at the same place, or else its main one. */
+    /** The nearest additional address of the first one's family, up to this one or else after it. Without one, the first. */
     readonly partner: Ip
   }
 }
@@ -37,11 +37,10 @@ export const listParts = (service: ParsedService): Parts => (service.ingress.len
 
 const split = memoize((service: ParsedService): Parts => {
   const { main, additional } = splitAddresses([...new Set(parseCurrentAddresses(service))])
-  const byFamily = Map.groupBy(additional, getIpFamily)
-  const parts = additional.slice(0, maxAdditional).map((address) => {
+  const parts = additional.slice(0, maxAdditional).map((address, index) => {
     const [first = address] = main
-    const place = byFamily.get(getIpFamily(address))?.indexOf(address) ?? 0
-    const partner = byFamily.get(getIpFamily(first))?.[place] ?? first
+    const isLike = (ip: Ip) => getIpFamily(ip) === getIpFamily(first)
+    const partner = additional.slice(0, index + 1).findLast(isLike) ?? additional.find(isLike) ?? first
     return { ...service, ingress: [{ ip: address }], additional: { address, first, partner } }
   })
   return [withMainOnly(service), ...parts]

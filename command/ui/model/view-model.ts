@@ -102,7 +102,9 @@ export interface ServiceModel {
   /** The BGP peers that get the Service over a session that is up, if they are known. */
   readonly routers?: readonly string[]
   /** The announcers of the main addresses, and of each additional one. Absent without those. The fields above have all. */
-  readonly parts?: readonly Pick<ServiceModel, "addresses" | "layer2" | "bgp" | "routers">[]
+  readonly parts?: readonly (Pick<ServiceModel, "addresses" | "layer2" | "bgp" | "routers"> & {
+    readonly hasProblem?: boolean
+  })[]
   /** The reason why the Service is pending or not announced. */
   readonly problem?: string
   /** What `troupe status` finds wrong with a Service that is announced. */

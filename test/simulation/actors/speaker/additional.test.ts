@@ -29,6 +29,7 @@ const elect = (it: Cluster, address: string) =>
 for (const [title, before, during, after] of [
   ["one family", [old4], [new4, old4], [new4]],
   ["both families", [old4, old6], [new4, new6, old6, old4], [new4, new6]],
+  ["with a new entry in front", [new4, new6, old4, old6], [new4, new6, "192.0.2.12", old4, old6], [new4, new6]],
   ["IPv6 alone", [old4, old6], [old4, new6, old6], [old4, new6]],
 ] as const)
   test(`renumbering ${title} moves no address to another node`, async (t) => {

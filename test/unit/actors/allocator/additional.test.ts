@@ -115,6 +115,14 @@ test("without the pool's consent, a Service keeps one former address of each fam
   t.is(await ask("10.0.0.1,fc00::1", ""), "10.0.0.1 fc00::1")
 })
 
+test("a consent that is withdrawn takes no address away, and gives none", async (t) => {
+  const { ask, setPools, shown } = await start(t, { lan })
+  await ask("10.0.0.1", "10.0.0.2,10.0.0.3")
+  await setPools({ lan: lan.addresses })
+  t.is(shown(), "10.0.0.1 10.0.0.2 10.0.0.3")
+  t.is(await ask("10.0.0.4", "10.0.0.1,10.0.0.2,10.0.0.3,10.0.0.5"), "10.0.0.4 10.0.0.1 10.0.0.2")
+})
+
 test("a slip in the new address of a renumbering changes nothing", async (t) => {
   const { ask, why } = await start(t, plain)
   await ask("10.0.0.2", "", { name: "other" })

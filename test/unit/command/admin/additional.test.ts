@@ -7,6 +7,7 @@ import { parseClusterObjects } from "../../../../command/admin/manifests/parse-o
 import { planChanges } from "../../../../command/admin/planning/plan.ts"
 import { listRefusedServices } from "../../../../command/cli/cleanup/refused-services.ts"
 import { buildViewModel } from "../../../../command/ui/model/build-view-model.ts"
+import { splitService } from "../../../../command/ui/model/parts.ts"
 import type { JsonObject } from "../../../../common/json.ts"
 import * as small from "../../../support/cli/small-cluster.ts"
 
@@ -82,14 +83,17 @@ test("the screens show each address on its own node", (t) => {
     status: { node, serviceNamespace: "default", serviceName: "web" },
   })
   const statuses = [reported("n1"), reported("n2", { "troupe.dev/additional-ip": "10.0.0.2" })]
-  const objects = set(...base, web("10.0.0.1", ["10.0.0.2", "10.0.0.3"]), ...statuses)
+  const status = { conditions: [{ type: "Ready", status: "True" }] }
+  const ready = small.nodes.map((node) => ({ ...small.speaker(node), status }))
+  const objects = set(...base, ...ready, web("10.0.0.1", ["10.0.0.2", "10.0.0.3"]), ...statuses)
   const view = { ...options, cluster: "test", atMs: 0, subnets: new Map(), answering: new Map() }
   const [service] = buildViewModel(objects, view).services
   t.deepEqual(
     service?.parts?.map(({ addresses, layer2 }) => `${addresses.join()} ${layer2.join()}`),
     ["10.0.0.1 n1", "10.0.0.2 n2", "10.0.0.3 "],
   )
-  t.regex(service?.problem ?? "", /^10\.0\.0\.\d: /)
+  t.regex(service?.problem ?? "", /^10\.0\.0\.3: /)
+  t.deepEqual(service && splitService(service).map(({ problem }) => problem !== undefined), [false, false, true])
 })
 
 test("cleanup lists the Services with additional addresses", (t) => {
