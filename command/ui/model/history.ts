@@ -3,7 +3,7 @@ import { type HistoricalState, reconstructState } from "../../../actors/history/
 import { filterTimelineItems, groupTimelineItems, listTimelineItems } from "./events.ts"
 import { assessCoverage, tryFetchHistory, type HistoryResponse } from "../../admin/history.ts"
 import { type Daemon, type FoundDaemons, OnlyMetallbError } from "../../admin/connect/daemons.ts"
-import { memoize, toChunks } from "../../../common/collections.ts"
+import { memoize } from "../../../common/collections.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { estimateExhaustionMs } from "./forecast.ts"
 import { RecordGaps } from "./gaps.ts"
@@ -83,10 +83,12 @@ export function watchHistory(
     scheduleDiscovery(found.daemons.length === 0 ? discoveryRetryMs : discoveryIntervalMs)
     const fresh = found.daemons.slice(0, maxFollowed).filter(({ name }) => !following.has(name))
     for (const { name } of fresh) following.add(name)
-    for (const batch of toChunks(fresh, firstReads))
-      await Promise.all(
-        batch.map((daemon) => new Promise<void>((resolve) => void follow(daemon, resolve).then(resolve))),
-      )
+    // The readers share one queue, so that a dead node holds up only one of them.
+    const queue = fresh.values()
+    async function catchUp(): Promise<void> {
+      for (const daemon of queue) await new Promise<void>((resolve) => void follow(daemon, resolve).then(resolve))
+    }
+    await Promise.all(Array.from({ length: firstReads }, catchUp))
   }
 
   async function follow(daemon: Daemon, onCaughtUp: () => void): Promise<void> {

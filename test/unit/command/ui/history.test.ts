@@ -33,3 +33,28 @@ test("stopping aborts pending long polls", async (t) => {
   t.true(performance.now() - stoppedMs < 10_000)
   speaker.close()
 })
+
+test("a daemon that does not answer holds up no other daemon's history", async (t) => {
+  const asked = new Set<string>()
+  const allAsked = Promise.withResolvers<void>()
+  const directory = temporaryDirectory()
+  const daemons = Array.from({ length: 40 }, (_, i) => ({ name: `node-${i}`, at: path.join(directory, `${i}.sock`) }))
+  for (const { name, at } of daemons) {
+    const speaker = http.createServer(({ url }, response) => {
+      if (asked.add(name).size === daemons.length) allAsked.resolve()
+      if (name === "node-0" || url?.includes("wait=") === true) return
+      const history = { component: "speaker", name, nowMs: Date.now(), next: "a1", subnets: [], entries: [] }
+      response.end(JSON.stringify(history))
+    })
+    t.teardown(() => speaker.close().closeAllConnections())
+    await once(speaker.listen(at), "listening")
+  }
+
+  const past = watchHistory(
+    async () => ({ daemons, missing: [] }),
+    () => undefined,
+  )
+  t.teardown(past.stop)
+  await allAsked.promise
+  t.deepEqual(past.getTimeline("").errors, [])
+})
