@@ -1,5 +1,5 @@
 // A month of a cluster's life in minutes: upgrade, roll-out, crash, pauses, carrier flap, API server restart, three kinds of reboot, and a
-// power loss. Counts what a client with open connections sees, for layer 2 and BGP at the same time. test/bench/README.md has the
+// power loss. Counts what a client with open connections sees, for layer 2 and BGP at the same time. docs/reference/comparison.md has the
 // method. Needs the prerequisites of `npm run cluster` and Debian's `conntrack` and `nginx-light`. One run of one program takes about 6 minutes:
 //
 //     node bin/with-node.mjs test/bench/operations.ts [--runs 1] [--programs troupe,no-draining,metallb] [--metallb DIRECTORY] [--logs DIRECTORY]
