@@ -7,7 +7,6 @@ import { describeKubeconfig } from "../default-config.ts"
 import type { Credentials } from "../http.ts"
 import type { ClusterLogin } from "../login.ts"
 import { findProxyInEnvironment } from "../proxy.ts"
-import { readCredentials } from "./credentials.ts"
 import { hasStaticCredentials, normalizeSelection } from "./fields.ts"
 import { type Kubeconfig, type Selection, selectContext } from "./files.ts"
 import { expirePluginCredentials } from "./plugin.ts"
@@ -43,6 +42,8 @@ export function loadKubeconfigLogin(
     context: context.name,
     namespace: asString(context.fields["namespace"]) || undefined,
     async loadCredentials() {
+      // A static import merges two large files of the bundle, which costs each speaker 2 MiB (test/bench/footprint.ts).
+      const { readCredentials } = await import("./credentials.ts")
       // As in kubectl, credentials never travel without TLS.
       const { headers, tls }: Credentials =
         protocol === "http:" ? { headers: {}, tls: {} } : await readCredentials(selection, config.files)
