@@ -54,7 +54,8 @@ test("10,000 Services on 100 nodes render within 2 s, and a change or a scroll r
       .getByRole("link")
       .evaluate(({ textContent }) => textContent?.split("-")[1]),
   )
-  const response = page.waitForResponse(/model\?known=/)
+  // While nothing changes, the server answers each poll without content.
+  const response = page.waitForResponse((one) => one.url().includes("model?known=") && one.status() === 200)
   dashboard.moveService(service, "node-100")
   await rows.nth(20).filter({ hasText: "node-100" }).waitFor()
   const { services } = (await (await response).json()) as ViewModelUpdate
