@@ -42,7 +42,7 @@ export function loadKubeconfigLogin(
     context: context.name,
     namespace: asString(context.fields["namespace"]) || undefined,
     async loadCredentials() {
-      // A static import merges two large files of the bundle, which costs each speaker 2 MiB (test/bench/footprint.ts).
+      // A static import merges two large files of the bundle, and a speaker then starts with up to 2 MiB more.
       const { readCredentials } = await import("./credentials.ts")
       // As in kubectl, credentials never travel without TLS.
       const { headers, tls }: Credentials =
