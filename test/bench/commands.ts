@@ -1,4 +1,4 @@
-// Times the commands and the dashboard in large clusters of several shapes, in turns with `kubectl get` of the same objects. Needs root, etcd and GNU time.
+// Times the commands and the dashboard in large clusters of several shapes, in turns with `kubectl get` of the same objects. Needs root, etcd, GNU time and script.
 //
 //   node bin/with-node.mjs test/bench/commands.ts [--shapes bgp,layer2] [--services 50,500,5000] [--only status,plan] [--runs 5]
 //
@@ -33,7 +33,18 @@ const commands = {
   "get-pools": "get pools",
   "get-nodes": "get nodes",
   "get-peers": "get peers",
+  "explain-node": "explain node node-1",
   addresses: "addresses export",
+  "addresses-import": "addresses import -f /run/addresses.txt",
+  "config-cluster": "config check",
+  top: "top",
+  actors: "actors",
+  version: "version",
+  "drain-status": "drain --status",
+  drain: "drain node-1 --wait",
+  undrain: "undrain node-1 --wait",
+  capture: "capture team-1/app-12 --seconds 1 -w /run/capture.pcapng",
+  cleanup: "cleanup",
   check: "check",
   collect: "collect --out /run/archive.tar.gz",
 }
@@ -49,15 +60,23 @@ if (!options.isolated) {
   process.exit(spawnSync("unshare", ["--net", "--mount", ...script, ...process.argv], { stdio: "inherit" }).status ?? 1)
 }
 
-async function measure(command: readonly string[], env: NodeJS.ProcessEnv): Promise<Sample> {
-  const child = spawn("time", ["--output=/run/time", "--format=%U %S %M", ...command], {
+/** Gives `top` a terminal, and quits it at the first screen that shows a Service. */
+function spawnTop(timed: readonly string[], env: NodeJS.ProcessEnv) {
+  const child = spawn("script", ["--quiet", "--return", "--command", `exec time ${timed.join(" ")}`, "/dev/null"], {
     env,
-    stdio: ["ignore", "ignore", "pipe"],
   })
+  child.stdout.on("data", (screen: Buffer) => screen.includes("app-") && child.stdin.writable && child.stdin.end("q"))
+  return child
+}
+
+async function measure(command: readonly string[], env: NodeJS.ProcessEnv): Promise<Sample> {
+  const timed = ["--output=/run/time", "--format=%U,%S,%M", ...command]
+  const child =
+    command.at(-1) === "top" ? spawnTop(timed, env) : spawn("time", timed, { env, stdio: ["ignore", "ignore", "pipe"] })
   const [errors] = await Promise.all([child.stderr.toArray(), once(child, "close")])
   if (/^troupe: |Error/m.test(errors.join(""))) throw new Error(`${command.join(" ")}: ${errors.join("")}`)
   const line = fs.readFileSync("/run/time", "utf8").trim().split("\n").at(-1) ?? ""
-  const [user = 0, system = 0, peakKib = 0] = line.split(" ").map(Number)
+  const [user = 0, system = 0, peakKib = 0] = line.split(",").map(Number)
   return { cpuSeconds: user + system, peakMib: peakKib / 1024, code: child.exitCode }
 }
 
@@ -83,6 +102,8 @@ for (const [name, shape] of Object.entries(shapes).filter(([one]) => options.sha
     const nodes = Math.ceil((3 * services) / 50)
     const cluster = await startLargeCluster(buildLargeCluster(shape, services, nodes))
     const env = { PATH: process.env["PATH"], HOME: "/run", KUBECONFIG: cluster.kubeconfig }
+    const backup = Array.from({ length: services }, (_, i) => `old/app-${i} 172.16.${i >> 7}.${1 + (i & 127)}\n`)
+    fs.writeFileSync("/run/addresses.txt", backup.join(""))
     const samples = new Map<string, readonly Sample[]>()
     const record = (row: string, sample: Sample) => samples.set(row, [...(samples.get(row) ?? []), sample])
     try {
