@@ -8,5 +8,12 @@ type Fields<T> = T extends unknown
  * Avoid it in per-frame or per-prefix code.
  * @example omitUndefined<Route>({ prefix, med })
  */
-export const omitUndefined = <T extends object>(fields: NoInfer<Fields<T>>): T =>
-  Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as T
+export function omitUndefined<T extends object>(fields: NoInfer<Fields<T>>): T {
+  const copy: Record<string, unknown> = {}
+  for (const name of Object.keys(fields)) {
+    const value: unknown = fields[name as keyof typeof fields]
+    // Parsed JSON can have the field `__proto__`, whose assignment would replace the prototype.
+    if (value !== undefined && name !== "__proto__") copy[name] = value
+  }
+  return copy as T
+}

@@ -56,3 +56,8 @@ test("types: a required field cannot be undefined, missing or misspelt", (t) => 
   ]
   t.is(wrong.length, 4)
 })
+
+test("a field `__proto__` of parsed JSON does not become the prototype", (t) => {
+  const copy = omitUndefined<object>(JSON.parse('{"__proto__": {"admin": true}}') as object)
+  t.false("admin" in copy)
+})
