@@ -1,13 +1,16 @@
 import type { DrainedService, DrainStatus } from "../../../actors/announcer/drain-messages.ts"
 import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
+import { memoize } from "../../../common/collections.ts"
 import { findSubnet } from "../../../diagnosis/subnets.ts"
 
 // A speaker knows which other nodes are configured to announce. Only they know whether they do, or can.
 
+const groupServices = memoize(({ services }: DrainStatus) => Map.groupBy(services, ({ service }) => service))
+
 /** Returns true if the node of `status` announces this Service, and a router or a client can hear it. */
 export function isAnnouncing(status: DrainStatus, { service, protocol, ips, routed = [] }: DrainedService): boolean {
-  const parts = status.services.filter((one) => one.service === service && one.protocol === protocol)
-  const own = parts.find((one) => one.ips.some((ip) => ips.includes(ip)))
+  const parts = groupServices(status).get(service)
+  const own = parts?.find((one) => one.protocol === protocol && one.ips.some((ip) => ips.includes(ip)))
   if (status.ineligibleReason !== undefined || own?.state !== "announced") return false
   return own.routed === undefined || (own.routed.length > 0 && routed.every((ip) => own.routed?.includes(ip)))
 }

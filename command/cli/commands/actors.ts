@@ -8,10 +8,14 @@ import { printError, print } from "../../../common/output.ts"
 import { type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
 import { chaosAccount } from "../../../kubernetes/client/connection/debug-token.ts"
 import type { OutputFormat } from "../connect-options.ts"
-import { isStructuredOutput, printStructured } from "../output.ts"
+import { isStructuredOutput, printStructured, waitForReader } from "../output.ts"
 
 export interface ActorsOptions extends DaemonOptions {
   readonly output: OutputFormat
+}
+
+interface DaemonActors extends ActorsResponse {
+  readonly topics: readonly TopicUse[]
 }
 
 /**
@@ -20,12 +24,14 @@ export interface ActorsOptions extends DaemonOptions {
  */
 export const runActorsCommand = (options: ActorsOptions): Promise<number> =>
   withDaemons(options, async ({ daemons, missing }) => {
-    const answers: Record<string, ActorsResponse & { readonly topics: readonly TopicUse[] }> = {}
+    const answers: Record<string, DaemonActors> = {}
     const silent = [...missing]
     for (const { name, at } of daemons) {
       try {
         const answer = await fetchActorTree(at)
-        answers[name] = { ...answer, topics: listTopics(answer.tree) }
+        const actors = { ...answer, topics: listTopics(answer.tree) }
+        if (isStructuredOutput(options.output)) answers[name] = actors
+        else await printActors(name, actors)
       } catch (thrown) {
         if (!(thrown instanceof UserError)) throw thrown
         silent.push(thrown.message)
@@ -33,15 +39,6 @@ export const runActorsCommand = (options: ActorsOptions): Promise<number> =>
     }
 
     if (isStructuredOutput(options.output)) printStructured(options.output, answers)
-    else
-      for (const [name, { tree, counters, topics }] of Object.entries(answers)) {
-        const { actors, messages, restarts, deadLetters } = counters
-        if (name !== "") print(`${name}:`)
-        print(renderActorTree(tree))
-        print(`${actors} actors, ${restarts} restarts, ${messages} messages, ${deadLetters} undeliverable messages\n`)
-        if (topics.length > 0) print(`${renderTopics(topics)}\n`)
-      }
-
     for (const error of silent) printError(`troupe: ${error}`)
     return silent.length > 0 ? exitCode.unknown : exitCode.ok
   })
@@ -64,6 +61,16 @@ export const runKillCommand = (target: string, options: DaemonOptions): Promise<
     print(`killed ${target}`)
     return exitCode.ok
   })
+
+/** Each daemon has an actor for each Service, so its tree is printed before the next one is read. */
+async function printActors(name: string, { tree, counters, topics }: DaemonActors): Promise<void> {
+  const { actors, messages, restarts, deadLetters } = counters
+  if (name !== "") print(`${name}:`)
+  print(renderActorTree(tree))
+  print(`${actors} actors, ${restarts} restarts, ${messages} messages, ${deadLetters} undeliverable messages\n`)
+  if (topics.length > 0) print(`${renderTopics(topics)}\n`)
+  await waitForReader()
+}
 
 const renderTopics = (topics: readonly TopicUse[]): string =>
   formatTable([

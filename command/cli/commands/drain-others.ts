@@ -13,7 +13,8 @@ export async function askOthers(
   others: readonly Daemon[],
   wanted: readonly DrainedService[],
 ): Promise<readonly DrainStatus[]> {
-  const isNext = ({ name }: Daemon) => Number(wanted.some(({ to }) => to === name))
+  const next = new Set(wanted.map(({ to }) => to))
+  const isNext = ({ name }: Daemon) => Number(next.has(name))
   const queue = others.toSorted((a, b) => isNext(b) - isNext(a))
   const statuses: DrainStatus[] = []
   while (queue.length > 0 && !wanted.every((one) => statuses.some((status) => isAnnouncing(status, one)))) {
@@ -30,10 +31,10 @@ export async function askOthers(
  */
 export async function requireSuccessors(status: DrainStatus, others: readonly Daemon[]): Promise<void> {
   const announced = status.services.filter(({ state }) => state === "announced" && !status.ineligibleReason)
-  const routed = announced.filter((one) => one.routed?.length && !one.isOnlyCandidate)
+  const isRouted = (one: DrainedService) => one.routed?.length && !one.isOnlyCandidate
   const successors = others.filter(({ name }) => announced.some(({ to }) => to === name))
   const [peers, { answers }] = await Promise.all([
-    askOthers(others, routed),
+    askOthers(others, announced.filter(isRouted)),
     readSpeakerStatuses(successors, () => ({ services: "none" })),
   ])
 
@@ -45,7 +46,7 @@ export async function requireSuccessors(status: DrainStatus, others: readonly Da
       const obstacle = next === undefined ? "does not respond" : findObstacle(next, status.node, one)
       return obstacle && `The next node for these Services, ${one.to}, ${obstacle}`
     }
-    if (!routed.includes(one) || peers.some((peer) => isAnnouncing(peer, one))) return undefined
+    if (!isRouted(one) || peers.some((peer) => isAnnouncing(peer, one))) return undefined
     return `No other ${peers.length < others.length ? "speaker that responds" : "node"} has a BGP session for these Services`
   }
 
