@@ -1,3 +1,4 @@
+import { memoize } from "../../common/collections.ts"
 import { findMainReason } from "../../decisions/allocation/condition.ts"
 import { retentionConfigMap } from "../../config/address-records.ts"
 import { reservationsAnnotation } from "../../config/reservations.ts"
@@ -87,6 +88,14 @@ function checkRouterAddress(input: DiagnosisInput, address: string): ServiceChec
   return undefined
 }
 
+/** Maps each address to the first node that has it. */
+const indexNodeAddresses = memoize((nodes: DiagnosisInput["nodes"]): ReadonlyMap<string, string> => {
+  const owners = new Map<string, string>()
+  for (const { name, internalIPs, externalIPs = [] } of nodes.values())
+    for (const ip of [...internalIPs, ...externalIPs]) if (!owners.has(ip)) owners.set(ip, name)
+  return owners
+})
+
 /**
  * Checks whether a Service address is also a node's own IP.
  * Such an address works only if the same node announces the Service.
@@ -95,9 +104,7 @@ function checkNodeAddress(
   { service, nodes, pool, announced, installNamespace }: DiagnosisInput,
   address: string,
 ): ServiceCheck {
-  const owner = nodes
-    .values()
-    .find(({ internalIPs, externalIPs = [] }) => [...internalIPs, ...externalIPs].some((ip) => ip === address))?.name
+  const owner = indexNodeAddresses(nodes).get(address)
   const described = `${address}${pool === undefined ? "" : ` (pool ${pool.name})`}`
   if (owner === undefined) return buildPassedCheck({ address }, described)
   const measured = `${described} is the address of node ${owner}`

@@ -9,6 +9,7 @@ import { estimateClockOffsetMs, type FetchedHistory } from "../../../actors/hist
 import type { History } from "../../../actors/history/messages.ts"
 import type { RoutesReport } from "../../../actors/session/messages.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { findLayer2Leader } from "../../../decisions/announcement/layer2.ts"
 import type { Observations, ProbeTargets, ProbeName } from "../../../diagnosis/observations.ts"
 import { UserError } from "../../../common/user-error.ts"
 import { describeSystemError } from "../../../common/output.ts"
@@ -45,6 +46,10 @@ export class NotFoundError extends UserError {}
 /** Reads a daemon's version, actor tree and counters. */
 export const fetchActorTree = (endpoint: DebugEndpoint): Promise<ActorsResponse> =>
   requestJson(actorsResponse, endpoint, "GET", "/debug/actors")
+
+/** Reads a daemon's version. A daemon that knows the parameter sends only the top two levels of its tree. */
+export const fetchRootActors = (endpoint: DebugEndpoint): Promise<ActorsResponse> =>
+  requestJson(actorsResponse, endpoint, "GET", "/debug/actors?roots")
 
 /**
  * Fetches a speaker's status. `query` selects which Services to include, and by default none are. Follows pagination. Returns
@@ -92,6 +97,8 @@ export async function fetchSpeakerStatus(
 
 function share({ key, additional, verdict }: KeyedVerdict, known: Map<string, KeyedVerdict>): KeyedVerdict {
   const own = { key, ...(additional && { additional }), verdict }
+  // An election lists the speaker's own node, so hardly another speaker has the same.
+  if (verdict.decision.kind === "considered" && findLayer2Leader(verdict.decision.layer2) !== undefined) return own
   const json = JSON.stringify(own)
   if (!known.has(json)) known.set(json, own)
   return known.get(json) ?? own

@@ -1,4 +1,5 @@
 import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
+import { memoize } from "../../../common/collections.ts"
 import type { ParsedService } from "../../../config/objects.ts"
 import { selectorsAllow } from "../../../config/selector.ts"
 import type { Pool } from "../../../config/snapshot.ts"
@@ -20,6 +21,11 @@ export function findGossipPartitions(statuses: readonly SpeakerStatus[]): Diagno
   )
 }
 
+/** Returns the speakers that answer for another node's address. */
+const listHelpers = memoize((statuses: readonly SpeakerStatus[]) =>
+  statuses.filter(({ liveness }) => liveness?.report?.taken.length || liveness?.report?.standingIn?.length),
+)
+
 /**
  * Replaces the computed winner of a Service's layer 2 election with the node that the speakers report.
  * The two can differ after a failover.
@@ -33,18 +39,19 @@ export function withObservedLeader(
   written: readonly string[],
 ): ServiceAnnouncers {
   const [address] = listServiceAddresses({ service })
-  const standIn = statuses.find(({ liveness }) => liveness?.report?.standingIn?.some((ip) => ip === address))
+  const helpers = listHelpers(statuses)
+  const standIn = helpers.find(({ liveness }) => liveness?.report?.standingIn?.some((ip) => ip === address))
   if (standIn !== undefined)
     return { ...prediction, layer2: { interfaces: "all", ...prediction.layer2, node: standIn.node }, isStandIn: true }
 
   const hasTaken = ({ liveness }: SpeakerStatus) => liveness?.report?.taken.some((ip) => ip === address) === true
   function isElected({ node, liveness }: SpeakerStatus): boolean {
     const decision = prediction.verdicts.get(node)?.decision
-    const hasYielded = liveness?.report?.yielded.some((ip) => ip === address) === true
-    return decision?.kind === "considered" && decision.layer2.decision.kind === "announce" && !hasYielded
+    if (decision?.kind !== "considered" || decision.layer2.decision.kind !== "announce") return false
+    return liveness?.report?.yielded.some((ip) => ip === address) !== true
   }
 
-  const claimants = [...statuses.filter(hasTaken), ...statuses.filter(isElected)]
+  const claimants = [...helpers.filter(hasTaken), ...statuses.filter(isElected)]
   // If several nodes announce the address, gossip may be partitioned. Choose the node that sees the most live members.
   const node =
     claimants.toSorted((a, b) => listAliveMembers(b).length - listAliveMembers(a).length)[0]?.node ?? written[0]

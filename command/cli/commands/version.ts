@@ -1,6 +1,6 @@
 import pkg from "../../../package.json" with { type: "json" }
 import { UserError } from "../../../common/user-error.ts"
-import { fetchActorTree } from "../../admin/connect/debug-client.ts"
+import { fetchRootActors } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../../common/exit-code.ts"
 import { printError, print } from "../../../common/output.ts"
 import { selectCluster } from "../../admin/connect/cluster.ts"
@@ -70,7 +70,7 @@ async function listRunningVersions(options: VersionOptions, errors: string[]): P
 
 async function fetchVersion({ name, component, at }: Daemon, errors: string[]): Promise<readonly RunningVersion[]> {
   try {
-    const { version = "unknown", tree } = await fetchActorTree(at)
+    const { version = "unknown", tree } = await fetchRootActors(at)
     const own = tree.children.find(({ kind }) => kind === "controller" || kind === "speaker")
     const kind = component ?? own?.kind ?? "daemon"
     return [{ component: kind, version, locations: name === "" ? [] : [name] }]

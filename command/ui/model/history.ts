@@ -61,6 +61,9 @@ export function watchHistory(
   let missing: readonly string[] = []
   let entries: readonly SourcedHistoryEntry[] = []
   let pending: HistoryResponse[] = []
+  /** The daemons that wait for their first read. */
+  let unread = 0
+  let flushTimer: NodeJS.Timeout | undefined
   let timer: NodeJS.Timeout | undefined
   /** Stops polling the daemons for their event histories, and aborts pending requests, which would keep the process alive. */
   const stopped = new AbortController()
@@ -85,8 +88,12 @@ export function watchHistory(
     for (const { name } of fresh) following.add(name)
     // The readers share one queue, so that a dead node holds up only one of them.
     const queue = fresh.values()
+    unread += fresh.length
     async function catchUp(): Promise<void> {
-      for (const daemon of queue) await new Promise<void>((resolve) => void follow(daemon, resolve).then(resolve))
+      for (const daemon of queue) {
+        if (--unread === 0) scheduleFlush()
+        await new Promise<void>((resolve) => void follow(daemon, resolve).then(resolve))
+      }
     }
     await Promise.all(Array.from({ length: firstReads }, catchUp))
   }
@@ -120,13 +127,20 @@ export function watchHistory(
       next.set(name, response.history.next)
       subnets.set(name, response.history.subnets)
       if (response.history.entries.length === 0) continue
-      if (pending.length === 0) setTimeout(flush, gatherMs)
       pending.push(response)
+      // A flush sorts all entries, so first reads wait until they have brought half as many, or the last has begun.
+      const count = pending.reduce((sum, { history }) => sum + history.entries.length, 0)
+      if (after !== undefined || unread === 0 || 2 * count >= entries.length) scheduleFlush()
     }
     following.delete(name)
   }
 
+  function scheduleFlush(): void {
+    if (pending.length > 0) flushTimer ??= setTimeout(flush, gatherMs)
+  }
+
   function flush(): void {
+    flushTimer = undefined
     const merged = mergeHistories(pending)
     pending = []
     entries = [...entries, ...merged].toSorted((a, b) => a.atMs - b.atMs).slice(-maxKept)
@@ -151,7 +165,11 @@ export function watchHistory(
     model(atMs, now) {
       const { late } = assessCoverage([...firstResponses.values()], atMs)
       const isKept = entries.length < maxKept || (entries[0]?.atMs ?? 0) <= atMs
-      const recorded = new Set(isKept ? firstResponses.keys() : []).difference(new Set([...late, ...gaps.listAt(atMs)]))
+      const unmerged = pending.flatMap(({ daemon, history }) =>
+        (history.entries[0]?.atMs ?? 0) <= atMs ? daemon.name : [],
+      )
+      const unknown = new Set([...late, ...gaps.listAt(atMs), ...unmerged])
+      const recorded = new Set(isKept ? firstResponses.keys() : []).difference(unknown)
       return buildPastViewModel(reconstructState(entries, atMs), recorded, atMs, now)
     },
     sessions: () => buildSessionHistories(entries),

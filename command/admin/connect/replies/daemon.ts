@@ -50,6 +50,9 @@ export const capturedFrames = {
   "problem?": "string",
 } as const satisfies Shape<CapturedFrames>
 
+/** `parseHistoryEntry` checks the rest. */
+const entry = { atMs: "number" } as const
+
 export const history = {
   component: oneOf("controller", "speaker"),
   name: "string",
@@ -59,6 +62,5 @@ export const history = {
   next: "string",
   "oldestMs?": "number",
   "completeSinceMs?": "number",
-  // `parseHistoryEntry` checks the rest.
-  entries: [union(() => ({ atMs: "number" }))],
+  entries: [union(() => entry)],
 } as const satisfies Shape<History>

@@ -28,10 +28,10 @@ const route = {
 } as const satisfies Shape<AdvertisedRoute>
 
 /** Has the fields of `cases[kind]`. */
-const byKind = (cases: Readonly<Record<string, AnyShape>>) =>
-  union(
-    (value) => Object.entries(cases).find(([kind]) => kind === getObjectAt(value)["kind"])?.[1] ?? { kind: oneOf() },
-  )
+function byKind(cases: Readonly<Record<string, AnyShape>>) {
+  const shapes = new Map<unknown, AnyShape>(Object.entries(cases))
+  return union((value) => shapes.get(getObjectAt(value)["kind"]) ?? { kind: oneOf() })
+}
 
 const verdict = {
   reasons: [describable(describeServiceReason)],
@@ -67,13 +67,15 @@ const service = {
   verdict,
 } as const satisfies Shape<ServiceStatus>
 
+/** Commands read only the subnets. */
+const nodeMeta = { "subnets?": { list: [subnet], complete: "boolean" } } as const
+
 const member = {
   name: "string",
   address: "string",
   port: "number",
   state: oneOf("alive", "suspect", "dead", "left"),
-  // Commands read only the subnets.
-  "nodeMeta?": union(() => ({ "subnets?": { list: [subnet], complete: "boolean" } })),
+  "nodeMeta?": union(() => nodeMeta),
 } as const satisfies Shape<Member>
 
 const gossip = {

@@ -3,6 +3,7 @@ import { once } from "node:events"
 import http from "node:http"
 import type net from "node:net"
 import test from "ava"
+import type { KeyedVerdict } from "../../../../actors/announcer/messages.ts"
 import {
   fetchHistory,
   fetchActorTree,
@@ -133,6 +134,20 @@ test("speakers that agree share one verdict, also if one answers with whole Serv
     [ignored, ignored, stopped].map((one) => ({ ...status, verdicts: [one] })),
   )
   t.is(statuses[0]?.verdicts?.[0], statuses[1]?.verdicts?.[0])
+})
+
+test("a verdict with an election is not kept a second time for comparison", async (t) => {
+  const election = { rule: "election", ip: "192.0.2.9", candidates: [{ node: "node-1", score: 0, digest: "00" }] }
+  const withheld = { decision: { kind: "withhold", reason: "notOwner" }, reasons: [] }
+  const decision = { kind: "considered", pool: "p", ips: [], bgp: withheld, layer2: withheld }
+  const verdicts = [
+    { key: "a/b", verdict: { decision, reasons: [] } },
+    { key: "a/c", verdict: { decision: { ...decision, layer2: { ...withheld, reasons: [election] } }, reasons: [] } },
+  ]
+  const known = new Map<string, KeyedVerdict>()
+  const at = await serveJson(t, () => ({ ...status, verdicts }))
+  t.like(await fetchSpeakerStatus(at, { services: "verdicts" }, "", known), { verdicts })
+  t.deepEqual([...known.values()], verdicts.slice(0, 1) as unknown)
 })
 
 test("status layer2 reads all Services from eight speakers at a time, until one of them has loaded the cluster", async (t) => {

@@ -1,5 +1,7 @@
 // The work of the commands must not grow with the product of two of a cluster's sizes.
+import { mock } from "node:test"
 import test from "ava"
+import type { DrainStatus } from "../../../../actors/announcer/drain-messages.ts"
 import type { JsonObject } from "../../../../common/json.ts"
 import type { ClusterShape } from "../../../support/cli/large-cluster.ts"
 import { startCounting } from "../../../support/count-work.ts"
@@ -10,6 +12,11 @@ const { findServiceFaults } = await import("../../../../command/admin/health/ser
 const { explainService } = await import("../../../../command/admin/planning/explain.ts")
 const { planChanges } = await import("../../../../command/admin/planning/plan.ts")
 const { parseClusterObjects } = await import("../../../../command/admin/manifests/parse-objects.ts")
+const { findPoolWarnings } = await import("../../../../command/admin/manifests/pool-warnings.ts")
+const { confirmMoves } = await import("../../../../command/admin/status/successors.ts")
+const { history } = await import("../../../../command/admin/connect/replies/daemon.ts")
+const { findMismatch } = await import("../../../../common/shape.ts")
+const { checkAddress } = await import("../../../../diagnosis/steps/address.ts")
 const { compileConfiguration } = await import("../../../../config/compile.ts")
 const { buildLargeCluster, shapes } = await import("../../../support/cli/large-cluster.ts")
 const { manifest, options, pool, resource, set } = await import("../../../support/cli/small-cluster.ts")
@@ -58,6 +65,50 @@ test.serial("status takes no more work for small pools than for large ones", asy
 test.serial("status does not decide a Service again for each node that is alike", async (t) => {
   const [few, many] = [await diagnoseAll(shapes.bgp, 300, 3), await diagnoseAll(shapes.bgp, 300, 30)]
   t.true(many <= 2 * few, `${few} steps became ${many}`)
+})
+
+test.serial("the check of a Service's address does not search the nodes", async (t) => {
+  function check(nodes: number): Promise<number> {
+    const objects = set(...buildLargeCluster(shapes.edge, 300, nodes))
+    const index = buildDiagnosisIndex({ ...options, objects, statuses: [], silent: new Map(), nowMs: 0 })
+    const inputs = index.services.flatMap(index.listInputs)
+    return countWork(() => inputs.map(checkAddress))
+  }
+  const [few, many] = [await check(6), await check(60)]
+  t.true(many <= 1.2 * few, `${few} steps became ${many}`)
+})
+
+test.serial("the warnings about ten times the pools and nodes cost at most twelve times as much", async (t) => {
+  function warn(services: number, nodes: number): Promise<number> {
+    const objects = set(...buildLargeCluster(shapes.bgp, services, nodes))
+    const { configuration } = parseClusterObjects(objects, options.installNamespace)
+    return countWork(() => [...findPoolWarnings(configuration)])
+  }
+  const [small, large] = [await warn(100, 6), await warn(1_000, 60)]
+  t.true(large <= 12 * small, `${small} steps became ${large}`)
+})
+
+test.serial("a drain confirms ten times the moves with at most twelve times the work", async (t) => {
+  function confirm(length: number): Promise<number> {
+    const build = (node: string, state: "moved" | "announced"): DrainStatus => {
+      const common = { protocol: "bgp", ips: ["192.0.2.1"], state, isOnlyCandidate: false } as const
+      const services = Array.from({ length }, (_, i) => ({ ...common, service: `shop/app-${i}` }))
+      return { node, command: false, services, routes: {}, done: false }
+    }
+    const [own, other] = [build("a", "moved"), build("b", "announced")]
+    return countWork(() => t.true(confirmMoves(own, [other]).services.every(({ to }) => to === "b")))
+  }
+  const [small, large] = [await confirm(100), await confirm(1_000)]
+  t.true(large <= 12 * small, `${small} steps became ${large}`)
+})
+
+test.serial("the check of a history does not prepare its shape again for each entry", (t) => {
+  const entries = Array.from({ length: 1_000 }, (_, atMs) => ({ atMs }))
+  const reply = { component: "speaker", name: "a", nowMs: 0, next: "", subnets: [], entries }
+  const listFields = mock.method(Object, "entries")
+  t.teardown(() => listFields.mock.restore())
+  t.is(findMismatch(history, reply), undefined)
+  t.true(listFields.mock.callCount() <= 2, `${listFields.mock.callCount()} shapes`)
 })
 
 test.serial("the ranges of an unchanged pool are not parsed again", async (t) => {

@@ -1,6 +1,7 @@
 import { once } from "node:events"
 import http from "node:http"
 import path from "node:path"
+import { setTimeout } from "node:timers/promises"
 import test from "ava"
 import { watchHistory } from "../../../../command/ui/model/history.ts"
 import { temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
@@ -57,4 +58,37 @@ test("a daemon that does not answer holds up no other daemon's history", async (
   t.teardown(past.stop)
   await allAsked.promise
   t.deepEqual(past.getTimeline("").errors, [])
+})
+
+test("the first histories of many daemons are merged in few steps, and none is left out", async (t) => {
+  const count = 64
+  const at = path.join(temporaryDirectory(), "speaker.sock")
+  let turn = Promise.resolve()
+  let served = 0
+  const speaker = http.createServer(({ url }, response) => {
+    if (url?.includes("wait=") === true) return
+    // Each answer comes too late for the batch of the one before.
+    turn = turn.then(async () => {
+      await setTimeout(60)
+      const entries = [{ type: "stopped", atMs: ++served }]
+      const name = `node-${served}`
+      response.end(JSON.stringify({ component: "speaker", name, nowMs: Date.now(), next: "a1", subnets: [], entries }))
+    })
+  })
+  t.teardown(() => speaker.close().closeAllConnections())
+  await once(speaker.listen(at), "listening")
+
+  const daemons = Array.from({ length: count }, (_, i) => ({ name: `node-${i}`, at }))
+  const complete = Promise.withResolvers<void>()
+  let merges = 0
+  const past = watchHistory(
+    async () => ({ daemons, missing: [] }),
+    () => {
+      merges++
+      if (past.newest(count).length === count) complete.resolve()
+    },
+  )
+  t.teardown(past.stop)
+  await complete.promise
+  t.true(merges <= count / 2, `${merges} merges`)
 })
