@@ -34,6 +34,8 @@ interface PredictedPart {
   readonly service: ServicePart
   readonly ips: readonly string[]
   readonly announcers: ServiceAnnouncers
+  /** Predicts again, with all nodes in the election. */
+  readonly explain: () => ServiceAnnouncers
 }
 
 /** Pairs the parts of a Service before and after a change by their addresses. The main part comes first. */

@@ -9,6 +9,7 @@ import {
   findSharingParts,
   buildSharedAddress,
 } from "../../../decisions/announcement/shared-address.ts"
+import { buildShortlist } from "../../../decisions/announcement/shortlist.ts"
 import { SecondaryIndex } from "../../../common/collections.ts"
 import { parseCurrentAddresses } from "../../../decisions/allocation/request.ts"
 import type { Ip } from "../../../protocols/ip.ts"
@@ -167,8 +168,13 @@ function compileValidSubset(configuration: ConfigResources, namespace: string) {
 export const noAnnouncements: ServiceAnnouncers = { bgp: [], verdicts: new Map() }
 
 /**
- * Predicts which nodes announce a part of a Service, by computing each speaker's decision. All speakers elect the same layer 2
- * node, so by default only the leader's verdict has the election. Set `electsOnEveryNode` to have it in each.
+ * All speakers elect the same layer 2 node, so usually only the `leader` needs the election in its verdict. With `shortlist`,
+ * that election lists only the first few nodes, as a speaker's does.
+ */
+export type ElectionDetail = "shortlist" | "leader" | "every-node"
+
+/**
+ * Predicts which nodes announce a part of a Service, by computing each speaker's decision.
  * What the Services have in common is cached by the identity of `configurations` and `clusterState`.
  */
 export function predictAnnouncements(
@@ -176,10 +182,11 @@ export function predictAnnouncements(
   endpoints: ServiceEndpoints | undefined,
   configurations: ActiveConfiguration,
   clusterState: SpeakerContext,
-  electsOnEveryNode = false,
+  detail: ElectionDetail = "leader",
 ): ServiceAnnouncers {
+  const electsOnEveryNode = detail === "every-node"
   const roster = getRoster(configurations)(clusterState)
-  const decider = createDecider(service, endpoints, configurations)
+  const decider = createDecider(service, endpoints, configurations, detail === "shortlist")
   const reported = clusterState.live?.getVerdicts(getPartKey(service))
 
   const verdicts = new Map<string, ServiceVerdict>()
@@ -209,7 +216,7 @@ export function predictAnnouncements(
   if (leader === undefined) return { bgp, verdicts }
   // A speaker that was asked has ranked all nodes already. The diagnosis also names those that are the last resort.
   const shortlist =
-    isOrderReported && !electsOnEveryNode
+    detail === "shortlist" || (isOrderReported && !electsOnEveryNode)
       ? [...new Set([...order, ...roster.flatMap(({ node, isLastResort }) => (isLastResort ? node : []))])].sort()
       : undefined
   const verdict = reported?.get(leader.node) ?? decider.decide(leader.view, shortlist)
@@ -222,17 +229,21 @@ export function predictAnnouncements(
 }
 
 /** Runs the speakers' decision on one Service. `decideAlike` runs it once for each class of nodes. */
-function createDecider(service: ParsedService, endpoints: ServiceEndpoints | undefined, active: ActiveConfiguration) {
+function createDecider(
+  service: ParsedService,
+  endpoints: ServiceEndpoints | undefined,
+  active: ActiveConfiguration,
+  isBrief: boolean,
+) {
   // Those speakers of MetalLB read no annotation of a Service, not even `allow-shared-ip`.
   const seen = active.sharesWithSelectors ? { ...service, annotations: {} } : service
-  const decide = (view: ClusterView, nodes?: readonly string[]) =>
-    decideService(seen, endpoints, view, {
-      shared:
-        view.speakers === "unknown"
-          ? undefined
-          : buildSharedAddress([{ service: seen, endpoints }, ...active.listSharers(service)], view),
-      shortlist: nodes && { nodes },
-    })
+  function decide(view: ClusterView, nodes?: readonly string[]): ServiceVerdict {
+    if (view.speakers === "unknown") return decideService(seen, endpoints, view)
+    const shared = buildSharedAddress([{ service: seen, endpoints }, ...active.listSharers(service)], view)
+    const input = { service: seen, endpoints, view, shared }
+    const shortlist = nodes ? { nodes } : isBrief ? buildShortlist(input) : undefined
+    return decideService(seen, endpoints, view, { shared, shortlist })
+  }
 
   const local = hasLocalTrafficPolicy(service) ? endpoints : undefined
   const hosts = new Set([...listEndpointNodes(local?.endpoints ?? []), ...(local?.waitingNodes ?? [])])

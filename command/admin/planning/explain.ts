@@ -337,7 +337,7 @@ function explainAnnouncements(
     endpoints.get(service.key),
     active,
     speakerContext,
-    true,
+    "every-node",
   )
 
   // If the configuration is invalid, read the announcing nodes from the status resources that the speakers write.

@@ -19,7 +19,7 @@ const { findMismatch } = await import("../../../../common/shape.ts")
 const { checkAddress } = await import("../../../../diagnosis/steps/address.ts")
 const { compileConfiguration } = await import("../../../../config/compile.ts")
 const { buildLargeCluster, shapes } = await import("../../../support/cli/large-cluster.ts")
-const { manifest, options, pool, resource, set } = await import("../../../support/cli/small-cluster.ts")
+const { manifest, options, peer, pool, resource, set } = await import("../../../support/cli/small-cluster.ts")
 
 const invalid = resource("BGPAdvertisement", "invalid", { communities: ["lost"] })
 
@@ -65,6 +65,23 @@ test.serial("status takes no more work for small pools than for large ones", asy
 test.serial("status does not decide a Service again for each node that is alike", async (t) => {
   const [few, many] = [await diagnoseAll(shapes.bgp, 300, 3), await diagnoseAll(shapes.bgp, 300, 30)]
   t.true(many <= 2 * few, `${few} steps became ${many}`)
+})
+
+test.serial("the plan of a BGPPeer ranks only the nodes of the endpoints for a Local Service", async (t) => {
+  function planPeer(nodes: number): Promise<number> {
+    const objects = set(...buildLargeCluster({ ...shapes.layer2, isLocal: true }, 300, nodes))
+    return countWork(() => planChanges(objects, [manifest(peer("new", {}))], options))
+  }
+  const [few, many] = [await planPeer(10), await planPeer(100)]
+  t.true(many <= 1.5 * few, `${few} steps became ${many}`)
+})
+
+test.serial("the plan of a move in a large cluster names each node in its reasons", (t) => {
+  const objects = set(...buildLargeCluster(shapes.layer2, 10, 30))
+  const nodeSelectors = [{ matchExpressions: [{ key: "rack", operator: "NotIn", values: ["1", "2", "3", "4", "5"] }] }]
+  const narrowed = resource("L2Advertisement", "pool-0", { ipAddressPools: ["pool-0"], nodeSelectors })
+  const [moved] = planChanges(objects, [manifest(narrowed)], options).services
+  t.is(new Set(moved?.announcements.layer2.reasons.join(" ").match(/node-\d+/g)).size, 30)
 })
 
 test.serial("the check of a Service's address does not search the nodes", async (t) => {

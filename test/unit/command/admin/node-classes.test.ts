@@ -2,7 +2,11 @@
 import test from "ava"
 import fc from "fast-check"
 import { parseClusterObjects } from "../../../../command/admin/manifests/parse-objects.ts"
-import { compileActiveConfig, predictAnnouncements } from "../../../../command/admin/planning/announcements.ts"
+import {
+  compileActiveConfig,
+  type ElectionDetail,
+  predictAnnouncements,
+} from "../../../../command/admin/planning/announcements.ts"
 import { planChanges } from "../../../../command/admin/planning/plan.ts"
 import type { JsonObject } from "../../../../common/json.ts"
 import { compileUsable } from "../../../../config/compile.ts"
@@ -89,12 +93,33 @@ test("each node gets the verdict that its own speaker would reach", (t) => {
       for (const [key, one] of parsed.services) {
         const own = parsed.endpoints.get(key)
         const shared = buildSharedAddress([{ service: one, endpoints: own }, ...active.listSharers(one)], view)
-        const { verdicts } = predictAnnouncements(one, own, active, context, true)
+        const { verdicts } = predictAnnouncements(one, own, active, context, "every-node")
         t.deepEqual(verdicts.get(nodeName), decideService(one, own, view, { shared }))
       }
     }
   })
   fc.assert(check, { numRuns: 60 })
+})
+
+test("an election by shortlist has the winner of the whole one", (t) => {
+  const more = fc.tuple(...Array.from({ length: 14 }, (_, i) => buildNode(`m${i}`)))
+  let elected = 0
+  const check = fc.property(cluster, more, fc.boolean(), (objects, others, hasGossip) => {
+    const parsed = parseClusterObjects(set(...objects, ...others), installNamespace)
+    const active = compileActiveConfig(parsed, installNamespace)
+    const { nodes } = parsed
+    const speakers = hasGossip ? new Set(nodes.keys().drop(2)) : ("off" as const)
+    const context = { nodes, speakers, loadBalancerClass: "" }
+    for (const [key, one] of parsed.services) {
+      const predict = (detail: ElectionDetail) =>
+        predictAnnouncements(one, parsed.endpoints.get(key), active, context, detail)
+      const [brief, whole] = [predict("shortlist"), predict("leader")]
+      t.deepEqual([brief.layer2, brief.bgp], [whole.layer2, whole.bgp])
+      if (whole.layer2 !== undefined) elected++
+    }
+  })
+  fc.assert(check, { numRuns: 100 })
+  t.true(elected > 0)
 })
 
 test("a plan lists the same Services if it has to look at all of them", (t) => {
