@@ -12,7 +12,7 @@ import { parseProfilingAddress, startProfiling } from "./http/profiling.ts"
 import { type HttpHandler, serveHttp } from "./http/serve.ts"
 import type { MetricsExporter } from "./metrics/exporter.ts"
 import { exportCommonMetrics, exportEventMetrics } from "./metrics/metrics.ts"
-import { scrape } from "./metrics/prometheus-text.ts"
+import { type ScrapeCache, scrape } from "./metrics/prometheus-text.ts"
 import type { ShutdownCause } from "./signals.ts"
 import type { KubernetesClusterApi } from "../kubernetes/client/cluster-api.ts"
 import type { ApiClient } from "../kubernetes/client/connection/api-client.ts"
@@ -86,6 +86,7 @@ function openPorts({ context, system, cluster, api, history }: Daemon, endpoints
   const { flags, log, tls, ports } = context
   const health = createHealthHandler(endpoints.getNotReadyReason, endpoints.getReadyText)
   const debugHandlers = [...endpoints.handlers, history.handler, createActorsHandler(system)]
+  const scrapeCache: ScrapeCache = {}
   const metrics = createMetricsHandler(() =>
     scrape(async (to) => {
       exportCommonMetrics(to, system, cluster)
@@ -93,7 +94,7 @@ function openPorts({ context, system, cluster, api, history }: Daemon, endpoints
       ports.exportMetrics(to)
       await history.exportMetrics(to)
       await endpoints.exportMetrics(to)
-    }),
+    }, scrapeCache),
   )
   const killGuard = requireToken(cluster, context.namespace, chaosAccount)
   const createKill = (guard?: HttpHandler) => createKillHandler(system, flags.boolean("debug-kill"), guard)

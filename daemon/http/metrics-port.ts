@@ -25,12 +25,12 @@ export interface MetricsPort {
 }
 
 /** Serves `/metrics` in Prometheus' text format. Concurrent requests share one scrape. */
-export function createMetricsHandler(renderMetrics: () => Promise<string>): HttpHandler {
-  let scrape: Promise<string> | undefined
+export function createMetricsHandler(renderMetrics: () => Promise<Uint8Array>): HttpHandler {
+  let scrape: Promise<Uint8Array> | undefined
   return async ({ path }) => {
     if (path !== "/metrics") return undefined
     scrape ??= renderMetrics().finally(() => (scrape = undefined))
-    return { status: 200, type: "text/plain; version=0.0.4; charset=utf-8", body: await scrape }
+    return { status: 200, type: "text/plain; version=0.0.4; charset=utf-8", body: "", bytes: await scrape }
   }
 }
 

@@ -42,7 +42,7 @@ export function exportAllocatorMetrics(
     "troupe_pool_retiring",
     `1 if ${apiGroup}/exclude lists all addresses of the pool, and otherwise 0`,
     ["pool"],
-    pools.map(({ pool }) => [[pool], Number(retiring.includes(pool))]),
+    pools.values().map(({ pool }) => [[pool], Number(retiring.includes(pool))]),
   )
   exporter.gauge(
     "troupe_other_host_addresses",
@@ -86,7 +86,7 @@ export function exportAllocatorMetrics(
     "troupe_assigned_address",
     "1 for each address that is assigned to a Service. For the announcing node, see metallb_speaker_announced",
     ["service", "ip"],
-    addresses.map(({ service, ip }) => [[service, ip], 1]),
+    addresses.values().map(({ service, ip }) => [[service, ip], 1]),
   )
 }
 
@@ -123,7 +123,7 @@ function exportPoolMetrics(exporter: MetricsExporter, pools: AllocatorMetrics["p
   ]
 
   const toPoolSamples = (value: (pool: Pool) => bigint): MetricSamples =>
-    pools.map((pool) => [[pool.pool], Number(value(pool))])
+    pools.values().map((pool) => [[pool.pool], Number(value(pool))])
   for (const [name, help, value] of gauges)
     exporter.gauge(`metallb_allocator_${name}`, help, ["pool"], toPoolSamples(value))
 }

@@ -9,7 +9,7 @@ export interface MetricsExporter {
   readonly histogram: (name: string, help: string, labels: readonly string[], samples: HistogramSamples) => void
 }
 
-type HistogramSamples = Iterable<readonly [labels: readonly string[], value: Histogram]>
+export type HistogramSamples = Iterable<readonly [labels: readonly string[], value: Histogram]>
 
 /** A scrape reads them later, in slices. So a long list should be an iterator. */
 export type MetricSamples = Iterable<readonly [labels: readonly string[], value: number]>

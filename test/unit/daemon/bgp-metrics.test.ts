@@ -1,7 +1,7 @@
 import test from "ava"
 import type { BgpSessionReport } from "../../../actors/session/messages.ts"
 import { exportBgpMetrics } from "../../../daemon/metrics/bgp.ts"
-import { scrape } from "../../../daemon/metrics/prometheus-text.ts"
+import { scrape } from "../../support/scrape.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 
 const zero = { opens: 0, updates: 0, notifications: 0, keepalives: 0, routeRefreshes: 0, total: 0 }

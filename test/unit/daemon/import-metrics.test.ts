@@ -1,7 +1,7 @@
 import test from "ava"
 import type { BgpSessionReport } from "../../../actors/session/messages.ts"
 import { exportRouteImportMetrics } from "../../../daemon/metrics/import.ts"
-import { scrape } from "../../../daemon/metrics/prometheus-text.ts"
+import { scrape } from "../../support/scrape.ts"
 import { emptyRejectionCounts } from "../../../protocols/bgp/rib-in.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 

@@ -1,6 +1,6 @@
 import test from "ava"
 import type { SpeakerMetrics } from "../../../../actors/announcer/messages.ts"
-import { scrape } from "../../../../daemon/metrics/prometheus-text.ts"
+import { scrape } from "../../../support/scrape.ts"
 import { exportSpeakerMetrics } from "../../../../daemon/metrics/speaker.ts"
 import { failureCauses } from "../../../../cluster/liveness/state.ts"
 
