@@ -304,7 +304,7 @@ export function onServiceStarted(
 
 /** Stores a Service's announcement decision, and marks the affected layer 2 addresses and BGP prefixes as needing an update. */
 export function onServiceDecided(
-  { config, cache, pending }: AnnouncerState,
+  { config, cache, pending, metrics }: AnnouncerState,
   message: DecisionResult,
   context: ActorContext<AnnouncerMessage>,
 ): void {
@@ -348,4 +348,5 @@ export function onServiceDecided(
     pending.deciding.drop(key)
     context.stop(record.actor)
   }
+  metrics.update(key, record, config.nodeName)
 }

@@ -8,7 +8,7 @@ import { member, plain, pods, put, type Speaker, speaker } from "../../../suppor
 // This node is charlie. The only endpoint of each Service is on alpha.
 
 const unannounced = async (harness: Speaker) =>
-  (await harness.metrics()).unannounced?.map(({ service, reason }) => `${service} ${reason}`)
+  (await harness.metrics()).unannounced?.map(({ service, reason }) => `${service} ${reason}`).sort()
 const blockers = async (harness: Speaker) =>
   (await harness.metrics()).announced.map(({ protocol, blocker = "works" }) => `${protocol} ${blocker}`)
 const on = (name: string) => ({ nodeSelectors: [{ matchLabels: { "kubernetes.io/hostname": name } }] })
@@ -43,10 +43,10 @@ for (const [mode, off] of [
     await harness.members(member("alpha", "dead"), "bravo", "charlie")
     t.deepEqual(await unannounced(harness), ["default/local no-node"])
     await harness.change((cluster) => cluster.putEndpoints({ ...endpoints(), key: "default/web" }))
-    t.deepEqual(await unannounced(harness), ["default/web no-endpoints", "default/local no-node"])
+    t.deepEqual(await unannounced(harness), ["default/local no-node", "default/web no-endpoints"])
     const notReady = [{ addresses: ["10.244.0.1"], nodeName: "bravo", ready: false }]
     await harness.change((cluster) => cluster.putEndpoints({ key: "default/web", endpoints: notReady }))
-    t.deepEqual(await unannounced(harness), ["default/web no-node", "default/local no-node"])
+    t.deepEqual(await unannounced(harness), ["default/local no-node", "default/web no-node"])
   })
 
 test("a route that no BGPPeer carries is still announced, as in MetalLB, but it is an outage", async (t) => {

@@ -7,7 +7,7 @@ const { createAnnouncerCache, pruneDeleted, withNode } = await import("../../../
 const { ip, node } = await import("../../../support/announcer/objects.ts")
 const { bgpNamed, peerNamed, poolNamed } = await import("../../../support/configuration.ts")
 const { plain, put, speaker } = await import("../../../support/speaker/harness.ts")
-const { nodeNames } = await import("../../../support/speaker/large-cluster.ts")
+const { dualStack, endpointsOn, families, nodeNames } = await import("../../../support/speaker/large-cluster.ts")
 
 test.serial("the first list of Nodes is not copied for each Node", (t) => {
   const cache = createAnnouncerCache()
@@ -47,6 +47,7 @@ test.serial("a scrape costs no more with a BGPPeer for each node than with one f
     await running.pass(1_000)
     const { announced, unannounced } = await running.metrics()
     t.deepEqual([announced.length, unannounced], [names.length, []])
+    await running.change((cluster) => names.forEach((name) => cluster.putEndpoints(endpointsOn(name, ["bravo"]))))
     return countWork(() => running.metrics())
   }
 
@@ -55,4 +56,34 @@ test.serial("a scrape costs no more with a BGPPeer for each node than with one f
     names.map((name) => peerNamed(name, { ...asns, nodeSelectors: [{ matchLabels: node(name).labels }] })),
   )
   t.true(forEach <= 1.5 * forAll, `${forAll} steps became ${forEach}`)
+})
+
+async function withServices(count: number, nodes: number, configuration: typeof plain) {
+  const running = await speaker({
+    gossip: "off",
+    before(cluster) {
+      for (const name of nodeNames(nodes)) cluster.putNode(node(name))
+      cluster.configure(configuration)
+      for (let i = 0; i < count; i++) put(cluster, `s${i}`, families.IPv4(i))
+    },
+  })
+  await running.pass(1_000)
+  return running
+}
+
+test.serial("a scrape computes only the Services that have changed", async (t) => {
+  const running = await withServices(200, 3, dualStack)
+  const first = await countWork(() => running.metrics())
+  await running.change((cluster) => cluster.putEndpoints(endpointsOn("s7", [])))
+  const second = await countWork(() => running.metrics())
+  t.true(second <= first / 4, `${first} steps became ${second}`)
+  t.like((await running.metrics()).unannounced, [{ service: "default/s7", reason: "no-endpoints" }])
+})
+
+test.serial("a scrape spends nothing on the layer 2 Services of other nodes", async (t) => {
+  const running = await withServices(500, 100, { ...dualStack, bgpAdvertisements: [] })
+  const { announced } = await running.metrics()
+  t.true(announced.length > 0)
+  const steps = await countWork(() => running.metrics())
+  t.true(steps < 500, `${steps} steps`)
 })
