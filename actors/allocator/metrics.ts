@@ -1,5 +1,6 @@
 import type { PoolStatus } from "../../config/cluster-api.ts"
-import type { AllocatorState } from "./allocator-state.ts"
+import type { ParsedService } from "../../config/objects.ts"
+import type { AllocatorState, ServiceTally } from "./allocator-state.ts"
 import type { AllocatorMetrics } from "./messages.ts"
 import { listAssignableRanges } from "../../decisions/allocation/capacity.ts"
 import type { PoolCounters } from "../../decisions/allocation/pool-allocator.ts"
@@ -27,19 +28,25 @@ export const toPoolStatus = (name: string, { assigned, available }: PoolCounters
 const isWithoutConfiguration = ({ isSynced, snapshot, errors }: AllocatorState): boolean =>
   isSynced && snapshot === undefined && errors.length > 0
 
-export function collectAllocatorMetrics(state: AllocatorState): AllocatorMetrics {
+/** An address counts once the API server has accepted it. */
+export const listShownAddresses = (service: ParsedService): AllocatorMetrics["addresses"] =>
+  service.type === "LoadBalancer" ? parseCurrentAddresses(service).map((ip) => ({ service: service.key, ip })) : []
+
+function tallyServices(state: AllocatorState): ServiceTally {
   const services = { assigned: 0, waiting: 0, "not-wanted": 0, undecided: 0 }
   const holders = new Map<string, number>()
   const addresses: AllocatorMetrics["addresses"][number][] = []
-  for (const [key, { service, last }] of state.services) {
-    // An address counts once the API server has accepted it.
-    const shown = service.type === "LoadBalancer" ? parseCurrentAddresses(service) : []
+  for (const { shown, last } of state.services.values()) {
     const decided = last?.verdict?.decision.state ?? "undecided"
     services[decided === "assigned" && shown.length === 0 ? "waiting" : decided]++
-    for (const ip of shown) addresses.push({ service: key, ip })
+    for (const address of shown) addresses.push(address)
     for (const pool of last?.assignment?.byPool.keys() ?? []) holders.set(pool, (holders.get(pool) ?? 0) + 1)
   }
+  return { services, holders, addresses }
+}
 
+export function collectAllocatorMetrics(state: AllocatorState): AllocatorMetrics {
+  const { services, holders, addresses } = (state.tally ??= tallyServices(state))
   const { byAddress, evictions } = state.claims.retention
   const pools = [...state.pools].sort(([a], [b]) => (a < b ? -1 : 1))
   return {

@@ -510,3 +510,31 @@ test("a new leader voids its predecessor's write before it gives that address to
   await system.stop()
   t.deepEqual([outcome, addresses("ns/a"), duplicates], ["conflict", "10.0.0.0", []])
 })
+
+test("the metrics follow each change of a Service, and are not counted again without one", async (t) => {
+  const { api, system, metrics } = startController({ p: ["10.0.0.1/32"] })
+  const shows = (expected: string) =>
+    until(async () => {
+      const { addresses, services, pools } = await metrics()
+      const assigned = addresses.map(({ service, ip }) => `${service} ${ip}`)
+      return [...assigned, `waiting ${services.waiting}`, `in p ${pools[0]?.services}`].join(", ") === expected
+    })
+  await shows("waiting 0, in p 0")
+  const written = Promise.withResolvers<undefined>()
+  api.beforeWrite = () => written.promise
+  api.putService(service("ns/a"))
+  // Some of these scrapes arrive between the Service and its decision.
+  for (let i = 0; i < 20; i++) await metrics()
+  await shows("waiting 1, in p 1")
+  written.resolve(undefined)
+  await shows("ns/a 10.0.0.1, waiting 0, in p 1")
+  api.putService(service("ns/b"))
+  await shows("ns/a 10.0.0.1, waiting 1, in p 1")
+  api.deleteService("ns/a")
+  await shows("ns/b 10.0.0.1, waiting 0, in p 1")
+  await until(async () => (await metrics()).deciding.active === 0)
+  api.deleteService("ns/b")
+  await shows("waiting 0, in p 0")
+  t.is((await metrics()).addresses, (await metrics()).addresses)
+  await system.stop()
+})

@@ -82,6 +82,7 @@ test("a release during a reconcile prevents caching and requeues the waiting Ser
     const entry = {
       service: facts,
       ref: undefined as never,
+      shown: [],
       last: undefined,
       hasStarted: true,
       isDirty: false,
