@@ -25,7 +25,7 @@ import { type BenchCluster, startBenchCluster } from "./scale/cluster.ts"
 import { bundledTroupe, type Program } from "../support/bundled/program.ts"
 import { type Daemon, startDaemon } from "./scale/daemon.ts"
 import { measureController } from "./scale/controller.ts"
-import { scrape } from "./scale/request.ts"
+import { scrape, scrapeRepeatedly, scrapesPerRun } from "./scale/request.ts"
 import { measureNodes } from "./scale/nodes.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 
@@ -93,17 +93,30 @@ const recordLoad = (row: string, daemons: readonly Daemon[]) =>
 
 const servicesPerRun = 5
 
-async function recordAdding(cluster: BenchCluster, size: string, daemon: Daemon, nextIndex: () => number) {
-  const addSome = async () => {
+/** Records the costs of a new Service and of a scrape. A scrape after a change can reuse less of the one before. */
+async function recordWork(cluster: BenchCluster, size: string, daemon: Daemon, nextIndex: () => number) {
+  const addSome = (then: () => Promise<unknown> | undefined) => async () => {
     for (let added = 0; added < servicesPerRun; added++) {
       const { announcements } = daemon.seen
       await cluster.addService(nextIndex(), daemon.node)
       await daemon.announced(announcements + 1)
       // Longer than a speaker collects changes, so that no two Services share their work.
       await setTimeout(300)
+      await then()
     }
   }
-  await repeat(() => recordCpu(`${size}: one more Service`, [daemon], addSome, servicesPerRun))
+  const measure = (row: string, count: number, change: () => Promise<unknown>) =>
+    repeat(() => recordCpu(`${size}: ${row}`, [daemon], change, count))
+  const scrapeOnce = () => scrape(cluster, daemon)
+
+  await measure(
+    "one more Service",
+    servicesPerRun,
+    addSome(() => undefined),
+  )
+  await scrapeOnce()
+  await measure(`each of ${scrapesPerRun} scrapes`, scrapesPerRun, () => scrapeRepeatedly(cluster, daemon))
+  await measure("one more Service and a scrape", servicesPerRun, addSome(scrapeOnce))
 }
 
 /** Pauses the router, and records the time from BFD down to BGP down. Each thread logs its own event, in whole milliseconds. */
@@ -181,10 +194,7 @@ async function bgp(cluster: BenchCluster): Promise<void> {
       record(`${size}: start, peak RSS, MiB`, daemon, daemon.memoryMib("VmHWM"))
       record(`${size}: start, peak of the cgroup, MiB`, daemon, daemon.peakMib())
 
-      await recordAdding(cluster, size, daemon, () => count++)
-
-      await scrape(cluster, daemon)
-      await repeat(() => recordCpu(`${size}: a scrape`, [daemon], () => scrape(cluster, daemon)))
+      await recordWork(cluster, size, daemon, () => count++)
       await daemon.stop()
     }
   }
@@ -215,9 +225,7 @@ async function services(cluster: BenchCluster): Promise<void> {
     const size = `S=${total} N=${nodes}`
     const daemons = await startSpeakers(size, programs)
     if (step < 2) await recordLoad(`${size}: at rest`, daemons)
-    for (const daemon of daemons) await recordAdding(cluster, size, daemon, () => count++)
-    await each(daemons, (daemon) => scrape(cluster, daemon))
-    await repeat(() => recordCpu(`${size}: a scrape`, daemons, () => each(daemons, (one) => scrape(cluster, one))))
+    for (const daemon of daemons) await recordWork(cluster, size, daemon, () => count++)
     if (step === 1) await nodeChanges(cluster, size, daemons, nodes - 1)
     await finish(size, daemons)
   }

@@ -7,7 +7,7 @@ import { pollUntil } from "../../../lab/wait.ts"
 import type { Program } from "../../support/bundled/program.ts"
 import type { BenchCluster } from "./cluster.ts"
 import { type Daemon, startDaemon } from "./daemon.ts"
-import { requestDaemon, scrape } from "./request.ts"
+import { requestDaemon, scrape, scrapeRepeatedly, scrapesPerRun } from "./request.ts"
 
 export interface ControllerOptions {
   readonly programs: readonly Program[]
@@ -76,7 +76,13 @@ export async function measureController(
         for (let i = 0; i < singleServices; i++) await Promise.all([addServices(1), setTimeout(300)])
       })
       await scrape(cluster, daemon)
-      await recordCpu("a scrape", 1, () => scrape(cluster, daemon))
+      await recordCpu(`each of ${scrapesPerRun} scrapes`, scrapesPerRun, () => scrapeRepeatedly(cluster, daemon))
+      await recordCpu("one more Service and a scrape", singleServices, async () => {
+        for (let i = 0; i < singleServices; i++) {
+          await Promise.all([addServices(1), setTimeout(300)])
+          await scrape(cluster, daemon)
+        }
+      })
       await recordCpu(`each of ${reviews} reviews of a new pool`, reviews, async () => {
         for (let i = 0; i < reviews; i++) await review(daemon)
       })

@@ -18,3 +18,10 @@ export async function requestDaemon(daemon: Daemon, options: https.RequestOption
 /** The daemon must have `--port=9120`. */
 export const scrape = ({ kubeconfig }: BenchCluster, daemon: Daemon): Promise<string> =>
   requestDaemon(daemon, { port: 9120, path: "/metrics", headers: { authorization: `Bearer ${readToken(kubeconfig)}` } })
+
+/** Scrapes in a row, so that the idle time until a measurement ends counts for little. */
+export const scrapesPerRun = 20
+
+export async function scrapeRepeatedly(cluster: BenchCluster, daemon: Daemon): Promise<void> {
+  for (let i = 0; i < scrapesPerRun; i++) await scrape(cluster, daemon)
+}
