@@ -26,6 +26,7 @@ export const listAdditional = (service: Pick<ParsedService, "annotations">): rea
 export function splitAddresses<Text extends string>(
   all: readonly Text[],
 ): { readonly main: readonly Text[]; readonly additional: readonly Text[] } {
+  if (all.length < 2) return { main: all, additional: [] }
   const families = all.map((text) => text.includes(":"))
   const start = families.findIndex((family, index) => families.indexOf(family) < index)
   return start < 0 ? { main: all, additional: [] } : { main: all.slice(0, start), additional: all.slice(start) }

@@ -1,4 +1,5 @@
 import fs from "node:fs"
+import { getCallSites } from "node:util"
 
 /**
  * The name of the file that maps the positions of log calls in the bundled program to source files and lines. It is generated
@@ -15,14 +16,11 @@ const bundledCallSites = import.meta.url.endsWith(".ts")
 
 /** Returns the source position of the current log call, as in `announcer.ts:120`, or "troupe" if the actor runtime logs. */
 export function findLogCaller(): string {
-  const limit = Error.stackTraceLimit
-  Error.stackTraceLimit = 8
-  const stack = new Error().stack ?? ""
-  Error.stackTraceLimit = limit
-  for (const frame of stack.split("\n")) {
-    const [, line, column] = /([^/\\]+\.(?:ts|mjs):\d+):(\d+)\)?$/.exec(frame) ?? []
-    const source = bundledCallSites ? bundledCallSites[`${line}:${column}`] : line
-    if (source !== undefined && !isLogWrapper(frame)) return source
+  for (const { scriptName, lineNumber, columnNumber } of getCallSites(6)) {
+    const line = `${scriptName.slice(scriptName.lastIndexOf("/") + 1)}:${lineNumber}`
+    if (bundledCallSites === undefined && (!scriptName.endsWith(".ts") || isLogWrapper(scriptName))) continue
+    const source = bundledCallSites ? bundledCallSites[`${line}:${columnNumber}`] : line
+    if (source !== undefined) return source
   }
   return "troupe"
 }

@@ -202,6 +202,14 @@ export class RetentionTable {
   prune(nowMs: number): void {
     this.history.prune(nowMs)
     const getAgeMs = ({ releasedAtMs }: AddressRecord) => (releasedAtMs === undefined ? -1 : nowMs - releasedAtMs)
+    const namespaces = new Set(this.#records.keys().map(getNamespace))
+    for (const namespace of this.#usage.keys()) if (!namespaces.has(namespace)) this.#usage.delete(namespace)
+    let bytes = 0
+    for (const [key, record] of this.#records)
+      if (getAgeMs(record) >= this.retentionMs) this.#set(key, undefined, nowMs)
+      else bytes += formatAddressRecord(key, record).length
+    if (bytes <= maxRecordBytes) return
+
     const counts = new Map<string, number>()
     const ranked = [...this.#records]
       .sort(([, a], [, b]) => getAgeMs(a) - getAgeMs(b))
@@ -210,13 +218,11 @@ export class RetentionTable {
         counts.set(getNamespace(key), place)
         return { key, record, place }
       })
-    for (const namespace of this.#usage.keys()) if (!counts.has(namespace)) this.#usage.delete(namespace)
-    let bytes = 0
+    bytes = 0
     for (const { key, record } of ranked.sort((a, b) => a.place - b.place)) {
-      const isExpired = getAgeMs(record) >= this.retentionMs
-      if (!isExpired) bytes += formatAddressRecord(key, record).length
-      if (!isExpired && bytes <= maxRecordBytes) continue
-      if (!isExpired) this.evictions++
+      bytes += formatAddressRecord(key, record).length
+      if (bytes <= maxRecordBytes) continue
+      this.evictions++
       this.#set(key, undefined, nowMs)
     }
   }

@@ -10,13 +10,11 @@ export async function* readLines(stream: AsyncIterable<Uint8Array>, onChunk: () 
   let rest = ""
   for await (const chunk of stream) {
     onChunk()
-    rest += decoder.decode(chunk, { stream: true })
-    let start = 0
-    for (let end = rest.indexOf("\n"); end >= 0; end = rest.indexOf("\n", start)) {
-      if (end > start) yield rest.slice(start, end)
-      start = end + 1
-    }
-    rest = rest.slice(start)
+    // Only the new text is searched. Otherwise a large object would be copied once for each of its chunks.
+    const lines = decoder.decode(chunk, { stream: true }).split("\n")
+    lines[0] = rest + lines[0]
+    rest = lines.pop() ?? ""
+    for (const line of lines) if (line !== "") yield line
     if (rest.length > lineLimit) throw new Error(`a watch event is larger than ${lineLimit} characters`)
   }
 }

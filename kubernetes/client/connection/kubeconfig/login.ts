@@ -7,9 +7,12 @@ import { describeKubeconfig } from "../default-config.ts"
 import type { Credentials } from "../http.ts"
 import type { ClusterLogin } from "../login.ts"
 import { findProxyInEnvironment } from "../proxy.ts"
+import type * as credentials from "./credentials.ts"
 import { hasStaticCredentials, normalizeSelection } from "./fields.ts"
 import { type Kubeconfig, type Selection, selectContext } from "./files.ts"
 import { expirePluginCredentials } from "./plugin.ts"
+
+let credentialsModule: Promise<typeof credentials> | undefined
 
 /** Returns the login of a context, by default the current one. An error names the entry and the field. */
 export function loadKubeconfigLogin(
@@ -43,7 +46,7 @@ export function loadKubeconfigLogin(
     namespace: asString(context.fields["namespace"]) || undefined,
     async loadCredentials() {
       // A static import merges two large files of the bundle, and a speaker then starts with up to 2 MiB more.
-      const { readCredentials } = await import("./credentials.ts")
+      const { readCredentials } = await (credentialsModule ??= import("./credentials.ts"))
       // As in kubectl, credentials never travel without TLS.
       const { headers, tls }: Credentials =
         protocol === "http:" ? { headers: {}, tls: {} } : await readCredentials(selection, config.files)
