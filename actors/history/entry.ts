@@ -118,13 +118,14 @@ const textFields = [...nameFields, "reason", "overwrittenBy", "protocol", "trigg
 /** Validates parsed JSON from a file or another daemon. Returns undefined for an unknown kind of entry, and keeps unknown fields. */
 export function parseHistoryEntry(value: unknown): HistoryEntry | undefined {
   if (typeof value !== "object" || value === null) return undefined
-  const { atMs, type, ips, routes = 0, deleted = true, ...others } = value as Readonly<Record<string, unknown>>
+  const entry = value as Readonly<Record<string, unknown>>
+  const { atMs, type, ips, routes = 0, deleted = true } = entry
   if (typeof type !== "string" || !Object.hasOwn(fields, type) || !Number.isFinite(atMs)) return undefined
   const isValid =
     fields[type as HistoryEntry["type"]].every((field) => Object.hasOwn(value, field)) &&
     typeof routes === "number" &&
     deleted === true &&
-    textFields.every((name) => others[name] === undefined || typeof others[name] === "string") &&
+    textFields.every((name) => entry[name] === undefined || typeof entry[name] === "string") &&
     (ips === undefined || (Array.isArray(ips) && ips.every((ip) => typeof ip === "string")))
   return isValid ? (value as HistoryEntry) : undefined
 }

@@ -3,13 +3,17 @@ import pkg from "../../package.json" with { type: "json" }
 import type { ActorSystem } from "../../supervision/system.ts"
 import { type HttpHandler, jsonResponse, textResponse } from "./serve.ts"
 
-/** Serves the actor tree as JSON, for `troupe actors`. */
+/** Serves the actor tree as JSON, for `troupe actors`. With `?roots`, as for `troupe version`, it ends at the root actors. */
 export const createActorsHandler =
   (system: ActorSystem): HttpHandler =>
-  async ({ path }) =>
-    path === "/debug/actors"
-      ? jsonResponse({ version: pkg.version, counters: system.counters(), tree: await system.snapshot() })
-      : undefined
+  async ({ path, query }) => {
+    if (path !== "/debug/actors") return undefined
+    const counters = system.counters()
+    const whole = await system.snapshot()
+    const roots = whole.children.map((root) => ({ ...root, children: [] }))
+    const tree = query.has("roots") ? { ...whole, children: roots } : whole
+    return jsonResponse({ version: pkg.version, counters, tree })
+  }
 
 /** Serves `POST /debug/actors/kill`, which crashes one actor. `guard` can refuse a request by returning a response. */
 export const createKillHandler =
