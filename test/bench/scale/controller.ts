@@ -75,6 +75,8 @@ export async function measureController(
       await recordCpu("one more Service", singleServices, async () => {
         for (let i = 0; i < singleServices; i++) await Promise.all([addServices(1), setTimeout(300)])
       })
+      // Troupe saves its address records a while after a change, once for all that have happened by then.
+      await recordCpu("a lone Service, and the next 15 s", 1, () => Promise.all([addServices(1), setTimeout(15_000)]))
       await scrape(cluster, daemon)
       await recordCpu(`each of ${scrapesPerRun} scrapes`, scrapesPerRun, () => scrapeRepeatedly(cluster, daemon))
       await recordCpu("one more Service and a scrape", singleServices, async () => {
