@@ -2,6 +2,7 @@ import { estimateClockOffsetMs, type FetchedHistory, type SourcedHistoryEntry } 
 import type { History } from "../../actors/history/messages.ts"
 import { UserError } from "../../common/user-error.ts"
 import { fetchHistory, type HistoryFetchOptions } from "./connect/debug-client.ts"
+import { askEach } from "./connect/ask-each.ts"
 import type { Daemon } from "./connect/daemons.ts"
 import { mentionsAny } from "../../actors/history/entry.ts"
 
@@ -18,8 +19,6 @@ export interface Histories<Response = HistoryResponse> {
   readonly silent: readonly string[]
 }
 
-/** Limits concurrent requests, because each needs its own connection through the API server. */
-const batchSize = 16
 /** The maximum number of names in the filter of a history request. With more, the CLI fetches all entries and filters them. */
 const maxNamesInUrl = 40
 
@@ -40,12 +39,9 @@ export async function reduceHistories<Reduced extends object>(
     return typeof answer === "string" ? answer : reduce(answer)
   }
 
-  for (let from = 0; from < daemons.length; from += batchSize) {
-    const batch = daemons.slice(from, from + batchSize)
-    for (const answer of await Promise.all(batch.map(read)))
-      if (typeof answer === "string") silent.push(answer)
-      else responses.push(answer)
-  }
+  for await (const answer of askEach(daemons, read))
+    if (typeof answer === "string") silent.push(answer)
+    else responses.push(answer)
   return { responses, silent }
 }
 

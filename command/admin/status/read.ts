@@ -1,5 +1,6 @@
 import type { KeyedVerdict, SpeakerStatus, StatusQuery } from "../../../actors/announcer/messages.ts"
 import { ForbiddenError, UserError } from "../../../common/user-error.ts"
+import { askEach } from "../connect/ask-each.ts"
 import type { Daemon } from "../connect/daemons.ts"
 import { fetchSpeakerStatus } from "../connect/debug-client.ts"
 
@@ -14,9 +15,6 @@ export interface SpeakerStatuses {
 
 /** The number of speakers that a command asks about all Services. */
 export const maxFullStatuses = 8
-
-/** The maximum number of speakers to query at once. Each query needs its own connection through the API server. */
-const batchSize = 16
 
 /** Reads the status of each speaker. The answers are in the order of `speakers`. */
 export async function readSpeakerStatuses(
@@ -41,8 +39,7 @@ export async function readSpeakerStatuses(
     return []
   }
 
-  for (let from = 0; from < speakers.length; from += batchSize)
-    answers.push(...(await Promise.all(speakers.slice(from, from + batchSize).map(read))).flat())
+  for await (const answered of askEach(speakers, read)) answers.push(...answered)
   return { answers, silent, isForbidden }
 }
 

@@ -49,8 +49,13 @@ test("actors prints a tree before it has read the last", async (t) => {
   t.deepEqual(out.match(/^node-\d+/gm), nodes)
 })
 
-test("drain --status prints a node before it has read the last, and finds a successor in any batch", async (t) => {
-  const states: Record<string, string> = { "node-11": "moved", "node-30": "announced", "node-48": "moved" }
+test("drain --status prints a node before it has read the last, and names the first successor", async (t) => {
+  const states: Record<string, string> = {
+    "node-11": "moved",
+    "node-30": "announced",
+    "node-47": "announced",
+    "node-48": "moved",
+  }
   const { out, ...rest } = await run(t, ["drain", "--status"], (node) => {
     const state = states[node]
     const web = { service: "shop/web", protocol: "layer2", ips: ["192.0.2.1"], state, isOnlyCandidate: false }
