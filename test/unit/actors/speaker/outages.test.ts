@@ -3,7 +3,7 @@ import { sampleMembers } from "../../../../actors/announcer/outages.ts"
 import { initialMembers } from "../../../../actors/announcer/members.ts"
 import { endpoints, ip, node } from "../../../support/announcer/objects.ts"
 import { bgpNamed, l2Named, peerNamed, poolNamed } from "../../../support/configuration.ts"
-import { member, plain, pods, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
+import { member, plain, pods, put, sessionReport, type Speaker, speaker } from "../../../support/speaker/harness.ts"
 
 // This node is charlie. The only endpoint of each Service is on alpha.
 
@@ -176,4 +176,17 @@ test("threads that crash every second for 40 s are back before each next crash",
   const s = await speaker()
   for (let second = 0; second < 40; second += 2)
     for (const thread of ["layer2", "cluster"]) await t.notThrowsAsync(s.kill(`/speaker/${thread}`))
+})
+
+test("the next scrape shows a change of another node's BGPPeer, and a BGPPeer that loses its address", async (t) => {
+  const remote = await withWeb({ l2Advertisements: [], peers: peerOn("bravo") })
+  t.deepEqual(await unannounced(remote), [])
+  await remote.change((cluster) => cluster.configure({ peers: peerOn("nowhere") }))
+  await remote.pass(10_000)
+  t.deepEqual(await unannounced(remote), ["default/web no-node"])
+
+  const own = await withWeb({ l2Advertisements: [] })
+  t.deepEqual(await blockers(own), ["bgp works"])
+  await own.bgpReport({ kind: "bgp-report", sessions: [sessionReport("router", { failure: { kind: "unresolved" } })] })
+  t.deepEqual(await blockers(own), ["bgp no-peer"])
 })

@@ -87,3 +87,13 @@ test.serial("a scrape spends nothing on the layer 2 Services of other nodes", as
   const steps = await countWork(() => running.metrics())
   t.true(steps < 500, `${steps} steps`)
 })
+
+test.serial("deleted Services leave nothing behind for a scrape", async (t) => {
+  const running = await withServices(500, 3, dualStack)
+  await running.change((cluster) => {
+    for (let i = 0; i < 500; i++) cluster.deleteService(`default/s${i}`)
+  })
+  await running.pass(10_000)
+  const steps = await countWork(() => running.metrics())
+  t.true(steps < 500, `${steps} steps`)
+})
