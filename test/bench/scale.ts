@@ -25,7 +25,7 @@ import { type BenchCluster, startBenchCluster } from "./scale/cluster.ts"
 import { bundledTroupe, type Program } from "../support/bundled/program.ts"
 import { type Daemon, startDaemon } from "./scale/daemon.ts"
 import { measureController } from "./scale/controller.ts"
-import { scrape, scrapeRepeatedly, scrapesPerRun } from "./scale/request.ts"
+import { scrape, scrapesPerRun } from "./scale/request.ts"
 import { measureNodes } from "./scale/nodes.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 
@@ -93,30 +93,33 @@ const recordLoad = (row: string, daemons: readonly Daemon[]) =>
 
 const servicesPerRun = 5
 
-/** Records the costs of a new Service and of a scrape. A scrape after a change can reuse less of the one before. */
+/** Records the costs of a new Service and of a scrape. */
 async function recordWork(cluster: BenchCluster, size: string, daemon: Daemon, nextIndex: () => number) {
-  const addSome = (then: () => Promise<unknown> | undefined) => async () => {
-    for (let added = 0; added < servicesPerRun; added++) {
-      const { announcements } = daemon.seen
-      await cluster.addService(nextIndex(), daemon.node)
-      await daemon.announced(announcements + 1)
-      // Longer than a speaker collects changes, so that no two Services share their work.
-      await setTimeout(300)
-      await then()
-    }
+  async function add(index: number): Promise<void> {
+    const { announcements } = daemon.seen
+    await cluster.addService(index, daemon.node)
+    await daemon.announced(announcements + 1)
+    // Longer than a speaker collects changes, so that no two Services share their work.
+    await setTimeout(300)
   }
-  const measure = (row: string, count: number, change: () => Promise<unknown>) =>
-    repeat(() => recordCpu(`${size}: ${row}`, [daemon], change, count))
-  const scrapeOnce = () => scrape(cluster, daemon)
+  function measure(row: string, count: number, step: () => Promise<unknown>): Promise<void> {
+    async function change(): Promise<void> {
+      for (let i = 0; i < count; i++) await step()
+    }
+    return repeat(() => recordCpu(`${size}: ${row}`, [daemon], change, count))
+  }
 
-  await measure(
-    "one more Service",
-    servicesPerRun,
-    addSome(() => undefined),
-  )
-  await scrapeOnce()
-  await measure(`each of ${scrapesPerRun} scrapes`, scrapesPerRun, () => scrapeRepeatedly(cluster, daemon))
-  await measure("one more Service and a scrape", servicesPerRun, addSome(scrapeOnce))
+  await measure("one more Service", servicesPerRun, () => add(nextIndex()))
+  await scrape(cluster, daemon)
+  await measure(`each of ${scrapesPerRun} scrapes`, scrapesPerRun, () => scrape(cluster, daemon))
+  // An early Service goes, because the scrape then has to format all later series again.
+  let nextReplaced = programs.length + programs.indexOf(daemon.program) * options.runs * servicesPerRun
+  await measure("a replaced Service and a scrape", servicesPerRun, async () => {
+    const index = nextReplaced++
+    await cluster.deleteService(index)
+    await add(index)
+    await scrape(cluster, daemon)
+  })
 }
 
 /** Pauses the router, and records the time from BFD down to BGP down. Each thread logs its own event, in whole milliseconds. */

@@ -7,7 +7,7 @@ import { pollUntil } from "../../../lab/wait.ts"
 import type { Program } from "../../support/bundled/program.ts"
 import type { BenchCluster } from "./cluster.ts"
 import { type Daemon, startDaemon } from "./daemon.ts"
-import { requestDaemon, scrape, scrapeRepeatedly, scrapesPerRun } from "./request.ts"
+import { requestDaemon, scrape, scrapesPerRun } from "./request.ts"
 
 export interface ControllerOptions {
   readonly programs: readonly Program[]
@@ -36,6 +36,7 @@ export async function measureController(
   await cluster.addNodes(0, 3)
   let count = 0
   let nextIndex = 12_000
+  let nextReplaced = 0
 
   for (const total of services) {
     await cluster.addServices(count, total)
@@ -78,10 +79,14 @@ export async function measureController(
       // Troupe saves its address records a while after a change, once for all that have happened by then.
       await recordCpu("a lone Service, and the next 15 s", 1, () => Promise.all([addServices(1), setTimeout(15_000)]))
       await scrape(cluster, daemon)
-      await recordCpu(`each of ${scrapesPerRun} scrapes`, scrapesPerRun, () => scrapeRepeatedly(cluster, daemon))
-      await recordCpu("one more Service and a scrape", singleServices, async () => {
+      await recordCpu(`each of ${scrapesPerRun} scrapes`, scrapesPerRun, async () => {
+        for (let i = 0; i < scrapesPerRun; i++) await scrape(cluster, daemon)
+      })
+      // An early Service goes, because the scrape then has to format all later series again.
+      await recordCpu("a replaced Service and a scrape", singleServices, async () => {
         for (let i = 0; i < singleServices; i++) {
-          await Promise.all([addServices(1), setTimeout(300)])
+          await cluster.deleteService(nextReplaced)
+          await Promise.all([cluster.requestService(nextReplaced++), setTimeout(300)])
           await scrape(cluster, daemon)
         }
       })

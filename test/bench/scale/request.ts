@@ -21,7 +21,3 @@ export const scrape = ({ kubeconfig }: BenchCluster, daemon: Daemon): Promise<st
 
 /** Scrapes in a row, so that the idle time until a measurement ends counts for little. */
 export const scrapesPerRun = 20
-
-export async function scrapeRepeatedly(cluster: BenchCluster, daemon: Daemon): Promise<void> {
-  for (let i = 0; i < scrapesPerRun; i++) await scrape(cluster, daemon)
-}
