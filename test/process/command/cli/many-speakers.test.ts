@@ -66,3 +66,16 @@ test("drain --status prints a node before it has read the last, and names the fi
   t.deepEqual(out.match(/^node-\d+/gm), nodes.toSpliced(2, 1))
   t.is(out.match(/node node-30 announces the Service/g)?.length, 2)
 })
+
+test("drain --status finds the successor for an address that an earlier node does not announce", async (t) => {
+  const web = { service: "shop/web", protocol: "bgp", state: "announced", isOnlyCandidate: false }
+  const services: Record<string, object> = {
+    "node-11": { ...web, ips: ["192.0.2.1"] },
+    "node-40": { ...web, ips: ["192.0.2.1", "2001:db8::1"] },
+    "node-41": { ...web, ips: ["2001:db8::1"], state: "moved" },
+  }
+  const { out } = await run(t, ["drain", "--status"], (node) => {
+    return { node, command: false, services: [services[node] ?? []].flat(), routes: {}, done: false }
+  })
+  t.regex(out, /node node-40 announces the Service/)
+})
