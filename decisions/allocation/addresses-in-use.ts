@@ -7,11 +7,13 @@ import { getSourceText } from "../../config/peer-sources.ts"
 /** What else uses an address. */
 export interface AddressUse {
   /**
-   * `router`: never assigned. `host` and `api-server`: assigned only if no pool has another address. `external-ip` and `answered`:
-   * assigned last among pools of equal rank. Any tenant can list external IPs, and any host can answer ARP, so these must not push
-   * other Services into another pool.
+   * `router`: never assigned. `host`, `api-server` and `answered`: assigned only on request. `external-ip`: assigned last among
+   * pools of equal rank. Any tenant can list external IPs, and any host can answer ARP, so these two must not push other Services
+   * into a pool of lower rank. `proxied`: one host answers for the whole pool, which only earns a warning.
    */
-  readonly kind: "router" | "host" | "api-server" | "answered" | "external-ip"
+  readonly kind: "router" | "host" | "api-server" | "answered" | "proxied" | "external-ip"
+  /** A speaker is holding back the first announcement of this `answered` address, so that its Service can get another one. */
+  readonly isWithheld?: true
   /** A sentence such as "10.0.0.1 is also the address of node n1". */
   readonly text: string
 }
@@ -23,7 +25,7 @@ export const barsReturn = (use: AddressUse | undefined): boolean => use?.kind ==
 
 /** Returns true if a host outside the cluster has the address, so that some clients will not reach a Service there. */
 export const isOtherHost = (use: AddressUse | undefined): boolean =>
-  use?.kind === "answered" || use?.kind === "api-server"
+  use?.kind === "answered" || use?.kind === "proxied" || use?.kind === "api-server"
 
 /** A Service on the API server's usual port is its front end, whose address is in the certificate for that reason. */
 export const isOwnUse = (use: AddressUse, { ports }: ParsedService): boolean =>
