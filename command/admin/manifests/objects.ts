@@ -45,6 +45,15 @@ export const isMetalLBResource = (object: JsonObject): boolean =>
 
 export const isService = ({ apiVersion, kind }: JsonObject): boolean => apiVersion === "v1" && kind === "Service"
 
+/** Other API groups have kinds of the same names, so these include the API version. */
+const judgedKinds = new Set(["v1 Service", "v1 Node", "v1 Namespace", "discovery.k8s.io/v1 EndpointSlice"])
+
+/** Returns true if the object can change an address or its announcement, so that a plan judges it. */
+export const isJudged = (object: JsonObject, installNamespace: string): boolean =>
+  object["kind"] === "Secret" && object["apiVersion"] === "v1"
+    ? getObjectId(object, installNamespace).namespace === installNamespace
+    : isMetalLBResource(object) || judgedKinds.has(`${asString(object["apiVersion"])} ${asString(object["kind"])}`)
+
 /** The objects of a cluster, by `toObjectKey`. */
 export type ObjectSet = ReadonlyMap<string, JsonObject>
 

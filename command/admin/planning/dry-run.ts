@@ -8,7 +8,7 @@ import { webhookRules } from "../../../kubernetes/webhooks/rules.ts"
 import { dropEmptyFields } from "../manifests/apply.ts"
 import { type FieldPath, findDroppedFields } from "../manifests/dropped-fields.ts"
 import { findPlaceholder } from "../manifests/input.ts"
-import { getObjectId, isMetalLBResource, isService } from "../manifests/objects.ts"
+import { getObjectId, isJudged, isMetalLBResource, isService } from "../manifests/objects.ts"
 import type { Manifest } from "../manifests/parse.ts"
 
 /** The API server's answer to the dry run of one manifest. */
@@ -18,17 +18,16 @@ export type DryRun =
       /**
        * - `denied`: only Troupe's webhook objects, which has judged the cluster without the earlier manifests.
        * - `unasked`: the user may not write the object, or the answer would say nothing about it.
-       * - `doubted`: the refusal of a kind that the plan does not judge, which the real sync may not get.
        * - `failed`: the API server could not decide.
        */
-      readonly outcome: "refused" | "denied" | "unasked" | "doubted" | "failed"
+      readonly outcome: "refused" | "denied" | "unasked" | "failed"
       readonly reason: string
     }
 
 const maxRequests = 8
 const query = { dryRun: "All", fieldManager: "troupe-plan", fieldValidation: "Strict" }
 
-/** Asks the API server whether it would accept each manifest. Nothing is stored. `namespace` is for objects that name none. */
+/** Asks the API server whether it would accept the manifests that a plan judges. `namespace` is for objects that name none. */
 export async function dryRunAll(
   cluster: Pick<ApiClient, "request">,
   manifests: readonly Manifest[],
@@ -65,6 +64,8 @@ export async function dryRunAll(
     )
     if (resource === undefined)
       return { outcome: "refused", reason: `the cluster has no kind ${kind} in ${apiVersion}` }
+    // An extension API server must implement dry runs itself, and some store the object.
+    if (!isJudged(object, installNamespace)) return unasked("the plan does not judge its kind")
 
     const scope = resource["namespaced"] === true ? own : undefined
     const collection = defineCollection(
@@ -78,8 +79,6 @@ export async function dryRunAll(
 
     const target = encodeURIComponent(name)
     const present = await requestObject(cluster, collection, { verb: "get", name: target })
-    // Admission adds to a Pod's lists, which may not change afterwards.
-    if (present.ok && kind === "Pod") return unasked("the Pod exists")
     const answer = present.ok
       ? await requestObject(cluster, collection, {
           verb: "patch",
@@ -98,16 +97,7 @@ export async function dryRunAll(
     if (isNotFound(answer.error) && namespaces.has(scope)) return unasked("its Namespace is among the manifests")
     const result = toDryRun(answer.error, object)
     if (result.outcome === "unasked" && present.ok) forbidden.set(collection.path, result)
-    if (isOurs || result.outcome !== "refused") return result
-
-    // Each tool merges lists and alternatives in its own way, and the object may need one that is among the manifests.
-    const { message } = answer.error
-    const isOfMerge = present.ok && message.includes(" is invalid: ") && !/patch: Invalid/.test(message)
-    const words = new Set(/(?:not|was) found/.test(message) ? message.split(/[^\w.-]+/) : [])
-    const needsOther = manifests.some(
-      (other) => other.object !== object && words.has(asString(getObjectAt(other.object, "metadata")["name"])),
-    )
-    return isOfMerge || needsOther ? { ...result, outcome: "doubted" } : result
+    return result
   }
 
   const answers = new Map<Manifest, DryRun>()

@@ -146,25 +146,41 @@ test("a change of a Service gets kubectl's verdict, also without a dry run", asy
   )
 })
 
-test("plan reports what only the API server knows, for any kind, and quotes no secret", async (t) => {
-  await apply(t, "{apiVersion: v1, kind: Secret, metadata: {name: s, namespace: default}}")
-  await apply(t, "{apiVersion: v1, kind: ConfigMap, metadata: {name: c, namespace: default}}")
+test("plan reports what only the API server knows, and quotes no secret", async (t) => {
+  await apply(t, "{apiVersion: v1, kind: Secret, metadata: {name: s, namespace: metallb-system}}")
   for (const [text, reason] of [
     [service("taken", "type: NodePort, ports: [{port: 80, nodePort: 30080}]"), /already\s+allocated/],
     [service("lost", "ports: [{port: 80}]", "absent"), /"absent" not found/],
-    ["{apiVersion: apps/v1, kind: Deployment, metadata: {name: d}, spec: {}}", /spec.selector: Required/],
     ["{apiVersion: example.com/v1, kind: Widget, metadata: {name: w}}", /no kind Widget/],
     [
-      "{apiVersion: v1, kind: Secret, metadata: {name: s, namespace: default}, stringData: {a: Hunter}, typo: 1}",
+      "{apiVersion: v1, kind: Secret, metadata: {name: s, namespace: metallb-system}, stringData: {a: Hunter}, typo: 1}",
       /status/,
     ],
-    ["{apiVersion: v1, kind: ConfigMap, metadata: {name: c}, data: {a: Hunter}, typo: 1}", /unknown\s+field\s+"typo"/],
+    [
+      "{apiVersion: v1, kind: Namespace, metadata: {name: default, labels: {a: Hunter}}, typo: 1}",
+      /unknown\s+field\s+"typo"/,
+    ],
   ] as const) {
     const { code, out } = await plan(text)
     t.is(code, 2, out)
     t.regex(out, reason)
     t.notRegex(out, /Hunter/)
   }
+})
+
+test("plan sends no write for a kind that it does not judge, because its server may store a dry run", async (t) => {
+  const text = `---\n{apiVersion: apps/v1, kind: Deployment, metadata: {name: d}, spec: {}}
+---\n{apiVersion: v1, kind: Secret, metadata: {name: other, namespace: default}}\n${service("judged", "ports: [{port: 80}]")}`
+  const { manifests } = readInput(await readManifestSources([save(text)], false))
+  const writes: string[] = []
+  await withCluster({ kubeconfig: await getKubeconfig() }, (cluster) => {
+    const request: typeof cluster.request = (sent) => {
+      if (sent.verb !== "get") writes.push(sent.path)
+      return cluster.request(sent)
+    }
+    return dryRunAll({ request }, manifests, { namespace: "default", installNamespace: "metallb-system" })
+  })
+  t.deepEqual(writes, ["/api/v1/namespaces/default/services"])
 })
 
 test("manifests that depend on each other, or on kubectl's merge, get kubectl's verdict", async (t) => {
