@@ -164,7 +164,10 @@ export interface NodeGateways {
 
 export const maxGateways = 4
 
-/** Addresses of pools that something outside the cluster uses. Each value is the MAC that answers, or `api-server`. */
+/**
+ * Addresses of pools that something outside the cluster uses. Each value is `api-server`, or the MAC that answers. After a blank,
+ * `withheld` or `proxied` may follow: see `AddressUse`.
+ */
 export type OtherHosts = ReadonlyMap<Ip, string>
 
 export const maxOtherHosts = 64

@@ -12,7 +12,10 @@ export interface AddressUse {
    * into a pool of lower rank. `proxied`: one host answers for the whole pool, which only earns a warning.
    */
   readonly kind: "router" | "host" | "api-server" | "answered" | "proxied" | "external-ip"
-  /** A speaker is holding back the first announcement of this `answered` address, so that its Service can get another one. */
+  /**
+   * A speaker is holding back the first announcement of this `answered` address, so that its Service can get another one. It says
+   * so only if it has watched the address since its assignment, no node has been elected for it before, and its pool has no BGP.
+   */
   readonly isWithheld?: true
   /** A sentence such as "10.0.0.1 is also the address of node n1". */
   readonly text: string
@@ -46,14 +49,21 @@ function addUse(
   }
 }
 
+function toAnswer(address: Ip, user: string): AddressUse {
+  const [mac, mark] = user.split(" ")
+  const text = `${address} is also in use by the host with the MAC address ${mac}`
+  if (mark === "proxied") return { kind: "proxied", text: `${text}, which answers for the whole pool` }
+  return mark === "withheld" ? { kind: "answered", text, isWithheld: true } : { kind: "answered", text }
+}
+
 /** Finds the addresses of nodes, gateways, BGP peers and other hosts, and the network and broadcast addresses of their subnets. */
 export function findConfiguredAddresses(resources: ConfigResources): AddressesInUse {
   const { nodes, peers, pools, gateways = [], apiAddresses } = resources
   const uses = new Map<Ip, AddressUse>()
   const reports = gateways.toSorted((a, b) => (a.node < b.node ? 1 : -1))
   const hosts = reports.flatMap(({ otherHosts = [] }) => [...otherHosts])
-  for (const [address, mac] of hosts)
-    if (mac !== apiServerUser) addUse(uses, "answered", [address], `in use by the host with the MAC address ${mac}`)
+  for (const [address, user] of hosts)
+    if (user !== apiServerUser && !uses.get(address)?.isWithheld) uses.set(address, toAnswer(address, user))
   // A command knows these from the controller's report.
   const reported = hosts.flatMap(([address, user]) => (user === apiServerUser ? address : []))
   addUse(uses, "api-server", apiAddresses ?? reported, "an address of the API server")
