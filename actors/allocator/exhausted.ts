@@ -20,7 +20,7 @@ export function cacheExhaustedPools(
   const found = reasons.flatMap((reason) => {
     if (reason.kind !== "pool-skipped" || reason.cause === "auto-assign-off") return []
     const { pool, cause: refusal } = reason
-    const isFull = refusal.kind === "pool-exhausted" && refusal.free.length === 0 && !refusal.router && !refusal.claimed
+    const isFull = refusal.kind === "pool-exhausted" && refusal.free.length === 0 && !refusal.inUse && !refusal.claimed
     return isFull && !exhausted.has(pool) ? [pool] : []
   })
   if (found.length > 0) state.directory = { ...state.directory, exhausted: new Set([...exhausted, ...found]) }

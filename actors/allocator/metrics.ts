@@ -61,7 +61,7 @@ export function collectAllocatorMetrics(state: AllocatorState): AllocatorMetrics
     services,
     addresses,
     otherHosts: state.otherHosts
-      .values()
+      .keys()
       .filter((ip) => findPool(state.directory.definitions, [ip]))
       .toArray().length,
     reconciles: state.reconciles,

@@ -1,18 +1,32 @@
 import { isDeepStrictEqual } from "node:util"
 import type { ConfigResources } from "../../config/objects.ts"
-import { apiServerUser, findConfiguredAddresses, isOtherHost } from "../../decisions/allocation/addresses-in-use.ts"
+import {
+  type AddressesInUse,
+  apiServerUser,
+  findConfiguredAddresses,
+  isOtherHost,
+} from "../../decisions/allocation/addresses-in-use.ts"
 import { findPool } from "../../decisions/allocation/pool-index.ts"
 import { type AllocatorState, enqueueService } from "./allocator-state.ts"
 import type { AllocatorContext } from "./messages.ts"
 import { onAddressReleased } from "./reconcile.ts"
 
-/** Records the addresses that nodes, routers and other hosts use, and queues the Services that gain or lose a warning by that. */
+/** Replaces the uses that one source knows of, and requeues the waiting Services if a pool gains an address by that. */
+export function setKnownUses(state: AllocatorState, source: string, uses: AddressesInUse | undefined): void {
+  const freed = state.claims.setKnownUses(source, uses)
+  if (freed.some((address) => findPool(state.directory.definitions, [address]))) onAddressReleased(state)
+}
+
+/** Records the addresses that nodes, routers and other hosts use, and queues the Services that have one whose use has changed. */
 export function updateKnownUses(state: AllocatorState, resources: ConfigResources): void {
   const uses = findConfiguredAddresses(resources)
-  if (state.claims.setKnownUses("configuration", uses)) onAddressReleased(state)
+  setKnownUses(state, "configuration", uses)
+  state.claims.tentative.configure(resources)
 
-  const hosts = new Set(uses.keys().filter((address) => isOtherHost(uses.get(address))))
-  const changed = hosts.symmetricDifference(state.otherHosts)
+  const [before, hosts] = [state.otherHosts, new Map(uses.entries().filter(([, use]) => isOtherHost(use)))]
+  const changed = new Set(
+    [...before.keys(), ...hosts.keys()].filter((ip) => !isDeepStrictEqual(before.get(ip), hosts.get(ip))),
+  )
   state.otherHosts = hosts
   if (changed.size === 0) return
   for (const [key, { last }] of state.services)

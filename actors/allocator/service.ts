@@ -37,7 +37,14 @@ import type {
 } from "./messages.ts"
 import type { AllocationVerdict, PendingEvent } from "../../decisions/allocation/outcome.ts"
 import { type Assignment, releasesAddress } from "../../decisions/allocation/sharing.ts"
-import { getRequestedIps, getRequestedPools, getSharingConstraints } from "../../decisions/allocation/request.ts"
+import {
+  getRequestedIps,
+  getRequestedPools,
+  getSharingConstraints,
+  isPoolRequestMet,
+  poolAnnotation,
+} from "../../decisions/allocation/request.ts"
+import { abandonedEvent, addRemoval, isAbandoned, type Removals } from "../../decisions/allocation/removals.ts"
 import { findPools } from "../../decisions/allocation/assign.ts"
 
 /** The timeout for requests to a pool actor or the status writer actor. Both reply without I/O, so a timeout means a failure. */
@@ -63,6 +70,7 @@ interface ServiceState extends ServiceAllocationConfig {
   readonly hasPendingWrite: boolean
   /** The pools and addresses that the Service requested at the last decision. */
   readonly requested?: readonly string[]
+  readonly removals?: Removals | undefined
   /** The Events of decisions that the Service does not show yet. */
   readonly heldEvents: readonly HeldEvent[]
 }
@@ -214,8 +222,10 @@ async function decideAndApply(
   { pools, hints }: ServiceReconcileRequest,
   context: Self,
 ): Promise<Reconciled> {
-  const steps = reconcileAllocation(observed.effective, pools.definitions, hints)
-  let current = state
+  const removals = countRemovals(state, observed, context)
+  const abandoned = removals && isAbandoned(removals) ? { abandonedPool: removals.pool } : {}
+  const steps = reconcileAllocation(observed.effective, pools.definitions, { ...hints, ...abandoned })
+  let current: ServiceState = { ...state, removals }
   let step = steps.next()
   while (step.done !== true) {
     const cached = findCachedResponse(state, step.value, pools)
@@ -233,15 +243,35 @@ async function decideAndApply(
   const overwrittenBy = findOverwriter(state, observed)
   const held = sendEvents(state, observed.service, step.value, overwrittenBy, context)
   const hasPendingWrite = applyVerdict(current, observed, step.value, overwrittenBy, context)
+  const { pool } = step.value.decision
+  const first = pool === undefined ? undefined : { uid: observed.service.uid, pool, timesMs: [] }
   return [
     {
       ...current,
+      removals: removals?.pool === pool ? removals : first,
       hasPendingWrite,
       heldEvents: hasPendingWrite ? held : [],
       requested: listRequested(observed.service),
     },
     toResult("done", current, step.value, mayHaveReleased(state, current)),
   ]
+}
+
+/** Counts it if the Service has lost the annotation that names its pool, and sends the Event when that has happened too often. */
+function countRemovals(
+  { key, writer, removals }: ServiceState,
+  { service, pendingWrite }: ObservedService,
+  context: Self,
+): Removals | undefined {
+  const { uid, annotations } = service
+  if (removals?.uid !== uid) return undefined
+  // A renamed pool leaves its former name there.
+  if (pendingWrite !== undefined || annotations[poolAnnotation] === removals.pool || isPoolRequestMet(service))
+    return removals
+  const next = addRemoval(removals, context.environment.clock.monotonicMs())
+  if (next !== removals && isAbandoned(next))
+    context.send(writer, { kind: "event", event: { key, uid, component: "metallb-controller", ...abandonedEvent } })
+  return next
 }
 
 /**

@@ -19,6 +19,8 @@ export interface AddressClaims {
   /** The Services that have lost the address, but whose status may still show it, and those that are being renumbered to it. */
   readonly holders?: readonly SharingConstraints[]
   readonly use?: AddressUse
+  /** Set if `use` is that of a node, and not of a Service or another host. */
+  readonly isNode?: true
 }
 
 export type PoolClaims = ReadonlyMap<Ip, AddressClaims>

@@ -234,9 +234,12 @@ function* chooseFromAnyPool(
     return granted && withMethod(getMethod(granted.ok ? granted.value.pool : ""), granted)
   }
 
-  for (const tier of [pinned, open])
+  for (const tier of [pinned, open]) {
+    // Any host can answer ARP, so an answer must not push a Service into a pool of lower rank.
+    let answered: { readonly rank: number; readonly refusal: AllocationRefusal } | undefined
     for (const families of options)
-      for (const equals of Map.groupBy(tier, getPriorityRank).values()) {
+      for (const [rank, equals] of Map.groupBy(tier, getPriorityRank)) {
+        if (answered !== undefined && rank > answered.rank) break
         const names = equals.map(({ name }) => name).filter((name) => !lastResorts.has(name))
         const restored = yield* restoreSome(context, names, families, own)
         if (restored !== undefined) return restored
@@ -246,14 +249,18 @@ function* chooseFromAnyPool(
           const response = yield { kind: "take", pool, terms, families, keep: [] }
           if (response.ok) return ok({ addresses: response.value, pool, method: getMethod(pool) })
           reasons.push({ kind: "pool-skipped", pool, cause: response.error })
+          if (response.error.kind === "pool-exhausted" && response.error.inUse?.kind === "answered")
+            answered = { rank, refusal: response.error }
           const offer = listFallbackCandidates(response.error)
-          if (offer?.some(({ use }) => use?.kind === "host" || use?.kind === "api-server")) lastResorts.set(pool, offer)
+          if (offer?.some(({ use }) => use?.kind === "host")) lastResorts.set(pool, offer)
           else if (offer !== undefined) offers.push(offer)
         }
 
         const granted = yield* assignBest(offers)
         if (granted !== undefined) return granted
       }
+    if (answered !== undefined) return err(answered.refusal)
+  }
 
   return (yield* assignBest([...lastResorts.values()].slice(0, 1))) ?? err({ kind: "none-available" })
 }

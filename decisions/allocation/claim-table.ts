@@ -7,8 +7,8 @@ import type { Pool } from "../../config/snapshot.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import type { AddressClaims, PoolClaims } from "./address-candidate.ts"
 import type { SharingConstraints } from "./sharing-constraints.ts"
-import { type AddressesInUse, type AddressUse, barsReturn, isOtherHost, isOwnUse } from "./addresses-in-use.ts"
-import { claimMs, graceMs, type OwnClaim, restoreQuietMs, tentativeMs } from "./claim.ts"
+import { type AddressesInUse, type AddressUse, isOwnUse } from "./addresses-in-use.ts"
+import { claimMs, graceMs, type OwnClaim, restoreQuietMs } from "./claim.ts"
 import { readNote } from "./note.ts"
 import type { AllocationHints, AllocationVerdict } from "./outcome.ts"
 import { findPool } from "./pool-index.ts"
@@ -24,9 +24,12 @@ import {
 import { parseCurrentAddresses, getSharingConstraints, requestsMove } from "./request.ts"
 import { listReserved } from "./reserved.ts"
 import { RetentionTable } from "./retention-table.ts"
+import { TentativeChoices } from "./tentative.ts"
 import { type Assignment, checkSharing, releasesAddress } from "./sharing.ts"
 
 type Pools = ReadonlyMap<string, Pool>
+
+const useKinds: readonly AddressUse["kind"][] = ["router", "host", "api-server", "answered", "external-ip", "proxied"]
 
 /**
  * Tracks the claims on addresses (`claim.ts`), and what else speaks against assigning them. It outlives changes to the pools, and
@@ -34,6 +37,7 @@ type Pools = ReadonlyMap<string, Pool>
  */
 export class ClaimTable {
   readonly retention: RetentionTable
+  readonly tentative = new TentativeChoices()
   readonly #changed = new Set<Ip>()
   readonly #usesBySource = new Map<string, AddressesInUse>()
   readonly #sourcesByAddress = new Map<Ip, Set<string>>()
@@ -43,8 +47,6 @@ export class ClaimTable {
   readonly #origins = new Map<Ip, Set<Ip>>()
   /** When each Service was first seen with an address that is in no pool. */
   readonly #strandedAt = new Map<ServiceKey, number>()
-  /** When Troupe first chose an address for each Service that had neither a request nor a claim. */
-  readonly #chosenAt = new Map<ServiceKey, number>()
   /** The volatile pools of the configuration before the current one. */
   #formerPools: readonly Pool[] = []
   #restoreEndMs = 0
@@ -59,7 +61,7 @@ export class ClaimTable {
 
   /**
    * Records addresses that pools should avoid, such as node addresses and cluster IPs.
-   * Replaces the earlier list from the same source. Returns true if an address is no longer a router's.
+   * Replaces the earlier list from the same source. Returns the addresses whose use has ended or changed.
    */
   setKnownUses(
     /**
@@ -68,9 +70,9 @@ export class ClaimTable {
      */
     source: string,
     uses: AddressesInUse | undefined,
-  ): boolean {
+  ): readonly Ip[] {
     const previous = this.#usesBySource.get(source)
-    if (isDeepStrictEqual(previous, uses)) return false
+    if (isDeepStrictEqual(previous, uses)) return []
     for (const address of previous?.keys() ?? []) {
       const sources = this.#sourcesByAddress.get(address)
       sources?.delete(source)
@@ -82,7 +84,7 @@ export class ClaimTable {
       this.#sourcesByAddress.set(address, (this.#sourcesByAddress.get(address) ?? new Set<string>()).add(source))
       this.#changed.add(address)
     }
-    return [...(previous ?? [])].some(([address, { kind }]) => kind === "router" && uses?.get(address)?.kind !== kind)
+    return [...(previous ?? [])].flatMap(([address, { kind }]) => (uses?.get(address)?.kind === kind ? [] : address))
   }
 
   /**
@@ -133,18 +135,16 @@ export class ClaimTable {
   }
 
   /** Records the decision for a Service, whose status does not show it yet. */
-  record(service: ParsedService, { decision, reasons }: AllocationVerdict, pools: Pools, nowMs: number): void {
+  record(service: ParsedService, verdict: AllocationVerdict, pools: Pools, nowMs: number): void {
+    const { decision, reasons } = verdict
+    this.tentative.record(service, verdict, this.retention.records.has(service.key))
     const addresses = decision.ingress.flatMap((ip) => parseIp(ip) ?? [])
     this.retention.update(service, addresses, pools, nowMs)
+    if (addresses.length === 0 && this.tentative.has(service.key)) this.retention.drop(service.key, nowMs)
     // Other Services may share a reserved address from now on.
     const assigned = reasons.find((reason) => reason.kind === "assigned")
     const hasNew = assigned !== undefined || reasons.some((reason) => reason.kind === "additional" && reason.isNew)
     if (hasNew && listReserved(service.key, pools).some((ip) => addresses.includes(ip))) this.retention.hasNews = true
-    if (assigned === undefined) return
-
-    if (!["automatic", "pool-selects-service", "requested-pool"].includes(assigned.method))
-      this.#chosenAt.delete(service.key)
-    else if (!reasons.some(({ kind }) => kind === "choice-taken")) this.#chosenAt.set(service.key, nowMs)
   }
 
   /** Records that a Service is gone. Returns true if that frees an address that it held without having it assigned. */
@@ -154,7 +154,7 @@ export class ClaimTable {
     this.retention.release(service.key, nowMs)
     this.#strandedAt.delete(service.key)
     this.#restored.delete(service.key)
-    this.#chosenAt.delete(service.key)
+    this.tentative.settle(service.key)
     return this.unhold(service.key)
   }
 
@@ -201,8 +201,8 @@ export class ClaimTable {
       if (use !== undefined && !isOwnUse(use, service)) knownUses.set(address, use)
     }
 
-    const isTentative = nowMs < (this.#chosenAt.get(service.key) ?? Number.NEGATIVE_INFINITY) + tentativeMs
-    const takenChoice = isTentative ? previous.find((ip) => knownUses.get(ip)?.kind === "answered") : undefined
+    const isTentative = this.tentative.has(service.key)
+    const takenChoice = isTentative ? previous.find((ip) => knownUses.get(ip)?.isWithheld) : undefined
     return omitUndefined({
       takenChoice,
       isUnshared: parseCurrentAddresses(service).some((ip) => this.#lacksOwner(ip, service.key, pools)) || undefined,
@@ -248,10 +248,12 @@ export class ClaimTable {
         .flatMap((origin) => this.retention.byAddress.get(origin) ?? [])
         .map((claim) => ({ ...claim, kind: "retained" as const }))
       const recorded = [...(this.retention.byAddress.get(address) ?? []), ...rebased]
+      const use = this.#findKnownUse(address)
       const claims: AddressClaims = omitUndefined({
         recorded: recorded.length > 0 ? recorded : undefined,
         holders: this.#holders.get(address),
-        use: this.#findKnownUse(address),
+        use: use?.kind === "proxied" ? undefined : use,
+        isNode: this.#usesBySource.get("configuration")?.get(address)?.kind === "host" || undefined,
       })
       byPool.set(name, (byPool.get(name) ?? new Map<Ip, AddressClaims>()).set(address, claims))
     }
@@ -274,6 +276,6 @@ export class ClaimTable {
     const uses = [...(this.#sourcesByAddress.get(address) ?? [])].flatMap((source) =>
       source === exceptSource ? [] : (this.#usesBySource.get(source)?.get(address) ?? []),
     )
-    return uses.find(({ kind }) => kind === "router") ?? uses.find(barsReturn) ?? uses.find(isOtherHost) ?? uses[0]
+    return uses.sort((a, b) => useKinds.indexOf(a.kind) - useKinds.indexOf(b.kind))[0]
   }
 }

@@ -37,9 +37,6 @@ export const claimMs = 3_600_000
 /** How long a Service keeps an address that is in no pool. MetalLB's tests wait 30 s for the move. */
 export const graceMs = 20_000
 
-/** For this long after Troupe has chosen an address for a Service, it chooses again if another host turns out to have it. */
-export const tentativeMs = 30_000
-
 /** A restore counts as running for this long after it has created a Service. */
 export const restoreQuietMs = 10_000
 

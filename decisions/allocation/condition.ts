@@ -11,6 +11,7 @@ import {
   type AllocationReason,
   describeAllocationReason,
   describeRefusal,
+  describeUse,
   ipFamilyNames,
   type AllocationRefusal,
   assignmentMethodText,
@@ -238,6 +239,7 @@ function collectSkipReasons(
       for (const family of cause.wanted)
         if (!cause.free.includes(family)) families.add(describeShortage(pools.get(name), family))
       if (cause.claimed) claimed.set(name, ` (${describeRefusal({ kind: "address-claimed", ...cause.claimed })})`)
+      else if (cause.inUse) claimed.set(name, ` (${describeUse(cause.inUse)})`)
     } else skipReasons.set(name, describeRefusal(cause))
   }
 

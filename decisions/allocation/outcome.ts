@@ -61,12 +61,14 @@ export interface AllocationHints {
   readonly claims?: readonly OwnClaim[]
   /** Set for a restored Service while a restore is running that has no records: until when, in Unix milliseconds. */
   readonly restoreEndMs?: number
-  /** An address that Troupe has just chosen for the Service, and that another host has since answered for. */
+  /** An address that Troupe has just chosen for the Service, and that a speaker holds back because another host has it. */
   readonly takenChoice?: Ip
   /** Set if the Service has an address that is reserved for another, which the records show does not share it. */
   readonly isUnshared?: true
   /** Set if the Service's addresses are to be noted in its annotation (`note.ts`). */
   readonly isNoted?: true
+  /** The pool that is no longer written into the Service's annotation (`removals.ts`). */
+  readonly abandonedPool?: string
   /** The Service's previous, current or requested addresses that are also used by something else, such as a node. */
   readonly knownUses?: AddressesInUse
 }
@@ -125,17 +127,19 @@ export function buildVerdict(context: DecisionContext, result: AllocationResult)
     reasons.push({ kind: "pool-renamed", requested: getRequestedPool(service), pool })
   const isRestoring = result.state === "waiting" && context.hints.claims?.[0]?.waitsUntilMs !== undefined
   const isProof = isRenamed || (isRestoring && isPoolRequestMet(service))
-  if (!isUntouched && !isProof && service.annotations[poolAnnotation] !== pool) annotations[poolAnnotation] = pool
+  const isAbandoned = pool !== undefined && pool === context.hints.abandonedPool
+  if (!isUntouched && !isProof && !isAbandoned && service.annotations[poolAnnotation] !== pool)
+    annotations[poolAnnotation] = pool
   const condition = buildAddressCondition(service, pools, reasons, result)
-  const isWritten =
+  const hasChanged =
     hasMoved ||
     Object.keys(annotations).length > 0 ||
     needsConditionWrite(service, condition, result.isWaitingForRelease)
-  // A note alone is no reason to write to a Service that MetalLB has served. A migration would update every Service.
+  // The Service's owner may remove the note, and would then do so without end.
+  const isNewlyPending = ingress.length === 0 && service.conditions?.[addressConditionType] === undefined
   const note = chooseNote(context, result)
-  if (note !== service.annotations[noteAnnotation] && (isWritten || service.conditions?.[addressConditionType]))
+  if (hasChanged && (hasMoved || isNewlyPending) && note !== service.annotations[noteAnnotation])
     annotations[noteAnnotation] = note
-  const hasChanged = isWritten || Object.hasOwn(annotations, noteAnnotation)
   // Warn about deprecated annotations only when the Service is updated. Otherwise every reconcile would repeat the warnings.
   const deprecations = hasChanged ? buildDeprecationEvents(service) : []
   return {

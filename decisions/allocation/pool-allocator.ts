@@ -12,7 +12,7 @@ import {
   type PoolClaims,
   type AddressClaims,
 } from "./address-candidate.ts"
-import { isOtherHost } from "./addresses-in-use.ts"
+import { type AddressUse } from "./addresses-in-use.ts"
 import { countPoolCapacity, isBuggyAddress, listAssignableRanges } from "./capacity.ts"
 import { type Claim, findWinningClaim, isBinding } from "./claim.ts"
 import { FreeAddressIndex } from "./free-space.ts"
@@ -170,13 +170,29 @@ export class PoolAllocator {
       terms,
       wanted.filter((family) => best[family] === undefined),
     )
-    if (claimed !== undefined) return { ...refusal, claimed }
+    const lacking = wanted.filter((family) => best[family] === undefined)
+    const uses = lacking.map((family) => this.#findBarringUse(terms, family))
+    // A pool that lacks a family anyway is not held up by a host of the other.
+    const inUse = uses.includes(undefined) ? undefined : uses[0]
+    return omitUndefined({ ...refusal, claimed, inUse })
+  }
+
+  /** Returns the use of an address that the Service could otherwise have. A host's answer comes first, because it may end. */
+  #findBarringUse(terms: SharingConstraints, family: IpFamily): AddressUse | undefined {
+    let found: AddressUse | undefined
     for (const [address, { use }] of this.#claims.entries()) {
-      if (use?.kind !== "router") continue
-      const isLeft = !this.#used.has(address) && this.#findBlock(address, ipToNumber(address)) !== undefined
-      if (isLeft && wanted.includes(getIpFamily(address))) return { ...refusal, router: use.text }
+      if (use === undefined || getIpFamily(address) !== family || this.#checkUsers(terms, address)) continue
+      if (this.#findBlock(address, ipToNumber(address)) && (found === undefined || use.kind === "answered")) found = use
     }
-    return refusal
+    return found
+  }
+
+  /** Returns true if each address of the family is a node's, so that the pool can only be meant for such addresses. */
+  #hasOnlyNodes(family: IpFamily): boolean {
+    let count = 0n
+    for (const [address, { isNode }] of this.#claims.entries())
+      if (isNode && getIpFamily(address) === family && this.#findBlock(address, ipToNumber(address))) count++
+    return count >= countPoolCapacity(this.pool)[family]
   }
 
   /** Returns an unused address that the Service cannot have because of a claim. One that will end comes first. */
@@ -201,8 +217,10 @@ export class PoolAllocator {
     const lowest = this.#findLowest(terms, family, skip)
     if (lowest !== undefined) return { address: lowest }
     let best: AddressCandidate | undefined
+    const hasOnlyNodes = this.#hasOnlyNodes(family)
     for (const [address, { recorded = [], use }] of this.#claims.entries()) {
-      if (getIpFamily(address) !== family || use?.kind === "router" || skip.includes(address)) continue
+      const isBarred = use !== undefined && use.kind !== "external-ip" && !(hasOnlyNodes && use.kind === "host")
+      if (getIpFamily(address) !== family || isBarred || skip.includes(address)) continue
       const candidate = omitUndefined<AddressCandidate>({
         address,
         use,
@@ -330,7 +348,7 @@ export class PoolAllocator {
         const number = ipToNumber(address)
         if (number < block.first || number > block.last || (lowest !== undefined && number > lowest)) continue
         const { use } = this.#claims.get(address) ?? {}
-        if (use?.kind !== "router" && !isOtherHost(use) && this.#checkUsers(terms, address) === undefined)
+        if ((use === undefined || use.kind === "external-ip") && this.#checkUsers(terms, address) === undefined)
           lowest = number
       }
       if (lowest !== undefined) return ipFromNumber(lowest, family)

@@ -45,8 +45,8 @@ export type AllocationRefusal =
        * For example, one may be retained for another Service.
        */
       readonly fallback?: readonly AddressCandidate[]
-      /** Set if the pool has a router's address left. It says whose. */
-      readonly router?: string
+      /** Set if the pool has an address left that a router, a node or another host has. */
+      readonly inUse?: AddressUse
       /** Set if the pool has an address left that another Service has a binding claim on. */
       readonly claimed?: { readonly address: Ip; readonly claim: Claim }
     }
@@ -180,7 +180,7 @@ export function describeRefusal(refusal: AllocationRefusal): string {
         return `pool ${refusal.pool} has no free address: each remaining address is either retained for the Service that had it before, or already in use on the network`
       return (
         describeExhausted(refusal.pool, refusal.wanted, refusal.free) +
-        (refusal.router ? `: ${describeRouter(refusal.router)}` : "") +
+        (refusal.inUse ? `: ${describeUse(refusal.inUse)}` : "") +
         (refusal.claimed ? `: ${describeRefusal({ kind: "address-claimed", ...refusal.claimed })}` : "")
       )
     case "address-claimed":
@@ -224,6 +224,9 @@ export const describeAvoided = (pool: string): string =>
   `pool ${pool} has avoidBuggyIPs, and skips addresses that end in .0 or .255`
 
 const describeRouter = (use: string): string => `${use}, and a router's address is never assigned`
+
+export const describeUse = ({ kind, text }: AddressUse): string =>
+  kind === "router" ? describeRouter(text) : `${text}, and is assigned only on request`
 
 const maxListed = 5
 

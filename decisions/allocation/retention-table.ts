@@ -135,6 +135,11 @@ export class RetentionTable {
     this.#setDisplaced(key, service.type === "LoadBalancer" ? (next ?? rest) : undefined)
   }
 
+  /** Forgets the record of a Service whose address was never announced. */
+  drop(key: ServiceKey, nowMs: number): void {
+    this.#set(key, undefined, nowMs)
+  }
+
   /** Records that a Service is gone. Its addresses are retained for a limited time, which repeated calls do not extend. */
   release(key: ServiceKey, nowMs: number): void {
     const record = this.#records.get(key)

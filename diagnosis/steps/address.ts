@@ -469,13 +469,15 @@ function explainExhaustedPools(
   const list = formatList(names)
   const run = formatPoolEdit(input, names[0])
 
-  const blocked = refusals.find(({ router }) => router !== undefined)
-  if (blocked !== undefined && names.length === 1 && names[0] === blocked.pool)
+  const blocked = refusals.find(({ inUse }) => inUse !== undefined)
+  if (blocked?.inUse !== undefined && names.length === 1 && names[0] === blocked.pool) {
+    const isRouter = blocked.inUse.kind === "router"
     return {
-      cause: "address-of-a-router",
-      reason: `${blocked.router}, and pool ${list} has no other address to give`,
-      fix: [{ text: "Replace the router's address in the pool with unused addresses", run }],
+      cause: isRouter ? "address-of-a-router" : "pool-full",
+      reason: `${blocked.inUse.text}, and pool ${list} has no other address to give`,
+      fix: [{ text: `Replace ${isRouter ? "the router's" : "that"} address in the pool with unused addresses`, run }],
     }
+  }
 
   const claimed = refusals.find((refusal) => refusal.claimed && names.includes(refusal.pool))?.claimed
   if (claimed !== undefined && full.length > 0) {

@@ -77,7 +77,8 @@ test("a waiting Service gets an address released by a deletion or a change of ty
   for (const free of [
     (api: ReturnType<typeof startController>["api"]) => api.deleteService("ns/first"),
     (api: ReturnType<typeof startController>["api"]) => api.changeService("ns/first", { type: "ClusterIP" }),
-    (api: ReturnType<typeof startController>["api"]) => api.changeService("ns/first", { loadBalancerClass: "other" }),
+    (api: ReturnType<typeof startController>["api"]) =>
+      api.changeService("ns/first", { loadBalancerClass: "other", ingress: [] }),
     (api: ReturnType<typeof startController>["api"]) => api.changeService("ns/first", { loadBalancerIP: "10.0.1.1" }),
   ]) {
     const { api, addresses, system } = startController({

@@ -1,8 +1,8 @@
 // What the controller does about addresses that other hosts have.
 import ava, { type ExecutionContext } from "ava"
-import { tentativeMs } from "../../../../decisions/allocation/claim.ts"
 import { startSimulatedController } from "../../../support/allocator/simulated.ts"
 import { ip } from "../../../support/arp/frames.ts"
+import { bgpNamed, node, peerNamed } from "../../../support/configuration.ts"
 import type { PoolSpecs } from "../../../support/pools.ts"
 
 const test = ava.serial
@@ -10,48 +10,115 @@ const mac = "02:00:00:00:00:99"
 
 async function start(t: ExecutionContext, pools: PoolSpecs = { p: ["10.0.0.1-10.0.0.3"] }) {
   const running = await startSimulatedController(t, pools)
-  const answerFor = async (...addresses: readonly string[]) => {
-    const otherHosts = new Map(addresses.map((address) => [ip(address), mac]))
-    running.api.configure({ gateways: [{ node: "n1", addresses: [], otherHosts }] })
-    await running.advance(500)
-  }
-  return { ...running, answerFor }
+  const report =
+    (suffix: string) =>
+    async (...addresses: readonly string[]) => {
+      const otherHosts = new Map(addresses.map((address) => [ip(address), mac + suffix]))
+      running.api.configure({ gateways: [{ node: "n1", addresses: [], otherHosts }] })
+      await running.advance(500)
+    }
+  const why = (name: string) =>
+    running.api.services.get(`ns/${name}`)?.conditions?.["troupe.dev/AddressAssigned"]?.message ?? ""
+  return { ...running, why, answerFor: report(""), withhold: report(" withheld"), proxy: report(" proxied") }
 }
 
-test("an address that another host answers for is chosen last, and blocks nobody", async (t) => {
-  const { answerFor, create, warnings } = await start(t)
-  await answerFor("10.0.0.1")
-  t.deepEqual([await create("a"), await create("b"), await create("c")], ["10.0.0.2", "10.0.0.3", "10.0.0.1"])
-  t.deepEqual(warnings(), [`AddressInUse: 10.0.0.1 is also in use by the host with the MAC address ${mac}`])
-})
-
-test("a speaker's report pushes no Service out of the pool that selects it", async (t) => {
-  const own = { addresses: ["10.0.0.1/32"], serviceAllocation: { namespaces: ["ns"] } }
-  const { answerFor, create } = await start(t, { own, public: ["203.0.113.1/32"] })
-  await answerFor("10.0.0.1")
-  t.is(await create("a"), "10.0.0.1")
-})
-
-test("a Service moves if the address just chosen for it is taken, but not later, and not from a requested one", async (t) => {
-  const { answerFor, create, addressOf, advance, warnings, api } = await start(t, { p: ["10.0.0.1-10.0.0.9"] })
-  await create("old")
-  await advance(tentativeMs)
-  await create("new")
-  await create("static", { loadBalancerIP: "10.0.0.3" })
-  await answerFor("10.0.0.1", "10.0.0.2", "10.0.0.3")
-  t.deepEqual(["old", "new", "static"].map(addressOf), ["10.0.0.1", "10.0.0.4", "10.0.0.3"])
-  t.deepEqual(
-    warnings()
-      .map((text) => text.split(" is ")[0] ?? "")
-      .sort(),
-    ["AddressInUse: 10.0.0.1", "AddressInUse: 10.0.0.3"],
-  )
-
-  const why = () => api.services.get("ns/static")?.conditions?.["troupe.dev/AddressAssigned"]?.message ?? ""
-  t.regex(why(), /in use by the host/)
+test("an address that another host answers for is assigned only on request, or once the host is gone", async (t) => {
+  const { answerFor, create, addressOf, why } = await start(t, { p: ["10.0.0.1-10.0.0.4"] })
+  await answerFor("10.0.0.1", "10.0.0.4")
+  t.deepEqual([await create("a"), await create("b"), await create("c")], ["10.0.0.2", "10.0.0.3", ""])
+  t.is(await create("d", { annotations: { "metallb.io/address-pool": "p" } }), "")
+  for (const name of ["c", "d"]) t.regex(why(name), /is also in use by the host .*, and is assigned only on request/)
+  t.is(await create("static", { loadBalancerIP: "10.0.0.4" }), "10.0.0.4")
+  t.regex(why("static"), /in use by the host/)
   await answerFor()
-  t.notRegex(why(), /in use by the host/)
+  t.is(addressOf("c"), "10.0.0.1")
+  t.notRegex(why("static"), /in use by the host/)
 })
+
+test("a node's address is chosen only from a pool that has no other", async (t) => {
+  const { api, create, why } = await start(t, { mixed: ["10.0.0.1-10.0.0.2"], nodes: ["10.0.1.1/32"] })
+  api.configure({ nodes: ["10.0.0.1", "10.0.1.1"].map((text) => ({ ...node(text), internalIPs: [ip(text)] })) })
+  t.deepEqual([await create("a"), await create("b"), await create("c")], ["10.0.0.2", "10.0.1.1", ""])
+  t.regex(why("c"), /10.0.0.1 is also the address of node/)
+})
+
+test("a host's answer pushes no Service into a pool of lower rank, but into one of the same", async (t) => {
+  const own = (address: string, priority: number) => ({
+    addresses: [address],
+    serviceAllocation: { namespaces: ["ns"], priority },
+  })
+  const pools = { a: own("10.0.0.1/32", 1), b: own("10.0.0.2/32", 1), c: own("10.0.0.3/32", 2), d: ["10.0.0.4/32"] }
+  const { answerFor, create } = await start(t, pools)
+  await answerFor("10.0.0.1")
+  t.deepEqual([await create("a"), await create("b")], ["10.0.0.2", ""])
+})
+
+test("a host that answers for the whole pool blocks nothing, and earns a warning", async (t) => {
+  const { proxy, create, warnings } = await start(t)
+  await proxy("10.0.0.1", "10.0.0.2")
+  t.is(await create("a"), "10.0.0.1")
+  t.regex(warnings().join(), /^AddressInUse: 10.0.0.1 /)
+})
+
+test("a withheld address is replaced however late, and again, until none is left", async (t) => {
+  const { withhold, answerFor, create, addressOf, advance, why } = await start(t, { p: ["10.0.0.1-10.0.0.2"] })
+  await create("new")
+  await advance(7_200_000)
+  await answerFor("10.0.0.1")
+  t.is(addressOf("new"), "10.0.0.1")
+  await withhold("10.0.0.1")
+  t.is(addressOf("new"), "10.0.0.2")
+  await withhold("10.0.0.1", "10.0.0.2")
+  await answerFor("10.0.0.1", "10.0.0.2")
+  t.is(addressOf("new"), "")
+  t.regex(why("new"), /in use by the host/)
+  await answerFor("10.0.0.2")
+  t.is(addressOf("new"), "10.0.0.1")
+})
+
+type Running = Awaited<ReturnType<typeof start>>
+const doubts: Readonly<Record<string, (running: Running) => Promise<unknown>>> = {
+  "was requested": ({ create }) => create("web", { loadBalancerIP: "10.0.0.1" }),
+  "may be shared": ({ create }) => create("web", { annotations: { "metallb.io/allow-shared-ip": "key" } }),
+  "was announced once": async ({ create, api, advance }) => {
+    await create("web")
+    api.setServiceStatuses({ kind: "layer2", nodeName: "n1", services: new Map([["ns/web", []]]) })
+    await advance()
+    api.setServiceStatuses({ kind: "layer2", nodeName: "n1", services: new Map() })
+  },
+  "BGP may have announced": async ({ create, api, advance }) => {
+    await create("web")
+    const peer = peerNamed("r", { myASN: 64512, peerASN: 64513, peerAddress: "10.9.9.9" })
+    api.configure({ peers: [peer], bgpAdvertisements: [bgpNamed("all", {})] })
+    await advance()
+    api.configure({ peers: [] })
+  },
+  "an earlier leader chose": async ({ create, restart }) => {
+    await create("web")
+    await restart()
+  },
+  "may have been announced during an outage": async ({ create, api, advance }) => {
+    await create("web")
+    api.disconnect("down")
+    await advance()
+    api.connect()
+  },
+  "the Service had before it was created again": async ({ create, remove }) => {
+    await create("web")
+    await remove("web")
+    await create("web")
+  },
+}
+
+for (const [title, prepare] of Object.entries(doubts))
+  test(`a withheld address that ${title} stays, with a warning`, async (t) => {
+    const running = await start(t)
+    await prepare(running)
+    await running.advance()
+    await running.withhold("10.0.0.1")
+    t.is(running.addressOf("web"), "10.0.0.1")
+    t.regex(running.why("web"), /in use by the host/)
+  })
 
 test("a Service gets its previous address back although a host answers, as the old cluster may", async (t) => {
   const { answerFor, create, store, advance } = await start(t)

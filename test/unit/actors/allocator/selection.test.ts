@@ -20,7 +20,7 @@ test("a Service that requests an address is served first when a pool appears or 
   t.is(addressOf("mail"), "10.0.0.2")
 })
 
-test("addresses with a known use are assigned last and never taken away, and a router's is not assigned", async (t) => {
+test("addresses with a known use are assigned only on request and never taken away, and a router's is not assigned", async (t) => {
   const { api, create, remove, restart, addressOf, warnings } = await start(t, {
     a: ["10.0.0.1-10.0.0.5"],
     b: ["10.0.1.1/32"],
@@ -32,14 +32,14 @@ test("addresses with a known use are assigned last and never taken away, and a r
   t.is(await create("first"), "10.0.1.1")
   await remove("first")
   t.is(await create("second"), "10.0.0.4", "any tenant can list an external IP, so it does not end a retention")
-  t.deepEqual([await create("third"), await create("last")], ["10.0.1.1", "10.0.0.1"])
+  t.deepEqual([await create("third"), await create("last")], ["10.0.1.1", ""])
   t.is(await create("named", { loadBalancerIP: "10.0.0.2" }), "10.0.0.2")
   await remove("foreign")
-  t.is(await create("freed"), "10.0.0.5")
+  t.is(addressOf("last"), "10.0.0.5")
   t.deepEqual([await create("router", { loadBalancerIP: "10.0.0.3" }), await create("none")], ["", ""])
   t.deepEqual(warnings(), [
     "AddressInUse: 10.0.0.4 is also an external IP of Service ns/external",
-    "AddressInUse: 10.0.0.1 is also the address of node n1",
+    'AllocationFailed: Failed to allocate IP for "ns/last": no available IPs',
     "AddressInUse: 10.0.0.2 is also the address of node n1",
     `AllocationFailed: Failed to allocate IP for "ns/router": 10.0.0.3 is also the address of BGPPeer tor, and a router's address is never assigned`,
     'AllocationFailed: Failed to allocate IP for "ns/none": no available IPs',

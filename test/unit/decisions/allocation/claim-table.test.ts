@@ -547,5 +547,5 @@ test("a node's address stays avoided when a Service stops listing it, and an add
     address,
     ...Object.keys(why),
   ])
-  t.deepEqual(changes, [["10.0.0.1", "use"], ["10.0.0.2"], ["10.0.0.3", "holders"]])
+  t.deepEqual(changes, [["10.0.0.1", "use", "isNode"], ["10.0.0.2"], ["10.0.0.3", "holders"]])
 })
