@@ -170,7 +170,7 @@ export const maxGateways = 4
  */
 export type OtherHosts = ReadonlyMap<Ip, string>
 
-export const maxOtherHosts = 64
+export const maxOtherHosts = 256
 
 /** The input of `compileConfiguration`. The lists can be in any order. */
 export interface ConfigResources {

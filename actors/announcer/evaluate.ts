@@ -2,7 +2,7 @@
 // `actors/announcer/pending.ts` explains.
 import { apiGroup } from "../../common/api-group.ts"
 import { isDeepStrictEqual } from "node:util"
-import { parseCurrentAddresses } from "../../decisions/allocation/request.ts"
+import { getRequestedIps, parseCurrentAddresses } from "../../decisions/allocation/request.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import { selectorsAllow } from "../../config/selector.ts"
 import type { ConfigSnapshot } from "../../config/snapshot.ts"
@@ -271,10 +271,11 @@ export function onServiceChanged(
     pending.undecided.add(key)
   }
   for (const ip of record.ips) pending.sharing.add(ip)
-  updateCachedService(cache, key, record, {
-    service,
-    ips: service ? parseCurrentAddresses(service) : [],
-  })
+  const ips = service ? parseCurrentAddresses(service) : []
+  if (service !== undefined && cache.isSynced && cache.connection?.connected !== false)
+    for (const ip of ips)
+      if (cache.byAddress.get(ip).length === 0 && !getRequestedIps(service).includes(ip)) cache.unannounced.add(ip)
+  updateCachedService(cache, key, record, { service, ips })
   decideOneService(state, key, context)
 }
 

@@ -1,83 +1,94 @@
-import type { NetworkInterface, PacketSocket } from "../../common/host-network.ts"
-import { buildArpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
+import type { NetworkInterface } from "../../common/host-network.ts"
+import type { Inquiry } from "../../decisions/allocation/scouting.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
-import { getIpFamily, type Ip, ipFromNumber, ipToNumber, isIpv6LinkLocal, parseIp } from "../../protocols/ip.ts"
-import { buildSolicitationFrame, decodeNdpClaim } from "../../protocols/ndp/claim.ts"
-import type { Environment } from "../../supervision/environment.ts"
+import { getIpFamily, type Ip } from "../../protocols/ip.ts"
+import type { ActorContext } from "../../supervision/actor.ts"
+import { LivenessSockets } from "./liveness-sockets.ts"
 import type { SharedLayer2Resources } from "./node-resources.ts"
 
+export type SearchTimer = { readonly kind: "search-due" }
+export type SearchContext = Pick<ActorContext<SearchTimer>, "environment" | "timers" | "publish" | "log">
+
+/** When a round sends its requests. */
+export const rounds = { once: [0], twice: [0, 150], thorough: [0, 500, 1_000] } as const
+/** The length of a round. Linux delays a proxy's reply by up to 0.8 s. */
+const roundMs = 2_000
+/** For how long after the start of a round a reply counts. */
+export const listenMs = 5_000
 /** Any host on the segment can send replies in the names of many. */
-const maxAnswerers = 16
+const maxMacs = 16
 
-/**
- * Asks on some links who has some addresses of one family. ARP Probes change no host's cache (RFC 5227 §2.1.1). IPv6 asks from the
- * link-local address, because a probe from `::` would make a host give up an address that it is just testing (RFC 4862 §5.4.3).
- */
-export class HostInquiry {
-  readonly addresses: readonly Ip[]
-  /** An address nearby that is asked about only to expose a proxy. */
-  readonly #control: Ip
-  readonly #sockets: { readonly link: NetworkInterface; readonly socket: PacketSocket }[] = []
-  readonly #asked = new Set<Ip>()
-  /** The addresses that each MAC has answered for. */
-  readonly #answers = new Map<string, Set<Ip>>()
+/** Asks who has an address. Its sockets are open only while a reply can still come. */
+export class Inquiries {
+  readonly asked = new Map<Ip, Inquiry>()
+  readonly running = new Map<
+    Ip,
+    { links: readonly NetworkInterface[]; dueMs: number[]; sent: number; mac: string | undefined }
+  >()
+  readonly #sockets = new Map<string, LivenessSockets>()
+  readonly #context: SearchContext
+  #closeMs = Infinity
 
-  constructor(addresses: readonly [Ip, ...Ip[]], links: readonly NetworkInterface[], { packets }: Environment) {
-    const family = getIpFamily(addresses[0])
-    this.addresses = addresses
-    const flip = (bits: bigint) => ipFromNumber(ipToNumber(addresses[0]) ^ bits, family)
-    this.#control = addresses.includes(flip(0x80n)) ? flip(0x40n) : flip(0x80n)
-    const frames = family === "ipv4" ? "arp-claim" : "neighbor-advertisement"
-    const frame = (bytes: Uint8Array) => {
-      const claim = family === "ipv4" ? decodeArpClaim(bytes) : decodeNdpClaim(bytes)
-      if (claim.ok) this.#onAnswer(claim.value.ip, formatMac(claim.value.mac))
-    }
-    for (const link of links) {
-      const opened = packets.open({ interfaceIndex: link.index, frames }, { frame, error: () => undefined })
-      if (opened.ok) this.#sockets.push({ link, socket: opened.value })
-    }
+  constructor(context: SearchContext) {
+    this.#context = context
   }
 
-  #onAnswer(address: Ip, mac: string): void {
-    if (!this.#asked.has(address) || (this.#answers.size >= maxAnswerers && !this.#answers.has(mac))) return
-    this.#answers.set(mac, (this.#answers.get(mac) ?? new Set<Ip>()).add(address))
+  /** Begins a round, which ends with a reply from `mac`, or with any. */
+  ask(ip: Ip, links: readonly NetworkInterface[], round: keyof typeof rounds, nowMs: number, mac?: string): void {
+    const before = this.asked.get(ip)
+    this.asked.set(ip, { macs: new Map(), ...before, askedMs: nowMs, isAskable: links.length > 0 })
+    this.running.set(ip, { links, dueMs: rounds[round].map((afterMs) => nowMs + afterMs), sent: 0, mac })
+    this.#closeMs = nowMs + listenMs
   }
 
-  /** Asks about each address once. */
-  ask(resources: SharedLayer2Resources): void {
-    this.#send(this.addresses, resources)
-  }
-
-  /** Tests whether those that have answered do so for everything. If nobody has, and `isThorough`, asks about the first address again. */
-  followUp(resources: SharedLayer2Resources, isThorough: boolean): void {
-    if (this.#answers.size > 0) this.#send([this.#control], resources)
-    else if (isThorough) this.#send(this.addresses.slice(0, 1), resources)
-  }
-
-  #send(targets: readonly Ip[], resources: SharedLayer2Resources): void {
-    for (const { link, socket } of this.#sockets)
-      for (const target of targets) {
-        const frame = buildRequest(link, target)
-        if (frame === undefined || !resources.trySend("inquiry", formatMac(link.mac))) break
-        this.#asked.add(target)
-        socket.send(frame)
+  /** Sends the requests that are due, and returns when to call it again. */
+  advance(resources: SharedLayer2Resources, nowMs: number): number {
+    if (nowMs >= this.#closeMs) this.close()
+    let nextMs = this.#closeMs
+    for (const [ip, round] of this.running) {
+      const inquiry = this.asked.get(ip)
+      if (inquiry === undefined || nowMs >= inquiry.askedMs + roundMs) {
+        this.running.delete(ip)
+        if (inquiry === undefined || round.sent < rounds.thorough.length) continue
+        for (const [mac, atMs] of inquiry.macs) if (atMs < inquiry.askedMs) inquiry.macs.delete(mac)
+        inquiry.completeMs = nowMs
+        continue
       }
+      if (inquiry.macs.entries().some(([mac, atMs]) => atMs >= inquiry.askedMs && mac === (round.mac ?? mac)))
+        round.dueMs = []
+      if (nowMs >= (round.dueMs[0] ?? Infinity)) {
+        round.dueMs = round.dueMs.filter((dueMs) => dueMs > nowMs)
+        if (round.links.filter((link) => this.#send(ip, link, resources)).length > 0) round.sent++
+      }
+      nextMs = Math.min(nextMs, round.dueMs[0] ?? inquiry.askedMs + roundMs)
+    }
+    return nextMs
   }
 
-  /** Returns the MAC of the host, if any, that has answered for each address that was asked about. A proxy does not count. */
-  finish(isIgnored: (mac: string) => boolean): ReadonlyMap<Ip, string | undefined> {
-    for (const { socket } of this.#sockets.splice(0)) socket.close()
-    if (this.#answers.size > 0 && !this.#asked.has(this.#control)) return new Map()
-    const hosts = [...this.#answers].filter(([mac, answered]) => !answered.has(this.#control) && !isIgnored(mac))
-    const asked = this.addresses.filter((address) => this.#asked.has(address))
-    return new Map(asked.map((address) => [address, hosts.find(([, answered]) => answered.has(address))?.[0]]))
+  close(): void {
+    for (const socket of this.#sockets.values()) socket.close()
+    this.#sockets.clear()
+    this.#closeMs = Infinity
   }
-}
 
-function buildRequest({ mac, addresses }: NetworkInterface, target: Ip): Uint8Array | undefined {
-  if (getIpFamily(target) === "ipv4") return buildArpRequestFrame({ mac, senderIp: undefined, target, to: undefined })
-  const senderIp = parseIp(
-    addresses.find(({ address, tentative }) => !tentative && isIpv6LinkLocal(address))?.address ?? "",
-  )
-  return senderIp && buildSolicitationFrame({ mac, senderIp, target, to: undefined })
+  /** An ordinary request, because a host that is testing the target takes an ARP Probe for a conflict (RFC 5227 §2.1.1). */
+  #send(target: Ip, link: NetworkInterface, resources: SharedLayer2Resources): boolean {
+    const { environment, log } = this.#context
+    const arp = getIpFamily(target) === "ipv4"
+    const onClaim = ({ ip, mac }: { ip: Ip; mac: string }) => this.#record(ip, mac, environment.clock.monotonicMs())
+    const key = `${link.index} ${arp}`
+    const sockets =
+      this.#sockets.get(key) ?? new LivenessSockets({ link, arp, ndp: !arp }, environment.packets, log, { onClaim })
+    this.#sockets.set(key, sockets)
+    sockets.link = link
+    return resources.trySend("inquiry", formatMac(link.mac)) && sockets.resolve(target, undefined, true)
+  }
+
+  #record(ip: Ip, mac: string, nowMs: number): void {
+    const inquiry = this.asked.get(ip)
+    if (inquiry === undefined || nowMs >= inquiry.askedMs + listenMs) return
+    if (inquiry.macs.size >= maxMacs && !inquiry.macs.has(mac)) return
+    if (!inquiry.macs.has(mac)) this.#context.timers.set("search", 0, { kind: "search-due" })
+    inquiry.macs.set(mac, nowMs)
+  }
 }

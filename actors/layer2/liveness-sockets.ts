@@ -10,11 +10,11 @@ import { toEnclosingPrefix, prefixContains } from "../../protocols/prefix.ts"
 
 export interface LivenessSocketHandlers {
   onClaim(claim: AddressClaim): void
-  /** Called for each heartbeat frame. The bytes are valid only during the call. */
-  onHeartbeat(frame: Uint8Array): void
+  /** Called for each heartbeat frame, if heartbeats are wanted. The bytes are valid only during the call. */
+  onHeartbeat?: (frame: Uint8Array) => void
   /** Called each time a socket has finished delivering a batch of received frames. */
-  onBatchEnd(): void
-  onDrop(reason: "malformed-claim" | "group-claim"): void
+  onBatchEnd?(): void
+  onDrop?(reason: "malformed-claim" | "group-claim"): void
 }
 
 /** The decoding errors that are not counted as drops. They occur for harmless frames, such as ARP probes. */
@@ -37,7 +37,7 @@ export class LivenessSockets {
     this.link = link
     const open = (frames: PacketSocketFilter["frames"], frame: (bytes: Uint8Array) => void) => {
       // Socket errors are ignored here, because the layer 2 actor detects link failures when it scans the interfaces.
-      const callbacks = { frame, allRead: () => handlers.onBatchEnd(), error: () => undefined }
+      const callbacks = { frame, allRead: () => handlers.onBatchEnd?.(), error: () => undefined }
       const opened = packets.open({ interfaceIndex: link.index, frames }, callbacks)
       if (opened.ok) return void this.#sockets.set(frames, opened.value)
       this.isOpen = false
@@ -47,11 +47,11 @@ export class LivenessSockets {
     }
     const onClaim = (claim: ReturnType<typeof decodeArpClaim | typeof decodeNdpClaim>) => {
       if (!claim.ok) {
-        if (!harmless.has(claim.error.kind)) handlers.onDrop("malformed-claim")
-      } else if (isGroupMac(claim.value.mac)) handlers.onDrop("group-claim")
+        if (!harmless.has(claim.error.kind)) handlers.onDrop?.("malformed-claim")
+      } else if (isGroupMac(claim.value.mac)) handlers.onDrop?.("group-claim")
       else handlers.onClaim({ ...claim.value, mac: formatMac(claim.value.mac) })
     }
-    open("heartbeat", (bytes) => handlers.onHeartbeat(bytes))
+    if (handlers.onHeartbeat) open("heartbeat", handlers.onHeartbeat)
     if (arp) open("arp-claim", (bytes) => onClaim(decodeArpClaim(bytes)))
     if (ndp) open("neighbor-advertisement", (bytes) => onClaim(decodeNdpClaim(bytes)))
     this.#sockets.get("neighbor-advertisement")?.joinGroup(toMulticastMac(allNodesMulticast))
@@ -62,10 +62,13 @@ export class LivenessSockets {
     this.#sockets.get("heartbeat")?.send(frame)
   }
 
-  /** Sends an ARP request or a Neighbor Solicitation to `mac`, or to all. Returns false if it could not be sent. */
-  resolve(target: Ip, mac: string | undefined): boolean {
+  /**
+   * Sends an ARP request or a Neighbor Solicitation to `mac`, or to all. Returns false if it could not be sent. With `isOnLink`, a
+   * link that has no address in the target's subnet sends an ARP Probe, so that a host there does not learn of a stranger.
+   */
+  resolve(target: Ip, mac: string | undefined, isOnLink = false): boolean {
     const request = { mac: this.link.mac, target, to: mac === undefined ? undefined : parseMac(mac) }
-    const senderIp = this.#selectSource(target)
+    const senderIp = this.#selectSource(target, isOnLink)
     if (getIpFamily(target) === "ipv4")
       return this.#sockets.get("arp-claim")?.send(buildArpRequestFrame({ ...request, senderIp })).ok === true
     const socket = this.#sockets.get("neighbor-advertisement")
@@ -81,7 +84,7 @@ export class LivenessSockets {
    * Selects the source address of a request. For IPv4, it prefers one in the target's subnet. For IPv6, it is the
    * link-local address.
    */
-  #selectSource(target: Ip): Ip | undefined {
+  #selectSource(target: Ip, isOnLink: boolean): Ip | undefined {
     const candidates = this.link.addresses.flatMap(({ address, prefixLength, tentative }) => {
       const ip = parseIp(address)
       return ip === undefined || tentative || getIpFamily(ip) !== getIpFamily(target) ? [] : [{ ip, prefixLength }]
@@ -90,6 +93,6 @@ export class LivenessSockets {
     const onLink = candidates.find(({ ip, prefixLength }) =>
       prefixContains(toEnclosingPrefix(ip, prefixLength), target),
     )
-    return (onLink ?? candidates[0])?.ip
+    return (isOnLink ? onLink : (onLink ?? candidates[0]))?.ip
   }
 }
