@@ -39,6 +39,12 @@ export interface ParsedService {
   readonly externalTrafficPolicy: string
   readonly selector: Readonly<Record<string, string>>
   readonly ports: readonly { readonly protocol: string; readonly port: number }[]
+  /** The names of `ports`, in their order. Absent if none has one. */
+  readonly portNames?: readonly string[]
+  /** The first 256 of `spec.loadBalancerSourceRanges`. Absent if there are none. */
+  readonly sourceRanges?: readonly string[]
+  /** Set if `spec.sessionAffinity` is `ClientIP`. */
+  readonly hasAffinity?: true
   /** `status.loadBalancer.ingress` in order. `ip` is canonical if it is valid, and empty for an entry with only a hostname. */
   readonly ingress: readonly { readonly ip: string }[]
   /** The field manager that wrote `ingress`, if it is neither Troupe nor MetalLB. */
@@ -61,8 +67,10 @@ export interface ServiceCondition {
 export interface EndpointSliceEntry {
   readonly addresses: readonly string[]
   readonly nodeName?: string
-  /** The endpoint's first 128 TCP ports. Absent if there are none, or if its addresses are names. */
-  readonly tcpPorts?: readonly number[]
+  /** The endpoint's first 128 ports, with the names of the Service's. Absent if there are none, or if its addresses are names. */
+  readonly ports?: readonly { readonly name: string; readonly protocol: string; readonly port: number }[]
+  /** The zones in its `hints`. Empty if it has hints only for nodes, and absent if it has none. */
+  readonly hintedZones?: readonly string[]
   /** The endpoint's `ready` condition. If it is absent, the endpoint counts as ready. */
   readonly ready?: boolean
   readonly serving?: boolean

@@ -1,3 +1,4 @@
+import { listTcpPorts } from "../../decisions/announcement/endpoints.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { EndpointSliceEntry } from "../../config/objects.ts"
 import type { ProbeTargets } from "../../diagnosis/observations.ts"
@@ -44,13 +45,11 @@ function selectEndpoints(service: ProbedService, nodeName: string) {
   const endpoints: EndpointTarget[] = []
   let omittedEndpoints = 0
   // kube-proxy uses only the first address of an endpoint.
-  for (const {
-    addresses: [address],
-    tcpPorts = [],
-    nodeName: node,
-    ready = true,
-  } of entries) {
+  for (const entry of entries) {
+    const { addresses, nodeName: node, ready = true } = entry
+    const [address] = addresses
     if (address === undefined) continue
+    const tcpPorts = listTcpPorts(entry)
     const ports = tcpPorts.slice(0, maxEndpoints - endpoints.length)
     endpoints.push(...ports.map((port): EndpointTarget => omitUndefined({ address, port, ready, node })))
     omittedEndpoints += tcpPorts.length - ports.length

@@ -50,3 +50,6 @@ export function countLocalEndpoints(
   const isTcp = group.every(({ service }) => hasOnlyTcp(service))
   return { services: local.length, byNode, isRequired: local.length === group.length, isTcp }
 }
+
+export const listTcpPorts = ({ ports = [] }: EndpointSliceEntry): readonly number[] =>
+  ports.flatMap(({ protocol, port }) => (protocol === "TCP" ? port : []))

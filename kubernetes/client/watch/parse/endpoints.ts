@@ -1,6 +1,6 @@
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import type { EndpointSliceEntry, ServiceKey } from "../../../../config/objects.ts"
-import { asString, asStringArray, asObjectArray } from "../../../../common/json.ts"
+import { asArray, asString, asStringArray, asObjectArray, getObjectAt } from "../../../../common/json.ts"
 import type { EndpointSlice } from "../../../objects.ts"
 
 /** The fields that Troupe uses from an EndpointSlice. */
@@ -18,15 +18,18 @@ export function parseEndpointSlice(slice: EndpointSlice): ParsedEndpointSlice | 
   const service = asString(metadata.labels?.["kubernetes.io/service-name"])
   if (service === "") return undefined
   // kube-proxy ignores a slice of names, and the API server does not check them. Without ports, no speaker connects to them.
-  const tcpPorts = slice.addressType === "FQDN" ? [] : readTcpPorts(slice).slice(0, maxPorts)
+  const ports = slice.addressType === "FQDN" ? [] : readPorts(slice).slice(0, maxPorts)
   return {
     service: `${asString(metadata.namespace)}/${service}`,
     endpoints: asObjectArray(slice.endpoints).map((endpoint) => {
       const { ready, serving } = endpoint.conditions ?? {}
+      const { forZones, forNodes } = getObjectAt(endpoint.hints)
+      const zones = asObjectArray(forZones).map(({ name }) => asString(name))
       return omitUndefined<EndpointSliceEntry>({
         addresses: asStringArray(endpoint.addresses),
         nodeName: asString(endpoint.nodeName) || undefined,
-        tcpPorts: tcpPorts.length > 0 ? tcpPorts : undefined,
+        ports: ports.length > 0 ? ports : undefined,
+        hintedZones: zones.length + asArray(forNodes).length > 0 ? zones : undefined,
         ready: typeof ready === "boolean" ? ready : undefined,
         serving: typeof serving === "boolean" ? serving : undefined,
       })
@@ -34,8 +37,8 @@ export function parseEndpointSlice(slice: EndpointSlice): ParsedEndpointSlice | 
   }
 }
 
-/** Returns the slice's numbered TCP ports. The protocol defaults to TCP. */
-const readTcpPorts = (slice: EndpointSlice): readonly number[] =>
-  asObjectArray(slice.ports)
-    .filter(({ protocol = "TCP" }) => protocol === "TCP")
-    .flatMap(({ port }) => (typeof port === "number" ? [port] : []))
+/** Returns the slice's numbered ports. The protocol defaults to TCP. */
+const readPorts = (slice: EndpointSlice): NonNullable<EndpointSliceEntry["ports"]> =>
+  asObjectArray(slice.ports).flatMap(({ name, protocol, port }) =>
+    typeof port === "number" ? { name: asString(name), protocol: asString(protocol) || "TCP", port } : [],
+  )

@@ -14,6 +14,8 @@ import type { ObjectMeta, Service, ServiceIngress } from "../../../objects.ts"
 
 /** The API server accepts 80,000, and the controller indexes them. */
 const maxExternalIPs = 256
+/** Each becomes a packet rule. Leaving one out admits fewer clients, never more. */
+const maxSourceRanges = 256
 
 /** Extracts the fields that Troupe uses from a Service. Missing or malformed fields become empty values. */
 export function parseService(service: Service): ParsedService {
@@ -26,6 +28,8 @@ export function parseService(service: Service): ParsedService {
   const externalIPs = asStringArray(asArray(spec.externalIPs).slice(0, maxExternalIPs))
   const ingress = asObjectArray(service.status?.loadBalancer?.ingress)
   const conditions = readConditions(service)
+  const portNames = asObjectArray(spec.ports).map(({ name }) => asString(name))
+  const sourceRanges = asStringArray(asArray(spec.loadBalancerSourceRanges).slice(0, maxSourceRanges))
 
   return omitUndefined({
     key: `${namespace}/${name}`,
@@ -49,6 +53,9 @@ export function parseService(service: Service): ParsedService {
       protocol: asString(port.protocol) || "TCP",
       port: asNumber(port.port),
     })),
+    portNames: portNames.some((name) => name !== "") ? portNames : undefined,
+    sourceRanges: sourceRanges.length > 0 ? sourceRanges : undefined,
+    hasAffinity: spec.sessionAffinity === "ClientIP" || undefined,
     // A status write keeps an address's spelling, so another spelling must not count as a difference.
     ingress: ingress.map((entry) => ({ ip: parseIp(asString(entry.ip)) ?? asString(entry.ip) })),
     foreignStatusWriter: asString(listForeignWriters(metadata)[0]?.manager) || undefined,

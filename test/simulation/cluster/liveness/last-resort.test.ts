@@ -89,7 +89,7 @@ async function join(over: Partial<ParsedNode>, hasJustBooted: boolean) {
   const endpoints = ["10.244.1.5", "10.0.0.1"].map((address) => ({
     addresses: [address],
     nodeName: "alpha",
-    tcpPorts: [80],
+    ports: [{ name: "", protocol: "TCP", port: 80 }],
   }))
   it.api.putEndpoints({ key: "default/web-0", endpoints })
   mark(it, "charlie", over)

@@ -18,7 +18,7 @@ test("the probe thread runs on demand and gets only one Service", async (t) => {
     cluster.putService(service())
     cluster.putEndpoints({
       ...endpoints("alpha"),
-      endpoints: [{ addresses: ["10.244.0.1"], tcpPorts: [8080], nodeName: "alpha" }],
+      endpoints: [{ addresses: ["10.244.0.1"], ports: [{ name: "", protocol: "TCP", port: 8080 }], nodeName: "alpha" }],
     })
   })
   t.deepEqual(harness.observer, [])

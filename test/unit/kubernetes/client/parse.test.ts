@@ -56,6 +56,7 @@ test("a Service is converted to facts", (t) => {
       { protocol: "TCP", port: 80 },
       { protocol: "TCP", port: 53 },
     ],
+    portNames: ["http", ""],
     ingress: [{ ip: "192.168.1.1" }, { ip: "" }],
   })
 })
@@ -68,22 +69,41 @@ test("an address in a Service's status gets its canonical spelling, and an inval
   ])
 })
 
+test("a Service keeps what decides which Pod kube-proxy chooses for whom", (t) => {
+  const spec = {
+    ports: [{ name: "web", port: 80 }],
+    sessionAffinity: "ClientIP",
+    loadBalancerSourceRanges: ["10.0.0.0/8"],
+  }
+  t.like(parseService({ spec }), { portNames: ["web"], hasAffinity: true, sourceRanges: ["10.0.0.0/8"] })
+})
+
 test("a slice belongs to the Service its label names; absent conditions stay absent", (t) => {
   const slice = {
     metadata: { name: "web-x1", namespace: "shop", labels: { "kubernetes.io/service-name": "web" } },
-    ports: [{ port: 8080 }, { protocol: "TCP", port: 8443 }, { protocol: "UDP", port: 53 }, { protocol: "TCP" }],
+    ports: [
+      { port: 8080 },
+      { protocol: "TCP", port: 8443 },
+      { name: "dns", protocol: "UDP", port: 53 },
+      { protocol: "TCP" },
+    ],
     endpoints: [
       { addresses: ["10.0.0.1"], nodeName: "n1", conditions: { ready: true, serving: true, terminating: false } },
-      { addresses: ["10.0.0.2"], conditions: {} },
-      { addresses: ["10.0.0.3"], nodeName: "n2", conditions: { ready: false } },
+      { addresses: ["10.0.0.2"], conditions: {}, hints: { forZones: [{ name: "a" }] } },
+      { addresses: ["10.0.0.3"], nodeName: "n2", conditions: { ready: false }, hints: { forNodes: [{ name: "n2" }] } },
     ],
   }
+  const ports = [
+    { name: "", protocol: "TCP", port: 8080 },
+    { name: "", protocol: "TCP", port: 8443 },
+    { name: "dns", protocol: "UDP", port: 53 },
+  ]
   t.deepEqual(parseEndpointSlice(slice), {
     service: "shop/web",
     endpoints: [
-      { addresses: ["10.0.0.1"], nodeName: "n1", tcpPorts: [8080, 8443], ready: true, serving: true },
-      { addresses: ["10.0.0.2"], tcpPorts: [8080, 8443] },
-      { addresses: ["10.0.0.3"], nodeName: "n2", tcpPorts: [8080, 8443], ready: false },
+      { addresses: ["10.0.0.1"], nodeName: "n1", ports, ready: true, serving: true },
+      { addresses: ["10.0.0.2"], ports, hintedZones: ["a"] },
+      { addresses: ["10.0.0.3"], nodeName: "n2", ports, hintedZones: [], ready: false },
     ],
   })
   t.is(parseEndpointSlice({ ...slice, metadata: { name: "x", namespace: "shop" } }), undefined)
