@@ -113,6 +113,13 @@ const constraints: Readonly<Record<string, Schema>> = {
     pattern: "^[0-9]*$",
     expected: "a number of seconds such as 30",
   },
+  // Bitnami's chart has an empty list here.
+  command: { type: ["string", "array", "null"], maxItems: 0 },
+  topologySpreadConstraints: {
+    type: ["array", "object", "null"],
+    items: { type: "object", required: ["maxSkew", "topologyKey", "whenUnsatisfiable"] },
+    properties: { enabled: nullable("boolean") },
+  },
   logLevel: oneOf("all", "debug", "info", "warn", "error", "none", ""),
   pullPolicy: oneOf("Always", "IfNotPresent", "Never", ""),
   "tls.minVersion": oneOf("VersionTLS10", "VersionTLS11", "VersionTLS12", "VersionTLS13", ""),

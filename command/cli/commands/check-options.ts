@@ -7,8 +7,8 @@ export function addCheckCommand(program: TroupeCommand, exit: (code: number) => 
     .description("Check whether a cluster is ready for Troupe")
     .addOption(outputOption())
     .notes(`
-Checks the versions of Kubernetes and the nodes, your permissions, host ports in use, kube-proxy, other load balancers, and CNIs
-that use BGP. Changes nothing. After installing, use troupe status.
+Checks the versions of Kubernetes and the nodes, your permissions, host ports in use, kube-proxy, other load balancers, CNIs
+that use BGP and, by a dry run, admission policies. Changes nothing. After installing, use troupe status.
 
 If MetalLB is installed, also shows what changes when Troupe replaces it, and prints the commands that replace it and go back. This
 needs administrator permissions, because Helm keeps its values in a Secret. If a tool such as Flux manages MetalLB, says what to

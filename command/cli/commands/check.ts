@@ -12,6 +12,7 @@ import {
   secretCollection,
 } from "../../../kubernetes/client/connection/collections.ts"
 import { getObjectAt, asString } from "../../../common/json.ts"
+import { checkAdmission } from "../check/admission.ts"
 import { checkBeforeInstall } from "../check/before-install.ts"
 import { UserError } from "../../../common/user-error.ts"
 import { exitCode } from "../../../common/exit-code.ts"
@@ -90,11 +91,13 @@ export function runCheckCommand(options: CheckOptions): Promise<number> {
     const trusted = common.filter(
       (one) => one.kind !== "Pod" || [installNamespace, "kube-system"].includes(getNamespace(one)),
     )
+    const admission = await checkAdmission(cluster, [...common, ...objects], installNamespace, installed)
     const found = checkMigration([...trusted, ...objects], installNamespace, release, [...general, ...gaps])
 
     const check = omitUndefined<MigrationCheck>({
       ...found,
-      findings: scopeMigrationFindings(found.findings, options),
+      findings: scopeMigrationFindings([...admission, ...found.findings], options),
+      ready: found.ready && admission.length === 0,
       next: scopeCommand(found.next, options),
       rollback: found.rollback && scopeCommand(found.rollback, options),
     })

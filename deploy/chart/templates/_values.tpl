@@ -24,30 +24,35 @@ true
 {{- if or (regexMatch "^v0\\.1[0-9]\\." $tag) (hasPrefix "quay.io/metallb/" (toString .repository)) }}{{ $tag }}{{ end -}}
 {{- end }}
 
-{{/* Gives each missing section of `values` its `defaults`. Helm drops a section whose lines are all commented out. */}}
+{{/* Gives each missing section of `values` its `defaults`. Helm drops a section whose lines are all commented out.
+An empty list in place of a text gets the default too. */}}
 {{- define "troupe.restoreSections" -}}
 {{- range $key, $defaults := .defaults -}}
 {{- $known := index $.known $key -}}
 {{- if kindIs "map" $known -}}
 {{- if kindIs "map" (index $.values $key) -}}
 {{- include "troupe.restoreSections" (dict "values" (index $.values $key) "known" $known "defaults" $defaults) -}}
-{{- else }}{{ $_ := set $.values $key $defaults }}
+{{- else if not (index $.values $key) }}{{ $_ := set $.values $key $defaults }}
 {{- end -}}
+{{- else if and (kindIs "string" $defaults) (kindIs "slice" (index $.values $key)) }}{{ $_ := set $.values $key $defaults }}
 {{- end -}}
 {{- end -}}
 {{- end }}
 
 {{/*
-Prints the paths of the non-empty `values` that the tree `known` lacks, each after a space, and fails for a misspelled one.
-`prefix` is the path so far.
+Prints the paths of the non-empty `values` that the tree `known` lacks, each after a space, and fails for a misspelled or misplaced
+one. `prefix` is the path so far, and `root` the chart's scope.
 */}}
 {{- define "troupe.unknownKeys" -}}
 {{- range $key, $value := .values -}}
 {{- $known := index $.known $key -}}
 {{- if and (kindIs "map" $known) (kindIs "map" $value) -}}
-{{- include "troupe.unknownKeys" (dict "values" $value "known" $known "prefix" (printf "%s%s." $.prefix $key)) -}}
+{{- include "troupe.unknownKeys" (dict "root" $.root "values" $value "known" $known "prefix" (printf "%s%s." $.prefix $key)) -}}
 {{- else if not (or $known (has (toJson $value) (list "null" "\"\"" "[]" "{}")) (hasPrefix "x-" $key)) -}}
-{{- include "troupe.checkSpelling" (dict "key" $key "known" $.known "prefix" $.prefix) }} {{ $.prefix }}{{ $key }}
+{{- $scope := set (omit $ "key") "key" $key -}}
+{{- include "troupe.checkSpelling" $scope -}}
+{{- /* A parent chart may have templates of its own that read the key. */ -}}
+{{- if $.root.Chart.IsRoot }}{{ include "troupe.checkPlace" $scope }}{{ end }} {{ $.prefix }}{{ $key }}
 {{- end -}}
 {{- end -}}
 {{- end }}
@@ -67,9 +72,39 @@ punctuation do not count. MetalLB's chart has the subchart frr-k8s, which is no 
 {{- $pattern := printf "^(?i)(%s)$" (join "|" $slips) -}}
 {{- range $name, $_ := .known -}}
 {{- if and (ne $.key "frr-k8s") (regexMatch $pattern $name) -}}
-{{- fail (printf "%s%s: this chart has no such value. Did you mean %s%s? Correct the key, or add --set %s%s=null." $.prefix $.key $.prefix $name $.prefix $.key) -}}
+{{- include "troupe.refuseKey" (set $ "advice" (printf "Did you mean %s%s? Correct the key" $.prefix $name)) -}}
 {{- end -}}
 {{- end -}}
+{{- end }}
+
+{{/*
+Fails if `key` looks like a working setting, because `helm template` prints no notes: a list of pools, as in the charts that wrap
+MetalLB's, or a key of a section below. If that section has the value too, the key may only hold a YAML anchor.
+*/}}
+{{- define "troupe.checkPlace" -}}
+{{- if and (not .prefix) (has .key (.root.Files.Get "files/refused-keys.json" | fromJsonArray)) -}}
+{{- include "troupe.refuseKey" (set $ "advice" "Set initialAddresses for the first pool, and create other resources with kubectl. Remove the key") -}}
+{{- end -}}
+{{- $stray := pick .values .key -}}
+{{- $meant := list -}}
+{{- $isUsed := false -}}
+{{- range $name, $section := .known -}}
+{{- $values := index $.values $name -}}
+{{- if and (kindIs "map" $section) (kindIs "map" $values) (hasKey $section $.key) -}}
+{{- $meant = append $meant (printf "%s%s.%s" $.prefix $name $.key) -}}
+{{- $isUsed = or $isUsed (eq (toJson $values) (mergeOverwrite (deepCopy $values) (deepCopy $stray) | toJson)) -}}
+{{- end -}}
+{{- end -}}
+{{- if and $meant (not $isUsed) -}}
+{{- include "troupe.refuseKey" (set $ "advice" (printf "Did you mean %s? Correct the key" (join " or " $meant))) -}}
+{{- end -}}
+{{- end }}
+
+{{/* Takes `root`, `prefix`, `key` and `advice`. In a subchart, an option begins with the names of the subcharts. */}}
+{{- define "troupe.refuseKey" -}}
+{{- $charts := regexFindAll "/charts/[^/]+" .root.Template.BasePath -1 | join "" | replace "/charts/" "." -}}
+{{- $path := printf "%s.%s%s" $charts .prefix .key | trimPrefix "." -}}
+{{- fail (printf "%s: this chart has no such value. %s, or add --set %s=null." $path .advice $path) -}}
 {{- end }}
 
 {{/* Fails for a text in `value` that does not match its pattern in `schema`. `path` is the path so far. */}}

@@ -230,6 +230,30 @@ test("a viewer gets a plan, and learns what it leaves open", async (t) => {
   t.deepEqual([(await run(80)).code, (await run(70_000)).code], [0, 2])
 })
 
+test("check finds a policy that forbids NET_ADMIN, also before the namespace exists, and prints the option that helps", async (t) => {
+  const kubeconfig = await getKubeconfig()
+  const check = (namespace: string) =>
+    troupe(["check", `--kubeconfig=${kubeconfig}`, `--troupe-namespace=${namespace}`]).ended
+  for (const namespace of ["default", "metallb-system"])
+    await kubectl(kubeconfig, "create", "serviceaccount", "default", "-n", namespace)
+  t.notRegex((await check("metallb-system")).out, /NET_ADMIN/)
+  await apply(
+    t,
+    `{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicy, metadata: {name: caps}, spec: {
+      matchConstraints: {resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}]},
+      validations: [{message: too mighty, expression: "!('NET_ADMIN' in object.spec.containers[0].securityContext.capabilities.add)"}]}}
+---\n{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicyBinding, metadata: {name: caps},
+      spec: {policyName: caps, validationActions: [Deny]}}`,
+  )
+  for (const namespace of ["metallb-system", "not-yet"])
+    await eventually(t, async (t) => {
+      const { code, out } = await check(namespace)
+      t.is(code, 2, out)
+      t.regex(out, /too\s+mighty[^]*--set speaker.connectionDraining.enabled=false/)
+    })
+  t.is((await kubectl(kubeconfig, "get", "pods", "-n", "metallb-system", "-o", "name")).out, "")
+})
+
 test("a dry run that the API server cannot decide makes the plan incomplete", async (t) => {
   await apply(
     t,

@@ -25,6 +25,7 @@ export interface Request {
   readonly chart?: string
   /** The API versions that the cluster knows, as Argo CD passes them. */
   readonly apiVersions?: readonly string[]
+  readonly options?: readonly string[]
 }
 
 /** Runs `helm template` without a cluster. */
@@ -37,6 +38,7 @@ export function template({ values = {}, release = "metallb", namespace = "metall
     `--kube-version=${kubernetesVersion}`,
     ...(rest.apiVersions ?? []).map((version) => `--api-versions=${version}`),
     `--values=${file}`,
+    ...(rest.options ?? []),
   ])
 }
 

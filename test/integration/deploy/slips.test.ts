@@ -1,10 +1,12 @@
+import fs from "node:fs"
 import { checkHelmValues } from "../../../command/cli/check/metallb/values.ts"
 import type { HelmRelease } from "../../../command/cli/check/metallb/release.ts"
 import { isObject, type JsonObject } from "../../../common/json.ts"
 import knownKeys from "../../../deploy/chart/files/known-keys.json" with { type: "json" }
+import { temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { helmProgram } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
-import { template } from "./helm.ts"
+import { chart, render, template } from "./helm.ts"
 
 // Files of values as people write them.
 
@@ -26,6 +28,10 @@ const slips: readonly (readonly [typed: string, value: unknown, meant: string])[
   ["speaker.tollerations", [{ operator: "Exists" }], "speaker.tolerations"],
   ["contorller", { logLevel: "debug" }, "controller"],
   ["speaker.ignore_exclude_lb", true, "speaker.ignoreExcludeLB"],
+  ["nodeSelector", { edge: "true" }, "controller.nodeSelector or speaker.nodeSelector"],
+  ["ignoreExcludeLB", true, "speaker.ignoreExcludeLB"],
+  ["speaker.mlBindPort", 7947, "speaker.memberlist.mlBindPort"],
+  ["prometheusRule", { enabled: true }, "prometheus.prometheusRule"],
 ]
 for (const [typed, value, meant] of slips)
   test(`Helm and troupe check refuse ${typed}, and suggest ${meant}`, async (t) => {
@@ -42,13 +48,54 @@ test("keys of other charts, of free maps and of the user's own are no misspellin
     "x-speaker": { logLevel: "debug" },
     "frr-k8s": { prometheus: { serviceMonitor: { enabled: false } } },
     networkPolicy: { enabled: true },
-    addresses: ["192.0.2.0/28"],
+    prometheusRule: { enabled: false },
+    // Only a YAML anchor.
+    nodeSelector: { enable: "yes" },
     controller: { podLabels: { app: "a" }, image: { registry: "docker.io" }, securityContext: { runAsUsers: 1 } },
     speaker: { extraEnvVars: [{ name: "A" }], nodeSelector: { enable: "yes" }, nodeSelecter: null },
   }
   const { ok, text } = await template({ values })
   t.true(ok, text)
   t.deepEqual(listBlockers(values), [])
+})
+
+const pools = { ipAddressPools: [{ name: "lan", addresses: ["192.0.2.0/28"] }] }
+
+test("Helm and troupe check refuse pools in the values", async (t) => {
+  t.regex(
+    (await template({ values: pools })).text,
+    /ipAddressPools: this chart has no such value\. Set initialAddresses/,
+  )
+  t.regex(listBlockers(pools).join(), /^value ipAddressPools: Troupe's chart refuses/)
+})
+
+test("a parent chart may read such keys itself, and the option that removes a misspelled one works there", async (t) => {
+  const parent = temporaryDirectory()
+  fs.cpSync(chart, `${parent}/charts/troupe`, { recursive: true })
+  const dependencies = [{ name: "troupe", version: "*", alias: "lb" }]
+  fs.writeFileSync(
+    `${parent}/Chart.yaml`,
+    JSON.stringify({ apiVersion: "v2", name: "site", version: "1.0.0", dependencies }),
+  )
+  const values = {
+    lb: { ...pools, tolerations: [{ operator: "Exists" }], speaker: { nodeSelecter: { edge: "true" } } },
+  }
+  const { text } = await template({ chart: parent, values })
+  const [, option = ""] = /add --set (\S+)\./.exec(text) ?? []
+  t.is(option, "lb.speaker.nodeSelecter=null", text)
+  t.like(await template({ chart: parent, values, options: [`--set=${option}`] }), { ok: true })
+})
+
+test("topologySpreadConstraints is a list as in a Pod, and empty lists stand for the defaults", async (t) => {
+  const list = [{ maxSkew: 1, topologyKey: "example.com/shelf", whenUnsatisfiable: "DoNotSchedule" }]
+  const values = { controller: { topologySpreadConstraints: list } }
+  t.like(
+    (await render({ values })).find(({ kind }) => kind === "Deployment"),
+    { spec: { template: { spec: { topologySpreadConstraints: list } } } },
+  )
+  const empty = { controller: { command: [], topologySpreadConstraints: [] }, speaker: { command: [] } }
+  t.deepEqual(await template({ values: empty }), await template())
+  t.deepEqual([...listBlockers(values), ...listBlockers(empty)], [])
 })
 
 /** Returns values in which each section at this depth is empty. */

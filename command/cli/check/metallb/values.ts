@@ -1,6 +1,9 @@
+import { isDeepStrictEqual } from "node:util"
 import { describeViolation } from "../../../../config/resources/check.ts"
 import { findViolations } from "../../../../config/resources/violations.ts"
+import defaults from "../../../../deploy/chart/files/defaults.json" with { type: "json" }
 import patterns from "../../../../deploy/chart/files/patterns.json" with { type: "json" }
+import refusedKeys from "../../../../deploy/chart/files/refused-keys.json" with { type: "json" }
 import schema from "../../../../deploy/chart/values.schema.json" with { type: "json" }
 import { isObject, type JsonObject, getObjectAt, asString } from "../../../../common/json.ts"
 import { findNearMiss } from "../../../../common/near-miss.ts"
@@ -84,8 +87,15 @@ export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFindin
         )
   }
 
-  for (const { key, meant } of findUnknownKeys(values, schema))
-    if (meant !== undefined && key !== "frr-k8s")
+  const isRoot = release.subchartPath.length === 0
+  for (const { key, meant } of findUnknownKeys(values, schema, isRoot))
+    if (isRoot && refusedKeys.includes(key))
+      yield reportRejected(
+        key,
+        "Troupe's chart refuses this key. Keep such resources in manifests of your own.",
+        "null",
+      )
+    else if (meant !== undefined && key !== "frr-k8s")
       yield reportRejected(key, `Troupe's chart refuses this key. If you meant ${meant}, set that too.`, "null")
     else yield reportIgnored(key, "This Helm value has no effect, because Troupe's chart does not define it.")
 
@@ -103,16 +113,32 @@ export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFindin
 export const isValueSet = (value: unknown): boolean =>
   typeof value === "object" ? Object.keys(value ?? {}).length > 0 : value !== undefined && value !== ""
 
-/** `meant` is the known key that `key` misspells. */
+/** `meant` is the known key that `key` misspells or, in a root chart, that stands one level below it. */
 function findUnknownKeys(
   values: unknown,
   { properties }: JsonObject,
-  prefix = "",
+  isRoot: boolean,
+  path: readonly string[] = [],
 ): readonly { readonly key: string; readonly meant: string | undefined }[] {
   if (!isObject(values) || !isObject(properties)) return []
   return Object.entries(values).flatMap(([key, value]) => {
-    if (Object.hasOwn(properties, key)) return findUnknownKeys(value, getObjectAt(properties, key), `${prefix}${key}.`)
-    const meant = findNearMiss(key, Object.keys(properties))
-    return isValueSet(value) && !key.startsWith("x-") ? [{ key: prefix + key, meant: meant && prefix + meant }] : []
+    if (Object.hasOwn(properties, key))
+      return findUnknownKeys(value, getObjectAt(properties, key), isRoot, [...path, key])
+    if (!isValueSet(value) || key.startsWith("x-")) return []
+    const below = Object.keys(properties).filter((name) =>
+      Object.hasOwn(getObjectAt(properties, name, "properties"), key),
+    )
+    const isUsed = below.some((name) =>
+      includesValue(getObjectAt(values, name)[key] ?? getObjectAt(defaults, ...path, name)[key], value),
+    )
+    const slip = findNearMiss(key, Object.keys(properties))
+    const meant = slip !== undefined ? [slip] : isRoot && !isUsed ? below.map((name) => `${name}.${key}`) : []
+    const toKey = (last: string) => [...path, last].join(".")
+    return { key: toKey(key), meant: meant.map(toKey).join(" or ") || undefined }
   })
 }
+
+const includesValue = (whole: unknown, part: unknown): boolean =>
+  isObject(whole) && isObject(part)
+    ? Object.entries(part).every(([key, value]) => includesValue(whole[key], value))
+    : isDeepStrictEqual(whole, part)

@@ -10,7 +10,7 @@ and those get the sections that are restored here.
 
 {{- $known := .Files.Get "files/known-keys.json" | fromJson }}
 {{- include "troupe.restoreSections" (dict "values" .Values "known" $known "defaults" (.Files.Get "files/defaults.json" | fromJson)) }}
-{{- $_ := include "troupe.unknownKeys" (dict "values" .Values "known" $known "prefix" "") }}
+{{- $_ := include "troupe.unknownKeys" (dict "root" . "values" .Values "known" $known "prefix" "") }}
 {{- include "troupe.checkPatterns" (dict "value" .Values "schema" (.Files.Get "files/patterns.json" | fromJson) "path" "") }}
 
 {{- if .Values.configInline }}
