@@ -8,7 +8,8 @@ const { values } = parseArgs({
 })
 const { name = "", "api-socket": apiSocket = "", "api-port": apiPort = "" } = values
 
-const application = http.createServer((request, response) => {
+// Node would close a connection after 6 s without a request, which a client takes for one that a move has broken.
+const application = http.createServer({ keepAliveTimeout: 0 }, (request, response) => {
   response.end(`${name} answers at ${request.socket.localAddress?.replace(/^::ffff:/, "")}\n`)
 })
 // Listen on IPv4 and IPv6.

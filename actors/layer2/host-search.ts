@@ -9,11 +9,18 @@ import { prefixContains, toEnclosingPrefix } from "../../protocols/prefix.ts"
 import { otherHostsTopic, type ScoutedPool, type ScoutingPlan } from "../scout/messages.ts"
 import { includesInterface } from "./answers.ts"
 import { Inquiries, listenMs, type rounds, type SearchContext } from "./inquiry.ts"
-import type { Layer2Address, Layer2Table } from "./messages.ts"
-import type { Layer2State } from "./state.ts"
+import type { Layer2Address, Layer2Table, LivenessConfig } from "./messages.ts"
+import type { SharedLayer2Resources } from "./node-resources.ts"
 import { getLinkPrefixes } from "./subnets.ts"
 
-type Node = Pick<Layer2State, "answering" | "livenessConfig" | "ownMacs" | "resources" | "table">
+/** What the search reads of the layer 2 thread's state. */
+interface Node {
+  readonly answering: ReadonlyMap<string, { link: NetworkInterface; arp: boolean; ndp: boolean }>
+  readonly livenessConfig: LivenessConfig | undefined
+  readonly ownMacs: ReadonlySet<string>
+  readonly resources: SharedLayer2Resources
+  readonly table: { readonly entries: ReadonlyMap<Ip, Layer2Address> }
+}
 
 /** The pause between questions for which no announcement waits. ARP inspection may shut a port down at 15 packets a second. */
 const pauseMs = 500

@@ -72,7 +72,10 @@ export class LivenessSockets {
     if (getIpFamily(target) === "ipv4")
       return this.#sockets.get("arp-claim")?.send(buildArpRequestFrame({ ...request, senderIp })).ok === true
     const socket = this.#sockets.get("neighbor-advertisement")
-    return senderIp !== undefined && socket?.send(buildSolicitationFrame({ ...request, senderIp })).ok === true
+    return (
+      senderIp !== undefined &&
+      socket?.send(buildSolicitationFrame({ ...request, senderIp, isToGroup: true })).ok === true
+    )
   }
 
   close(): void {

@@ -52,6 +52,8 @@ export function buildSolicitationFrame(request: {
   readonly senderIp: Ip
   readonly target: Ip
   readonly to: Uint8Array | undefined
+  /** With `to`: addresses the packet to the group all the same, so that a kernel that lacks the target does not forward it. */
+  readonly isToGroup?: boolean
   /** A six-byte Nonce option (RFC 3971 §5.3.2). Other hosts ignore it. */
   readonly nonce?: Uint8Array
 }): Uint8Array {
@@ -67,7 +69,7 @@ export function buildSolicitationFrame(request: {
   view.setUint8(6, icmpv6NextHeader)
   view.setUint8(7, 255)
   const from = ipToBytes(request.senderIp)
-  const to = ipToBytes(request.to === undefined ? group : request.target)
+  const to = ipToBytes(request.to === undefined || request.isToGroup ? group : request.target)
   packet.set(from, 8)
   packet.set(to, 24)
 
