@@ -77,8 +77,6 @@ export interface WatchSelection {
   readonly nodes?: boolean
   /** If true, watches the ServiceReports, in which speakers list the problems that they detect for Services. */
   readonly serviceReports?: boolean
-  /** If true, watches the ServiceL2Statuses. */
-  readonly announcements?: boolean
   /** If true, watches the SilentNodeReports, in which speakers list the nodes that do not answer their probes. */
   readonly silentNodes?: boolean
   /** If set, watches the speaker Pods: the Pods in the installation's namespace that match `labelSelector`. */
@@ -94,8 +92,6 @@ export interface ClusterHandlers {
   configuration?(resources: ConfigResources): void
   /** Receives the ServiceReports of all speakers. */
   serviceReports?(reports: readonly ReceivedServiceReport[]): void
-  /** Called when a node reports that it announces the Service in layer 2. */
-  announced?(key: ServiceKey): void
   /** Receives every speaker's report of the nodes that do not answer its probes. */
   silentNodes?(reports: readonly ParsedSilentNodeReport[]): void
   /** Called with the complete list of speaker Pods. */

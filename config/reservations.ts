@@ -25,9 +25,12 @@ interface SkippedReservation {
   readonly text: string
 }
 
+/** The Service that each address of a pool is reserved for. */
+export type PoolReservations = ReadonlyMap<Ip, ServiceKey>
+
 export interface Reservations {
-  /** For each pool that has any: the Service that each address is reserved for. */
-  readonly byPool: ReadonlyMap<string, ReadonlyMap<Ip, ServiceKey>>
+  /** Only the pools that have any. */
+  readonly byPool: ReadonlyMap<string, PoolReservations>
   readonly skipped: readonly SkippedReservation[]
 }
 

@@ -122,10 +122,6 @@ rules:
   - apiGroups: [troupe.dev]
     resources: [servicereports, silentnodereports]
     verbs: [list, watch]
-  # An address that a node has announced is never replaced.
-  - apiGroups: [metallb.io]
-    resources: [servicel2statuses]
-    verbs: [list, watch]
   # Retained addresses.
   - apiGroups: [""]
     resources: [configmaps]

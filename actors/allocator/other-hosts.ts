@@ -21,7 +21,6 @@ export function setKnownUses(state: AllocatorState, source: string, uses: Addres
 export function updateKnownUses(state: AllocatorState, resources: ConfigResources): void {
   const uses = findConfiguredAddresses(resources)
   setKnownUses(state, "configuration", uses)
-  state.claims.tentative.configure(resources)
 
   const [before, hosts] = [state.otherHosts, new Map(uses.entries().filter(([, use]) => isOtherHost(use)))]
   const changed = new Set(

@@ -24,7 +24,7 @@ import {
 import { parseCurrentAddresses, getSharingConstraints, requestsMove } from "./request.ts"
 import { listReserved } from "./reserved.ts"
 import { RetentionTable } from "./retention-table.ts"
-import { TentativeChoices } from "./tentative.ts"
+import { isTentative } from "./tentative.ts"
 import { type Assignment, checkSharing, releasesAddress } from "./sharing.ts"
 
 type Pools = ReadonlyMap<string, Pool>
@@ -37,7 +37,7 @@ const useKinds: readonly AddressUse["kind"][] = ["router", "host", "api-server",
  */
 export class ClaimTable {
   readonly retention: RetentionTable
-  readonly tentative = new TentativeChoices()
+  readonly #tentative = new Set<ServiceKey>()
   readonly #changed = new Set<Ip>()
   readonly #usesBySource = new Map<string, AddressesInUse>()
   readonly #sourcesByAddress = new Map<Ip, Set<string>>()
@@ -137,10 +137,16 @@ export class ClaimTable {
   /** Records the decision for a Service, whose status does not show it yet. */
   record(service: ParsedService, verdict: AllocationVerdict, pools: Pools, nowMs: number): void {
     const { decision, reasons } = verdict
-    this.tentative.record(service, verdict, this.retention.records.has(service.key))
+    const before = this.#tentative.delete(service.key)
+      ? "tentative"
+      : this.retention.records.has(service.key)
+        ? "known"
+        : "new"
+    if (isTentative(service, verdict, before)) this.#tentative.add(service.key)
     const addresses = decision.ingress.flatMap((ip) => parseIp(ip) ?? [])
     this.retention.update(service, addresses, pools, nowMs)
-    if (addresses.length === 0 && this.tentative.has(service.key)) this.retention.drop(service.key, nowMs)
+    if (addresses.length === 0 && reasons.some(({ kind }) => kind === "choice-taken"))
+      this.retention.drop(service.key, nowMs)
     // Other Services may share a reserved address from now on.
     const assigned = reasons.find((reason) => reason.kind === "assigned")
     const hasNew = assigned !== undefined || reasons.some((reason) => reason.kind === "additional" && reason.isNew)
@@ -154,7 +160,7 @@ export class ClaimTable {
     this.retention.release(service.key, nowMs)
     this.#strandedAt.delete(service.key)
     this.#restored.delete(service.key)
-    this.tentative.settle(service.key)
+    this.#tentative.delete(service.key)
     return this.unhold(service.key)
   }
 
@@ -201,8 +207,9 @@ export class ClaimTable {
       if (use !== undefined && !isOwnUse(use, service)) knownUses.set(address, use)
     }
 
-    const isTentative = this.tentative.has(service.key)
-    const takenChoice = isTentative ? previous.find((ip) => knownUses.get(ip)?.isWithheld) : undefined
+    const takenChoice = this.#tentative.has(service.key)
+      ? previous.find((ip) => knownUses.get(ip)?.isWithheld)
+      : undefined
     return omitUndefined({
       takenChoice,
       isUnshared: parseCurrentAddresses(service).some((ip) => this.#lacksOwner(ip, service.key, pools)) || undefined,

@@ -184,7 +184,6 @@ export class MemoryClusterApi implements ClusterApi {
     for (const key of removed ?? []) desired.services.delete(key)
     this.serviceStatuses.set(`${desired.kind} ${desired.nodeName}`, desired)
     this.serviceStatusSets.push(desired)
-    if (update.kind === "layer2") for (const key of update.services.keys()) this.#changed(`announced ${key}`)
   }
 
   setDesiredSessionStates(desired: DesiredSessionStates): void {
@@ -286,7 +285,6 @@ export class MemoryClusterApi implements ClusterApi {
     if (kind === "service" && wanted.services) handlers.service?.(name, this.services.get(name))
     const endpoints = this.endpoints.get(name)
     if (kind === "endpoints" && wanted.endpoints && endpoints) handlers.endpoints?.(name, endpoints)
-    if (kind === "announced" && wanted.announcements) handlers.announced?.(name)
     if (kind === "node" && wanted.nodes) handlers.node?.(name, this.nodes.get(name))
     if (kind === "speaker-pods" && wanted.speakerPods) handlers.speakerPods?.(this.speakerPods)
     if (kind === "service-reports" && wanted.serviceReports)

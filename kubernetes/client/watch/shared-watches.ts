@@ -6,7 +6,6 @@ import {
   type Collection,
   configStateCollection,
   endpointSliceCollection,
-  metallbCollection,
   namespaceCollection,
   nodeCollection,
   podCollection,
@@ -147,7 +146,6 @@ export class SharedClusterWatches {
           on.serviceReports?.(all),
         ),
       )
-    if (selection.announcements) add("announcements", () => this.#startAnnouncementFeed())
     if (selection.silentNodes)
       add("silent nodes", () =>
         this.#startListChangeFeed(silentNodeCollection(namespace), parseSilentNodeReport, (on, all) =>
@@ -190,15 +188,6 @@ export class SharedClusterWatches {
       },
     })
     return createObjectFeed(informer, (key, cached) => (on) => on.service?.(key, cached?.service))
-  }
-
-  #startAnnouncementFeed(): ClusterChangeFeed {
-    const collection = metallbCollection(this.#options.namespace, "servicel2statuses", "ServiceL2Status")
-    const informer = this.startInformer(collection, ({ metadata }) => {
-      const labels = metadata?.labels ?? {}
-      return `${labels["metallb.io/service-namespace"]}/${labels["metallb.io/service-name"]}`
-    })
-    return createObjectFeed(informer, (_name, service) => (on) => service !== undefined && on.announced?.(service))
   }
 
   #arePoolsStale(): boolean {

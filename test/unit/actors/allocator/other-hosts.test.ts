@@ -2,7 +2,7 @@
 import ava, { type ExecutionContext } from "ava"
 import { startSimulatedController } from "../../../support/allocator/simulated.ts"
 import { ip } from "../../../support/arp/frames.ts"
-import { bgpNamed, node, peerNamed } from "../../../support/configuration.ts"
+import { node } from "../../../support/configuration.ts"
 import type { PoolSpecs } from "../../../support/pools.ts"
 
 const test = ava.serial
@@ -80,28 +80,9 @@ type Running = Awaited<ReturnType<typeof start>>
 const doubts: Readonly<Record<string, (running: Running) => Promise<unknown>>> = {
   "was requested": ({ create }) => create("web", { loadBalancerIP: "10.0.0.1" }),
   "may be shared": ({ create }) => create("web", { annotations: { "metallb.io/allow-shared-ip": "key" } }),
-  "was announced once": async ({ create, api, advance }) => {
-    await create("web")
-    api.setServiceStatuses({ kind: "layer2", nodeName: "n1", services: new Map([["ns/web", []]]) })
-    await advance()
-    api.setServiceStatuses({ kind: "layer2", nodeName: "n1", services: new Map() })
-  },
-  "BGP may have announced": async ({ create, api, advance }) => {
-    await create("web")
-    const peer = peerNamed("r", { myASN: 64512, peerASN: 64513, peerAddress: "10.9.9.9" })
-    api.configure({ peers: [peer], bgpAdvertisements: [bgpNamed("all", {})] })
-    await advance()
-    api.configure({ peers: [] })
-  },
   "an earlier leader chose": async ({ create, restart }) => {
     await create("web")
     await restart()
-  },
-  "may have been announced during an outage": async ({ create, api, advance }) => {
-    await create("web")
-    api.disconnect("down")
-    await advance()
-    api.connect()
   },
   "the Service had before it was created again": async ({ create, remove }) => {
     await create("web")
