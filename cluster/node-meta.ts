@@ -14,6 +14,7 @@ const types = {
   passGroup: 7,
   replaced: 8,
   keptPools: 9,
+  provenPlanes: 10,
 } as const
 /** The index of a reason is its code on the wire, so add new ones at the end. */
 const lastResortReasons = ["not-ready", "warming-up", "hold-down"] as const
@@ -50,6 +51,7 @@ function encodeMetaSections(sections: Sections, budgetBytes: number): readonly n
     add(types.missingInterfaces, encodeTags(missingInterfaces.slice(0, maxDown.interfaces)))
   if (downLinks !== undefined) add(types.downLinks, encodeDownLinks(downLinks))
   if (passGroup !== undefined) add(types.passGroup, encodeTags([passGroup]))
+  if (sections.provenPlanes !== undefined) add(types.provenPlanes, encodeTags([sections.provenPlanes]))
   if (replaced !== undefined) add(types.replaced, encodeTags(replaced.slice(0, maxTags)))
   if (keptPools !== undefined) add(types.keptPools, encodeTags(keptPools.slice(0, maxTags)))
 
@@ -99,6 +101,8 @@ function decodeMetaSections(bytes: Uint8Array): Sections | undefined {
       for (const name of flagNames) if ((flagBits & flags[name]) !== 0) sections = { ...sections, [name]: true }
     } else if (bytes[at] === types.passGroup) {
       sections = { ...sections, passGroup: decodeTags(content)[0] ?? noPassGroup }
+    } else if (bytes[at] === types.provenPlanes) {
+      sections = { ...sections, provenPlanes: decodeTags(content)[0] ?? 0 }
     } else if (bytes[at] === types.replaced) {
       sections = { ...sections, replaced: decodeTags(content) }
     } else if (bytes[at] === types.keptPools) {
@@ -220,6 +224,8 @@ export interface NodeMeta {
    * 0.1.0, whose elections always leave the node of a terminating Pod.
    */
   readonly passGroup?: number
+  /** The node's data planes, from `tagDataPlanes`, if its own netfilter has lately seen a client's connection beside them. */
+  readonly provenPlanes?: number
   /** True until the speaker knows the members, and so whether one of them has replaced its node. */
   readonly isStarting?: true
   /** The silent nodes that this one would tell by heartbeat that they were replaced, from `hashInterfaceName`. */

@@ -7,13 +7,13 @@ import type { NetworkResult } from "./host-network.ts"
 /** The most nodes that a packet visits. */
 export const maxHops = 7
 
-/** No host has these (RFC 6890, RFC 6666). A firewall that lets only the nodes' addresses out therefore drops probes too. */
+/** No host has these (RFC 6890, RFC 6666). A trial has a Service's address as its destination instead. */
 export const probeAddresses = {
   ipv4: { source: "192.0.0.8", destination: "192.0.0.80" },
   ipv6: { source: "100::8", destination: "100::80" },
 } as const
 
-/** Returns the source port by which a table tells its probes from those of another installation. */
+/** Returns the source port by which a table tells its probes from those of another installation. Trials acknowledge it. */
 export const getProbePort = (installation: string): number => 0xc000 | (crc32(installation) & 0x3fff)
 
 /** The interface on which a table passes packets, and the other nodes on it. Addresses are canonical text of one family. */
@@ -21,7 +21,7 @@ export interface PassLink {
   /** Also the sequence number of the table's probes. */
   readonly interfaceIndex: number
   readonly interfaceName: string
-  /** The nodes' addresses. A probe to the destination port N goes to the Nth, counted from 1. */
+  /** The nodes' addresses. A probe to port N, and a trial from port N, goes to the Nth, counted from 1. */
   readonly nodes: readonly string[]
   /** The node address for each MAC of those nodes. A packet that one of them has passed here goes back to it. */
   readonly peers: ReadonlyMap<string, string>
@@ -50,6 +50,8 @@ export interface PassReadings {
   readonly packets: PassCounts
 }
 
+export type TrackedState = "established" | "closing" | "closed"
+
 /** The table of one interface and family. Each call needs CAP_NET_ADMIN. A write is one transaction, and lasts for 90 s. */
 export interface PassTableApi {
   /** Returns the hops of a table that is still in effect, such as the previous speaker's, by Service address. */
@@ -62,8 +64,11 @@ export interface PassTableApi {
   read(): NetworkResult<PassReadings>
   /** Deletes the table, if it exists. */
   remove(): NetworkResult<void>
-  /** Calls `visit` for each established TCP connection that this node tracks. Fails if conntrack has over 500,000 entries. */
-  scanConnections(visit: (source: string, destination: string) => void): NetworkResult<void>
+  /**
+   * Calls `visit` for each TCP connection that this node has seen in both directions, and forgets those for which it returns true.
+   * Fails if conntrack has over 500,000 entries.
+   */
+  scanConnections(visit: (source: string, destination: string, state: TrackedState) => boolean): NetworkResult<void>
 }
 
 /** Returns access to a table. That of the interface with the node's InternalIP has no `interfaceName`. */

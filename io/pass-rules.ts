@@ -83,12 +83,10 @@ export function buildPassRules(
   const back = nft.decide("jump", "back")
   const needsLease = [nft.loadMeta("iifname"), nft.isNotIn("lease"), accept]
 
-  const isProbe = [
-    source,
-    nft.compare("==", parseAddressBytes(probeAddresses[family].source) ?? new Uint8Array()),
-    ...isTcp,
-    ...hasField(0, 2, probePort),
-  ]
+  const probeSource = parseAddressBytes(probeAddresses[family].source) ?? new Uint8Array()
+  const isFromProber = [source, nft.compare("==", probeSource), ...isTcp]
+  const isProbe = [...isFromProber, ...hasField(0, 2, probePort)]
+  const isTrial = [...isFromProber, ...hasField(8, 4, probePort)]
 
   const isTranslated = [nft.loadConntrackStatus, nft.testBits("any", nft.toHostOrder(dnatStatus))]
   const isPodGone = [destination, nft.loadReplySource(family, second), nft.isNotIn("endpoints")]
@@ -104,6 +102,7 @@ export function buildPassRules(
     prerouting: [
       // A stranger can make conntrack know the probes' ports, so its state does not count for them.
       [...isProbe, nft.decide("goto", "probe")],
+      [...isTrial, nft.decide("goto", "probe")],
       [...ttl("<", firstTtl), ...hasLostPod, nft.loadMeta("iifname"), nft.isIn("lease"), back],
       [...hasState("established", "related"), accept],
       [destination, nft.isNotIn("addresses"), accept],
@@ -113,6 +112,7 @@ export function buildPassRules(
     ],
     // The speaker sends a probe to its own loopback interface. From there it travels as a client's packet does.
     probe: [
+      [...isOwnProbe, ...hasField(8, 4, probePort), begin, nft.loadHeader("transport", 0, 2), ...sendTo("nodes")],
       [...isOwnProbe, begin, nft.loadHeader("transport", 2, 2), ...sendTo("nodes")],
       needsLease,
       [...ttl("==", firstTtl - 1), back],

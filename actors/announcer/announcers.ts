@@ -30,6 +30,13 @@ export const listDrainingNodes = ({ byName }: KnownMembers, view: ClusterView): 
     const isUp = isLiveMember(member) || nodeMeta?.isRestarting === true
     const isBroken = ["network-unavailable", "out-of-service"].includes(findIneligibleReason(view, name) ?? "")
     const state = isBroken ? "down" : isUp ? "up" : member.state === "left" ? "leaving" : "down"
-    const { addresses: linkIps = [], macs = [] } = nodeMeta ?? {}
-    return { name, internalIps: view.nodes.get(name)?.internalIPs ?? [], linkIps, macs, state }
+    const { addresses: linkIps = [], macs = [], provenPlanes } = nodeMeta ?? {}
+    return {
+      name,
+      internalIps: view.nodes.get(name)?.internalIPs ?? [],
+      linkIps,
+      macs,
+      state,
+      ...(provenPlanes !== undefined && { provenPlanes }),
+    }
   })

@@ -17,6 +17,7 @@ interface MetaInput {
   readonly members: Pick<KnownMembers, "membership" | "byName">
   readonly configuration: { readonly snapshot: ConfigSnapshot | undefined }
   readonly passGroup: number
+  readonly provenPlanes?: number | undefined
 }
 
 /** Builds this node's gossip metadata. Returns undefined if it publishes none, or if the inputs are not known yet. */
@@ -39,6 +40,7 @@ export function buildOwnNodeMeta(state: MetaInput): NodeMeta | undefined {
     drained: drain.isPublished || undefined,
     isLivenessOff: !config.livenessConfig.liveness || undefined,
     passGroup,
+    provenPlanes: state.provenPlanes,
     isStarting: members.membership.speakers === "unknown" || undefined,
     replaced: listReplaced(layer2Status, config.nodeName, members.byName),
     ...buildKeeperMeta(configuration.snapshot, members.byName),

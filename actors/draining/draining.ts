@@ -3,13 +3,14 @@ import type { NetworkInterface, NetworkResult, PacketSocket } from "../../common
 import { getProbePort, probeAddresses } from "../../common/pass-table.ts"
 import type { DrainingAddress } from "../../decisions/draining/announcers.ts"
 import { initialPassGroup, type PassGroup, updatePassGroup } from "../../decisions/draining/pass-group.ts"
-import { probeIntervalMs, probeTimeoutMs, restIntervalMs } from "../../decisions/draining/probes.ts"
+import { probeIntervalMs, probeTimeoutMs, roundMs } from "../../decisions/draining/probes.ts"
 import type { DrainingNode } from "../../decisions/draining/segment.ts"
 import { describeDrainingProblem, type LinkStatus } from "../../decisions/draining/status.ts"
 import type { Ip, IpFamily } from "../../protocols/ip.ts"
 import { buildTcpFrame } from "../../protocols/tcp/packet.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import { DesiredStateReplica } from "../../supervision/desired-state.ts"
+import { heartbeatsTopic, type NodeHeartbeatReport } from "../layer2/messages.ts"
 import { healthTopic, type NodeHealth } from "../node-health/messages.ts"
 import { createClientTest } from "./clients.ts"
 import {
@@ -33,6 +34,7 @@ type Message =
   | DrainingCommand
   | AnnouncersUpdate
   | NodeHealth
+  | NodeHeartbeatReport
   | { readonly kind: "probes-due" | "check-due" | "proxy-overdue" }
 
 interface DrainingState {
@@ -70,6 +72,7 @@ export const drainingActor: Actor<DrainingConfig, DrainingState, Message> = {
     const loopback = packets.open({ interfaceIndex: 1, frames: "heartbeat" }, { frame() {}, error() {} })
     context.subscribe(announcersTopic)
     context.subscribe(healthTopic)
+    context.subscribe(heartbeatsTopic)
     context.timers.set("proxy", proxyWaitMs, { kind: "proxy-overdue" })
     const announcers: DrainingState["announcers"] = new DesiredStateReplica()
     return {
@@ -102,6 +105,10 @@ function handle(state: DrainingState, message: Message, context: Context): void 
     case "node-health":
       state.isKubeProxyUp ||= message.isKubeProxyUp ?? state.isKubeProxyUp
       return
+    case "monitored-nodes":
+      if (message.silent.length === 0) return
+      for (const [, keeper] of state.tables.listKeepers()) keeper.stir()
+      return wake(state, context)
     case "proxy-overdue":
       state.isKubeProxyUp ??= false
       return
@@ -146,10 +153,17 @@ function updateNetwork(state: DrainingState, { environment }: Context): void {
 const loopbackMac = new Uint8Array(6)
 
 /** A probe is a TCP reset, because no host replies to one. */
-function buildProbe(family: IpFamily, probe: Probe, { tableName }: DrainingConfig): Uint8Array {
+function buildProbe(
+  family: IpFamily,
+  { interfaceIndex, node, trial }: Probe,
+  { tableName }: DrainingConfig,
+): Uint8Array {
   const { source, destination } = probeAddresses[family]
-  const ends = { source: source as Ip, destination: destination as Ip, sourcePort: getProbePort(tableName) }
-  const segment = { ...ends, ...probe, acknowledgement: 0, syn: false, ack: false, rst: true }
+  const own = getProbePort(tableName)
+  const ends = trial
+    ? { destination: trial.address, destinationPort: trial.port, sourcePort: node, acknowledgement: own }
+    : { destination: destination as Ip, destinationPort: node, sourcePort: own, acknowledgement: 0 }
+  const segment = { ...ends, source: source as Ip, sequence: interfaceIndex, syn: false, ack: false, rst: true }
   return buildTcpFrame(loopbackMac, loopbackMac, segment)
 }
 
@@ -170,15 +184,22 @@ function checkProbes(state: DrainingState, context: Context): void {
   const keepers = state.tables.listKeepers().map(([, keeper]) => keeper)
   for (const keeper of keepers) keeper.checkProbes(clock.monotonicMs())
   for (const keeper of keepers) keeper.write(clock.monotonicMs())
+  const { host } = context.environment
+  if (host)
+    state.tables.sweep(
+      () => createClientTest(host, state.interfaces ?? []),
+      () => clock.monotonicMs(),
+    )
   const links = listLinks(state)
   logProblems(state, links, context)
   const { isAuto } = state.config
   const isSettled = !state.loopback.ok || keepers.every((keeper) => keeper.isSettled())
   state.passGroup = updatePassGroup(state.passGroup, links, state.tables.subnet, clock.monotonicMs())
   const status = { links, ...(isAuto && { auto: isAuto }) }
-  context.publish(drainingTopic, { kind: "draining-report", status, isSettled, passGroup: state.passGroup.id })
+  const [passGroup, { provenPlanes }] = [state.passGroup.id, state.tables]
+  context.publish(drainingTopic, { kind: "draining-report", status, isSettled, passGroup, provenPlanes })
   const delaysMs = keepers.map((keeper) => keeper.getDelayMs(clock.monotonicMs()))
-  const delayMs = Math.ceil(Math.min(restIntervalMs, ...delaysMs))
+  const delayMs = Math.ceil(Math.min(roundMs, ...delaysMs))
   if (delayMs > pauseMs) state.wakeMs = clock.monotonicMs() + pauseMs
   context.timers.set("round", Math.max(0, delayMs), { kind: "probes-due" })
   // The nodes may have changed during this round.

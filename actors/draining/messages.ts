@@ -23,6 +23,8 @@ export interface DrainingReport {
   readonly isSettled: boolean
   /** See `NodeMeta.passGroup`. */
   readonly passGroup: number
+  /** See `NodeMeta.provenPlanes`. */
+  readonly provenPlanes?: number | undefined
 }
 
 export const noDrainingReport: DrainingReport = {

@@ -6,16 +6,19 @@ import type { PassCounts, PassEntry, PassLink, PassTableApi } from "../../common
 import type { DrainingAddress } from "../../decisions/draining/announcers.ts"
 import { planHops, updateRecent, visitsAll } from "../../decisions/draining/hops.ts"
 import {
+  busyMs,
   checkProbe,
   getNextMultiple,
   getProbeDelayMs,
   isUndecided,
   newRecord,
   type ProbeRecord,
+  roundMs,
   slackMs,
 } from "../../decisions/draining/probes.ts"
 import { mapPeerMacs, type Peer, type Segment } from "../../decisions/draining/segment.ts"
-import { classifyFailure, type DrainingProblem, type LinkStatus } from "../../decisions/draining/status.ts"
+import { type Bypass, classifyFailure, type DrainingProblem, type LinkStatus } from "../../decisions/draining/status.ts"
+import { type Trial, Trials } from "../../decisions/draining/trials.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
 /**
@@ -43,10 +46,11 @@ const selectUrgent = (address: KnownAddress | undefined) =>
     approaches: address.approaches.length,
   }
 
-/** The fields by which a table finds the node to probe. */
+/** A probe to send. The table of the interface finds the node by its number. */
 export interface Probe {
-  readonly sequence: number
-  readonly destinationPort: number
+  readonly interfaceIndex: number
+  readonly node: number
+  readonly trial?: Trial | undefined
 }
 
 /** Keeps the table of one segment in line with the announcers and the probes. A change costs what it changes. */
@@ -61,7 +65,14 @@ export class TableKeeper {
   /** The number of addresses that too many nodes announce. */
   #skipped = 0
   #segment: Segment
-  #probed: readonly Peer[] = []
+  /** The probes that are on their way. */
+  #round: { readonly peers: readonly Peer[]; readonly trial: Trial | undefined; readonly sentMs: number } | undefined
+  readonly #trials = new Trials()
+  /** The peers that have just returned a probe. If they miss the trial that follows, its address is the cause. */
+  #answered: readonly Peer[] = []
+  /** True if the next round is to make the probes frequent. */
+  #isStirred = false
+  #busyUntilMs = 0
   /** The addresses to write. */
   readonly #changed = new Set<Ip>()
   /** False while only their Pods have changed. */
@@ -97,6 +108,8 @@ export class TableKeeper {
     const before = this.#addresses.get(ip)
     const isUrgent = !isDeepStrictEqual(selectUrgent(before), selectUrgent(known))
     this.#isUrgent ||= isUrgent
+    this.#isStirred ||= isUrgent
+    this.#trials.set(ip, this.#segment.addresses.includes(ip) ? [] : (address?.tcpPorts ?? []))
     this.isOverdue ||= isUrgent && this.#changed.has(ip)
     this.#tally(before, -1)
     this.#tally(known, 1)
@@ -159,33 +172,55 @@ export class TableKeeper {
       const known = this.#addresses.get(ip)
       // Other nodes connect to the host at such an address. Passed to them, their own packets would not come back.
       if (known === undefined || this.#segment.addresses.includes(ip)) return undefined
-      return { hops: planHops(known.recent, reachable, isAll), ports: known.tcpPorts, endpoints: known.endpoints }
+      const barred = this.#trials.barred.get(ip)?.peers
+      const usable = barred ? new Map([...reachable].filter(([name]) => !barred.has(name))) : reachable
+      return { hops: planHops(known.recent, usable, isAll), ports: known.tcpPorts, endpoints: known.endpoints }
     }
   }
 
-  /** Returns the time until a probe is due. */
+  /** Makes the probes frequent for a while, so that a dead node is dropped in time. */
+  stir(): void {
+    this.#isStirred = true
+  }
+
+  /** Returns the time until the next round. */
   getDelayMs(nowMs: number): number {
-    return Math.min(...this.#listProbeDelays(nowMs).map(({ delayMs }) => delayMs))
+    if (this.#answered.length > 0) return 0
+    return Math.min(
+      getNextMultiple(nowMs, roundMs) - nowMs,
+      ...this.#listProbeDelays(nowMs).map(({ delayMs }) => delayMs),
+    )
   }
 
   /** Returns the probes to send now. Call `checkProbes` when they have had time to return. */
   startProbes(nowMs: number): readonly Probe[] {
-    this.#probed = this.#listProbeDelays(nowMs).flatMap(({ peer, delayMs }) => (delayMs <= slackMs ? peer : []))
-    const { interfaceIndex: sequence = 0, nodes = [] } = this.#written ?? {}
-    return this.#probed.map(({ address }) => ({ sequence, destinationPort: nodes.indexOf(address) + 1 }))
+    if (this.#isStirred || this.#trials.isInDoubt) this.#busyUntilMs = nowMs + busyMs
+    this.#isStirred = false
+    const due = this.#listProbeDelays(nowMs).flatMap(({ peer, delayMs }) => (delayMs <= slackMs ? peer : []))
+    const trial = due.length === 0 && this.#answered.length > 0 ? this.#trials.next() : undefined
+    this.#round = { peers: trial ? this.#answered : due, trial, sentMs: nowMs }
+    const { interfaceIndex = 0, nodes = [] } = this.#written ?? {}
+    return this.#round.peers.map(({ address }) => ({ interfaceIndex, node: nodes.indexOf(address) + 1, trial }))
+  }
+
+  #isNeeded({ name }: Peer, isAll: boolean): boolean {
+    return isAll || this.#needs.has(name)
   }
 
   #listProbeDelays(nowMs: number) {
     const isAll = visitsAll(this.#segment.peers)
+    const isBusy = this.#isStirred || nowMs < this.#busyUntilMs
     // Without a carrier, a probe would start an ARP request whose retry, a second later, all traffic to that node waits for.
     const canProbe = this.#written !== undefined && this.#segment.isUp
     return (canProbe ? this.#listLivePeers() : []).map((peer) => ({
       peer,
-      delayMs: getProbeDelayMs(peer, this.#getRecord(peer), isAll || this.#needs.has(peer.name), nowMs),
+      delayMs: getProbeDelayMs(peer, this.#getRecord(peer), this.#isNeeded(peer, isAll), isBusy, nowMs),
     }))
   }
 
   checkProbes(nowMs: number): void {
+    const { peers = [], trial, sentMs = nowMs } = this.#round ?? {}
+    this.#answered = []
     if (this.#written === undefined) return
     const read = this.#api.read()
     if (!read.ok) {
@@ -195,16 +230,43 @@ export class TableKeeper {
       return
     }
     const { packets, answeredAgoMs } = read.value
+    this.#isStirred ||= packets.passed > (this.#packets?.passed ?? 0)
     this.#packets = packets
-    const probed = new Set(this.#probed.map(({ address }) => address))
-    for (const peer of this.#listLivePeers().filter(({ address }) => probed.has(address))) {
+    const getAgoMs = ({ macs }: Peer) => Math.min(...macs.flatMap((mac) => answeredAgoMs.get(mac) ?? []))
+    const addresses = new Set(peers.map(({ address }) => address))
+    const probed = this.#listLivePeers().filter(({ address }) => addresses.has(address))
+    if (trial !== undefined) {
+      // Its answer must not count for the next probe.
+      for (const peer of probed) this.#records.set(peer.address, { ...this.#getRecord(peer), checkedMs: nowMs })
+      const missed = probed.filter((peer) => nowMs - getAgoMs(peer) < sentMs - slackMs).map(({ name }) => name)
+      if (!this.#trials.record(trial, new Set(missed))) return
+      this.#changed.add(trial.address)
+      this.#isUrgent = this.#isStirred = true
+      return
+    }
+
+    for (const peer of probed) {
       const before = this.#getRecord(peer)
-      const agoMs = Math.min(...peer.macs.flatMap((mac) => answeredAgoMs.get(mac) ?? []))
-      const after = checkProbe(peer, before, agoMs, nowMs)
+      const after = checkProbe(peer, before, getAgoMs(peer), nowMs)
       this.#records.set(peer.address, after)
       this.#hasNewPeers ||= after.isReachable !== before.isReachable
     }
+    // A trial goes to all hops together, and only while none of them is in doubt.
+    const isAll = visitsAll(this.#segment.peers)
+    const hops = this.#listReachable().filter((peer) => peer.state === "up" && this.#isNeeded(peer, isAll))
+    const isCalm = hops.every((peer) => addresses.has(peer.address) && this.#getRecord(peer).misses === 0)
+    if (isCalm && this.#trials.next() !== undefined) this.#answered = hops
   }
+
+  get hasTable(): boolean {
+    return this.#written !== undefined
+  }
+
+  get interfaceIndex(): number {
+    return this.#segment.interfaceIndex
+  }
+
+  readonly scanConnections: PassTableApi["scanConnections"] = (visit) => this.#api.scanConnections(visit)
 
   remove(): void {
     this.#api.remove()
@@ -224,14 +286,15 @@ export class TableKeeper {
     if (this.#written === undefined) return this.isSettled() ? 0 : undefined
     const plan = this.#createPlanner()
     let count = 0
-    const scanned = this.#api.scanConnections((source, destination) => {
-      if (plan(destination as Ip)?.hops.length && isClient(source, this.#segment.interfaceIndex)) count++
+    const scanned = this.#api.scanConnections((source, destination, state) => {
+      const isOpen = state === "established" && plan(destination as Ip)?.hops.length
+      if (isOpen && isClient(source, this.#segment.interfaceIndex)) count++
+      return false
     })
     return scanned.ok ? count : undefined
   }
 
-  /** `bypass` is the interface of a data plane that bypasses netfilter. */
-  getStatus(bypass: string | undefined): LinkStatus {
+  getStatus(bypass: Bypass | undefined): LinkStatus {
     const silent = this.#listLivePeers().filter((peer) => {
       const record = this.#getRecord(peer)
       return peer.state === "up" && !record.isReachable && !isUndecided(record)
@@ -247,10 +310,10 @@ export class TableKeeper {
     })
   }
 
-  #findProblem(bypass: string | undefined): DrainingProblem | undefined {
+  #findProblem(bypass: Bypass | undefined): DrainingProblem | undefined {
     if (this.#failure !== undefined) return classifyFailure(this.#failure)
-    if (bypass !== undefined) return { rule: "bypassed", device: bypass }
-    if (this.#listReachable().length > 0) return undefined
+    if (bypass !== undefined) return bypass
+    if (this.#listReachable().length > 0) return this.#trials.findProblem()
     const peers = this.#listLivePeers().filter(({ state }) => state === "up")
     if (peers.length === 0) return { rule: "no-peers" }
     return { rule: peers.some((peer) => isUndecided(this.#getRecord(peer))) ? "starting" : "no-reply" }

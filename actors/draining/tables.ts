@@ -3,10 +3,11 @@ import type { NetworkInterface } from "../../common/host-network.ts"
 import type { PassTableOpener } from "../../common/pass-table.ts"
 import type { DrainingAddress } from "../../decisions/draining/announcers.ts"
 import { type DrainingNode, listSegments, type Segment } from "../../decisions/draining/segment.ts"
-import { findBypass, type LinkStatus } from "../../decisions/draining/status.ts"
+import { findBypass, type LinkStatus, tagDataPlanes } from "../../decisions/draining/status.ts"
 import { getIpFamily, type Ip, type IpFamily } from "../../protocols/ip.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
 import { LinkUsage } from "./link-usage.ts"
+import { proofMs, Sweeper } from "./sweeper.ts"
 import { TableKeeper } from "./table-keeper.ts"
 
 const families = ["ipv4", "ipv6"] as const
@@ -20,7 +21,12 @@ export class Tables {
   readonly #addresses: ReadonlyMap<Ip, DrainingAddress>
   /** By family and interface name. That of the InternalIP has no name, so its table stays if the address changes interfaces. */
   readonly #keepers: Record<IpFamily, Map<string | undefined, TableKeeper>> = { ipv4: new Map(), ipv6: new Map() }
+  readonly #sweepers = { ipv4: new Sweeper(), ipv6: new Sweeper() }
   #interfaces: readonly NetworkInterface[] = []
+  /** This node's data planes, and whether another node has the same and has proven that they leave Services to netfilter. */
+  #planes: { readonly tag: number; readonly isProven: boolean } | undefined
+  /** See `NodeMeta.provenPlanes`. */
+  provenPlanes: number | undefined
   #subnets: ConstructorParameters<typeof LinkUsage>[0] = []
   #usage = new LinkUsage([])
   /** The subnet of this node's first InternalIP. */
@@ -43,10 +49,31 @@ export class Tables {
     const address = this.#addresses.get(ip)
     for (const keeper of this.#keepers[getIpFamily(ip)].values()) keeper.setAddress(ip, address)
     this.#usage.set(ip, address?.approaches ?? [])
+    this.#sweepers[getIpFamily(ip)].set(ip, address && address.approaches.length > 0)
+  }
+
+  /** `createTest` returns a test of whether a source is a client on an interface. */
+  sweep(createTest: () => (source: string, interfaceIndex: number) => boolean, nowMs: () => number): void {
+    for (const family of families) {
+      const keepers = [...this.#keepers[family].values()].filter((keeper) => keeper.hasTable)
+      const createAny =
+        (isClient = createTest()) =>
+        (source: string) =>
+          keepers.some((keeper) => isClient(source, keeper.interfaceIndex))
+      if (keepers[0])
+        this.#sweepers[family].run(keepers[0].scanConnections, createAny, this.#planes !== undefined, nowMs)
+    }
+    const isSeen = families.some((family) => nowMs() < this.#sweepers[family].seenMs + proofMs)
+    this.provenPlanes = isSeen ? this.#planes?.tag : undefined
   }
 
   setNetwork(nodes: readonly DrainingNode[], interfaces: readonly NetworkInterface[]): void {
     this.#interfaces = interfaces
+    const tag = tagDataPlanes(interfaces.map(({ name }) => name))
+    const isProven = nodes.some(
+      ({ name, state, provenPlanes }) => name !== this.#self && state !== "down" && provenPlanes === tag,
+    )
+    this.#planes = tag === undefined ? undefined : { tag, isProven }
     const segments = families.flatMap((family) => {
       const some = listSegments(family, this.#self, nodes, interfaces)
       this.#setSegments(family, some)
@@ -94,6 +121,7 @@ export class Tables {
     const bypass = findBypass(
       this.#interfaces.map(({ name }) => name),
       isKubeProxyUp,
+      this.provenPlanes !== undefined || this.#planes?.isProven === true,
     )
     return families.flatMap((family) => {
       const internal = this.#keepers[family].get(undefined)?.getStatus(bypass)

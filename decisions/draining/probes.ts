@@ -13,8 +13,12 @@ export interface ProbeRecord {
 export const probeTimeoutMs = 100
 /** The interval after a miss. */
 export const probeIntervalMs = 500
-/** The interval while nothing changes. A node that gets no packets is probed five times as seldom. */
-export const restIntervalMs = 1_800
+/** The interval of the rounds, and of the probes to a node that may get packets soon. */
+export const roundMs = 1_800
+/** The interval of all other probes. Intrusion detection reports each. */
+export const restIntervalMs = 7 * roundMs
+/** How long a move, a passed packet or a silent node keeps the probes frequent. */
+export const busyMs = 30_000
 /** The kernel gives the age of an answer in ticks of up to 10 ms, and timers are not exact. */
 export const slackMs = 20
 /**
@@ -34,12 +38,18 @@ export const isUndecided = ({ isReachable, misses }: ProbeRecord): boolean => !i
  * Returns the time until the next probe to a peer, which may be negative.
  * @param isNeeded True if the peer is a hop of an address that this node announces, or soon may.
  */
-export function getProbeDelayMs(peer: Peer, record: ProbeRecord, isNeeded: boolean, nowMs: number): number {
+export function getProbeDelayMs(
+  peer: Peer,
+  record: ProbeRecord,
+  isNeeded: boolean,
+  isBusy: boolean,
+  nowMs: number,
+): number {
   const isUrgent = isUndecided(record) || (peer.state === "leaving" && record.isReachable && isNeeded)
   if (isUrgent) return record.checkedMs - nowMs
   const isInDoubt = isNeeded && record.isReachable && record.misses > 0
   if (isInDoubt) return record.checkedMs + probeIntervalMs - probeTimeoutMs - slackMs - nowMs
-  return getNextMultiple(record.checkedMs, isNeeded ? restIntervalMs : 5 * restIntervalMs) - nowMs
+  return getNextMultiple(record.checkedMs, isNeeded && isBusy ? roundMs : restIntervalMs) - nowMs
 }
 
 /** Returns the first multiple of the interval after a time. Work that is due at such times shares one round. */

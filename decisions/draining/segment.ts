@@ -10,6 +10,8 @@ export interface DrainingNode {
   /** Its address in each of its subnets, from gossip. */
   readonly linkIps: readonly Ip[]
   readonly macs: readonly string[]
+  /** See `NodeMeta.provenPlanes`. */
+  readonly provenPlanes?: number | undefined
   /**
    * A `leaving` node has left gossip, and may lose its link at any moment. A `down` node may still track connections
    * that lead nowhere, as after k3s-killall.sh, so it gets no packets.

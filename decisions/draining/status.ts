@@ -1,3 +1,4 @@
+import { hashInterfaceName } from "../../cluster/node-meta.ts"
 import type { PassCounts } from "../../common/pass-table.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
 
@@ -32,8 +33,10 @@ export interface LinkStatus {
 export type DrainingProblem =
   | { readonly rule: "starting" | "no-peers" | "no-reply" | "no-net-admin" }
   | { readonly rule: "no-kernel-support" | "failed"; readonly error: string }
-  /** `device` is the interface that shows the data plane. */
-  | { readonly rule: "bypassed"; readonly device: string }
+  | Bypass
+
+/** `device` is the interface that shows the data plane. With `unproven`, the data plane may leave Services to netfilter. */
+export type Bypass = { readonly rule: "bypassed"; readonly device: string; readonly unproven?: true }
 
 /** Names the cause of a failed system call. The kernel reports a missing module as a missing object or operation. */
 export function classifyFailure({
@@ -48,10 +51,36 @@ export function classifyFailure({
   return { rule: isMissing ? "no-kernel-support" : "failed", error: message }
 }
 
-/** Returns an interface of a data plane that handles Services before netfilter. Calico's answers kube-proxy's health check. */
-export function findBypass(interfaces: readonly string[], isKubeProxyUp: boolean): string | undefined {
-  const signs = isKubeProxyUp ? ["bpfin.cali"] : ["bpfin.cali", "cilium_host", "ovs-system"]
-  return signs.find((name) => interfaces.includes(name))
+/** The interfaces of data planes that can handle Services before netfilter does, also beside a running kube-proxy. */
+const dataPlanes = { cilium: /^cilium_host$/, ovs: /^ovs-system$/, calico: /^(cali|vxlan(-v6)?\.calico$)/ }
+
+/** Returns the first interface of each such data plane. */
+const findSigns = (interfaces: readonly string[]) =>
+  Object.entries(dataPlanes).flatMap(([name, sign]) => {
+    const device = interfaces.find((one) => sign.test(one))
+    return device === undefined ? [] : [{ name, device }]
+  })
+
+/** Returns a number that is the same on nodes with the same data planes, or undefined if there is none. */
+export function tagDataPlanes(interfaces: readonly string[]): number | undefined {
+  const names = findSigns(interfaces).map(({ name }) => name)
+  return names.length === 0 ? undefined : hashInterfaceName(names.join())
+}
+
+/**
+ * Says why netfilter may not see the packets of Services. Calico's eBPF answers kube-proxy's health check.
+ * @param isProven True if a client's connection has passed netfilter, here or on a node with the same data planes.
+ */
+export function findBypass(
+  interfaces: readonly string[],
+  isKubeProxyUp: boolean,
+  isProven: boolean,
+): Bypass | undefined {
+  const certain = isKubeProxyUp ? ["bpfin.cali"] : ["bpfin.cali", "cilium_host", "ovs-system"]
+  const device = certain.find((name) => interfaces.includes(name))
+  if (device !== undefined) return { rule: "bypassed", device }
+  const [sign] = isProven ? [] : findSigns(interfaces)
+  return sign && { rule: "bypassed", device: sign.device, unproven: true }
 }
 
 /** Returns a clause that follows "because". */
@@ -70,6 +99,8 @@ export function describeDrainingProblem(problem: DrainingProblem): string {
     case "failed":
       return problem.error
     case "bypassed":
+      if (problem.unproven)
+        return `the interface ${problem.device} shows a data plane that can handle Services outside netfilter, and netfilter has seen no client's connection in the last hour`
       return `the interface ${problem.device} shows a data plane that handles Services outside netfilter`
   }
 }

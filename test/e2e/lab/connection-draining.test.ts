@@ -8,6 +8,7 @@ import { parse } from "yaml"
 import type { TrafficReport } from "../../../command/admin/chaos/traffic.ts"
 import { fetchSpeakerStatus, killActor, requestDrain } from "../../../command/admin/connect/debug-client.ts"
 import { getDebugSocketPath } from "../../../command/admin/connect/local-labs.ts"
+import { restIntervalMs } from "../../../decisions/draining/probes.ts"
 import type { LinkStatus } from "../../../decisions/draining/status.ts"
 import { runShellOnHost } from "../../dev-cluster/stacked.ts"
 import * as actions from "../../../lab/actions.ts"
@@ -199,6 +200,25 @@ test("if the old node's firewall drops untracked output except to other nodes, i
   t.deepEqual(listEnds(await holding([web.ipv4, web.ipv6], () => drainLeader(t))), ["ECONNRESET", "ECONNRESET"])
 })
 
+test("if the nodes may not send to a Service's address, status says so, and its connections are reset instead of hanging", async (t) => {
+  const rules = `ct state established,related accept; ip daddr ${web.ipv4} drop`
+  const removals = await Promise.all(
+    names.map((node) => addRules(t, getTestLabNode(layout, node), "inet", "output", rules)),
+  )
+  // A new Service makes the trials frequent.
+  await actions.addDualStackService(lab, "stir")
+  for (const node of names)
+    await waitForFamilies(node, ({ family, problem }) => (problem === undefined) === (family === "ipv6"))
+  t.regex(
+    (await run("status")).out,
+    new RegExp(`IPv4 is inactive because a firewall or switch drops the packets for ${web.ipv4} port`),
+  )
+  t.deepEqual(listEnds(await holding([web.ipv4, web.ipv6], () => drainLeader(t))), ["ECONNRESET", ""])
+  for (const remove of removals) await remove()
+  await lab.kube.remove(buildService("stir"))
+  for (const node of names) await waitForFamilies(node, ({ problem }) => problem === undefined)
+})
+
 /** Replaces a node's speaker by one that lacks capabilities, until the test ends. */
 async function restrict(
   t: ExecutionContext,
@@ -270,6 +290,8 @@ function sendSegments(count: number, ...segments: readonly object[]): Promise<st
   return runShellOnHost(layout.client, `${process.execPath} ${script} ${getLeaderMac()} ${count} '${json}'`)
 }
 
+/** A trial has the address and port of a Service too. */
+const skipTrials = `ip saddr ${probeAddresses.ipv4.source} accept; ip6 saddr ${probeAddresses.ipv6.source} accept`
 /** Below the client's own ports. Conntrack remembers a stray packet, so none is used twice. */
 let nextPort = 1_024
 
@@ -281,7 +303,7 @@ function sendStrays(ip: string, count: number, destinationPort = strayPort): Pro
 
 /** Sends the leader one ACK of no connection, and returns how many frames with it cross the switch before its reset. */
 async function countStrayFrames(t: ExecutionContext, ip: string, port = strayPort): Promise<number> {
-  const rules = `tcp dport ${port} counter; tcp sport ${port} counter`
+  const rules = `${skipTrials}; tcp dport ${port} counter; tcp sport ${port} counter`
   const remove = await addRules(t, layout.switch, "bridge", "forward", rules)
   await sendStrays(ip, 1, port)
   const frames = await pollUntil("waiting for the reset", 10_000, async () => {
@@ -296,7 +318,7 @@ async function countStrayFrames(t: ExecutionContext, ip: string, port = strayPor
 async function waitForProbe(family: "ip" | "ip6"): Promise<void> {
   await onNode(leader, `nft flush set ${family} troupe answered`)
   const isAnswered = async () => (await onNode(leader, `nft list set ${family} troupe answered`)).includes("elements")
-  await pollUntil("waiting for a probe to return", 10_000, isAnswered)
+  await pollUntil("waiting for a probe to return", 3 * restIntervalMs, isAnswered)
 }
 
 const forward = (value: number) => `sysctl --write net.ipv4.ip_forward=${value} net.ipv6.conf.all.forwarding=${value}`
@@ -408,6 +430,39 @@ const waitForClient = (ips: readonly string[], node: string) =>
     return macs.every((mac) => lab.macs.get(mac ?? "") === node)
   })
 
+test("a connection from a port that was used on another node survives a move to that node", async (t) => {
+  const [ips, port] = [[web.ipv4, web.ipv6], 30_001]
+  await drainLeader(t)
+  const standby = await actions.waitForArpReply(lab, web.ipv4)
+  // Conntrack then takes any packet for one of the closed connection. By default, it does so for half of the sequence numbers.
+  const setLiberal = (value: number) => onNode(standby, `sysctl net.netfilter.nf_conntrack_tcp_be_liberal=${value}`)
+  await setLiberal(1)
+  t.teardown(() => setLiberal(0))
+  await waitForClient(ips, standby)
+  // The server closes first, so that the client may use the port again.
+  for (const host of [web.ipv4, `[${web.ipv6}]`])
+    await runShellOnHost(
+      layout.client,
+      `curl -gs --noproxy '*' -0 --ignore-content-length --local-port ${port} http://${host}/`,
+    )
+  const listTracked = () =>
+    onNode(standby, `for f in ipv4 ipv6; do conntrack -L -f $f -p tcp --sport ${port}; done 2>&-`)
+  t.regex(await listTracked(), /TIME_WAIT[^]*TIME_WAIT/)
+
+  await requestDrain(getSocket(leader), "undo", false)
+  await waitForClient(ips, leader)
+  await pollUntil("waiting for the closed connections to go", 30_000, async () => (await listTracked()) === "")
+  const script = `const socket = net.connect({ host: process.argv[1], port: 80, localPort: ${port} }, () => console.log())
+process.stdin.on("data", () => socket.write("GET / HTTP/1.1\\r\\nHost: web\\r\\n\\r\\n"))
+socket.on("data", (reply) => console.log(\`\${reply}\`.match(/node-\\d/)[0])).on("error", ({ code }) => console.log(code))`
+  const clients = await Promise.all(ips.map((ip) => startNode(t, layout.client, script, ip)))
+  await drainLeader(t)
+  for (const { stdin, stdout } of clients) {
+    stdin.write("\n")
+    t.is((await nextOutput(stdout, "the client")).trim(), leader)
+  }
+})
+
 test("a flood is hardly passed on, spares the connections that have moved, and has no lasting effect", async (t) => {
   const ips = [web.ipv4, web.ipv6]
   for (const ip of ips) t.is(await countStrayFrames(t, ip, foreignPort), 1)
@@ -425,7 +480,7 @@ test("a flood is hardly passed on, spares the connections that have moved, and h
       layout.switch,
       "bridge",
       "forward",
-      `iifname "node-*" tcp dport ${strayPort} counter`,
+      `${skipTrials}; iifname "node-*" tcp dport ${strayPort} counter`,
     )
     await sendStrays(ip, count)
     t.deepEqual(await echo(), ["whole", "whole"])

@@ -3,6 +3,7 @@ import { drainingActor } from "../../../../actors/draining/draining.ts"
 import type { PassTableApi } from "../../../../common/pass-table.ts"
 import { ok } from "../../../../common/result.ts"
 import type { DrainingAddress } from "../../../../decisions/draining/announcers.ts"
+import { busyMs } from "../../../../decisions/draining/probes.ts"
 import type { DrainingNode } from "../../../../decisions/draining/segment.ts"
 import type { Environment } from "../../../../supervision/environment.ts"
 import { simulate } from "../../../../supervision/simulator/environment.ts"
@@ -56,8 +57,11 @@ async function start() {
 
 test("at rest, the thread has a round in 1.8 s, and writes twice a minute", async (t) => {
   const { sim, calls } = await start()
-  await sim.runFor(180_000)
-  t.deepEqual(calls, { reads: 100, writes: 6 })
+  await sim.runFor(busyMs)
+  Object.assign(calls, { reads: 0, writes: 0 })
+  await sim.runFor(630_000)
+  // Every seventh round has probes, and is followed by one for a trial.
+  t.deepEqual(calls, { reads: 350 + 50, writes: 21 })
 })
 
 test("a move is written within 0.4 s, however far away the next round was", async (t) => {

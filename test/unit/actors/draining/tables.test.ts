@@ -1,10 +1,12 @@
 // The kernel's part is tested in test/e2e/lab/connection-draining.test.ts. These clusters are too large for a lab.
 import test from "ava"
+import type { Probe } from "../../../../actors/draining/table-keeper.ts"
+import { proofMs } from "../../../../actors/draining/sweeper.ts"
 import { Tables } from "../../../../actors/draining/tables.ts"
 import { checkDraining, summarizeDraining } from "../../../../command/admin/status/draining.ts"
 import { setOrDelete } from "../../../../common/collections.ts"
 import type { NetworkError, NetworkInterface } from "../../../../common/host-network.ts"
-import type { PassEntry, PassLink, PassTableApi } from "../../../../common/pass-table.ts"
+import type { PassEntry, PassLink, PassTableApi, TrackedState } from "../../../../common/pass-table.ts"
 import { err, ok } from "../../../../common/result.ts"
 import {
   type Announcers,
@@ -12,7 +14,7 @@ import {
   type DrainingAddress,
   describeAddress,
 } from "../../../../decisions/draining/announcers.ts"
-import { restIntervalMs } from "../../../../decisions/draining/probes.ts"
+import { busyMs, restIntervalMs, roundMs } from "../../../../decisions/draining/probes.ts"
 import type { DrainingNode } from "../../../../decisions/draining/segment.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { bgp, endpoints, ip, pool, service, snapshot, view } from "../../../support/announcer/objects.ts"
@@ -40,7 +42,18 @@ interface Table {
 /** The tables of node n1, with a kernel in memory. `left` are the hops of `web` that the previous speaker left. */
 function createSite(count: number, left: readonly string[] = []) {
   const byName = new Map<string | undefined, Table>()
-  const kernel = { failure: undefined as NetworkError | undefined, nowMs: 0, writes: 0, entries: 0, probes: 0 }
+  const kernel = {
+    failure: undefined as NetworkError | undefined,
+    nowMs: 0,
+    writes: 0,
+    entries: 0,
+    probes: 0,
+    passed: 0,
+    scans: 0,
+  }
+  const conntrack = new Set<readonly [source: string, destination: string, state: TrackedState]>([
+    ["198.51.100.2", web, "established"],
+  ])
   function open(family: string, name?: string): PassTableApi {
     const table: Table = { link: undefined, entries: new Map(), answeredMs: new Map() }
     const update: PassTableApi["update"] = (link, changes) => {
@@ -55,9 +68,13 @@ function createSite(count: number, left: readonly string[] = []) {
       readHops: () => ok(new Map([[web, left]])),
       create: update,
       update,
-      read: () => ok({ packets: { passed: 0, limited: 0 }, answeredAgoMs: new Map(listAges()) }),
+      read: () => ok({ packets: { passed: kernel.passed, limited: 0 }, answeredAgoMs: new Map(listAges()) }),
       remove: () => ok(void byName.delete(name)),
-      scanConnections: (visit) => ok(visit("198.51.100.2", web)),
+      scanConnections(visit) {
+        kernel.scans++
+        for (const entry of conntrack) if (visit(...entry)) conntrack.delete(entry)
+        return ok(undefined)
+      },
     }
   }
 
@@ -65,12 +82,13 @@ function createSite(count: number, left: readonly string[] = []) {
   const tables = new Tables("n1", open, addresses)
   const listKeepers = () => tables.listKeepers().map(([, keeper]) => keeper)
 
-  /** Names of nodes, or single addresses of them. */
+  /** Names of nodes, single addresses of them, or a Service's `address:port`. */
   const silent = new Set<string>()
-  function answer({ sequence, destinationPort }: { sequence: number; destinationPort: number }): void {
+  function answer({ interfaceIndex, node, trial }: Probe): void {
     kernel.probes++
-    const table = byName.values().find(({ link }) => link?.interfaceIndex === sequence)
-    const address = table?.link?.nodes[destinationPort - 1] ?? ""
+    if (silent.has(`${trial?.address}:${trial?.port}`)) return
+    const table = byName.values().find(({ link }) => link?.interfaceIndex === interfaceIndex)
+    const address = table?.link?.nodes[node - 1] ?? ""
     if (!silent.has(getName(address)) && !silent.has(address)) table?.answeredMs.set(getName(address), kernel.nowMs)
   }
 
@@ -79,6 +97,7 @@ function createSite(count: number, left: readonly string[] = []) {
     tables,
     byName,
     kernel,
+    conntrack,
     silent,
     write,
 
@@ -104,6 +123,10 @@ function createSite(count: number, left: readonly string[] = []) {
         for (const keeper of listKeepers()) keeper.startProbes(kernel.nowMs).forEach(answer)
         kernel.nowMs += 100
         for (const keeper of listKeepers()) keeper.checkProbes(kernel.nowMs)
+        tables.sweep(
+          () => (source) => !source.startsWith("10.244."),
+          () => kernel.nowMs,
+        )
       }
     },
 
@@ -160,23 +183,89 @@ test("a drain does not wait for connections that the move has reset", (t) => {
   )
 })
 
-test("among 100 nodes, one at rest sends 12 probes a second, and writes twice a minute", (t) => {
-  const site = startSite(100, { active: ["n1", "n2", "n3"] })
-  const { kernel } = site
-  Object.assign(kernel, { probes: 0, writes: 0 })
-  site.run(180_000)
-  t.is(Math.round(kernel.probes / 180), 12)
-  t.is(kernel.writes, 6)
-})
+for (const [count, perMinute] of [
+  // Each node has two peers, which get a probe and a trial.
+  [3, 19],
+  [100, 481],
+] as const)
+  test(`among ${count} nodes, one at rest sends ${perMinute} probes a minute, and writes twice`, (t) => {
+    const site = startSite(count, { active: ["n1", "n2", "n3"] })
+    site.run(busyMs)
+    const { kernel } = site
+    Object.assign(kernel, { probes: 0, writes: 0 })
+    site.run(100 * restIntervalMs)
+    t.deepEqual([Math.round(kernel.probes / 21), kernel.writes / 21], [perMinute, 2])
+  })
 
-test("at rest, all probes share one round in 1.8 s", (t) => {
+test("at rest, all probes share one round, and all trials the next", (t) => {
   const site = startSite(100, { active: ["n1", "n2", "n3"] })
-  const rounds = Array.from({ length: 180 }, () => {
+  site.run(busyMs)
+  const rounds = Array.from({ length: (10 * restIntervalMs) / 100 }, () => {
     site.kernel.probes = 0
     site.run(100)
     return site.kernel.probes
   })
-  t.is(rounds.filter((probes) => probes > 0).length, 10)
+  t.is(rounds.filter((probes) => probes > 0).length, 20)
+})
+
+test("a rule that drops one port of one address is found, and only that address is no longer passed", (t) => {
+  const site = startSite(3, layer2("n1", "n2"))
+  const other = ip("192.0.2.201")
+  site.setAnnouncers(other, layer2("n1", "n2"))
+  site.change(web, { tcpPorts: [80, 443] })
+  site.run(2 * busyMs)
+  const getState = () => [
+    site.getKeeper()?.getStatus(undefined).problem,
+    site.listHops(),
+    site.byName.get(undefined)?.entries.get(other)?.hops.length,
+  ]
+  t.deepEqual(getState(), [undefined, ["n2", "n3"], 2])
+
+  site.silent.add(`${web}:443`)
+  site.run(5 * restIntervalMs)
+  const error = `a firewall or switch drops the packets for ${web} port 443 between the nodes`
+  t.deepEqual(getState(), [{ rule: "failed", error }, [], 2])
+
+  site.silent.clear()
+  site.run(3 * restIntervalMs)
+  t.deepEqual(getState(), [undefined, ["n2", "n3"], 2])
+})
+
+test("a node that dies or pauses bars no address", (t) => {
+  for (const silentMs of [100, 200, 3_000, 60_000])
+    for (let phaseMs = 0; phaseMs < roundMs; phaseMs += 100) {
+      const site = startSite(3, layer2("n1", "n2"))
+      site.run(phaseMs)
+      site.silent.add("n2")
+      site.run(silentMs)
+      t.is(site.getKeeper()?.getStatus(undefined).problem, undefined)
+    }
+})
+
+test("a node forgets its clients' closed connections to an address that has left it, until none is open", (t) => {
+  const site = startSite(3, layer2("n1", "n2"))
+  site.conntrack.clear()
+  site.change(web, { approaches: [{ neighbor: web }] })
+  const [closed, open, ownPod, foreign] = [
+    ["198.51.100.2", web, "closed"],
+    ["198.51.100.3", web, "established"],
+    ["10.244.1.2", web, "closed"],
+    ["198.51.100.2", "192.0.2.1", "closed"],
+  ] as const
+  for (const entry of [closed, open, ownPod, foreign]) site.conntrack.add(entry)
+  site.kernel.scans = 0
+  site.run(60_000)
+  t.deepEqual([site.conntrack.size, site.kernel.scans], [4, 0])
+
+  site.change(web, { approaches: [] })
+  site.run(60_000)
+  t.deepEqual([...site.conntrack], [open, ownPod, foreign])
+  site.conntrack.delete(open)
+  site.conntrack.add([open[0], web, "closed"])
+  site.run(10_000)
+  site.kernel.scans = 0
+  site.run(60_000)
+  t.deepEqual([[...site.conntrack], site.kernel.scans], [[ownPod, foreign], 0])
 })
 
 const getPod = (index: number) => ip(`10.244.0.${index}`)
@@ -222,7 +311,7 @@ test("a new speaker goes on passing to the nodes that only its predecessor knew"
 })
 
 test("a node that pauses for 3 s keeps its connections, and those of a dead one are reset within 6 s", (t) => {
-  for (let phaseMs = 0; phaseMs < restIntervalMs; phaseMs += 100) {
+  for (let phaseMs = 0; phaseMs < roundMs; phaseMs += 100) {
     const site = startSite(3, layer2("n1", "n2"))
     site.run(phaseMs)
     site.silent.add("n2")
@@ -231,6 +320,22 @@ test("a node that pauses for 3 s keeps its connections, and those of a dead one 
     site.run(2_200)
     t.deepEqual(site.listHops(), ["n3"])
   }
+})
+
+test("at rest, missed heartbeats or a passed packet make a dead node's probes frequent", (t) => {
+  for (let phaseMs = 0; phaseMs < restIntervalMs; phaseMs += 700)
+    for (const sign of ["heartbeats", "packet"]) {
+      const site = startSite(3, layer2("n1", "n2"))
+      site.run(2 * busyMs + phaseMs)
+      site.silent.add("n2")
+      site.run(1_500)
+      if (sign === "heartbeats") site.getKeeper()?.stir()
+      else site.kernel.passed++
+      site.run(2_300)
+      t.deepEqual(site.listHops(), ["n2", "n3"])
+      site.run(2_400)
+      t.deepEqual(site.listHops(), ["n3"], `${sign} ${phaseMs}`)
+    }
 })
 
 test("while its own link is down, a node sends no probe that would prolong the outage, and keeps its hops", (t) => {
@@ -299,15 +404,34 @@ test("a kernel without the modules is named, keeps no table, and is asked again 
   t.true(site.getKeeper()?.isSettled(), "BGP does not wait")
 })
 
-test("an eBPF data plane is named, but not Cilium beside kube-proxy", (t) => {
+test("beside a data plane that can bypass netfilter, a client's connection must prove that it does not", (t) => {
   const site = startSite(3, layer2("n1", "n2"))
-  function findProblem(device: string, isKubeProxyUp: boolean) {
-    site.setNodes({}, [toLink("eth0", 2, "192.0.2.1"), toLink(device, 3)])
+  site.change(web, { approaches: [{ neighbor: web }] })
+  function findProblem(device: string, isKubeProxyUp = true, provenPlanes?: number) {
+    site.setNodes({ n2: { provenPlanes } }, [toLink("eth0", 2, "192.0.2.1"), toLink(device, 3)])
+    site.run(10_000)
     return site.tables.listStatuses(isKubeProxyUp)[0]?.problem
   }
+  const unproven = (device: string) => ({ rule: "bypassed", device, unproven: true })
+  site.conntrack.clear()
+  site.conntrack.add(["10.244.1.2", web, "established"])
+  site.run(proofMs)
+  t.is(findProblem("flannel.1"), undefined)
+  for (const device of ["cilium_host", "cali0123456789a", "ovs-system"])
+    t.deepEqual(findProblem(device), unproven(device))
+
+  site.conntrack.add(["198.51.100.2", web, "closed"])
+  t.is(findProblem("cilium_host"), undefined)
+  const tag = site.tables.provenPlanes
   t.deepEqual(findProblem("cilium_host", false), { rule: "bypassed", device: "cilium_host" })
-  t.deepEqual(findProblem("bpfin.cali", true), { rule: "bypassed", device: "bpfin.cali" })
-  t.is(findProblem("cilium_host", true), undefined)
+  t.deepEqual(findProblem("bpfin.cali"), { rule: "bypassed", device: "bpfin.cali" })
+
+  site.conntrack.clear()
+  site.run(proofMs)
+  t.deepEqual(findProblem("cilium_host"), unproven("cilium_host"))
+  // Another node's proof counts for the same data plane, and is not passed on.
+  t.deepEqual([findProblem("cilium_host", true, tag), site.tables.provenPlanes], [undefined, undefined])
+  t.deepEqual(findProblem("vxlan.calico", true, tag), unproven("vxlan.calico"))
 })
 
 test("among 5,000 addresses, one that moves or goes is the only one that is written", (t) => {
