@@ -82,11 +82,12 @@ test("the sections that were added to gossip's metadata keep their bytes", (t) =
     macs: [],
     isStarting: true,
     passGroup: 0x1234,
+    provenPlanes: 0xdef0,
     replaced: [0x5678],
     keptPools: [0x9abc],
     lacksKeptPool: true,
   } as const
-  const hex = ["54720100", "01000118", "0700021234", "0800025678", "0900029abc"].join("")
+  const hex = ["54720100", "01000118", "0700021234", "0a0002def0", "0800025678", "0900029abc"].join("")
   t.deepEqual(decodeNodeMeta(toBytes(hex)), added)
   t.is(toHex(encodeNodeMeta(added)), hex)
 })

@@ -1,5 +1,6 @@
 import test from "ava"
 import { formatMac } from "../../../../protocols/ethernet/mac.ts"
+import { ipFromBytes } from "../../../../protocols/ip.ts"
 import { buildUnsolicitedFrame } from "../../../../protocols/ndp/advertisement.ts"
 import { decodeNdpClaim, buildSolicitationFrame } from "../../../../protocols/ndp/claim.ts"
 import { respondToNdp } from "../../../../protocols/ndp/respond.ts"
@@ -43,10 +44,18 @@ test("without the link-layer option, the frame's source MAC is used", (t) => {
 })
 
 test("multicast and unicast solicitations are valid and are answered", (t) => {
-  for (const to of [undefined, b]) {
-    const frame = buildSolicitationFrame({ mac: a, senderIp: linkLocal, target: vip, to })
+  const group = "ff02::1:ff00:abcd"
+  for (const [to, isToGroup, destination] of [
+    [undefined, false, group],
+    [b, false, vip],
+    // A kernel forwards no packet for a link-local group.
+    [b, true, group],
+  ] as const) {
+    const frame = buildSolicitationFrame({ mac: a, senderIp: linkLocal, target: vip, to, isToGroup })
     const decoded = decodeSolicitation(frame.subarray(14))
     t.like(decoded.ok ? decoded.value : decoded.error, { source: linkLocal, target: vip })
+    t.is(ipFromBytes(frame.subarray(38, 54)) as string, destination)
+    if (to) t.deepEqual(frame.subarray(0, 6), to)
     const answer = respondToNdp(frame, b, new Map([[vip, "on-this-interface"]]))
     t.is(answer.decision, "reply")
     if (answer.decision === "reply") t.is(summarize(answer.frame), "fd00:9::abcd 02:00:00:00:00:0b solicited")
