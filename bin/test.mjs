@@ -34,6 +34,8 @@ const twoFiles = "--concurrency=2"
 const lazyGo = { GOGC: "400" }
 
 const labTests = readdirSync("test/e2e").flatMap((name) => (name === "cluster" ? [] : [`test/e2e/${name}`]))
+/** This compares the two API servers, against each of which the gate runs the scenarios. */
+const nightlyFiles = ["test/e2e/scenarios/same-responses.test.ts"]
 /** The tests whose subject is a peer that `test/newest/with-peers.sh` replaces. */
 const peerTests = [
   ...["address-source", "witness", "lab/bgp-guide.test.ts", "lab/demo.test.ts"].map((name) => `test/e2e/${name}`),
@@ -82,6 +84,7 @@ const nightlyStages = {
   upgrade: () => runScript("test/e2e/cluster/upgrade-nightly.ts"),
   advice: () => runScript("test/e2e/cluster/advice-nightly.ts"),
   ipv6: () => runScript("test/e2e/cluster/ipv6-nightly.ts"),
+  published: realStages["With a named repository"],
   release: () => runScript("test/e2e/operator/release-nightly.ts"),
   flood: () => runScript("test/e2e/cluster/flood-nightly.ts"),
   draining: () => runScript("test/e2e/cluster/draining-nightly.ts"),
@@ -188,7 +191,8 @@ async function runLabs() {
   const alone = "test/integration/io/priority.test.ts"
   const isOk = await runAva([alone])
   // ava starts listed files in their order. The labs take longest, so they go first.
-  const others = [...labTests, "test/integration"].flatMap(listTestFiles).filter((file) => file !== alone)
+  const left = [alone, ...(env.TROUPE_TEST_NIGHTLY ? [] : nightlyFiles)]
+  const others = [...labTests, "test/integration"].flatMap(listTestFiles).filter((file) => !left.includes(file))
   return (await runAva([...others, threeFiles], lazyGo)) && isOk
 }
 
@@ -298,7 +302,7 @@ function printAndCount(line) {
 function printSummary() {
   if (fileTimes.length > 20) {
     console.log("Slowest files:")
-    const slowest = fileTimes.sort((a, b) => b.seconds - a.seconds).slice(0, 5)
+    const slowest = fileTimes.sort((a, b) => b.seconds - a.seconds).slice(0, 10)
     for (const { file, seconds } of slowest) console.log(`${seconds.toFixed(0).padStart(6)} s  ${file}`)
   }
   for (const [reason, count] of skipsByReason) console.log(`Skipped ${count}: ${reason}`)
