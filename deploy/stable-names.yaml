@@ -100,7 +100,7 @@ values:
   configInline: any
   controller.addressRetention: string | integer
   controller.affinity: array | object
-  controller.command: string
+  controller.command: string | array
   controller.enabled: boolean
   controller.extraContainers: array | object
   controller.image.pullPolicy: Always | IfNotPresent | Never
@@ -197,7 +197,7 @@ values:
   rbac.create: boolean
   speaker.affinity: array | object
   speaker.bgpDebounceTimeout: integer | string
-  speaker.command: string
+  speaker.command: string | array
   speaker.connectionDraining.enabled: boolean
   speaker.detectionTime: string
   speaker.enabled: boolean

@@ -1,7 +1,11 @@
 import { isIP } from "node:net"
 import pkg from "../../package.json" with { type: "json" }
+import { findCommit } from "../../common/commit.ts"
 import type { ActorSystem } from "../../supervision/system.ts"
 import { type HttpHandler, jsonResponse, textResponse } from "./serve.ts"
+
+/** A checkout may move on while this process runs. */
+const commit = findCommit()
 
 /** Serves the actor tree as JSON, for `troupe actors`. With `?roots`, as for `troupe version`, it ends at the root actors. */
 export const createActorsHandler =
@@ -12,7 +16,7 @@ export const createActorsHandler =
     const whole = await system.snapshot()
     const roots = whole.children.map((root) => ({ ...root, children: [] }))
     const tree = query.has("roots") ? { ...whole, children: roots } : whole
-    return jsonResponse({ version: pkg.version, counters, tree })
+    return jsonResponse({ version: pkg.version, commit, counters, tree })
   }
 
 /** Serves `POST /debug/actors/kill`, which crashes one actor. `guard` can refuse a request by returning a response. */

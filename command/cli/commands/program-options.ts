@@ -4,7 +4,7 @@ import { addClusterScopedOptions, addDaemonOptions, outputOption, daemonSelectio
 /** Adds `troupe version` and `troupe completion`. */
 export function addProgramCommands(program: TroupeCommand, exit: (code: number) => void): void {
   addClusterScopedOptions(addDaemonOptions(program.command("version"), (options) => "client" in options))
-    .description("Show the versions of this command and the daemons")
+    .description("Show the versions and commits of this command and the daemons")
     .option("--client", "Show only the client version, without contacting the daemons")
     .addOption(outputOption())
     .notes(`${daemonSelectionHelp}

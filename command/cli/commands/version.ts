@@ -1,82 +1,47 @@
 import pkg from "../../../package.json" with { type: "json" }
-import { UserError } from "../../../common/user-error.ts"
-import { fetchRootActors } from "../../admin/connect/debug-client.ts"
+import { findCommit } from "../../../common/commit.ts"
 import { exitCode } from "../../../common/exit-code.ts"
 import { printError, print } from "../../../common/output.ts"
-import { selectCluster } from "../../admin/connect/cluster.ts"
-import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
-import type { OutputFormat } from "../connect-options.ts"
+import type { DaemonOptions } from "../../admin/connect/daemons.ts"
 import { formatTable } from "../../admin/table.ts"
-import { findDefaultKubeconfig } from "../../../kubernetes/client/connection/default-config.ts"
-import { isStructuredOutput, printStructured } from "../output.ts"
+import type { OutputFormat } from "../connect-options.ts"
+import type { RunningVersion } from "./version-daemons.ts"
 
 export interface VersionOptions extends DaemonOptions {
   readonly client?: boolean
   readonly output: OutputFormat
 }
 
-interface RunningVersion {
-  readonly component: string
-  readonly version: string
-  /** The node names of the speakers, or the Pod names of the controllers, that run `version`. */
-  readonly locations: readonly string[]
-}
-
 /** Runs `troupe version` and returns the exit code. */
 export async function runVersionCommand(options: VersionOptions): Promise<number> {
   const errors: string[] = []
-  const daemons =
-    options.client !== true && (await hasTarget(options)) ? await listRunningVersions(options, errors) : []
-  if (isStructuredOutput(options.output))
-    printStructured(options.output, { troupe: pkg.version, node: process.version, daemons })
-  else
-    print(
-      formatTable([
-        ["troupe", pkg.version],
-        ...daemons.map(({ component, version, locations }) => [component, version, locations.join(", ")]),
-      ]),
-    )
+  const daemons = options.client ? [] : await (await import("./version-daemons.ts")).listVersions(options, errors)
+  const commit = findCommit()
+  if (options.output === "json" || options.output === "yaml") {
+    const { printStructured } = await import("../output.ts")
+    printStructured(options.output, { troupe: pkg.version, commit, node: process.version, daemons })
+  } else {
+    const own = { component: "troupe", version: pkg.version, commit, locations: [] }
+    const rows = [own, ...daemons].map((one) => [one.component, formatBuild(one), one.locations.join(", ")])
+    print(formatTable(rows))
+    const progress = describeProgress(daemons)
+    if (progress !== undefined) print(`\n${progress}`)
+  }
   for (const error of errors) printError(`troupe: ${error}`)
   if (errors.length > 0) return exitCode.unknown
   return daemons.every(({ version }) => version === pkg.version) ? exitCode.ok : exitCode.failed
 }
 
-/** Returns false if there is no cluster, lab or daemon to query. */
-async function hasTarget(options: VersionOptions): Promise<boolean> {
-  if (options.socket !== undefined || options.address !== undefined || findDefaultKubeconfig() !== undefined)
-    return true
-  const { lab, kubeconfig, context } = await selectCluster(options)
-  return (lab ?? kubeconfig ?? context) !== undefined
-}
+const formatBuild = ({ version, commit }: RunningVersion): string => (commit ? `${version} (${commit})` : version)
 
-/** Reads the daemons' versions. Errors are collected, so that the client's version is still printed. */
-async function listRunningVersions(options: VersionOptions, errors: string[]): Promise<readonly RunningVersion[]> {
-  try {
-    return await withDaemons(options, async ({ daemons, missing }) => {
-      errors.push(...missing)
-      const all = await Promise.all(daemons.map((daemon) => fetchVersion(daemon, errors)))
-      const groups = Map.groupBy(all.flat(), ({ component, version }) => `${component} ${version}`)
-      return [...groups.values()].flatMap((group) => {
-        const [first] = group
-        return first === undefined ? [] : [{ ...first, locations: group.flatMap(({ locations }) => locations) }]
-      })
-    })
-  } catch (thrown) {
-    if (!(thrown instanceof UserError)) throw thrown
-    errors.push(thrown.message)
-    return []
-  }
-}
-
-async function fetchVersion({ name, component, at }: Daemon, errors: string[]): Promise<readonly RunningVersion[]> {
-  try {
-    const { version = "unknown", tree } = await fetchRootActors(at)
-    const own = tree.children.find(({ kind }) => kind === "controller" || kind === "speaker")
-    const kind = component ?? own?.kind ?? "daemon"
-    return [{ component: kind, version, locations: name === "" ? [] : [name] }]
-  } catch (thrown) {
-    if (!(thrown instanceof UserError)) throw thrown
-    errors.push(thrown.message)
-    return []
-  }
+/** Says how many daemons have reached the highest version. Undefined if all run the same build. */
+export function describeProgress(daemons: readonly RunningVersion[]): string | undefined {
+  const builds = new Set(daemons.map(formatBuild))
+  const highest = [...builds].sort(new Intl.Collator("en", { numeric: true }).compare).at(-1)
+  if (builds.size < 2) return undefined
+  const count = (some: readonly RunningVersion[]) => some.flatMap(({ locations }) => locations).length
+  const shares = [...Map.groupBy(daemons, ({ component }) => component)].map(
+    ([component, all]) => `${count(all.filter((one) => formatBuild(one) === highest))} of ${count(all)} ${component}s`,
+  )
+  return `An upgrade or a rollback is not complete: ${shares.join(" and ")} run ${highest}.`
 }

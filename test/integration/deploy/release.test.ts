@@ -12,6 +12,7 @@ import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/
 import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { until } from "../../support/until.ts"
+import { readCommit } from "../../../common/commit.ts"
 import { release } from "../../../common/release.ts"
 
 const project = fileURLToPath(new URL("../../..", import.meta.url)).replace(/\/$/, "")
@@ -85,7 +86,8 @@ test("without apt, a release has all but the image, and its command runs where n
   fs.renameSync(path.join(directory, "unpacked/package"), packageDirectory)
   const run = (program: string, ...args: readonly string[]) =>
     promisify(execFile)(process.execPath, [path.join(packageDirectory, "bin", program), ...args], { cwd: "/" })
-  t.is((await run("troupe.mjs", "version", "--client")).stdout, `troupe  ${version}\n`)
+  const commit = readCommit(project)
+  t.is((await run("troupe.mjs", "version", "--client")).stdout, `troupe  ${version}${commit ? ` (${commit})` : ""}\n`)
   t.is((await run("kubectl_complete-troupe.mjs", "sta")).stdout, "status\n")
   t.regex((await run("troupe.mjs", "lab", "--help")).stdout, /^Usage: troupe lab/)
   const licenses = fs.readFileSync(path.join(packageDirectory, "app/THIRD-PARTY-LICENSES.txt"), "utf8")

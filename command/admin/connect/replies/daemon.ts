@@ -8,6 +8,7 @@ import type { ActorTreeNode, SystemCounters } from "../../../../supervision/intr
 export interface ActorsResponse {
   /** Troupe's version. */
   readonly version?: string
+  readonly commit?: string
   readonly counters: SystemCounters
   readonly tree: ActorTreeNode
 }
@@ -30,6 +31,7 @@ const actor = {
 
 export const actorsResponse = {
   "version?": "string",
+  "commit?": "string",
   counters: { deadLetters: "number", restarts: "number", actors: "number", messages: "number" },
   tree: actor,
 } as const satisfies Shape<ActorsResponse>
