@@ -1,4 +1,5 @@
 import { parseDurationMs } from "../common/duration.ts"
+import type { bgpModes } from "./bgp-modes.ts"
 import type { BGPPeerSpec, ConfigResources } from "./objects.ts"
 import type { ValidationError } from "./validation-error.ts"
 import {
@@ -13,11 +14,6 @@ import { parseCommunity } from "./communities.ts"
 import { parseAddressRange } from "./pools.ts"
 import { matchesAnySelector } from "./selector.ts"
 
-/**
- * The BGP backends of `METALLB_BGP_TYPE`. `metallb-native` has the restrictions of MetalLB's native mode, for clusters that run
- * both MetalLB and Troupe speakers.
- */
-export const bgpModes = ["native", "frr", "frr-k8s", "metallb-native"] as const
 /** The BGP backend that a configuration is validated for. `any` skips the rules that are specific to a backend. */
 export type BgpMode = (typeof bgpModes)[number] | "any"
 

@@ -23,7 +23,8 @@ import { printError, print } from "../../../common/output.ts"
 import type { ClusterOptions } from "../../admin/connect/cluster.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printStructured } from "../output.ts"
-import { defaultInstallNamespace, findInstallNamespace } from "../../admin/connect/troupe-namespace.ts"
+import { defaultInstallNamespace } from "../../admin/connect/default-namespace.ts"
+import { findInstallNamespace } from "../../admin/connect/troupe-namespace.ts"
 
 export interface ConfigCheckOptions extends ClusterOptions {
   readonly filename?: readonly string[]

@@ -15,6 +15,6 @@ test("the command starts on Windows, which cannot replace a process, and passes 
   const pretend = encodeURIComponent(`Object.defineProperty(process, "platform", { value: "win32" })`)
   const run = (...args: readonly string[]) =>
     spawnSync(process.execPath, ["--import", `data:text/javascript,${pretend}`, ...args], { encoding: "utf8" })
-  t.regex(run("bin/troupe.mjs", "version", "--client").stdout, /^troupe +\d/)
+  t.regex(run("bin/troupe.mjs", "config", "check", "-f", "examples/layer2.yaml").stdout, /valid/)
   t.is(run("bin/with-node.mjs", "--eval", "process.exit(2)").status, 2)
 })

@@ -1,6 +1,7 @@
 import test from "ava"
 import { compileConfiguration } from "../../../config/compile.ts"
-import { bgpModes, validateMode } from "../../../config/modes.ts"
+import { bgpModes } from "../../../config/bgp-modes.ts"
+import { validateMode } from "../../../config/modes.ts"
 import type { BGPPeerSpec, ConfigResources } from "../../../config/objects.ts"
 import { reviewAdmission } from "../../../kubernetes/webhooks/review.ts"
 import { bgpNamed, node, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"

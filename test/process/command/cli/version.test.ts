@@ -2,6 +2,7 @@ import { execFile } from "node:child_process"
 import fs from "node:fs"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
+import { promisify } from "node:util"
 import test from "ava"
 import { describeProgress } from "../../../../command/cli/commands/version.ts"
 import { readCommit } from "../../../../common/commit.ts"
@@ -50,4 +51,15 @@ test("the commit is that of a branch, a packed branch or a detached head", (t) =
   t.is(write("packed-refs", `${"1".repeat(40)} refs/heads/old/main\n${"2".repeat(40)} refs/heads/main`), "222222222")
   t.is(write("refs/heads/main", "3".repeat(40)), "333333333")
   t.is(write("HEAD", "4".repeat(40)), "444444444")
+})
+
+test("the help, a completion and the client's version load nothing that talks to a cluster", async (t) => {
+  const hook = `import { registerHooks } from "node:module"
+    registerHooks({ load: (url, context, next) => (console.error(url), next(url, context)) })`
+  for (const args of [["--help"], ["__complete", "sta"], ["version", "--client"]]) {
+    const flags = ["--import", `data:text/javascript,${encodeURIComponent(hook)}`, "bin/troupe.mjs"]
+    const { stderr } = await promisify(execFile)(process.execPath, [...flags, ...args])
+    t.regex(stderr, /command\/cli\/run\.ts/, "the launcher has not started a second Node")
+    t.notRegex(stderr, /\/(kubernetes|protocols|decisions)\/\S+\.ts|node_modules\/yaml/, args[0])
+  }
 })
