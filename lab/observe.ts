@@ -2,6 +2,8 @@ import type { LabObject } from "./kube.ts"
 import type { TestLab } from "./lab.ts"
 import { type RouterRoute, readRouterRoutes } from "./router.ts"
 import type { Service } from "../kubernetes/objects.ts"
+import { parseIp } from "../protocols/ip.ts"
+import { parsePrefix, prefixContains } from "../protocols/prefix.ts"
 
 /** The observed state of a lab: the result of an HTTP request to each Service address, and the routes of the lab's router. */
 export interface LabState {
@@ -40,7 +42,7 @@ export async function readLabState(lab: TestLab): Promise<LabState> {
 
 async function observeService(lab: TestLab, service: LabObject, ip: string | undefined): Promise<ServiceReachability> {
   const { name, namespace } = service.metadata
-  const fetched = ip === undefined ? undefined : await lab.network.client.request(ip, 1)
+  const fetched = ip === undefined ? undefined : isAccepted(lab, ip) ? await lab.network.client.request(ip, 1) : untried
   const mac = isOnLabSegment(ip) ? await lab.network.client.getLearnedMac(ip) : undefined
   return {
     name: namespace === "default" ? name : `${namespace}/${name}`,
@@ -49,6 +51,15 @@ async function observeService(lab: TestLab, service: LabObject, ip: string | und
     answer: fetched?.text,
     ok: fetched?.ok ?? false,
   }
+}
+
+const untried = { ok: false, text: "not tried: outside the lab's ranges" }
+
+/** The lab's nodes accept only these ranges. Requests for another address would only disturb an experiment with it. */
+function isAccepted({ layout: { subnets }, network }: TestLab, text: string): boolean {
+  const ranges = [subnets.layer2, subnets.layer2v6, subnets.bgp, subnets.bgp6].flatMap((one) => parsePrefix(one) ?? [])
+  const ip = parseIp(text)
+  return network.kind === "simulated" || ranges.some((range) => ip !== undefined && prefixContains(range, ip))
 }
 
 /** Returns true if `ip` is in the IPv4 or IPv6 node subnet of the local test cluster. */
