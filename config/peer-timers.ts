@@ -6,6 +6,7 @@ import { quoteGoString } from "./go-text.ts"
 export interface PeerTimers {
   readonly holdSeconds: number
   readonly keepaliveSeconds?: number
+  readonly hasDefaultTimers?: true
 }
 
 /** The maximum of the Hold Time field (RFC 4271 §4.2). Larger values are clamped. */
@@ -24,7 +25,7 @@ export function parsePeerTimers({ holdTime, keepaliveTime }: BGPPeerSpec, addErr
   }
   let holdMs = read("holdTime", holdTime)
   const configuredKeepaliveMs = read("keepaliveTime", keepaliveTime)
-  if (holdMs === undefined && configuredKeepaliveMs === undefined) return { holdSeconds: 90 }
+  if (holdMs === undefined && configuredKeepaliveMs === undefined) return { holdSeconds: 90, hasDefaultTimers: true }
   holdMs ??= 3 * (configuredKeepaliveMs ?? 0)
   const keepaliveMs = configuredKeepaliveMs ?? holdMs / 3
   const holdSeconds = Math.min(Math.trunc(holdMs / 1000), maxHoldSeconds)

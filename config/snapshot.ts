@@ -169,6 +169,8 @@ export interface PeerSession {
   /** The name of the Linux VRF device in which the session runs. */
   readonly vrf?: string
   readonly holdSeconds: number
+  /** Set if the BGPPeer has no timers. The built-in BGP may then offer a shorter hold time. */
+  readonly hasDefaultTimers?: true
   /** The KEEPALIVE interval, an integer of at least 1. The default and the maximum are a third of the hold time. */
   readonly keepaliveSeconds?: number
   /** Fixed delay between connection attempts. If absent, the delay grows exponentially. */

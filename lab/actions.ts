@@ -17,8 +17,8 @@ export type LabSegment = Pick<TestLab, "layout" | "macs"> & Partial<Pick<TestLab
 const getClient = ({ network, layout }: LabSegment): LabClient => network?.client ?? createNamespaceClient(layout)
 
 /** Applies the lab's pools, advertisements and BGP peer. */
-export async function applyConfiguration(lab: TestLab, holdTime?: string): Promise<void> {
-  for (const object of buildLabConfiguration(lab.layout, lab.hasRouter, true, holdTime)) await lab.kube.apply(object)
+export async function applyConfiguration(lab: TestLab): Promise<void> {
+  for (const object of buildLabConfiguration(lab.layout, lab.hasRouter)) await lab.kube.apply(object)
 }
 
 /**

@@ -21,8 +21,7 @@ export async function runInteractiveLab(
   screen: Pick<LabScreenExtension, "banner" | "listen">,
   stopped: AbortSignal,
 ): Promise<number> {
-  // Without BFD, the hold time is how long the router sends traffic to a dead node. BIRD then drops its routes despite graceful restart.
-  await actions.applyConfiguration(lab, "9s")
+  await actions.applyConfiguration(lab)
   await lab.kube.apply(buildService("web", undefined, true))
   if (lab.hasRouter) await lab.kube.apply(buildService("shop", "routed", true))
   if (process.stdout.isTTY && process.stdin.isTTY) {

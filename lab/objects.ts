@@ -86,7 +86,7 @@ export function buildSpeakerPod(
   } satisfies Pod
 }
 
-const buildCustomResource = (version: string, kind: string, name: string, spec: unknown): LabObject => ({
+export const buildCustomResource = (version: string, kind: string, name: string, spec: unknown): LabObject => ({
   ...buildObject(`metallb.io/${version}`, kind, name, systemNamespace),
   spec,
 })
@@ -98,12 +98,7 @@ export const buildLayer2Pool = (name: string, addresses: readonly string[]): Lab
 ]
 
 /** Returns the lab's MetalLB resources: a layer 2 pool and, if the lab has a router, a BGP pool and a BGPPeer. */
-export function buildLabConfiguration(
-  lab: LabLayout,
-  hasRouter = true,
-  enableGracefulRestart = true,
-  holdTime?: string,
-): LabObject[] {
+export function buildLabConfiguration(lab: LabLayout, hasRouter = true, enableGracefulRestart = true): LabObject[] {
   const layer2 = buildLayer2Pool("segment", ["192.0.2.200-192.0.2.219", "2001:db8:1::200-2001:db8:1::21f"])
   if (!hasRouter) return layer2
   return [
@@ -120,7 +115,6 @@ export function buildLabConfiguration(
       peerAddress: lab.router.address,
       dualStackAddressFamily: true,
       enableGracefulRestart,
-      holdTime,
     }),
   ]
 }

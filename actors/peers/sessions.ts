@@ -15,9 +15,11 @@ export type PasswordReader =
 
 /** Returns the peers that select this node, with their session settings. */
 export function selectDesiredPeers(
-  { peers, labels, isDrained }: Pick<BgpSettings, "peers" | "labels" | "isDrained">,
+  { peers, labels, isDrained, hasOtherNodes }: Omit<BgpSettings, "configured">,
   nodeName: string,
   secrets: PasswordReader = "speaker",
+  /** The routers that have refused the short hold time, by `formatRouter`. */
+  refusals: ReadonlySet<string> = new Set(),
 ): PeerList {
   return (
     peers
@@ -30,6 +32,9 @@ export function selectDesiredPeers(
           name: peer.name,
           session: buildSessionSettings(peer.session, nodeName),
           isDrained: isDrained || undefined,
+          prefersShortHold: (hasOtherNodes && mayShortenHold(peer)) || undefined,
+          refusesShortHold: refusals.has(formatRouter(peer.session)) || undefined,
+          hasBfd: peer.bfd && true,
           frr: peer.frr,
           from: peer.from,
           resolved: peer.resolved,
@@ -37,6 +42,13 @@ export function selectDesiredPeers(
       )
   )
 }
+
+export const mayShortenHold = ({ session, bfd, frr }: Peer): boolean =>
+  session.hasDefaultTimers === true && bfd === undefined && frr === undefined
+
+export type Router = Pick<PeerSession, "address" | "vrf">
+
+export const formatRouter = ({ address, vrf = "" }: Router): string => `${address}%${vrf}`
 
 /** Returns the session settings with the password in plain text. */
 function buildSessionSettings({ password, ...settings }: PeerSession, nodeName: string): BgpPeerSettings {

@@ -3,7 +3,6 @@ import {
   type BgpEvent,
   createBgpSession,
   type BgpSession,
-  type SessionConfig,
   stepBgp,
 } from "../../protocols/bgp/session.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
@@ -34,11 +33,16 @@ export interface CollisionTimer {
 
 /** Creates the session for a colliding inbound connection, in the Active state. */
 export const createCollidingSession = (
-  config: SessionConfig,
-  wasEstablished: boolean,
+  { config, wasEstablished, shortHold }: BgpSession,
   inboundConnectionId: number,
 ): CollidingBgpSession => ({
-  session: { ...createBgpSession({ ...config, passive: true }), isStarted: true, wasEstablished, state: "active" },
+  session: {
+    ...createBgpSession({ ...config, passive: true }),
+    isStarted: true,
+    wasEstablished,
+    state: "active",
+    ...(shortHold && { shortHold }),
+  },
   connectionId: inboundConnectionId,
 })
 

@@ -79,7 +79,7 @@ function adopt(state: PeerState, session: BgpSession, incoming: InboundConnectio
   const withoutSecond = second === undefined ? state : dropSecond(state, context)
   const next = {
     ...withConnection(withoutSecond, id, connection),
-    second: createCollidingSession(session.config, session.wasEstablished, id),
+    second: createCollidingSession(session, id),
   }
   return dispatchCollidingEvent(next, opened, context)
 }

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from "node:util"
 import { ceaseSubcode } from "../../protocols/bgp/iana.ts"
 import { createCease, type BgpNotification } from "../../protocols/bgp/notification.ts"
 import { emptyRejectionCounts } from "../../protocols/bgp/rib-in.ts"
-import { type BgpEvent, createBgpSession } from "../../protocols/bgp/session.ts"
+import { type BgpEvent, type BgpSession, createBgpSession, type SessionConfig } from "../../protocols/bgp/session.ts"
 import type { Actor } from "../../supervision/actor.ts"
 import { createMessageCounters } from "./counters.ts"
 import type { DesiredBgpPeer } from "./messages.ts"
@@ -117,8 +117,10 @@ function configure(state: PeerState, peer: DesiredBgpPeer, context: PeerContext)
   const isRekeyed = before !== undefined && before.session.password !== peer.session.password
   const passwordChangedMs = isRekeyed ? context.environment.clock.wallMs() : state.passwordChangedMs
   const next = omitUndefined<PeerState>({ ...state, desired: peer, isClosing: false, passwordChangedMs })
-  if (before !== undefined && isDeepStrictEqual(before.session, peer.session))
-    return advertiseRoutes(withGracefulShutdown(next, before, context), context)
+  if (before !== undefined && isDeepStrictEqual(before.session, peer.session)) {
+    const informed = { ...next, ...(next.session && { session: prepareOpen(next.session, peer) }) }
+    return advertiseRoutes(withGracefulShutdown(informed, before, context), context)
+  }
   const plan = resolveBgpSession(peer.session, state.config.retry, context.environment.network)
   const {
     session,
@@ -132,13 +134,22 @@ function configure(state: PeerState, peer: DesiredBgpPeer, context: PeerContext)
   if (!plan.ok) return { ...stopped, lastError: plan.error }
   const fresh: PeerState = {
     ...stopped,
-    session: {
-      ...createBgpSession({ ...plan.value.session, offer: selectCapabilities(peer.session) }),
-      wasEstablished: session?.wasEstablished ?? false,
-    },
+    session: prepareOpen(
+      {
+        ...createBgpSession({ ...plan.value.session, offer: selectCapabilities(peer.session) }),
+        wasEstablished: session?.wasEstablished ?? false,
+      },
+      peer,
+    ),
     target: plan.value.target,
   }
   return dispatchEvent(fresh, { kind: "start" }, context)
+}
+
+/** Tells the session what its next OPEN depends on. */
+function prepareOpen(session: BgpSession, { prefersShortHold, refusesShortHold, hasBfd }: DesiredBgpPeer): BgpSession {
+  const config = omitUndefined<SessionConfig>({ ...session.config, prefersShortHold, hasBfd })
+  return { ...session, config, ...(refusesShortHold && session.shortHold !== "accepted" && { shortHold: "refused" }) }
 }
 
 /**

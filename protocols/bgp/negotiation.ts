@@ -102,7 +102,10 @@ function negotiateCapabilities(
     extendedMessage: offer.extendedMessage === true && findCapability(open, "extended-message") !== undefined,
     routeRefresh: offer.routeRefresh && findCapability(open, "route-refresh") !== undefined ? refreshKind : "no",
     gracefulRestart: gracefulRestart &&
-      restart && { seconds: gracefulRestart.seconds, notifications: restart.notifications },
+      restart && {
+        seconds: gracefulRestart.seconds,
+        notifications: gracefulRestart.notifications && restart.notifications,
+      },
   })
 }
 

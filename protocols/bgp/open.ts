@@ -31,15 +31,14 @@ export interface CapabilityOffer {
   readonly isBare?: true
 }
 
-/**
- * The graceful restart capability to advertise (RFC 4724 §3). The Notification bit (RFC 8538) and the Forwarding State
- * bits are always set.
- */
+/** The graceful restart capability to advertise (RFC 4724 §3). The Forwarding State bits are always set. */
 interface OfferedGracefulRestart {
   /** How long the peer may keep our routes after the session ends. At most 4095. */
   readonly seconds: number
   /** The Restart State bit, which says that the sender has just restarted (RFC 4724 §3). */
   readonly restarting: boolean
+  /** The Notification bit, with which the peer keeps our routes also after its hold timer has expired (RFC 8538 §4). */
+  readonly notifications: boolean
 }
 
 /** The default capabilities. They produce the same OPEN as MetalLB's native speaker sends. */
@@ -62,9 +61,9 @@ export function buildOpenMessage(
   if (routeRefresh) capabilities.push({ kind: "route-refresh" }, { kind: "enhanced-route-refresh" })
   if (extendedMessage) capabilities.push({ kind: "extended-message" })
   if (gracefulRestart !== undefined) {
-    const { seconds, restarting } = gracefulRestart
+    const { seconds, restarting, notifications } = gracefulRestart
     const kept = families.map((family) => ({ ...afiSafiByFamily[family], forwarding: true }))
-    capabilities.push({ kind: "graceful-restart", restarting, notifications: true, seconds, families: kept })
+    capabilities.push({ kind: "graceful-restart", restarting, notifications, seconds, families: kept })
   }
   capabilities.push({ kind: "four-octet-as", asn })
 

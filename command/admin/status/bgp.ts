@@ -1,3 +1,4 @@
+import { shortHoldSeconds } from "../../../protocols/bgp/short-hold.ts"
 import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
 import type { BfdSessionReport } from "../../../actors/bfd/messages.ts"
 import type {
@@ -10,7 +11,7 @@ import type { IpFamily } from "../../../protocols/ip.ts"
 import { formatElapsed } from "../../../common/elapsed.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { describeRefusedEcho } from "../../../diagnosis/session-error.ts"
-import { pluralize } from "../../../diagnosis/text.ts"
+import { formatList, pluralize } from "../../../diagnosis/text.ts"
 import { formatTable, toKeyValueTableRows } from "../table.ts"
 
 /** One BGP session of one speaker, with its BFD sessions and routes. */
@@ -62,8 +63,29 @@ export function describeSessions(sessions: readonly SessionView[], localMs: numb
 }
 
 /** Lists what the speaker does to keep the session with this router. */
-const listWorkarounds = ({ node, session: { name, reducedOffer, malformedMessages }, bfd }: SessionView): string[] => [
+const describeShortHold = (answer: NonNullable<BgpSessionReport["shortHold"]>): string =>
+  `refused ${answer === "refused" ? "" : "an OPEN with "}a hold time of ${shortHoldSeconds} s, so it is offered 90 s, and keeps a dead node's routes that long`
+
+/** Names the routers that have refused the short hold time, each once. */
+export function listHoldNotes(statuses: readonly SpeakerStatus[]): readonly string[] {
+  const notes = statuses.flatMap(({ node, sessions }) =>
+    sessions.flatMap(({ name, shortHold }) =>
+      shortHold ? { node, text: `BGPPeer ${name} ${describeShortHold(shortHold)}` } : [],
+    ),
+  )
+  return Array.from(
+    Map.groupBy(notes, ({ text }) => text),
+    ([text, all]) => `${formatList(all.map(({ node }) => node))}: ${text}`,
+  )
+}
+
+const listWorkarounds = ({
+  node,
+  session: { name, reducedOffer, shortHold, malformedMessages },
+  bfd,
+}: SessionView): string[] => [
   ...(reducedOffer ? ["the peer refused an OPEN, so this node offers fewer capabilities"] : []),
+  ...(shortHold ? [`the peer ${describeShortHold(shortHold)}`] : []),
   ...(malformedMessages ? [`skipped ${pluralize(malformedMessages, "malformed message")} from the peer`] : []),
   ...(bfd.some(({ refusesEcho }) => refusesEcho) ? [describeRefusedEcho(node, name)] : []),
 ]

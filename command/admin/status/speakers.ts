@@ -2,6 +2,7 @@ import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
 import { describeLastResort } from "../../../decisions/announcement/last-resort-reason.ts"
 import { describeIneligible } from "../../../decisions/announcement/node-eligibility.ts"
 import { formatTable } from "../table.ts"
+import { listHoldNotes } from "./bgp.ts"
 import { listDrainingNotes, summarizeDraining } from "./draining.ts"
 
 /** Formats a table with one row for each speaker. Below the table, lists the nodes that are not allowed to announce Services. */
@@ -34,5 +35,6 @@ export function formatSpeakerTable(statuses: readonly SpeakerStatus[]): string {
     formatTable([hasDraining ? [...titles, "KEEPS CONNS"] : titles, ...rows]),
     ...notes,
     ...listDrainingNotes(statuses),
+    ...listHoldNotes(statuses),
   ].join("\n")
 }

@@ -30,7 +30,7 @@ test("npm start -- --script demo passes every step and leaves nothing behind", a
   t.deepEqual(leftovers(name), [])
 })
 
-test("a visitor's router drops a dead node long before the default hold time, and takes it back", async (t) => {
+test("a visitor's router drops a dead node without BFD, and takes it back", async (t) => {
   t.timeout(240_000)
   const lab = troupe(["lab", "--name", name, "--nodes", "2"])
   t.teardown(async () => {

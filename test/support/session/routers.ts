@@ -251,6 +251,10 @@ ${activated.join("\n")}
     this.#zebra?.kill("SIGTERM")
   }
 
+  signal(signal: NodeJS.Signals): void {
+    this.#child?.kill(signal)
+  }
+
   query(command: string): string {
     return spawnSync("vtysh", ["--vty_socket", this.#directory, "-c", command], { encoding: "utf8" }).stdout
   }

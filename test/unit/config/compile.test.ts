@@ -320,7 +320,14 @@ test("a minimal peer gets every default", (t) => {
     {
       name: "p",
       nodeSelectors: [],
-      session: { myASN: 64500, peerASN: 64501, address: "192.0.2.1", port: 179, holdSeconds: 90 },
+      session: {
+        myASN: 64500,
+        peerASN: 64501,
+        address: "192.0.2.1",
+        port: 179,
+        holdSeconds: 90,
+        hasDefaultTimers: true,
+      },
     },
   ])
   t.like(

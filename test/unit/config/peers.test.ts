@@ -8,7 +8,8 @@ import type { Peer } from "../../../config/snapshot.ts"
 import { bgpNamed, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
 
 const good: BGPPeerSpec = { myASN: 64500, peerASN: 64501, peerAddress: "192.0.2.1" }
-const plain = { myASN: 64500, peerASN: 64501, address: "192.0.2.1", port: 179, holdSeconds: 90 }
+const plain = { myASN: 64500, peerASN: 64501, address: "192.0.2.1", port: 179 }
+const defaultTimers = { holdSeconds: 90, hasDefaultTimers: true }
 
 function read(spec: Partial<BGPPeerSpec>, secrets?: readonly ParsedSecret[]): Peer | undefined {
   const peers = [peerNamed("p", { ...good, ...spec })]
@@ -59,10 +60,14 @@ for (const [spec, want] of [
   [{ holdTime: "48h" }, { holdSeconds: 65_535 }],
 ] as const satisfies readonly (readonly [Partial<BGPPeerSpec>, object])[])
   test(`peer ${JSON.stringify(spec)}`, (t) =>
-    t.deepEqual(read(spec), { name: "p", nodeSelectors: [], session: { ...plain, ...want } }))
+    t.deepEqual(read(spec), {
+      name: "p",
+      nodeSelectors: [],
+      session: { ...plain, ...(!("holdSeconds" in want) && defaultTimers), ...want },
+    }))
 
 test("an unnumbered peer is identified by its interface, and gets both address families", (t) => {
-  const session = { ...plain, address: "eth0", interface: "eth0", families: ["ipv4", "ipv6"] }
+  const session = { ...plain, ...defaultTimers, address: "eth0", interface: "eth0", families: ["ipv4", "ipv6"] }
   t.deepEqual(read({ peerAddress: "", interface: "eth0" })?.session, session)
 })
 

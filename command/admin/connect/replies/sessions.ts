@@ -53,6 +53,7 @@ const bgpSession = {
   "offered?": capabilities,
   "received?": capabilities,
   "reducedOffer?": "boolean",
+  "shortHold?": oneOf("refused", "doubted"),
   "negotiated?": {
     peerASN: "number",
     peerRouterId: "string",

@@ -3,6 +3,8 @@ import type { ParsedCluster } from "../../../admin/manifests/parse-objects.ts"
 import { predictAnnouncements, compileActiveConfig } from "../../../admin/planning/announcements.ts"
 import { findSharingConflict, selectAdvertisements } from "../../../../decisions/announcement/candidates.ts"
 import { parsePeerTimers } from "../../../../config/peer-timers.ts"
+import { shortHoldSeconds } from "../../../../protocols/bgp/short-hold.ts"
+import type { BGPPeerSpec } from "../../../../config/objects.ts"
 import { parseIp } from "../../../../protocols/ip.ts"
 import { prefixContains } from "../../../../protocols/prefix.ts"
 import { excludeLabel } from "../../../../decisions/announcement/node-eligibility.ts"
@@ -129,6 +131,9 @@ function listBehaviorChanges(input: BehaviorCheckInput, startsExcluding: boolean
     all.filter(matches).map(({ name }) => name)
   const listKind = indexByKind(objects)
   const wasFrr = installed.bgp !== "native"
+  const hadLongHold = wasFrr && !hasTrait(installed, "setsHoldTime")
+  const lacksTimers = (spec: BGPPeerSpec) => parsePeerTimers(spec, () => undefined).hasDefaultTimers === true
+  const isShortened = (spec: BGPPeerSpec) => lacksTimers(spec) && !spec.bfdProfile && nodes.length > 1
 
   return [
     {
@@ -209,11 +214,18 @@ function listBehaviorChanges(input: BehaviorCheckInput, startsExcluding: boolean
       text: "Your MetalLB reads a timer of 0s as not set, and uses a hold time of 90 s. For Troupe, as for MetalLB 0.14.9 and later, the hold time is then 0, so the router would keep the routes of a dead node forever. Set holdTime to 90s, also in your own manifests.",
     },
     {
-      isApplicable: wasFrr && usesBuiltInBgp && !hasTrait(installed, "setsHoldTime"),
+      isApplicable: usesBuiltInBgp && hadLongHold,
       impact: "different",
       kind: "BGPPeer",
-      names: selectNames(peers, ({ spec }) => (spec.holdTime ?? spec.keepaliveTime) === undefined),
+      names: selectNames(peers, ({ spec }) => lacksTimers(spec) && !isShortened(spec)),
       text: "The default hold time changes from 180 s with FRR to 90 s with built-in BGP.",
+    },
+    {
+      isApplicable: usesBuiltInBgp,
+      impact: "different",
+      kind: "BGPPeer",
+      names: selectNames(peers, ({ spec }) => isShortened(spec)),
+      text: `The default hold time changes from ${hadLongHold ? 180 : 90} s to ${shortHoldSeconds} s, so that the router drops a dead node's routes sooner. A network fault of 4 s or a failover of the router can then end the sessions, and a reset by the router is no longer graceful. To keep today's behavior, set holdTime to ${hadLongHold ? 180 : 90}s before you migrate.`,
     },
   ]
 }

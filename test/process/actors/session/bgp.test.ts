@@ -532,7 +532,10 @@ test.serial("a session over IPv6 carries IPv6 routes", async (t) => {
 test.serial(
   "graceful restart (RFC 4724) sets the restart flag only on the first connection, and ends with Hard Reset (RFC 8538)",
   async (t) => {
-    const offer = { families: ["ipv4"], gracefulRestart: { seconds: 30, restarting: false } } as const
+    const offer = {
+      families: ["ipv4"],
+      gracefulRestart: { seconds: 30, restarting: false, notifications: true },
+    } as const
     const fake = await startFakePeer({ offer })
     const speaker = startSpeaker({ config: { retry: { firstMs: 50, maxMs: 500 }, drainMs: 0 } })
     const a = peer("a", fake, [route("10.0.0.1/32")], { gracefulRestart: { seconds: 120 } })
@@ -567,7 +570,10 @@ test.serial(
 )
 
 requires(linux).serial("after a peer address change, the old router keeps no routes (RFC 8538)", async (t) => {
-  const offer = { families: ["ipv4"], gracefulRestart: { seconds: 30, restarting: false } } as const
+  const offer = {
+    families: ["ipv4"],
+    gracefulRestart: { seconds: 30, restarting: false, notifications: true },
+  } as const
   const [old, next] = [await startFakePeer({ offer }), await startFakePeer({ offer, address: "127.0.0.2" })]
   const speaker = startSpeaker()
   const settings = { gracefulRestart: { seconds: 120 } }
@@ -609,7 +615,7 @@ for (const [title, isHelper, isDrained, expected] of [
   ["sends a Cease to a router without the capability", false, false, /^Cease\/Administrative Shutdown/],
 ] as const)
   test.serial(`with graceful restart, a shutdown ${title}`, async (t) => {
-    const gracefulRestart = { seconds: 120, restarting: false }
+    const gracefulRestart = { seconds: 120, restarting: false, notifications: true }
     const fake = await startFakePeer({ offer: { families: ["ipv4"], ...(isHelper && { gracefulRestart }) } })
     const speaker = startSpeaker()
     speaker.want({

@@ -222,7 +222,7 @@ function connectFrom(
   gracefulRestart: boolean,
 ): { routes: number; readonly refused: string[] } {
   const seen = { routes: 0, refused: [] as string[] }
-  const restart = { seconds: 120, restarting: true }
+  const restart = { seconds: 120, restarting: true, notifications: true }
   const offer = gracefulRestart ? { ...defaultCapabilityOffer, gracefulRestart: restart } : defaultCapabilityOffer
   let rest: Uint8Array = new Uint8Array(0)
   const send = (message: OutgoingMessage): void => void tcp.send(encodeBgpMessage(message, { fourOctet: true }))

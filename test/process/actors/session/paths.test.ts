@@ -105,7 +105,7 @@ test.serial("while BFD is Up, a router that refuses connections is tried again w
 })
 
 test.serial("a peer that keeps routes after a NOTIFICATION gets a Hard Reset (RFC 8538)", async (t) => {
-  const offer = { ...defaultCapabilityOffer, gracefulRestart: { seconds: 60, restarting: false } }
+  const offer = { ...defaultCapabilityOffer, gracefulRestart: { seconds: 60, restarting: false, notifications: true } }
   const fake = await startFakePeer({ offer })
   const speaker = startSpeaker()
   speaker.want(peer("a", fake, { gracefulRestart: { seconds: 120 } }))
@@ -122,7 +122,10 @@ for (const isFinal of [false, true])
   test.serial(
     `with graceful restart, a shutdown ${isFinal ? "for a reboot ends" : "for an upgrade keeps"} the routes`,
     async (t) => {
-      const offer = { ...defaultCapabilityOffer, gracefulRestart: { seconds: 60, restarting: false } }
+      const offer = {
+        ...defaultCapabilityOffer,
+        gracefulRestart: { seconds: 60, restarting: false, notifications: true },
+      }
       const fake = await startFakePeer({ offer })
       const speaker = startSpeaker()
       speaker.want(peer("a", fake, { gracefulRestart: { seconds: 120 } }))

@@ -17,7 +17,7 @@ const everything: CapabilityOffer = {
   extendedNextHop: true,
   routeRefresh: true,
   extendedMessage: true,
-  gracefulRestart: { seconds: 120, restarting: false },
+  gracefulRestart: { seconds: 120, restarting: false, notifications: true },
 }
 
 /** Negotiates two offers through encoded OPENs. */

@@ -1,0 +1,154 @@
+// The short hold time with real routers: what it gains, and which disturbances it must survive.
+import anyTest, { type ExecutionContext } from "ava"
+import { execFileSync, spawn } from "node:child_process"
+import fs from "node:fs"
+import os from "node:os"
+import { setTimeout as sleep } from "node:timers/promises"
+import { fileURLToPath } from "node:url"
+import { bgpWatchdog } from "../../../../actors/speaker.ts"
+import type { DesiredBgpPeer } from "../../../../actors/session/messages.ts"
+import { expectCrashes } from "../../../support/crashes.ts"
+import { limitCpu } from "../../../support/limit-cpu.ts"
+import { birdRouter, frrRouter } from "../../../support/prerequisites.ts"
+import { isNightly, requires } from "../../../support/requires.ts"
+import { addLink, Bird, cleanUp, Frr, type Link } from "../../../support/session/routers.ts"
+import { startSpeaker } from "../../../support/session/system.ts"
+import { until } from "../../../support/until.ts"
+
+anyTest.after.always(cleanUp)
+expectCrashes(/^the worker thread /)
+
+const live = requires(birdRouter, frrRouter, "/usr/sbin/nft").serial
+const prefix = "198.51.100.7/32"
+const asns = { asn: 64513, peerAsn: 64512 }
+
+const buildPeer = ({ theirs }: Link, more: Partial<DesiredBgpPeer> = {}): DesiredBgpPeer => ({
+  name: "router",
+  session: {
+    myASN: 64512,
+    peerASN: 64513,
+    address: theirs,
+    port: 179,
+    holdSeconds: 90,
+    gracefulRestart: { seconds: 120 },
+  },
+  routes: [{ localPref: 100, communities: [], prefixes: [prefix] }],
+  prefersShortHold: true,
+  ...more,
+})
+
+async function startRouter(t: ExecutionContext, name: string, extra = "") {
+  const link = addLink()
+  const router =
+    name === "FRR" ? new Frr(link, { ...asns, extra }) : new Bird(link, { ...asns, extra: "graceful restart aware;" })
+  await router.start()
+  t.teardown(() => router.stop())
+  const hasRoute = () => router.route(prefix) !== ""
+  /** Returns false if the router lacks the route at any of its polls during this time. */
+  async function keepsRoute(ms: number): Promise<boolean> {
+    for (let polls = ms / 200; polls > 0; polls--, await sleep(200)) if (!hasRoute()) return false
+    return true
+  }
+  return { link, router, hasRoute, keepsRoute }
+}
+
+function connect(t: ExecutionContext, peer: DesiredBgpPeer, options?: Parameters<typeof startSpeaker>[0]) {
+  const speaker = startSpeaker(options)
+  t.teardown(() => speaker.system.stop())
+  speaker.want(peer)
+  return speaker
+}
+
+live("FRR with a minimum refuses one OPEN, and none once that is known", async (t) => {
+  const { link } = await startRouter(t, "FRR", "bgp minimum-holdtime 30")
+  const first = connect(t, buildPeer(link))
+  t.like(await first.reached("router", "established"), {
+    shortHold: "refused",
+    negotiated: { holdSeconds: 90, keepaliveSeconds: 30, restart: { notifications: true } },
+    messages: { received: { notifications: 1 } },
+  })
+  await first.system.stop()
+  const next = connect(t, buildPeer(link, { refusesShortHold: true }))
+  t.like(await next.reached("router", "established"), {
+    shortHold: "refused",
+    messages: { received: { notifications: 0 } },
+  })
+})
+
+live("a new node or BFDProfile restarts no session, and counts from the next OPEN", async (t) => {
+  const { link, hasRoute } = await startRouter(t, "FRR")
+  const { prefersShortHold: _, ...alone } = buildPeer(link)
+  const speaker = connect(t, alone)
+  await until(hasRoute, "the route")
+  speaker.want(buildPeer(link, { routes: [] }))
+  await until(() => !hasRoute(), "the withdrawal")
+  t.like(speaker.session("router"), {
+    ups: 1,
+    downs: 0,
+    negotiated: { holdSeconds: 90, restart: { notifications: true } },
+  })
+  execFileSync("ip", ["netns", "exec", link.namespace, "ss", "--kill", "--tcp", "dst", link.ours])
+  await until(() => speaker.session("router")?.ups === 2, "the next session")
+  t.like(speaker.session("router"), {
+    negotiated: { holdSeconds: 9, keepaliveSeconds: 1, restart: { notifications: false } },
+  })
+})
+
+for (const name of isNightly ? ["BIRD", "FRR"] : []) {
+  live(`${name} drops a silent node's route despite graceful restart, but not in a fault of 2 s`, async (t) => {
+    const { link, hasRoute, keepsRoute } = await startRouter(t, name)
+    const speaker = connect(t, buildPeer(link))
+    await until(hasRoute, "the route")
+    const nft = (text: string) => execFileSync("ip", ["netns", "exec", link.namespace, "/usr/sbin/nft", text])
+    const chains = ["input", "output"].map((hook) => `chain ${hook} { type filter hook ${hook} priority 0; drop; };`)
+    const cut = () => nft(`table ip cut { ${chains.join(" ")} }`)
+    cut()
+    await sleep(2_000)
+    nft("delete table ip cut")
+    t.true(await keepsRoute(8_000))
+    t.is(speaker.session("router")?.downs, 0)
+    cut()
+    // With the usual hold time, or with the Notification bit, this takes 90 s or more.
+    await until(() => !hasRoute(), "the end of the route", 30_000)
+  })
+
+  live(`${name} is frozen for 20 s, and this side keeps the session`, async (t) => {
+    const { link, router, hasRoute } = await startRouter(t, name)
+    const speaker = connect(t, buildPeer(link))
+    await until(hasRoute, "the route")
+    router.signal("SIGSTOP")
+    await sleep(20_000)
+    const frozen = speaker.session("router")
+    router.signal("SIGCONT")
+    t.like(frozen, { state: "established", downs: 0, negotiated: { holdSeconds: 9 } })
+    await sleep(5_000)
+    t.like(speaker.session("router"), { state: "established", messages: { sent: { notifications: 0 } } })
+    t.log(`the router has ended ${speaker.session("router")?.downs} sessions`)
+  })
+
+  live(`${name} keeps the route while the watchdog restarts a BGP thread that hangs`, async (t) => {
+    const { link, hasRoute, keepsRoute } = await startRouter(t, name)
+    const file = `${os.tmpdir()}/troupe-hang-${process.pid}`
+    const url = new URL("hanging-thread.ts", import.meta.url).href
+    const speaker = connect(t, buildPeer(link), { backend: { kind: "module", url, config: {} }, liveness: bgpWatchdog })
+    await until(hasRoute, "the route")
+    fs.writeFileSync(file, "")
+    t.true(await keepsRoute(13_000))
+    t.regex(JSON.stringify(speaker.lines), /did not respond/)
+    t.like(speaker.session("router"), { state: "established", negotiated: { holdSeconds: 9 } })
+  })
+
+  live(`${name} keeps the route of a speaker with 5 % of a core`, async (t) => {
+    const { link, router, hasRoute, keepsRoute } = await startRouter(t, name)
+    const program = fileURLToPath(new URL("speaker-program.ts", import.meta.url))
+    const child = spawn(process.execPath, [program, JSON.stringify([buildPeer(link)])], { stdio: "ignore" })
+    t.teardown(() => void child.kill("SIGKILL"))
+    await until(hasRoute, "the route")
+    t.teardown(limitCpu(child.pid))
+    t.true(await keepsRoute(20_000))
+    t.regex(
+      router instanceof Frr ? router.query("show bgp neighbors") : router.query("show", "protocols", "all"),
+      /Hold time is 9\b|Hold timer: +[\d.]+\/9\b/,
+    )
+  })
+}
