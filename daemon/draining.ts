@@ -33,10 +33,12 @@ export function configureDraining(
     throw new UserError(
       "--connection-draining needs gossip, which tells the nodes' MACs: set --ml-bindaddr and --ml-labels",
     )
-  // Two installations on one node have different classes.
-  const tableName = ["troupe", ...(flags.text("lb-class").match(/\w+/g) ?? [])].join("-")
-  return { nodeName: flags.text("node-name"), tableName, isAuto }
+  return { nodeName: flags.text("node-name"), tableName: getTableName(flags), isAuto }
 }
+
+/** Two installations on one node have different classes. */
+export const getTableName = (flags: DaemonContext<SpeakerFlags>["flags"]): string =>
+  ["troupe", ...(flags.text("lb-class").match(/\w+/g) ?? [])].join("-")
 
 /** The actor runs in the main thread: no packet waits for it, and a thread of its own would cost a fifth of a speaker's memory. */
 export const createDrainingEntry = (config: DrainingConfig): ThreadEntry<DrainingCommand> => ({
@@ -45,10 +47,12 @@ export const createDrainingEntry = (config: DrainingConfig): ThreadEntry<Drainin
   config,
 })
 
-/** Returns what the actor needs of this machine's kernel. */
-export function openKernel({ tableName }: DrainingConfig): EnvironmentOverrides {
+/** Returns what the actors `draining` and `nat` need of this machine's kernel. */
+export function openKernel(draining: DrainingConfig | undefined): EnvironmentOverrides {
   usePermittedCapabilities()
-  return { packets: createSendingApi(), openPassTable: (family, link) => createPassTableApi(tableName, family, link) }
+  const packets = createSendingApi()
+  if (draining === undefined) return { packets }
+  return { packets, openPassTable: (family, link) => createPassTableApi(draining.tableName, family, link) }
 }
 
 export async function countConnections(
@@ -61,7 +65,11 @@ export async function countConnections(
 }
 
 export const removeTable = (system: ActorSystem): Promise<unknown> =>
-  querySpeaker(system, (replyTo) => ({ kind: "remove-table", replyTo }), removalMs)
+  Promise.all(
+    (["remove-table", "remove-nat-tables"] as const).map((kind) =>
+      querySpeaker(system, (replyTo) => ({ kind, replyTo }), removalMs),
+    ),
+  )
 
 /**
  * Returns false if no later speaker will maintain the table: no DaemonSet has the flag, or the permission to see that is gone.

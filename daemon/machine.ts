@@ -19,7 +19,7 @@ export interface Machine {
 
 export const thisMachine: Machine = {
   startSystem(options, draining) {
-    const environment = createRealEnvironment({ host: hostNetworkReader, ...(draining && openKernel(draining)) })
+    const environment = createRealEnvironment({ host: hostNetworkReader, ...openKernel(draining) })
     return startActorSystem({ ...options, environment })
   },
   placeThreads: (threads) => threads,

@@ -60,6 +60,7 @@ metrics:
   troupe_address_retention_evictions_total: counter
   troupe_api_requests_total: counter code resource verb
   troupe_assigned_address: gauge ip service
+  troupe_avoided_node: gauge dead_node
   troupe_bgp_peer_unresolved: gauge name
   troupe_bgp_session_downs_total: counter peer vrf
   troupe_blocked_announcement: gauge ip node protocol reason service
@@ -196,6 +197,8 @@ values:
   prometheus.serviceMonitor.speaker.tlsConfig: array | object
   rbac.create: boolean
   speaker.affinity: array | object
+  speaker.answerPing: boolean
+  speaker.avoidDeadNodes: boolean
   speaker.bgpDebounceTimeout: integer | string
   speaker.command: string | array
   speaker.connectionDraining.enabled: boolean

@@ -6,13 +6,14 @@ import { formatAddress } from "./ip-address.ts"
 import { addressFamily, messageFlag, netlinkFlag, netlinkNetfilter } from "./linux.ts"
 import { listNetlinkAttributes, readNestedAttribute } from "./netlink.ts"
 import { scanNetlink, withNetlinkSocket } from "./netlink-socket.ts"
-import { type Attributes, encodeNetfilterMessage, netfilterHeaderBytes } from "./nftables.ts"
+import { toAttributes } from "./nft-table.ts"
+import { type Attributes, encodeNetfilterMessage } from "./nftables.ts"
 import { type SyscallResult, syscallSuccess, toSyscallFailure } from "./outcome.ts"
 import { sendOnSocket } from "./system-calls.ts"
 
 const messageTypes = { get: (1 << 8) | 1, delete: (1 << 8) | 2 }
 /** The attributes of an entry. */
-const entryFields = {
+export const entryFields = {
   original: 1,
   reply: 2,
   status: 3,
@@ -28,14 +29,14 @@ const deletionsPerDatagram = 200
  * Calls `visit` with the attributes of each entry, and then deletes those for which it has returned `delete`. An old kernel ignores
  * `filters`. Needs CAP_NET_ADMIN.
  */
-function visitEntries(
+export function visitEntries(
   family: "ipv4" | "ipv6",
   filters: Attributes,
   visit: (entry: Uint8Array) => "keep" | "delete" | "stop",
 ): SyscallResult<void> {
   const deletions: Uint8Array[] = []
-  function onEntry({ buffer, byteOffset, byteLength }: DataView): boolean {
-    const entry = new Uint8Array(buffer, byteOffset + netfilterHeaderBytes, byteLength - netfilterHeaderBytes)
+  function onEntry(body: DataView): boolean {
+    const entry = toAttributes(body)
     const verdict = visit(entry)
     if (verdict !== "delete") return verdict === "keep"
     // With its ID, the deletion cannot hit a later connection from the same port. Without a tuple, it would empty conntrack.

@@ -1,5 +1,5 @@
 /** The netlink encoding of nftables. The numbers are those of linux/netfilter/nf_tables.h and nfnetlink.h. */
-import { errno, messageFlag, netlinkFlag, netlinkNetfilter, socketLevel, socketOption } from "./linux.ts"
+import { addressFamily, errno, messageFlag, netlinkFlag, netlinkNetfilter, socketLevel, socketOption } from "./linux.ts"
 import { readNetlinkError, splitNetlinkMessages } from "./netlink.ts"
 import { netlinkBufferBytes, withNetlinkSocket } from "./netlink-socket.ts"
 import { type SyscallResult, syscallSuccess, toSyscallFailure } from "./outcome.ts"
@@ -99,7 +99,7 @@ export type Expressions = readonly Attributes[]
 const express = (name: string, data: Attributes): Expressions => [{ 1: name, 2: data }]
 const operators = { "==": 0, "!=": 1, "<": 2, "<=": 3, ">": 4, ">=": 5 }
 const headers = { link: 0, network: 1, transport: 2 }
-const metaKeys = { iif: 4, iifname: 6, iiftype: 8, l4proto: 16 }
+const metaKeys = { mark: 3, iif: 4, iifname: 6, iiftype: 8, l4proto: 16 }
 const verdicts = { drop: 0, accept: 1, jump: -3, goto: -4 }
 
 /** Returns the register in which a concatenation continues after `bytes` bytes (NFT_REG32_00 and up). */
@@ -107,28 +107,45 @@ export const registerAfter = (bytes: number): number => 8 + bytes / 4
 
 export const loadHeader = (header: keyof typeof headers, offset: number, length: number, register = 1): Expressions =>
   express("payload", { 1: register, 2: headers[header], 3: offset, 4: length })
-export const loadMeta = (key: keyof typeof metaKeys): Expressions => express("meta", { 1: 1, 2: metaKeys[key] })
+export const loadMeta = (key: keyof typeof metaKeys, register = 1): Expressions =>
+  express("meta", { 1: register, 2: metaKeys[key] })
 export const loadConntrackState = express("ct", { 1: 1, 2: 0 })
 export const loadConntrackStatus = express("ct", { 1: 1, 2: 2 })
 /** Loads the address from which conntrack expects replies. After DNAT, that is the Pod's. */
 export const loadReplySource = (family: "ipv4" | "ipv6", register: number): Expressions =>
   express("ct", { 1: register, 2: family === "ipv4" ? 19 : 21, 3: Uint8Array.of(1) })
-const loadValue = (value: Uint8Array) => express("immediate", { 1: 1, 2: { 1: value } })
+/** Loads the address to which the client has sent its packet, also after DNAT. */
+export const loadOriginalDestination = (family: "ipv4" | "ipv6"): Expressions =>
+  express("ct", { 1: 1, 2: family === "ipv4" ? 20 : 22, 3: Uint8Array.of(0) })
+export const loadOriginalPort = (register: number): Expressions =>
+  express("ct", { 1: register, 2: 12, 3: Uint8Array.of(0) })
+const loadValue = (value: Uint8Array, register = 1) => express("immediate", { 1: register, 2: { 1: value } })
+
+/** Replaces the register by `(register & mask) ^ flipped`. */
+export const applyMask = (mask: Uint8Array, flipped: Uint8Array = new Uint8Array(mask.length)): Expressions =>
+  express("bitwise", { 1: 1, 2: 1, 3: mask.length, 4: { 1: mask }, 5: { 1: flipped } })
 
 export const compare = (operator: keyof typeof operators, value: Uint8Array): Expressions =>
   express("cmp", { 1: 1, 2: operators[operator], 3: { 1: value } })
 
 /** Tests whether any or none of the bits of `mask` are set. */
-export function testBits(which: "any" | "none", mask: Uint8Array): Expressions {
-  const zero = new Uint8Array(mask.length)
-  const masked = express("bitwise", { 1: 1, 2: 1, 3: mask.length, 4: { 1: mask }, 5: { 1: zero } })
-  return [...masked, ...compare(which === "any" ? "!=" : "==", zero)]
-}
+export const testBits = (which: "any" | "none", mask: Uint8Array): Expressions => [
+  ...applyMask(mask),
+  ...compare(which === "any" ? "!=" : "==", new Uint8Array(mask.length)),
+]
+
+/** Ends the rule for all but one packet in `count`, at random. */
+export const isOneIn = (count: number): Expressions => [
+  ...express("numgen", { 1: 1, 2: count, 3: 1 }),
+  ...compare("==", toHostOrder(0)),
+]
 
 export const isIn = (set: string): Expressions => express("lookup", { 1: set, 2: 1 })
 export const isNotIn = (set: string): Expressions => express("lookup", { 1: set, 2: 1, 5: 1 })
 /** Replaces the register by its value in the map. The rule ends if there is none. */
 export const lookUp = (map: string): Expressions => express("lookup", { 1: map, 2: 1, 3: 1 })
+/** Takes the verdict that the map has for the register. The rule ends if there is none. */
+export const dispatch = (map: string): Expressions => express("lookup", { 1: map, 2: 1, 3: 0 })
 /** Adds the register to the set, or renews its timeout. */
 export const updateSet = (set: string): Expressions => express("dynset", { 1: set, 3: 1, 4: 1 })
 /** Needs Linux 5.4. */
@@ -136,6 +153,9 @@ export const deleteFromSet = (set: string): Expressions => express("dynset", { 1
 /** Ends the rule unless the packets have overrun a token bucket. It holds one second's bytes and the burst. */
 export const exceedsRate = (bytesPerSecond: number, burstBytes: number): Expressions =>
   express("limit", { 1: BigInt(bytesPerSecond), 2: 1n, 3: burstBytes, 4: 1, 5: 1 })
+/** Like `exceedsRate`, for packets. The bucket holds one second's. */
+export const exceedsPacketRate = (perSecond: number): Expressions =>
+  express("limit", { 1: BigInt(perSecond), 2: 1n, 3: perSecond, 4: 0, 5: 1 })
 export const count = (counter: string): Expressions => express("objref", { 1: 1, 2: counter })
 
 /** Overwrites one byte of the network header, and mends the checksum at `checksumOffset`. */
@@ -153,5 +173,31 @@ export const setHeaderByte = (offset: number, value: number, checksumOffset?: nu
 /** Sends a copy of the packet to the neighbor whose address is in the register. The copy's TTL is one lower. */
 export const duplicate = express("dup", { 1: 1 })
 
+export const addMark = (bits: number): Expressions => [
+  ...loadMeta("mark"),
+  ...applyMask(toHostOrder(~bits), toHostOrder(bits)),
+  ...express("meta", { 2: metaKeys.mark, 3: 1 }),
+]
+
+/** Changes the destination of a connection (DNAT). */
+export const translate = (address: Uint8Array, port?: Uint8Array): Expressions => [
+  ...loadValue(address),
+  ...(port === undefined ? [] : loadValue(port, 2)),
+  ...express("nat", {
+    1: 1,
+    2: address.length === 4 ? addressFamily.ipv4 : addressFamily.ipv6,
+    3: 1,
+    ...(port && { 5: 2 }),
+  }),
+]
+
+/** Changes the destination of a connection to an address of the interface on which it arrives. */
+export const redirect = express("redir", {})
+
+/** A verdict as the value of a map. */
+export const toVerdict = (verdict: keyof typeof verdicts, chain?: string): Attributes => ({
+  2: { 1: verdicts[verdict], ...(chain !== undefined && { 2: chain }) },
+})
+
 export const decide = (verdict: keyof typeof verdicts, chain?: string): Expressions =>
-  express("immediate", { 1: 0, 2: { 2: { 1: verdicts[verdict], ...(chain !== undefined && { 2: chain }) } } })
+  express("immediate", { 1: 0, 2: toVerdict(verdict, chain) })

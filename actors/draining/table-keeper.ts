@@ -25,9 +25,9 @@ import type { Ip } from "../../protocols/ip.ts"
  * Any write makes a running `iptables-save` start again, and kube-proxy waits for that. So changes of Pods are gathered for
  * this long. A failed write is repeated as seldom, because each may make the kernel search for modules.
  */
-const gatherMs = 10_000
+export const gatherMs = 10_000
 /** The table's lease is 90 s. */
-const renewMs = 30_000
+export const renewMs = 30_000
 const maxSilent = 10
 
 interface KnownAddress extends DrainingAddress {

@@ -91,6 +91,10 @@ function describeAction(entry: HistoryEntry, daemonName: string): string {
       return `${daemonName} gets no response from ${entry.node}`
     case "node-responds":
       return `${daemonName} gets responses from ${entry.node} again`
+    case "pods-avoided":
+      return `${daemonName} avoids the Pods of ${entry.node}`
+    case "avoidance-ended":
+      return `${daemonName} no longer avoids the Pods of ${entry.node}`
     case "actor-crashed":
       return `${daemonName} restarts its actor ${entry.actor}, which crashed`
   }

@@ -158,6 +158,8 @@ function getSubject(entry: HistoryEntry): string | undefined {
     case "routes-sent":
     case "node-silent":
     case "node-responds":
+    case "pods-avoided":
+    case "avoidance-ended":
     case "actor-crashed":
       return undefined
   }

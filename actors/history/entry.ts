@@ -13,6 +13,8 @@ export type HistoryEntry = {
   | ConfigurationEntry
   /** The machine of `node` has stopped responding to this speaker, or responds again. */
   | { readonly type: "node-silent" | "node-responds"; readonly node: string }
+  /** This node has begun or ceased to keep new connections from the Pods of `node`. */
+  | { readonly type: "pods-avoided" | "avoidance-ended"; readonly node: string }
   /** An actor crashed and will be restarted. */
   | { readonly type: "actor-crashed"; readonly actor: string }
   /** The controller or speaker started. Any announcement that it recorded before this event counts as ended. */
@@ -109,6 +111,8 @@ const fields: Readonly<Record<HistoryEntry["type"], readonly string[]>> = {
   "configuration-refused": [],
   "node-silent": ["node"],
   "node-responds": ["node"],
+  "pods-avoided": ["node"],
+  "avoidance-ended": ["node"],
   "actor-crashed": ["actor"],
 }
 

@@ -27,6 +27,8 @@ export interface NodeWatchSchedule {
   readonly silentSinceMs: ReadonlyMap<string, number>
   /** When the last full round ended. */
   readonly probedAllMs: number
+  /** The place in `others` at which the next full round begins. In time, each node has had the chance to answer. */
+  readonly cursor: number
   /** The nodes that answer this speaker's layer 2 heartbeats. They are known to be up, so they get TCP probes less often. */
   readonly responsive: ReadonlySet<string>
   /** A shorter silence is not reported. It is the longest detection time that this speaker knows of. */
@@ -108,6 +110,7 @@ export const initialNodeWatch: NodeWatchSchedule = {
   answeredMs: new Map(),
   silentSinceMs: new Map(),
   probedAllMs: Number.NEGATIVE_INFINITY,
+  cursor: 0,
   responsive: new Set(),
   detectionMs: 0,
   hasReported: false,
@@ -133,6 +136,7 @@ export function withWatchedNodes(
     ...schedule,
     others,
     probedAllMs,
+    cursor: isNew || schedule.cursor >= others.length ? 0 : schedule.cursor,
     // Remember when each node last answered, until the node is deleted from the cluster.
     answeredMs: filterTimes(schedule.answeredMs, existingNodes),
     // A node that is no longer probed cannot answer, so its silence would keep the rounds thorough.
@@ -162,6 +166,12 @@ const planImmediateRound = ({ others }: NodeWatchSchedule): ProbeRound => ({
   inMs: 0,
 })
 
+/** Returns the watched nodes, and as many of the others as fit. */
+function listFullRound({ others, cursor }: NodeWatchSchedule): readonly string[] {
+  const rest = others.slice(watchedNodes)
+  return [...others.slice(0, watchedNodes), ...rest.slice(cursor), ...rest.slice(0, cursor)].slice(0, maxProbed)
+}
+
 /** Returns the nodes to probe next, and the delay until those probes are due. */
 export function planProbeRound(schedule: NodeWatchSchedule, nowMs: number): ProbeRound {
   const { others, answeredMs, silentSinceMs, probedAllMs, responsive } = schedule
@@ -180,7 +190,7 @@ export function planProbeRound(schedule: NodeWatchSchedule, nowMs: number): Prob
     responsive.has(name) ? (answeredMs.get(name) ?? Number.POSITIVE_INFINITY) + withHeartbeatsEveryMs : soonMs
   const allDueMs = probedAllMs + fullRoundIntervalMs
   const atMs = Math.max(soonMs, Math.min(allDueMs, ...watched.map(getDueMs)))
-  const nodes = atMs >= allDueMs ? all : watched.filter((name) => getDueMs(name) <= atMs)
+  const nodes = atMs >= allDueMs ? listFullRound(schedule) : watched.filter((name) => getDueMs(name) <= atMs)
   return { nodes, isThorough: false, inMs: atMs - nowMs }
 }
 
@@ -200,7 +210,11 @@ export function applyProbeResults(
   const isLate = nowMs - requestedAtMs > nodeProbeTimeoutMs + maxLatenessMs
   const silent = nodes.filter((node) => !answered.has(node) && answeredMs.has(node) && !stalled.has(node))
   const probedAllMs = nodes.length >= Math.min(previous.others.length, maxProbed) ? nowMs : previous.probedAllMs
-  const schedule = { ...previous, answeredMs, probedAllMs }
+  const hasMoved = !isThorough && nodes.length === maxProbed && previous.others.length > maxProbed
+  const cursor = hasMoved
+    ? (previous.cursor + maxProbed - watchedNodes) % (previous.others.length - watchedNodes)
+    : previous.cursor
+  const schedule = { ...previous, answeredMs, probedAllMs, cursor }
 
   if (!isThorough || isLate) {
     // One lost probe, or a pause of this process, can make a healthy node look dead.

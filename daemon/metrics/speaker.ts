@@ -6,6 +6,7 @@ import { exportBfdMetrics } from "./bfd.ts"
 import { exportBgpMetrics } from "./bgp.ts"
 import { apiGroup } from "../../common/api-group.ts"
 import { exportDrainingMetrics } from "./draining.ts"
+import { exportNatMetrics } from "./nat.ts"
 import { type MetricsExporter, toSingleSample, toSamplesByKey } from "./exporter.ts"
 import { exportRouteImportMetrics } from "./import.ts"
 import { exportClientMetrics } from "./metrics.ts"
@@ -55,6 +56,7 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
   if (metrics.policies !== undefined) exportPolicyMetrics(exporter, metrics.policies)
   exportWitnessMetrics(exporter, metrics.witness)
   exportDrainingMetrics(exporter, metrics.draining)
+  exportNatMetrics(exporter, metrics.nat)
 
   exportBgpMetrics(exporter, sessions)
   exportRouteImportMetrics(exporter, sessions, metrics)

@@ -312,6 +312,24 @@ export const dashboardRows: readonly DashboardRow[] = [
     ],
   },
   {
+    title: "Dead nodes",
+    isCollapsed: true,
+    panels: [
+      {
+        title: "Avoided Pods",
+        description:
+          "Which node sends no new connections to the Pods of which other node, because it finds that one dead.",
+        shows: "graph",
+        queries: query(
+          `max by (node, dead_node) (${withNode("troupe_avoided_node")})`,
+          "{{node}} avoids {{dead_node}}",
+        ),
+        emptyText: "No Pods are avoided",
+        width: 24,
+      },
+    ],
+  },
+  {
     title: "Connection draining",
     isCollapsed: true,
     panels: [

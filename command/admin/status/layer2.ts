@@ -7,6 +7,7 @@ import type { ServiceKey } from "../../../config/objects.ts"
 import { listCandidates } from "../../../diagnosis/steps/unannounced/reasons.ts"
 import { formatTable, toKeyValueTableRows } from "../table.ts"
 import { describeDraining } from "./draining.ts"
+import { listNatRows } from "./nat.ts"
 
 /** Which nodes announce one Service by layer 2, or why none does, merged from the status of all speakers. */
 interface Layer2ServiceState {
@@ -96,6 +97,7 @@ export function describeSpeaker(status: SpeakerStatus): string {
   if (policies !== undefined) rows.push(...toKeyValueTableRows("elections", describePolicies(policies)))
   if (witness !== undefined) rows.push(...toKeyValueTableRows("witness", describeWitness(witness)))
   if (status.draining !== undefined) rows.push(...toKeyValueTableRows("draining", describeDraining(status.draining)))
+  if (status.nat !== undefined) rows.push(...listNatRows(status.nat))
 
   const bgp = `${sessions.filter(({ state }) => state === "established").length} of ${sessions.length} sessions established`
   const bfd = `${status.bfd.filter(({ state }) => state === "up").length} of ${status.bfd.length} sessions up`

@@ -4,6 +4,7 @@ import { describeIneligible } from "../../../decisions/announcement/node-eligibi
 import { formatTable } from "../table.ts"
 import { listHoldNotes } from "./bgp.ts"
 import { listDrainingNotes, summarizeDraining } from "./draining.ts"
+import { listNatNotes } from "./nat.ts"
 
 /** Formats a table with one row for each speaker. Below the table, lists the nodes that are not allowed to announce Services. */
 export function formatSpeakerTable(statuses: readonly SpeakerStatus[]): string {
@@ -35,6 +36,7 @@ export function formatSpeakerTable(statuses: readonly SpeakerStatus[]): string {
     formatTable([hasDraining ? [...titles, "KEEPS CONNS"] : titles, ...rows]),
     ...notes,
     ...listDrainingNotes(statuses),
+    ...listNatNotes(statuses),
     ...listHoldNotes(statuses),
   ].join("\n")
 }

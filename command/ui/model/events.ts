@@ -159,6 +159,8 @@ function describeGroup(group: Group): string {
   const texts: Partial<Record<SourcedHistoryEntry["type"], string>> = {
     "node-silent": `${sources} got no response from ${node}`,
     "node-responds": `${sources} got responses from ${node} again`,
+    "pods-avoided": `${sources} began to avoid the Pods of ${node}`,
+    "avoidance-ended": `${sources} stopped avoiding the Pods of ${node}`,
     "announcement-started": `${sources} began to announce ${services} by BGP`,
     "announcement-ended": `${sources} stopped announcing ${services} by BGP`,
     "address-assigned": `${addresses} assigned to ${services}`,

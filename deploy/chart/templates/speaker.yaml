@@ -98,6 +98,12 @@ spec:
             {{- if include "troupe.hasDraining" . }}
             - --connection-draining{{ if not ($speaker.connectionDraining).enabled }}=auto{{ end }}
             {{- end }}
+            {{- if eq (toString $speaker.avoidDeadNodes) "false" }}
+            - --avoid-dead-nodes=false
+            {{- end }}
+            {{- if eq (toString $speaker.answerPing) "false" }}
+            - --answer-ping=false
+            {{- end }}
             {{- with $witness.url }}
             - {{ printf "--witness=%s" . | quote }}
             - {{ printf "--witness-prefix=%s" $witness.prefix | quote }}

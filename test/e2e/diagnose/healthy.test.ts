@@ -67,7 +67,7 @@ test("diagnose raises no alarm for varied Services on three nodes, before and af
       [["diagnose", "--from", "nodes"], 0, /5 work, 2 not fully tested/],
       [["diagnose"], 0, /^default\/vpn .* no answer was expected; datagrams/],
       [["diagnose", "vpn"], 1, /no answer was expected[^]*the application's own client/],
-      [["diagnose", "web"], 0, /\nNo answer to ping is normal/],
+      [["diagnose", "web"], 0, /\nA reply to ping would show only/],
     ])
 
     // Fail over by killing the announcing speaker.

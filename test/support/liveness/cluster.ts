@@ -55,6 +55,7 @@ export interface Options {
   readonly gossip?: boolean
   /** Speakers report silent nodes. */
   readonly nodeWatch?: true
+  readonly nat?: SpeakerConfig["nat"]
   /** The hosts have link-local addresses, and there is an IPv6 pool. */
   readonly ipv6?: boolean
   /** Wraps the simulator's environment for a host. */
@@ -172,6 +173,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
         ...options.speakerOf?.(host),
         witness,
         nodeWatch: options.nodeWatch && { gossipPort: 7946 },
+        nat: options.nat,
         threads: {
           ...(options.gossip === false ? {} : { gossip }),
           layer2,

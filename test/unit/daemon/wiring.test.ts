@@ -184,6 +184,8 @@ const speaker: readonly Row[] = [
   ["--assume-restart", { "shutdown.isRestart": true, "remove-table": undefined }, withDraining],
   ["--connection-draining", { [`${draining}.tableName`]: "troupe" }, withGossip],
   ["--connection-draining=auto", { [`${draining}.isAuto`]: true }, withGossip],
+  ["--avoid-dead-nodes=false", { "/speaker.nat.avoidance": "off" }],
+  ["--answer-ping=false", { "/speaker.nat.ping": "off" }],
   ["--layer2-conflicts=cease", { "/speaker.livenessConfig.conflictPolicy": "cease" }],
   ["--gratuitous-arp-interval=30", { [`${layer2}.repeatSeconds`]: 30 }],
   ["--layer2-max-packets-per-second=100", { [`${layer2}.maxPacketsPerSecond`]: 100 }],

@@ -10,6 +10,7 @@ import { describeLayer2Reason } from "../../../../decisions/announcement/layer2-
 import { describeIneligible } from "../../../../decisions/announcement/node-eligibility.ts"
 import type { AdvertisedRoute } from "../../../../decisions/announcement/route.ts"
 import { describeServiceReason } from "../../../../decisions/announcement/service.ts"
+import { describeNatProblem } from "../../../../decisions/nat/status.ts"
 import { type DrainingStatus, describeDrainingProblem } from "../../../../decisions/draining/status.ts"
 import { peersStatus } from "./sessions.ts"
 
@@ -150,6 +151,10 @@ export const speakerStatus = {
     counts: { failures: "number", splits: "number" },
   },
   "draining?": draining,
+  "nat?": {
+    avoidance: { "problem?": describable(describeNatProblem), nodes: names },
+    ping: { "problem?": describable(describeNatProblem), addresses: "number" },
+  },
   counts: { services: "number", layer2: "number", bgp: "number" },
   services: [service],
   "verdicts?": [{ key: "string", "additional?": "string", verdict }],

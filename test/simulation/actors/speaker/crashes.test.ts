@@ -9,6 +9,7 @@ import { endpoints, ip, node } from "../../../support/announcer/objects.ts"
 import { peerNamed, poolNamed } from "../../../support/configuration.ts"
 import { cluster, web } from "../../../support/liveness/cluster.ts"
 import { startRouter } from "../../../support/session/simulated-router.ts"
+import { natInMemory } from "../../../support/nat.ts"
 import { withoutKernel } from "../../../support/speaker/environment.ts"
 import { put } from "../../../support/speaker/harness.ts"
 import { compareCrashes, type Story } from "../../../support/supervision/victims.ts"
@@ -25,6 +26,7 @@ async function begin(): Promise<Story> {
   const it = cluster(1, {
     addresses: [web, old],
     nodeWatch: true,
+    nat: natInMemory,
     keyOf: () => "0123456789abcdef",
     witness: (nowMs) => new MemoryWitness(nowMs).store(),
     environmentOf(_, environment) {

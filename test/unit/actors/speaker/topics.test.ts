@@ -7,6 +7,7 @@ import { bgpActor } from "../../../../actors/session/bgp.ts"
 import { listTopics } from "../../../../supervision/introspection.ts"
 import { peerNamed } from "../../../support/configuration.ts"
 import { cluster } from "../../../support/liveness/cluster.ts"
+import { natInMemory } from "../../../support/nat.ts"
 import { withoutKernel } from "../../../support/speaker/environment.ts"
 import { plain } from "../../../support/speaker/harness.ts"
 import { MemoryWitness } from "../../../support/witness/memory-store.ts"
@@ -27,6 +28,7 @@ function readDocumentedTopics() {
 test("ARCHITECTURE.md lists the topics of a speaker that uses every feature", async (t) => {
   const it = cluster(1, {
     nodeWatch: true,
+    nat: natInMemory,
     keyOf: () => "0123456789abcdef",
     witness: (nowMs) => new MemoryWitness(nowMs).store(),
     environmentOf: (_, environment) => withoutKernel(environment),

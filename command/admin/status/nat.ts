@@ -1,0 +1,49 @@
+import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
+import { describeNatProblem, type NatStatus } from "../../../decisions/nat/status.ts"
+import { formatList, inflect, pluralize } from "../../../diagnosis/text.ts"
+
+/** Returns the rows for the status of one speaker. */
+export const listNatRows = ({ avoidance, ping }: NatStatus): readonly (readonly string[])[] => [
+  [
+    "dead nodes",
+    avoidance.problem !== undefined
+      ? `their Pods are not avoided because ${describeNatProblem(avoidance.problem)}`
+      : avoidance.nodes.length > 0
+        ? `avoids the Pods of ${formatList(avoidance.nodes)}`
+        : "no Pods to avoid",
+  ],
+  [
+    "ping",
+    ping.problem === undefined
+      ? `answered for ${pluralize(ping.addresses, "address", "addresses")}`
+      : `not answered because ${describeNatProblem(ping.problem)}`,
+  ],
+]
+
+/** Lists the speakers that avoid the Pods of a node. */
+export const listAvoiders = (statuses: readonly SpeakerStatus[], node: string): readonly string[] =>
+  statuses.flatMap((status) => (status.nat?.avoidance.nodes.includes(node) ? status.node : []))
+
+export const describeAvoiders = (by: readonly string[], node: string): string =>
+  `${formatList(by)} ${inflect(by, "sends", "send")} no new connections to the Pods of ${node}, which does not respond`
+
+/** Says whose Pods are avoided, and on which nodes a rule that is turned on cannot work. */
+export function listNatNotes(statuses: readonly SpeakerStatus[]): readonly string[] {
+  const avoided = new Set(statuses.flatMap(({ nat }) => nat?.avoidance.nodes ?? []))
+  const effects = { avoidance: "the Pods of a dead node are not avoided", ping: "addresses do not answer ping" }
+  const gaps = statuses.flatMap(({ node, nat }) =>
+    (["avoidance", "ping"] as const).flatMap((part) => {
+      const problem = nat?.[part].problem
+      return problem === undefined || problem.rule === "off"
+        ? []
+        : { node, text: `${effects[part]} because ${describeNatProblem(problem)}` }
+    }),
+  )
+  return [
+    ...Array.from(avoided, (node) => describeAvoiders(listAvoiders(statuses, node), node)),
+    ...Array.from(
+      Map.groupBy(gaps, ({ text }) => text),
+      ([text, all]) => `${formatList(all.map(({ node }) => node))}: ${text}`,
+    ),
+  ]
+}

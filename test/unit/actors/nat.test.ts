@@ -1,0 +1,173 @@
+import test from "ava"
+import { natTopic, type ServedUpdate, servedTopic } from "../../../actors/nat/messages.ts"
+import { type NatConfig, natActor } from "../../../actors/nat/nat.ts"
+import { deadNodesTopic } from "../../../actors/node-watch/messages.ts"
+import type { NetworkInterface } from "../../../common/host-network.ts"
+import { noLog } from "../../../common/log.ts"
+import type { AvoidedPort, Flow, PingRules } from "../../../common/nat-tables.ts"
+import { ok } from "../../../common/result.ts"
+import { listNatNotes } from "../../../command/admin/status/nat.ts"
+import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
+import type { ServedAddress } from "../../../decisions/nat/address.ts"
+import type { ActorContext } from "../../../supervision/actor.ts"
+import { simulate } from "../../../supervision/simulator/environment.ts"
+import { startActorSystem } from "../../../supervision/system.ts"
+import { buildLink, buildServed, MemoryTable, pod, serviceIp } from "../../support/nat.ts"
+import { type Inside, scripted } from "../../support/supervision/harness.ts"
+
+const web = buildServed([pod(1), pod(2), pod(3)])
+
+async function start(config: Partial<NatConfig> = {}, links: readonly NetworkInterface[] = []) {
+  const simulator = simulate(1)
+  const base = simulator.environment("n1")
+  const interfaces = () => ok([buildLink("eth0", "192.0.2.11/24"), ...links])
+  const system = startActorSystem({
+    name: "n1",
+    environment: { ...base, packets: { ...base.packets, interfaces } },
+    log: noLog,
+  })
+  const [avoidance, ping] = [new MemoryTable<readonly AvoidedPort[]>(), new MemoryTable<PingRules>()]
+  const flows: readonly Flow[] = ["10.0.0.1", "10.0.0.3"].map((target) => ({
+    protocol: "TCP",
+    address: serviceIp,
+    port: 80,
+    target,
+  }))
+  const forgotten: string[] = []
+  const events: string[] = []
+  system.spawn({
+    id: "nat",
+    actor: natActor,
+    config: {
+      nodeName: "n1",
+      api: { recordNodeEvent: ({ node, reason }) => void events.push(`${reason} ${node}`) },
+      openTables: (family) => ({
+        ...(family === "ipv4" ? { avoidance, ping } : { avoidance: new MemoryTable(), ping: new MemoryTable() }),
+        forgetFlows: (kind, isStale) =>
+          ok(
+            void forgotten.push(
+              `${kind} ${flows
+                .filter(isStale)
+                .map(({ target }) => target)
+                .join()}`,
+            ),
+          ),
+      }),
+      avoidance: "on",
+      ping: "on",
+      ...config,
+    },
+  })
+  const others = system.spawn({ id: "others", actor: scripted({}), config: undefined })
+  async function run(work: (context: ActorContext<Inside>) => void): Promise<void> {
+    system.send(others, work)
+    await simulator.runFor(500)
+  }
+  function serve(address: ServedAddress | undefined, isConnected = true): Promise<void> {
+    const update: ServedUpdate["update"] = {
+      isFull: true,
+      header: { isConnected, nodeIps: [] },
+      entries: new Map([[serviceIp, address]]),
+    }
+    return run((context) => context.publish(servedTopic, { kind: "served", update }))
+  }
+  const find = (nodes: readonly string[], givenUp: readonly string[] = []) =>
+    run((context) => context.publish(deadNodesTopic, { kind: "found-dead", nodes, givenUp }))
+  async function readNotes(): Promise<readonly string[]> {
+    const statuses: unknown[] = []
+    await run((context) => void statuses.push({ node: "n1", nat: context.read(natTopic)?.status }))
+    return listNatNotes(statuses as SpeakerStatus[])
+  }
+  return { simulator, avoidance, ping, forgotten, events, serve, find, readNotes }
+}
+
+test("a healthy cluster has no table of avoidance, and ping costs one write in 30 s", async (t) => {
+  const it = await start()
+  await it.serve(web)
+  await it.serve(buildServed([pod(1), pod(2)]))
+  await it.serve({ ...web, announced: "elsewhere" })
+  await it.simulator.runFor(60_000)
+  t.deepEqual([it.avoidance.writes, it.ping.writes, it.forgotten, it.events], [0, 3, [], []])
+})
+
+test("the rules last from the verdict to the answer, and an answered UDP flow waits for gossip", async (t) => {
+  const it = await start()
+  await it.serve(web)
+  await it.find(["n3"])
+  t.like(it.avoidance.rules, [{ dead: ["10.0.0.3"] }])
+  t.deepEqual(it.forgotten, ["unanswered 10.0.0.3"])
+  t.deepEqual(await it.readNotes(), ["n1 sends no new connections to the Pods of n3, which does not respond"])
+  await it.find(["n3"], ["n3"])
+  await it.simulator.runFor(5_000)
+  t.deepEqual(it.forgotten, ["unanswered 10.0.0.3", "udp 10.0.0.3"])
+
+  await it.serve(buildServed([pod(1), pod(3)]))
+  t.deepEqual(it.avoidance.rules?.[0]?.detour?.pods, [{ address: "10.0.0.1", port: 8080 }])
+  await it.find([])
+  t.is(it.avoidance.rules, undefined)
+  t.deepEqual(it.events, ["PodsAvoided n3", "AvoidanceEnded n3"])
+})
+
+test("a node that announces none of the addresses writes no Event", async (t) => {
+  const it = await start()
+  await it.serve({ ...web, announced: "elsewhere" })
+  await it.find(["n3"])
+  t.deepEqual([it.avoidance.rules?.length, it.events], [1, []])
+})
+
+test("two minutes without the API server end the detour", async (t) => {
+  const it = await start()
+  await it.serve(web, false)
+  await it.find(["n3"])
+  await it.simulator.runFor(115_000)
+  t.truthy(it.avoidance.rules?.[0]?.detour)
+  await it.simulator.runFor(7_000)
+  t.deepEqual(it.avoidance.rules, [{ address: serviceIp, protocol: "TCP", port: 80, dead: ["10.0.0.3"] }])
+})
+
+test("a table that is left over goes once the Services are known, and a deleted one comes back", async (t) => {
+  const it = await start()
+  it.avoidance.rules = []
+  await it.simulator.runFor(10_000)
+  t.deepEqual(it.avoidance.rules, [])
+  await it.serve(web)
+  t.is<unknown, undefined>(it.avoidance.rules, undefined)
+  it.ping.rules = undefined
+  await it.simulator.runFor(2_000)
+  t.like(it.ping.rules, { interfaces: ["eth0"] })
+})
+
+test("a running ping ends with the announcement", async (t) => {
+  const it = await start()
+  await it.serve(web)
+  await it.serve({ ...web, announced: "no" })
+  t.deepEqual([it.ping.rules, it.forgotten], [undefined, ["ping 10.0.0.1,10.0.0.3"]])
+})
+
+test("where the rules cannot work, nothing is written and the status says why", async (t) => {
+  const denied = await start()
+  denied.avoidance.isDenied = denied.ping.isDenied = true
+  const all = [
+    denied,
+    await start({ avoidance: "off", ping: "off" }),
+    await start({}, [buildLink("kube-ipvs0", `${serviceIp}/32`)]),
+    await start({ ping: "off" }, [buildLink("cilium_host")]),
+  ]
+  const notes: (readonly string[])[] = []
+  for (const it of all) {
+    await it.serve(web)
+    await it.find(["n3"])
+    t.deepEqual([it.avoidance.writes, it.ping.writes, it.forgotten, it.events], [0, 0, [], []])
+    notes.push(await it.readNotes())
+  }
+  const opening = "n1: the Pods of a dead node are not avoided because the"
+  t.deepEqual(notes, [
+    [
+      `${opening} speaker lacks the capability NET_ADMIN`,
+      "n1: addresses do not answer ping because the speaker lacks the capability NET_ADMIN",
+    ],
+    [],
+    ["n1: the Pods of a dead node are not avoided because kube-proxy runs in IPVS mode"],
+    [`${opening} interface cilium_host shows a data plane that handles Services outside netfilter`],
+  ])
+})
