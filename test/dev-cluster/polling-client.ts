@@ -1,3 +1,4 @@
+import { createSocket } from "node:dgram"
 import { request } from "node:http"
 import { text } from "node:stream/consumers"
 import { setTimeout } from "node:timers/promises"
@@ -46,17 +47,18 @@ let clientCount = 0
 /** Returns the first source port of a new client. All ports are below the kernel's ephemeral range, which starts at 32768. */
 const allocateSourcePorts = (): number => 10_000 + (clientCount++ % 10) * portsPerClient
 
-/** Starts an HTTP client in a network namespace. The client sends ten requests a second, each on a new connection. */
+/** Starts a client in a network namespace. The client sends ten requests a second, each on a new connection. */
 export function startPollingClient(
   networkNamespace: string,
   serviceIp: string,
   /** `sequential` avoids recently used source ports. `ephemeral` lets the kernel choose them, as for an ordinary client. */
   sourcePorts: "sequential" | "ephemeral" = "sequential",
+  protocol: "http" | "udp" = "http",
 ): PollingClient {
   const results: HttpPollResult[] = []
   // Give the client its own range of source ports.
   // A reused port can match a node's stale conntrack entry, so that the connection hangs after a failover.
-  const args = sourcePorts === "sequential" ? [serviceIp, String(allocateSourcePorts())] : [serviceIp]
+  const args = [protocol, serviceIp, ...(sourcePorts === "sequential" ? [String(allocateSourcePorts())] : [])]
   const child = forkInNamespace(networkNamespace, fileURLToPath(import.meta.url), args)
   child.on("message", ({ ms, ...result }: Omit<HttpPollResult, "atMs"> & { ms: number }) => {
     results.push({ atMs: performance.now() - ms, ...result })
@@ -84,13 +86,13 @@ export function mayHitConntrack(httpRequest: HttpPollResult, failedRequests: rea
   )
 }
 
-/** Sends HTTP requests at a fixed rate. Does not wait for responses, so that slow responses cannot lower the rate. */
-async function sendForever(host: string, firstPort: string | undefined): Promise<never> {
+/** Sends requests at a fixed rate. Does not wait for responses, so that slow responses cannot lower the rate. */
+async function sendForever(send: typeof sendRequest, host: string, firstPort: string | undefined): Promise<never> {
   let count = 0
   const nextPort = () => (firstPort === undefined ? undefined : Number(firstPort) + (count++ % portsPerClient))
   for (let dueMs = performance.now(); ; dueMs += everyMs) {
     await setTimeout(Math.max(0, dueMs - performance.now()))
-    void sendWithRetry(() => sendRequest(host, nextPort()))
+    void sendWithRetry(() => send(host, nextPort()))
   }
 }
 
@@ -118,7 +120,18 @@ function sendRequest(host: string, localPort: number | undefined): Promise<Attem
   })
 }
 
+/** Sends one datagram, and does not repeat it. */
+function sendQuery(host: string, localPort: number | undefined): Promise<AttemptResult> {
+  const socket = createSocket(host.includes(":") ? "udp6" : "udp4")
+  return new Promise<AttemptResult>((resolve) => {
+    socket.on("message", (answer) => resolve({ answer: String(answer) }))
+    socket.on("error", ({ message }) => resolve({ error: message }))
+    socket.bind(localPort ?? 0, () => socket.send("?", 80, host))
+    void setTimeout(timeoutMs).then(() => resolve({ error: `no answer in ${timeoutMs} ms` }))
+  }).finally(() => socket.close())
+}
+
 if (process.send !== undefined && process.argv[1] === fileURLToPath(import.meta.url)) {
-  void sendForever(process.argv[2] ?? "", process.argv[3])
+  void sendForever(process.argv[2] === "udp" ? sendQuery : sendRequest, process.argv[3] ?? "", process.argv[4])
   process.on("disconnect", () => process.exit())
 }

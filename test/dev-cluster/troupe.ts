@@ -42,17 +42,22 @@ export const runTroupe = (cluster: AdminClient, ...args: readonly string[]): Pro
   cluster.kubectl([...inSystem, "exec", speakerDaemonSet, "--", "/troupe", ...args])
 
 /** Applies the demo address pools, advertisements and BGP peer to the development cluster. */
-export async function configureCluster(cluster: DevCluster, { gracefulRestart = true } = {}): Promise<void> {
-  await cluster.apply(buildLabConfiguration(cluster.layout, true, gracefulRestart))
+export async function configureCluster(
+  cluster: DevCluster,
+  { gracefulRestart = true, hasRouter = true } = {},
+): Promise<void> {
+  await cluster.apply(buildLabConfiguration(cluster.layout, hasRouter, gracefulRestart))
 }
 
-/** After SIGTERM it closes each connection with its next response, as web servers do. */
+/** It answers on UDP too. After SIGTERM it closes each connection with its next response, as web servers do. */
 const demoServer = `let isStopping = false
 process.on("SIGTERM", () => (isStopping = true))
 require("node:http").createServer((_, answer) => {
   if (isStopping) answer.setHeader("Connection", "close")
   answer.end(process.env.NODE)
-}).listen(80, "::")`
+}).listen(80, "::")
+const udp = require("node:dgram").createSocket("udp6")
+udp.on("message", (_, { port, address }) => udp.send(process.env.NODE, port, address)).bind(80)`
 
 /** Returns a Deployment of web servers, one per node, that respond with their node's name. With `movesPods`, a rollout prefers free nodes. */
 export function buildDemoDeployment(

@@ -44,12 +44,17 @@ const setLink = ({ layout }: DevCluster, node: string, is: "up" | "down") =>
 export async function lose(
   cluster: DevCluster,
   choose: () => Promise<NodeLoss>,
-  ips: readonly string[],
+  ips: readonly (string | { readonly udp: string })[],
   seconds: number,
 ): Promise<{ readonly loss: NodeLoss; readonly outcomes: readonly NodeLossResult[] }> {
-  for (const ip of ips) await forgetConnections(cluster, ip)
+  for (const ip of ips) await forgetConnections(cluster, typeof ip === "string" ? ip : ip.udp)
   const pods = watchPods(cluster)
-  const clients = ips.map((ip) => startPollingClient(cluster.layout.client.namespace, ip, "ephemeral"))
+  const { namespace } = cluster.layout.client
+  const clients = ips.map((ip) =>
+    typeof ip === "string"
+      ? startPollingClient(namespace, ip, "ephemeral")
+      : startPollingClient(namespace, ip.udp, "ephemeral", "udp"),
+  )
   try {
     await setTimeout(settledMs)
     const loss = await choose()

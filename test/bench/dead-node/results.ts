@@ -20,6 +20,12 @@ export class Results {
     )
   }
 
+  /** Returns the medians of a case: how many requests failed, and when the last of them was sent. */
+  getMedians(name: string): { readonly failed: number; readonly lastSeconds: number } {
+    const runs = this.#byCase.get(name) ?? []
+    return { failed: median(runs.map(({ failedMs }) => failedMs.length)), lastSeconds: median(runs.map(lastSeconds)) }
+  }
+
   print(): void {
     console.log("Medians, and in brackets the worst run:")
     console.table(Object.fromEntries([...this.#byCase].map(([name, runs]) => [name, rowOf(runs)])))

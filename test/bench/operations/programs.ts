@@ -30,13 +30,13 @@ export const troupe = (hasDraining: boolean): Balancer => ({
   },
 })
 
-/** MetalLB with frr-k8s, its default BGP backend. `directory` holds the programs `controller` and `speaker`. */
-export const metallb = (directory: string): Balancer => ({
+/** MetalLB, by default with frr-k8s as it installs itself. `directory` holds the programs `controller` and `speaker`. */
+export const metallb = (directory: string, backend: "frr-k8s" | "native" = "frr-k8s"): Balancer => ({
   async install(cluster) {
     await importImage(cluster, directory)
     await cluster.kubectl(["apply", "--filename", fileURLToPath(new URL("../../../deploy/crds", import.meta.url))])
-    await installFrrK8s(cluster)
-    await cluster.apply(metallbObjects)
+    if (backend === "frr-k8s") await installFrrK8s(cluster)
+    await cluster.apply(buildObjects(backend))
     await waitForSpeakers(cluster)
   },
   drain: (cluster, node, isDrained) => cluster.kubectl(["label", "node", node, excludeLabel + (isDrained ? "=" : "-")]),
@@ -65,7 +65,7 @@ async function importImage(cluster: DevCluster, directory: string): Promise<void
 
 const field = (name: string, fieldPath: string) => ({ name, valueFrom: { fieldRef: { fieldPath } } })
 
-function buildWorkload(kind: string, component: string, pod: object, container: object) {
+function buildWorkload(kind: string, component: string, backend: string, pod: object, container: object) {
   const labels = { "app.kubernetes.io/name": "metallb", "app.kubernetes.io/component": component }
   const env = [
     field("METALLB_NODE_NAME", "spec.nodeName"),
@@ -73,7 +73,7 @@ function buildWorkload(kind: string, component: string, pod: object, container: 
     field("METALLB_ML_BIND_ADDR", "status.podIP"),
     { name: "METALLB_ML_BIND_PORT", value: "7946" },
     { name: "METALLB_ML_LABELS", value: "app.kubernetes.io/component=speaker" },
-    { name: "METALLB_BGP_TYPE", value: "frr-k8s" },
+    { name: "METALLB_BGP_TYPE", value: backend },
   ]
   const containers = [{ name: component, image, command: [`/${component}`], env, ...container }]
   return {
@@ -88,7 +88,7 @@ function buildWorkload(kind: string, component: string, pod: object, container: 
 }
 
 /** The grace period and the readiness probe, which set the pace of an upgrade, are those of MetalLB's chart. */
-const metallbObjects = [
+const buildObjects = (backend: string) => [
   buildNamespace(systemNamespace),
   {
     apiVersion: "rbac.authorization.k8s.io/v1",
@@ -97,10 +97,11 @@ const metallbObjects = [
     roleRef: { apiGroup: "rbac.authorization.k8s.io", kind: "ClusterRole", name: "cluster-admin" },
     subjects: [{ kind: "ServiceAccount", name: "default", namespace: systemNamespace }],
   },
-  buildWorkload("Deployment", "controller", {}, { args: ["--webhook-mode=disabled"] }),
+  buildWorkload("Deployment", "controller", backend, {}, { args: ["--webhook-mode=disabled"] }),
   buildWorkload(
     "DaemonSet",
     "speaker",
+    backend,
     { hostNetwork: true },
     {
       args: [`--frrk8s-namespace=${frrK8sNamespace}`],

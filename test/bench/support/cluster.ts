@@ -1,6 +1,7 @@
 import { abortable } from "../../../lab/wait.ts"
 import { type DevCluster, startCluster } from "../../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../../dev-cluster/demo.ts"
+import type { NodeSettings } from "../../dev-cluster/layout.ts"
 import { findMissingRequirements } from "../../dev-cluster/requirements.ts"
 import { addClusterService, buildDemoDeployment, configureCluster } from "../../dev-cluster/troupe.ts"
 import { exitWithUsageError } from "./arguments.ts"
@@ -11,13 +12,14 @@ interface Wanted {
   readonly nodes?: number
   readonly stacked?: boolean
   readonly frr?: boolean
+  readonly proxyMode?: NodeSettings["proxyMode"]
   /** Further programs that the work needs, with their Debian packages. */
   readonly needs?: Readonly<Record<string, string>>
 }
 
 /** Starts real clusters, runs the work, and always stops them. Returns false after a failure or an interrupt. */
 export async function onClusters(
-  { names, nodes = 3, stacked = false, frr = false, needs }: Wanted,
+  { names, nodes = 3, stacked = false, frr = false, proxyMode = "iptables", needs }: Wanted,
   work: (clusters: readonly DevCluster[]) => Promise<unknown>,
 ): Promise<boolean> {
   const missing = await findMissingRequirements(needs)
@@ -27,7 +29,9 @@ export async function onClusters(
   const clusters: DevCluster[] = []
   try {
     for (const name of names)
-      clusters.push(await startCluster({ name, nodes, stacked, frr, onProgress: console.log, stopped: stopped.signal }))
+      clusters.push(
+        await startCluster({ name, nodes, stacked, frr, proxyMode, onProgress: console.log, stopped: stopped.signal }),
+      )
     await abortable(stopped.signal, work(clusters))
     return true
   } catch (error) {

@@ -4,6 +4,7 @@ import { setTimeout } from "node:timers/promises"
 import type { TrafficReport } from "../../../command/admin/chaos/traffic.ts"
 import { buildTroupeCommand } from "../../../lab/processes.ts"
 import { type RunResult, runProgram } from "../../../lab/run.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { trafficInNamespace } from "../../../command/admin/chaos/namespace.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { runShellOnHost } from "../../dev-cluster/stacked.ts"
@@ -40,8 +41,21 @@ export async function holdConnections(
   return reports
 }
 
-/** Counts the nftables tables of connection draining on all nodes. */
-export async function countTables({ layout }: DevCluster): Promise<number> {
+/** Counts the nftables tables of one name on all nodes. By default, they are those of connection draining. */
+export async function countTables({ layout }: DevCluster, name = "troupe"): Promise<number> {
   const lists = await Promise.all(layout.nodes.map((node) => runShellOnHost(node, "nft list tables")))
-  return lists.join("").match(/ troupe$/gm)?.length ?? 0
+  return lists.join("").match(new RegExp(` ${name}$`, "gm"))?.length ?? 0
+}
+
+/** Returns functions that ping from the client. `options` are those of `ping`. */
+export function createPinger({ layout }: DevCluster) {
+  const isPinged = async (ip: string, options = "") =>
+    (await runShellOnHost(layout.client, `ping -c1 -W1 ${options} ${ip} || true`)).includes(" 1 received")
+  const waitForPing = (ip: string, isWanted: boolean, options = "") =>
+    pollUntil(
+      `waiting for ${ip} to ${isWanted ? "answer" : "ignore"} ping`,
+      30_000,
+      async () => (await isPinged(ip, options)) === isWanted,
+    )
+  return { isPinged, waitForPing }
 }
